@@ -5,7 +5,7 @@ import { account } from "../session.ts";
 import { t } from "../words.ts";
 import type { Existing } from "./folders.ts";
 import { touch } from "./list.ts";
-import { recall, remember, type Remembered } from "./memory.ts";
+import { recall, remember, type Remembered, TAB } from "./memory.ts";
 import { folderOf, takeName } from "./names.ts";
 import { recoveryFrom } from "./recovery.ts";
 import { rememberedOf } from "./sending.ts";
@@ -21,9 +21,10 @@ export async function prepare(batch: Batch, uploads: Upload[], emptyFolders: str
   const fresh = uploads.filter((upload) => !continues(upload, known.get(upload.fingerprint)));
   const taken = await persistently(() => batch.folders.survey(fresh.map(({ path }) => path), emptyFolders));
   const open = fresh.filter((upload) => {
-    const stored = known.get(upload.fingerprint)?.stored;
+    // Done before a reload, or by another tab. Who gives a file twice in one tab wants to be asked.
+    const { stored, tab } = known.get(upload.fingerprint) ?? {};
     const existing = taken.get(upload.path);
-    const isDone = stored && stored.fileId === existing?.id && stored.version === existing.version;
+    const isDone = stored && tab !== TAB && stored.fileId === existing?.id && stored.version === existing.version;
     if (isDone) Object.assign(upload, { stored, state: "done" });
     return !isDone;
   });

@@ -13,9 +13,10 @@ import { forget, remember } from "./memory.ts";
 import { folderOf } from "./names.ts";
 import { prepare } from "./preparing.ts";
 import { recoveryFrom } from "./recovery.ts";
-import { mayStart } from "./scheduling.ts";
+import { isSmall, mayStart } from "./scheduling.ts";
 import { keyOf, rememberedOf, sendUpload } from "./sending.ts";
 import { summarize } from "./summary.ts";
+import { chooseTogether, sendTogether } from "./together.ts";
 import type { Stored } from "./tus.ts";
 import { type Batch, isActive, newUpload, type Target, type Upload, type UploadItem } from "./upload.ts";
 
@@ -51,12 +52,20 @@ export async function begin(batch: Batch, uploads: Upload[], emptyFolders: strin
 export function next(): void {
   touch();
   if (!isOnline.peek()) return;
-  const running = listed().filter(({ state }) => state === "running").map(({ file }) => file.size);
-  for (const upload of listed()) {
-    if (upload.state !== "waiting" || upload.retryAt > Date.now()) continue;
-    if (!mayStart(upload.file.size, running, speed.perSecond())) continue;
-    running.push(upload.file.size);
-    run(upload);
+  const now = Date.now();
+  const waiting = new Set(listed().filter(({ state, retryAt }) => state === "waiting" && retryAt <= now));
+  const running = [...underWay];
+  const refused = new Set<boolean>(); // small ones, large ones
+  for (const upload of waiting) {
+    const isLarge = !isSmall(upload.file.size);
+    if (refused.has(isLarge)) continue;
+    const group = chooseTogether(upload, waiting, speed.perSecond());
+    const size = group.reduce((sum, { file }) => sum + file.size, 0);
+    if (mayStart(size, running, speed.perSecond())) {
+      running.push(size);
+      for (const each of group) waiting.delete(each);
+      run(group, size);
+    } else if (refused.add(isLarge).size === 2) return;
   }
 }
 
@@ -68,35 +77,55 @@ export function halt(upload: Upload): void {
   stop?.abort();
 }
 
-async function run(upload: Upload): Promise<void> {
-  const stop = upload.stop = new AbortController();
-  upload.state = "running";
-  upload.error = undefined;
-  try {
-    const stored = await sendUpload(upload, stop.signal);
-    if (upload.stop === stop) finish(upload, stored);
-  } catch (error) {
-    const cause = await isReadable(upload.file) ? error : new FileChanged();
-    if (upload.stop === stop) settle(upload, cause);
-  }
+/** The sizes of all requests that are under way. */
+const underWay: number[] = [];
+
+async function run(uploads: Upload[], size: number): Promise<void> {
+  const stop = new AbortController();
+  for (const upload of uploads) Object.assign(upload, { state: "running", stop, error: undefined });
+  underWay.push(size);
+  const outcomes = await outcomesOf(uploads, stop.signal);
+  underWay.splice(underWay.indexOf(size), 1);
+  uploads.forEach((upload, at) => {
+    if (upload.stop !== stop) return; // paused or removed in the meantime
+    const outcome = outcomes[at];
+    upload.stop = undefined;
+    if (!(outcome instanceof Error)) finish(upload, outcome);
+    else if (stop.signal.aborted) upload.state = "waiting"; // because of another one in its group
+    else settle(upload, outcome, uploads.length > 1);
+  });
+  remember(uploads.filter(({ state }) => state === "done").map(rememberedOf));
   next();
   if (!listed().some(isActive)) rest();
+}
+
+async function outcomesOf(uploads: Upload[], signal: AbortSignal): Promise<(Stored | Error)[]> {
+  try {
+    return uploads.length > 1 ? await sendTogether(uploads, signal) : [await sendUpload(uploads[0], signal)];
+  } catch (error) {
+    const cause = uploads.length > 1 || await isReadable(uploads[0].file) ? error as Error : new FileChanged();
+    return uploads.map(() => cause);
+  }
 }
 
 let thumbnails: Promise<void> = Promise.resolve();
 
 function finish(upload: Upload, stored: Stored): void {
-  Object.assign(upload, { state: "done", stored, stop: undefined });
-  remember([rememberedOf(upload)]);
+  upload.state = "done";
+  upload.stored = stored;
   refreshIfShown(upload.batch);
   thumbnails = thumbnails.then(() => sendThumbnail(upload.file, stored.fileId, stored.version)).catch(() => {});
 }
 
 /** Decide how an upload goes on after an error. */
-function settle(upload: Upload, error: unknown): void {
-  halt(upload);
+function settle(upload: Upload, error: unknown, wasInGroup: boolean): void {
+  upload.sent = upload.kept;
   upload.state = "waiting";
   const recovery = recoveryFrom(error, upload.tries++);
+  if (wasInGroup && recovery.how === "failed") {
+    upload.isAlone = true; // the server explains errors better for single files
+    return;
+  }
   if (recovery.how === "offline") isOnline.value = false;
   else if (recovery.how === "later") {
     upload.retryAt = Date.now() + recovery.afterS * 1000;

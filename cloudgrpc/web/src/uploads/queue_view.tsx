@@ -80,7 +80,7 @@ function headline(sum: Summary): [title: string, text: string] {
   const { all, done, failed, full, active } = sum;
   const kept = t("{done} is kept and will not be sent again.", { done: percent(sum.kept) });
   if (active && !isOnline.value) return [t("Uploads wait for the connection"), kept];
-  if (active) return [t("Uploading {n} of {all}", { n: Math.min(done + 1, all), all }), pacing(sum)];
+  if (active) return [t("Uploading {n} of {all}", { n: done + 1, all }), pacing(sum)];
   if (full) {
     const { quotaBytes = 0, usedBytes = 0 } = storage.value ?? {};
     const missing = Math.max(1, sum.fullBytes - Math.max(0, quotaBytes - usedBytes));
@@ -95,9 +95,9 @@ function headline(sum: Summary): [title: string, text: string] {
 }
 
 /** 64% · 0.4 MB/s · 3 min left. Without the rest until it is known. */
-function pacing({ kept, left }: Summary): string {
+function pacing({ kept, left, running }: Summary): string {
   const perSecond = pace.perSecond();
-  if (!perSecond) return percent(kept);
+  if (!perSecond || !running) return percent(kept);
   return t("{done} · {speed}/s · {time} left", {
     done: percent(kept),
     speed: size(speed.perSecond()),

@@ -10,8 +10,9 @@ export interface Summary {
   failed: number;
   paused: number;
   full: number;
-  /** Uploads that go on without anybody's help. */
+  /** Uploads that go on without anybody's help, and how many of them are sent now. */
   active: number;
+  running: number;
   /** How much the server has, and how much has left, from 0 to 1. */
   kept: number;
   sent: number;
@@ -22,13 +23,14 @@ export interface Summary {
 }
 
 export function summarize(uploads: Iterable<Pick<Upload, "state" | "kept" | "sent" | "file">>): Summary {
-  const sum = { all: 0, done: 0, failed: 0, paused: 0, full: 0, active: 0, fullBytes: 0 };
+  const sum = { all: 0, done: 0, failed: 0, paused: 0, full: 0, active: 0, running: 0, fullBytes: 0 };
   let [cost, kept, sent] = [0, 0, 0];
   for (const { state, file, ...bytes } of uploads) {
     const isDone = state === "done";
     sum.all++;
     if (isDone || state === "failed" || state === "paused" || state === "full") sum[state]++;
     else sum.active++;
+    if (state === "running") sum.running++;
     if (state === "full") sum.fullBytes += file.size - bytes.kept;
     cost += file.size + FILE_COST;
     kept += isDone ? file.size + FILE_COST : bytes.kept;

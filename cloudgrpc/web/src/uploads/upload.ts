@@ -49,6 +49,8 @@ export interface Upload {
   requestId: string;
   /** 0 if no file may have its name yet; undefined for any version. */
   expectedVersion: number | undefined;
+  /** Whether it must have a request of its own. */
+  isAlone: boolean;
   /** The address of a large upload that has begun. */
   url: string | undefined;
   state: State;
@@ -76,6 +78,7 @@ export function newUpload({ file, path, renew }: UploadItem, batch: Batch): Uplo
     fingerprint: fingerprintOf({ path, size: file.size, time: file.lastModified }),
     requestId: randomId(),
     expectedVersion: 0,
+    isAlone: false,
     url: undefined,
     state: "preparing",
     kept: 0,
