@@ -208,6 +208,16 @@ class Version(Table):
         indexes = ((("entry", "number"), True),)
 
 
+class Thumbnail(Table):
+    """A small picture of a version. A browser makes it again if it is missing."""
+
+    version = ForeignKeyField(Version, primary_key=True, on_delete="CASCADE")
+    content = TextField()  # a JPEG in Base64, encrypted with the version's data key if it has one
+
+    class Meta:
+        table_name = "thumbnail"
+
+
 class Share(Table):
     """Another person's permission to use an entry and everything below it."""
 

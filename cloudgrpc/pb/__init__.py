@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: d6b35b91920c5b237999d8a61da47ee94f061f82499915825a81debb7a093d8d
+# sha256 of the proto: f186b498e5f3fe6361f3793fca7fd4acaaf1a63dc35979d27ed89a79c2f335c8

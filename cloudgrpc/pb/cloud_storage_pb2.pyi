@@ -969,6 +969,7 @@ class ListFilesRequest(_message.Message):
     PAGE_SIZE_FIELD_NUMBER: _builtins.int
     PAGE_TOKEN_FIELD_NUMBER: _builtins.int
     NAME_PREFIX_FIELD_NUMBER: _builtins.int
+    WITH_STAMP_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     folder_id: _builtins.str
     include_deleted: _builtins.bool
@@ -978,6 +979,8 @@ class ListFilesRequest(_message.Message):
     """next_page_token of the previous page"""
     name_prefix: _builtins.str
     """only names that begin with this, in any Unicode normalization; "" for all"""
+    with_stamp: _builtins.bool
+    """also return the stamp; this reads the whole folder, however small the page is"""
     def __init__(
         self,
         *,
@@ -987,10 +990,11 @@ class ListFilesRequest(_message.Message):
         page_size: _builtins.int = ...,
         page_token: _builtins.str = ...,
         name_prefix: _builtins.str = ...,
+        with_stamp: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["folder_id", b"folder_id", "include_deleted", b"include_deleted", "name_prefix", b"name_prefix", "page_size", b"page_size", "page_token", b"page_token", "session_token", b"session_token"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["folder_id", b"folder_id", "include_deleted", b"include_deleted", "name_prefix", b"name_prefix", "page_size", b"page_size", "page_token", b"page_token", "session_token", b"session_token", "with_stamp", b"with_stamp"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -1004,9 +1008,12 @@ class ListFilesResponse(_message.Message):
     FILES_FIELD_NUMBER: _builtins.int
     FOLDERS_FIELD_NUMBER: _builtins.int
     NEXT_PAGE_TOKEN_FIELD_NUMBER: _builtins.int
+    STAMP_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     next_page_token: _builtins.str
     """empty on the last page"""
+    stamp: _builtins.str
+    """Changes with the folder's path, the caller's permission, and the names and versions directly in the folder."""
     @_builtins.property
     def files(self) -> _containers.RepeatedCompositeFieldContainer[Global___FileEntry]: ...
     @_builtins.property
@@ -1018,10 +1025,11 @@ class ListFilesResponse(_message.Message):
         files: _abc.Iterable[Global___FileEntry] | None = ...,
         folders: _abc.Iterable[Global___FolderEntry] | None = ...,
         next_page_token: _builtins.str = ...,
+        stamp: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["files", b"files", "folders", b"folders", "next_page_token", b"next_page_token", "success", b"success"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["files", b"files", "folders", b"folders", "next_page_token", b"next_page_token", "stamp", b"stamp", "success", b"success"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

@@ -109,7 +109,7 @@ def test_trash_of_before_becomes_trees_that_can_be_restored(empty: Meta, tmp_pat
     migrate_to(empty, tmp_path, "0002_accounts")
     for statement in TREE_BEFORE_0003.split(";")[:-1]:
         empty.sql(statement)
-    after = ["0003_drive", "0004_payments", "0005_operators", "0006_trust", "0007_master_key", "0008_lasting_sessions"]
+    after = ["0003_drive", "0004_payments", "0005_operators", "0006_trust", "0007_master_key", "0008_browsers"]
     assert empty.run(schema.migrate) == after
     trashed = "SELECT entry_id, parent_id, trashed_at, trashed_from_id, trashed_path FROM entry WHERE trashed_at > 0"
     assert sorted(empty.rows(trashed)) == [

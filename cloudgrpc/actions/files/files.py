@@ -58,6 +58,10 @@ class Files:
             raise ListTooLong
         return page, write_token(*page.last) if page.last else ""
 
+    async def stamp(self, person: Person, folder_id: str) -> str:
+        """Return a text that changes whenever the folder's list does. Raises: Missing."""
+        return await self._db.read(files.stamp, person, folder_id)
+
     async def resolve(self, person: Person, folder_id: str, path: str) -> LocatedEntry:
         return await self._db.read(files.resolve, person, folder_id, paths.split_path(path or "/"))
 

@@ -169,11 +169,13 @@ class TusUploads:
     async def _find(self, request: Request, caller: Caller) -> Session:
         """Return the upload that a request names, after ending a connection that no longer sends it."""
         upload_id = valid_upload_id(request.path_params["upload_id"])
+        session = await self._sessions.find(caller, upload_id)  # first, so that only its owner ends a connection
         sender = self._senders.get(upload_id)
-        if sender is not None and sender.body.silence_s > SILENCE_S:
-            del self._senders[upload_id]
-            sender.work.cancel()
-            await asyncio.wait([sender.work])  # it keeps the chunks that have arrived
+        if sender is None or sender.body.silence_s <= SILENCE_S:
+            return session
+        del self._senders[upload_id]
+        sender.work.cancel()
+        await asyncio.wait([sender.work])  # it keeps the chunks that have arrived
         return await self._sessions.find(caller, upload_id)
 
     async def _receive(

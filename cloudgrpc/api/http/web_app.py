@@ -39,7 +39,7 @@ HEADERS = {
     "Cross-Origin-Resource-Policy": "same-origin",
 }
 HSTS = "max-age=31536000"
-ROOT_FILES = ("manifest.webmanifest", "sw.js", "favicon.ico", "robots.txt")
+ROOT_FILES = ("manifest.webmanifest", "favicon.ico", "robots.txt")
 
 
 def build_app(

@@ -86,9 +86,12 @@ class FileService(FileServiceServicer):
 
     async def ListFiles(self, request: pb.ListFilesRequest, _context: Context) -> pb.ListFilesResponse:
         caller = await self._accounts.caller(request.session_token)
+        folder_id = serializers.folder_id(request.folder_id)
+        # The stamp is read first. After a change in between, the next stamp then differs.
+        stamp = await self._files.stamp(caller, folder_id) if request.with_stamp else ""
         page, token = await self._files.list(
             caller,
-            serializers.folder_id(request.folder_id),
+            folder_id,
             request.page_size,
             request.page_token,
             with_trash=request.include_deleted,
@@ -99,6 +102,7 @@ class FileService(FileServiceServicer):
             files=[serializers.file_entry(file) for file in page.files],
             folders=[serializers.folder_entry(folder) for folder in page.folders],
             next_page_token=token,
+            stamp=stamp,
         )
         return _check_size(response)
 

@@ -38,10 +38,11 @@ ACCOUNT_KEYS = 4096  # how many unwrapped account keys are kept in memory
 _NONCE_BYTES = 12
 _POSITION = struct.Struct(">Q")
 _DIGESTS = b"cloudgrpc digest"
+_THUMBNAIL = b"thumbnail"  # authenticated with a thumbnail, so that it cannot pass for a digest
 
 
 class Seal:
-    """Encrypt and decrypt the chunks and the digest of one content with its data key."""
+    """Encrypt and decrypt the chunks, the digest and the thumbnail of one content with its data key."""
 
     def __init__(self, data_key: bytes) -> None:
         self._key = data_key
@@ -100,13 +101,23 @@ class Seal:
         except InvalidTag as error:
             raise KeyDamaged(what="a digest") from error
 
+    def close_thumbnail(self, picture: bytes) -> str:
+        return _encoded(self._digests.encrypt(picture, [_THUMBNAIL]))
+
+    def open_thumbnail(self, text: str) -> bytes:
+        """Decrypt a thumbnail. Raises: KeyDamaged."""
+        try:
+            return self._digests.decrypt(_decoded(text, "a thumbnail"), [_THUMBNAIL])
+        except InvalidTag as error:
+            raise KeyDamaged(what="a thumbnail") from error
+
     @functools.cached_property
     def _chunks(self) -> AESGCM:
         return AESGCM(self._key)
 
     @functools.cached_property
     def _digests(self) -> AESSIV:
-        """Return the cipher for digests. It has its own key and needs no nonce, so it cannot weaken that for chunks."""
+        """Return the cipher for digests and thumbnails. With its own key and no nonce, it cannot weaken chunks."""
         return AESSIV(hmac.digest(self._key, _DIGESTS, "sha512"))
 
 

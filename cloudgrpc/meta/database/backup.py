@@ -23,6 +23,7 @@ from cloudgrpc.meta.models import (
     Session,
     Stray,
     Table,
+    Thumbnail,
 )
 from cloudgrpc.meta.tables import TABLES
 
@@ -32,8 +33,9 @@ if TYPE_CHECKING:
 
 BATCH = 2_000  # how many rows are in memory at once
 # These tables are not backed up. A restore must not bring back sessions, sign-in codes, join codes, leases and rate
-# limits. Strays are unknown files on nodes. The next inventory of each node finds them again.
-LEFT_OUT: frozenset[type[Table]] = frozenset({Pace, Lease, Invite, OtpChallenge, Proof, Session, Stray})
+# limits. Strays are unknown files on nodes. The next inventory of each node finds them again. Browsers make
+# thumbnails again, which would be most of a backup.
+LEFT_OUT: frozenset[type[Table]] = frozenset({Pace, Lease, Invite, OtpChallenge, Proof, Session, Stray, Thumbnail})
 KEPT = [table for table in TABLES if table not in LEFT_OUT]
 
 

@@ -23,7 +23,7 @@ from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.models import Account, Chunk, Cluster, Copy, Entry, Extent, Node, Stray, Upload, Version
+from cloudgrpc.meta.models import Account, Chunk, Cluster, Copy, Entry, Extent, Node, Stray, Thumbnail, Upload, Version
 from cloudgrpc.meta.prepared import Prepared, blank, some, spread
 
 if TYPE_CHECKING:
@@ -159,6 +159,7 @@ def give_key(version_id: str) -> int:
             keys[one.owner_id] = _owners_key(one.owner_id, one.owners_key, is_owned=one.is_owned)
         wrapped, digest = keys[one.owner_id].wrap(data_key), Seal(data_key).close_digest(one.digest)
         given += _GIVE_KEY.run(version_id=one.version_id, wrapped_key=wrapped, digest=digest)
+        _DROP_THUMBNAIL.run(version_id=one.version_id)  # it is not encrypted
     return given
 
 
@@ -361,6 +362,7 @@ _GIVE_KEY = Prepared(
         (Version.version_id == blank("version_id")) & (Version.wrapped_key == "")
     )
 )
+_DROP_THUMBNAIL = Prepared(lambda: Thumbnail.delete().where(Thumbnail.version == blank("version_id")))
 _ANSWER = Prepared(
     lambda: (
         Upload.select(Upload.digest, Upload.account, Account.wrapped_key, Account.root_id)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import hashlib
 import itertools
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any
@@ -192,6 +193,13 @@ def page(
         *views(found, is_own=folder.is_own),
         last=(found[-1]["kind"], found[-1]["name_key"], found[-1]["entry_id"]) if more else None,
     )
+
+
+def stamp(person: Person, folder_id: str) -> str:
+    """Return a digest of a folder's path, permission and entries. Raises: Missing."""
+    folder = tree.reach_folder(person, folder_id)
+    entries = Entry.select(Entry.entry_id, Entry.name, Entry.version_id).where(Entry.parent == folder.entry_id)
+    return hashlib.sha256(repr((folder.path, folder.permission, sorted(rows(entries)))).encode()).hexdigest()[:32]
 
 
 def views(found: Sequence[dict[str, Any]], *, is_own: bool) -> tuple[list[Folder], list[File]]:

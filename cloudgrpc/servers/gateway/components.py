@@ -25,6 +25,7 @@ from cloudgrpc.actions.files.archiving import Archiving
 from cloudgrpc.actions.files.files import Files
 from cloudgrpc.actions.files.searching import Searching
 from cloudgrpc.actions.files.sharing import Sharing
+from cloudgrpc.actions.files.thumbnails import Thumbnails
 from cloudgrpc.actions.files.trash import Trash
 from cloudgrpc.actions.files.versions import Versions
 from cloudgrpc.actions.monitoring.census import Census
@@ -122,6 +123,7 @@ class GatewayComponents:
     sharing: Sharing
     searching: Searching
     archiving: Archiving
+    thumbnails: Thumbnails
     uploads: Uploads
     small_uploads: SmallUploads
     sessions: UploadSessions
@@ -236,6 +238,7 @@ def build_components(
         sharing=sharing,
         searching=Searching(database),
         archiving=Archiving(database),
+        thumbnails=Thumbnails(database),
         uploads=Uploads(parts, config.drive),
         small_uploads=SmallUploads(parts, config.drive, partial(audit.refused, UPLOAD_FILES)),
         sessions=UploadSessions(parts, downloads, config.drive),

@@ -116,7 +116,7 @@ def _page_listener(
     tls = trust.people if trust and _has_tls(config, trust) else None
     if tls is None:
         rpc.check_listen(config.web_host, config.cluster.allow_plaintext)
-    from cloudgrpc.api.http import downloads, tus, uploads, zip_downloads
+    from cloudgrpc.api.http import downloads, thumbnails, tus, uploads, zip_downloads
     from cloudgrpc.api.http.http_calls import HttpCalls
     from cloudgrpc.api.http.session_cookie import SessionCookie
     from cloudgrpc.api.http.web_app import build_app
@@ -138,6 +138,7 @@ def _page_listener(
         routes=[
             *downloads.routes(calls, components.downloads),
             *uploads.routes(calls, components.uploads),
+            *thumbnails.routes(calls, components.thumbnails),
             *tus.routes(calls, components.sessions),
             *zip_downloads.routes(calls, components.archiving, components.downloads),
         ],
