@@ -20,6 +20,7 @@ SOURCES = WEB / "src"
 STATIC = WEB / "static"
 TYPES = SOURCES / "rpc_types.ts"
 STYLES = ("tokens.css", "components.css", "more.css")  # in the order in which they override each other
+BUNDLES = {"app.js": "src/main.tsx", "markdown.js": "src/preview/markdown.ts"}
 DENO = environment.VENV / "bin" / "deno"
 
 
@@ -38,8 +39,9 @@ def deno(*words: str, text: str | None = None) -> str:
 def build(target: Path) -> None:
     """Write everything that the gateway serves under /static to `target`."""
     target.mkdir(parents=True, exist_ok=True)
-    deno("bundle", "--quiet", "--frozen", "--platform", "browser", "--minify", "src/main.tsx", "-o", f"{target}/app.js")
-    joined = "".join((SOURCES / name).read_text(encoding="utf-8") for name in STYLES)
+    for name, source in BUNDLES.items():
+        deno("bundle", "--quiet", "--frozen", "--platform", "browser", "--minify", source, "-o", str(target / name))
+    joined = "".join((SOURCES / "styles" / name).read_text(encoding="utf-8") for name in STYLES)
     (target / "style.css").write_text(joined, encoding="utf-8")
     for path in (SOURCES / "files").iterdir():
         shutil.copyfile(path, target / path.name)

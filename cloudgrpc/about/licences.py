@@ -42,6 +42,7 @@ LIBRARIES = {
     "xz": "public domain",
     "zlib": "Zlib",
 }
+SCRIPTS = ("marked", "preact", "preact-signals")  # in the page's bundles, all under the MIT licence
 # Licences whose full text is needed, because other licence texts refer to them.
 REFERRED = ("Apache-2.0", "GPL-2", "GPL-3", "LGPL-2.1", "LGPL-3", "MPL-2.0")
 
@@ -59,10 +60,11 @@ class Licence(Struct, frozen=True):
 
 
 def gather() -> list[Licence]:
-    """Return the licences of CloudGrpc, Python, all required packages, and the C libraries in them."""
+    """Return the licences of CloudGrpc, Python, all required packages, their C libraries, and the page's scripts."""
     found = [_own_licence(), _python_licence()]
     found += sorted((_package_licence(package) for package in packages()), key=lambda each: each.name.lower())
     found += [Licence(name, "", licence, _text(TEXTS / f"{name}.txt")) for name, licence in LIBRARIES.items()]
+    found += [Licence(name, "", "MIT", _text(TEXTS / f"{name}.txt")) for name in SCRIPTS]
     found += [Licence(f"the text of {name}", "", name, _text(TEXTS / f"{name}.txt")) for name in REFERRED]
     return found
 

@@ -1,6 +1,6 @@
 /** What a page shows while its data loads, and when that fails. */
 import { type ComponentChildren, type JSX } from "preact";
-import { useEffect, useState } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import { Icon } from "./parts.tsx";
 import { errorText, t } from "./words.ts";
 
@@ -17,17 +17,15 @@ export interface Loaded<T> {
 
 /** Load data when the component appears, and whenever `key` changes. */
 export function useLoaded<T>(load: () => Promise<T>, key: unknown = ""): Loaded<T> {
-  const [state, setState] = useState<{ data?: T; error?: unknown }>({});
-  const reload = () => load().then((data) => setState({ data }), (error) => setState((last) => ({ ...last, error })));
-  useEffect(() => {
-    let isGone = false;
-    setState({});
-    load().then((data) => isGone || setState({ data }), (error) => isGone || setState({ error }));
-    return () => {
-      isGone = true;
-    };
-  }, [key]);
-  return { ...state, reload, set: (data) => setState({ data }) };
+  const [state, setState] = useState<{ key?: unknown; data?: T; error?: unknown }>({});
+  const newest = useRef(key);
+  newest.current = key;
+  const set = (data: T) => void (newest.current === key && setState({ key, data }));
+  const fail = (error: unknown) =>
+    void (newest.current === key && setState((last) => ({ ...last.key === key && last, key, error })));
+  const reload = () => load().then(set, fail);
+  useEffect(() => void reload(), [key]);
+  return { ...state.key === key && state, reload, set };
 }
 
 /** The data, or grey rows after 400 ms, or what went wrong with a way to try again. */
@@ -56,7 +54,7 @@ export function Empty({ icon, children }: { icon: string; children: ComponentChi
   );
 }
 
-function Waiting(): JSX.Element | null {
+export function Waiting(): JSX.Element | null {
   const [isSlow, setSlow] = useState(false);
   useEffect(() => {
     const timer = setTimeout(() => setSlow(true), PATIENCE_MS);

@@ -19,6 +19,10 @@ export class ApiError extends Error {
   }
 }
 
+export function isError(error: unknown, code: string): boolean {
+  return error instanceof ApiError && error.code === code;
+}
+
 /** Whether the gateway answered last time. */
 export const isOnline = signal(true);
 /** Whether the gateway refuses changes for now. */
@@ -37,12 +41,24 @@ export async function call<M extends Method>(method: M, request: Requests[M]): P
         headers: { "Content-Type": "application/json" },
         body: JSON.stringify(request),
       });
-      return await answer.json();
+      return await bodyOf(answer);
     } catch (error) {
       const isLost = error instanceof ApiError && error.isOffline;
       if (!isLost || !READS.test(method) || tries >= RETRIES_MS.length) throw error;
       await new Promise((resolve) => setTimeout(resolve, RETRIES_MS[tries]));
     }
+  }
+}
+
+/** Read a list page by page. */
+export async function* pages<T extends { nextPageToken?: string }>(
+  read: (pageToken: string) => Promise<T>,
+): AsyncGenerator<T> {
+  for (let token = "";;) {
+    const page = await read(token);
+    yield page;
+    token = page.nextPageToken ?? "";
+    if (!token) return;
   }
 }
 
@@ -57,7 +73,7 @@ export async function send(url: string, options: RequestInit = {}): Promise<Resp
   }
 }
 
-const PROBE_MS = 5000;
+const PROBE_MS = 3000;
 
 /** Notice when the line is lost and when it is back, also while nobody calls. */
 export function watchConnection(): void {
@@ -71,13 +87,27 @@ export function watchConnection(): void {
 async function reach(url: string, options: RequestInit): Promise<Response> {
   try {
     const answer = await fetch(url, options);
-    isOnline.value = true;
+    isOnline.value = !isOfProxy(answer);
     return answer;
   } catch (error) {
     if (options.signal?.aborted) throw error;
     isOnline.value = false;
-    throw new ApiError("gateway_unreachable", LOST, {}, 0, true);
+    throw lostLine();
   }
+}
+
+export function lostLine(): ApiError {
+  return new ApiError("gateway_unreachable", LOST, {}, 0, true);
+}
+
+/** Return the JSON of an answer. The line may break within it, too. */
+export function bodyOf<T>(answer: Response): Promise<T> {
+  return answer.json().catch(() => Promise.reject(lostLine()));
+}
+
+/** A proxy answers in the place of a gateway that is gone. The gateway's own errors are JSON. */
+function isOfProxy({ status, headers }: Response): boolean {
+  return status >= 502 && headers.get("Content-Type") !== "application/json";
 }
 
 /** Return the error that an answer with a bad status describes. */
@@ -85,8 +115,7 @@ export async function errorOf(answer: Response): Promise<ApiError> {
   const body = await answer.json().catch(() => ({}));
   if (body.error === "drive_restored") isReadOnly.value = true;
   const retryAfterS = Number(answer.headers.get("Retry-After") ?? 0);
-  // A proxy answers in the place of a gateway that is gone.
-  if (!body.error && answer.status >= 502) return new ApiError("gateway_unreachable", LOST, {}, retryAfterS, true);
+  if (!body.error && answer.status >= 502) return lostLine();
   return new ApiError(
     body.error ?? `http_${answer.status}`,
     body.message ?? answer.statusText,

@@ -61,7 +61,6 @@ export async function ask(
 /** Say for 8 seconds what was done, with a way back if there is one. */
 export function toast(text: string, undo?: () => Promise<void>): void {
   shown.value = { text, undo };
-  keep();
   leave();
 }
 
@@ -70,6 +69,7 @@ function keep(): void {
 }
 
 function leave(): void {
+  keep();
   timer = setTimeout(() => shown.value = undefined, TOAST_MS);
 }
 
@@ -77,20 +77,24 @@ export function Dialogs(): JSX.Element {
   return <>{dialogs.value.map((each) => <Modal key={each.id} {...each} />)}</>;
 }
 
-function Modal({ element, close }: Open): JSX.Element {
+function Modal({ id, element, close }: Open): JSX.Element {
   const dialog = useRef<HTMLDialogElement>(null);
   useLayoutEffect(() => {
     const before = document.activeElement as HTMLElement | null;
     const heading = dialog.current?.querySelector("h2");
-    if (heading) heading.id ||= "dialog-title";
+    if (heading) heading.id = `dialog-${id}`;
     dialog.current?.showModal();
-    return () => before?.focus();
+    const opened = dialog.current;
+    return () => {
+      opened?.close(); // until then, nothing behind it can take the focus
+      before?.focus({ preventScroll: true });
+    };
   }, []);
   return (
     <dialog
       class="dialog"
       ref={dialog}
-      aria-labelledby="dialog-title"
+      aria-labelledby={`dialog-${id}`}
       onCancel={(event) => {
         event.preventDefault();
         close();

@@ -8,8 +8,10 @@ import { fill, language, type Sentence, t } from "./words.ts";
 const SIMPLER: Record<string, (facts: ErrorFacts) => string> = {
   code_wrong: ({ left }) => t("That is not the code. {n} tries left.", { n: Number(left) }),
   code_spent: () => t("The code is no longer valid. We can send a new one."),
+  too_many_codes: (facts) => SIMPLER.too_many_tries(facts),
   too_many_tries: ({ seconds }) => t("Too many tries. Try again in {time}.", { time: duration(Number(seconds)) }),
   name_taken: ({ name }) => t("“{name}” exists here already.", { name: String(name) }),
+  not_found: () => t("This file or folder no longer exists."),
   folder_cycle: () => t("You cannot move a folder into itself."),
   drive_restored: () => t("The server is read-only for now. You can look and download."),
 };
@@ -32,7 +34,8 @@ export function errorText(error: unknown): string {
   const ofField = code === "invalid_field" && FIELDS[String(facts.field)];
   if (ofField) return t(ofField(String(facts.reason)));
   if (SIMPLER[code] && Object.keys(facts).length) return SIMPLER[code](facts);
-  if (language.value === "en" || !frenchErrors[code]) return message;
+  if (language.value === "en" && !code.startsWith("http_")) return message;
+  if (!frenchErrors[code]) return t("The server refused this ({code}).", { code });
   return fill(
     frenchErrors[code],
     Object.fromEntries(Object.entries(facts).map(([name, fact]) => [name, inFrench(fact)])),

@@ -1,7 +1,7 @@
 /** Sizes, dates and durations as the person's language writes them. */
 import { language, t } from "./words.ts";
 
-const UNITS = { en: ["B", "KB", "MB", "GB", "TB", "PB"], fr: ["o", "Ko", "Mo", "Go", "To", "Po"] };
+const UNITS = { en: ["B", "KB", "MB", "GB", "TB", "PB"], fr: ["o", "ko", "Mo", "Go", "To", "Po"] };
 const DAY_MS = 86_400_000;
 
 /** 1.84 GB, 48 KB: two decimals from GB on, one for small MB. A GB has 1024 MB, as quotas do. */
@@ -13,9 +13,8 @@ export function size(bytes: number | string | undefined): string {
     unit++;
   }
   const digits = value >= 100 || unit < 2 ? 0 : unit > 2 ? 2 : value >= 10 ? 0 : 1;
-  return `${new Intl.NumberFormat(language.value, { maximumFractionDigits: digits }).format(value)}\u00a0${
-    UNITS[language.value][unit]
-  }`;
+  const format = once(digits, () => new Intl.NumberFormat(language.value, { maximumFractionDigits: digits }));
+  return `${format.format(value)}\u00a0${UNITS[language.value][unit]}`;
 }
 
 /** "Today 14:20", "11 Dec", or with the year if it is another one. */
@@ -30,6 +29,11 @@ export function when(date: Date | string | undefined, now = new Date()): string 
   });
 }
 
+/** "Today 14:20", "11 Dec 19:40" */
+export function moment(date: Date): string {
+  return date.toDateString() === new Date().toDateString() ? when(date) : `${when(date)} ${time(date)}`;
+}
+
 /** "11 December 2026": where a date is a promise. */
 export function day(date: Date | string): string {
   return written(new Date(date), { day: "numeric", month: "long", year: "numeric" });
@@ -41,7 +45,16 @@ export function time(date: Date): string {
 }
 
 function written(date: Date, options: Intl.DateTimeFormatOptions): string {
-  return new Intl.DateTimeFormat(language.value === "fr" ? "fr" : "en-GB", options).format(date);
+  return once(options, () => new Intl.DateTimeFormat(language.value === "fr" ? "fr" : "en-GB", options)).format(date);
+}
+
+const formats = new Map<string, unknown>();
+
+/** Creating a format takes much longer than using it, and a list that scrolls uses hundreds a second. */
+function once<T>(options: unknown, create: () => T): T {
+  const key = language.value + JSON.stringify(options);
+  if (!formats.has(key)) formats.set(key, create());
+  return formats.get(key) as T;
 }
 
 /** Whole days until a date, at least 0. */

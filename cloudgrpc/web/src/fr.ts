@@ -7,8 +7,6 @@ export const french = {
   "Send me a code": "Recevoir un code",
   "No password. New here? The same code opens your account, with {free} free.":
     "Pas de mot de passe. Nouveau ? Le même code ouvre votre compte, avec {free} gratuit.",
-  "Terms": "Conditions",
-  "Help": "Aide",
   "Enter the code": "Saisir le code",
   "We sent six digits to {mail}.": "Nous avons envoyé six chiffres à {mail}.",
   "Change": "Modifier",
@@ -23,11 +21,9 @@ export const french = {
   // Drive
   "Today": "Aujourd’hui",
   "shared with people": "partagé avec des personnes",
-  "has a public link": "a un lien public",
   "Select {name}": "Sélectionner {name}",
   "More for {name}": "Plus pour {name}",
   "Download": "Télécharger",
-  "Share": "Partager",
   "Move": "Déplacer",
   "Copy": "Copier",
   "Delete": "Supprimer",
@@ -64,21 +60,17 @@ export const french = {
   "Add": "Ajouter",
   "Storage used": "Espace utilisé",
   "{used} of {quota} used": "{used} sur {quota} utilisés",
-  "Buy storage": "Acheter de l’espace",
   "Where you are": "Où vous êtes",
   "New folder": "Nouveau dossier",
   "Layout": "Affichage",
   "As a list": "En liste",
   "As pictures": "En images",
-  "{n} files, newest first": "{n} fichiers, les plus récents d’abord",
   "Photos and files": "Photos et fichiers",
   "A whole folder": "Un dossier entier",
   "Take a photo": "Prendre une photo",
-  "Copy a public link": "Copier un lien public",
   "Rename": "Renommer",
   "Details and versions": "Détails et versions",
   "Del": "Suppr",
-  "{n} files are in the trash.": "{n} fichiers sont dans la corbeille.",
   "Undo": "Annuler",
   "New name": "Nouveau nom",
   "{n} of {all} names exist here": "{n} noms sur {all} existent déjà ici",
@@ -117,11 +109,8 @@ export const french = {
   "Your storage is full": "Votre espace est plein",
   "{n} files are waiting. You need {size} more.": "{n} fichiers attendent. Il manque {size}.",
   "Sign in again to continue": "Reconnectez-vous pour continuer",
-  "You were away for more than 30 days. Nothing is lost: your uploads resume afterwards.":
-    "Vous étiez absent plus de 30 jours. Rien n’est perdu : vos envois reprendront ensuite.",
   "Code sent to {mail}": "Code envoyé à {mail}",
   "Continue": "Continuer",
-  "Move {n} files": "Déplacer {n} fichiers",
   "Move here": "Déplacer ici",
   // Preview
   "current": "actuelle",
@@ -136,32 +125,14 @@ export const french = {
   "with {n} people": "avec {n} personnes",
   "Versions": "Versions",
   // Sharing
-  "Public link": "Lien public",
-  "Anyone with this link can download the file. No account needed.":
-    "Toute personne qui a ce lien peut télécharger le fichier, sans compte.",
-  "Limits": "Limites",
-  "Ends": "Se termine",
-  "on {day}": "le {day}",
-  "never": "jamais",
-  "Password": "Mot de passe",
   "none": "aucun",
-  "Downloads": "Téléchargements",
-  "no limit": "sans limite",
-  "People": "Personnes",
-  "Invite": "Inviter",
-  "May": "Droits",
   "can read": "peut lire",
   "can change": "peut modifier",
-  "remove": "retirer",
-  "Link, ends {day}, opened {n} times": "Lien, jusqu’au {day}, ouvert {n} fois",
-  "Upload only, {size} of {limit} used": "Dépôt seul, {size} sur {limit} utilisés",
   "With me": "Avec moi",
   "By me": "Par moi",
   // Trash
   "{n} days left": "encore {n} jours",
   "Empty the trash": "Vider la corbeille",
-  "Deleted files stay here for 30 days and count as used storage: {size}.":
-    "Les fichiers supprimés restent ici 30 jours et comptent dans l’espace utilisé : {size}.",
   "Deleted permanently": "Suppression définitive",
   // Storage
   "Videos": "Vidéos",
@@ -171,34 +142,19 @@ export const french = {
   "Documents": "Documents",
   "Audio": "Audio",
   "Older versions": "Anciennes versions",
-  "{size} more": "{size} de plus",
-  "Receipt": "Reçu",
   "of {quota} used": "sur {quota} utilisés",
   "Only {size} left. Uploads stop when it is full.":
     "Il ne reste que {size}. Les envois s’arrêtent quand l’espace est plein.",
-  "Payments": "Paiements",
-  "What": "Quoi",
-  "When": "Quand",
-  "Paid with": "Payé avec",
-  "Amount": "Montant",
   // Account
   "This device": "Cet appareil",
   "Last used {when}": "Dernière utilisation : {when}",
-  "Shell on {name}": "Terminal sur {name}",
   "Sign out": "Déconnecter",
-  "Signed in with a code": "Connexion par code",
-  "Link to “{name}” made": "Lien vers « {name} » créé",
-  "{size} bought": "{size} achetés",
   "Language": "Langue",
   "Devices": "Appareils",
   "Signed out automatically after 30 days without use.": "Déconnectés d’eux-mêmes après 30 jours sans utilisation.",
-  "History": "Historique",
   "Your data": "Vos données",
-  "Download everything": "Télécharger toutes mes données",
   "Close the account": "Fermer le compte",
-  "After closing, you have 30 days to sign in and open it again. Then your files are deleted.":
-    "Après la fermeture, vous avez 30 jours pour vous reconnecter et le rouvrir. Ensuite, vos fichiers sont supprimés.",
-  // Sentences that no reference page shows
+  // Messages
   "You can read this folder, but not change it.": "Vous pouvez lire ce dossier, mais pas le modifier.",
   "“{name}” exists here already.": "« {name} » existe déjà ici.",
   "A name cannot contain “/”.": "Un nom ne peut pas contenir « / ».",
@@ -207,34 +163,16 @@ export const french = {
   "This kind of file has no preview. Download it.": "Ce type de fichier n’a pas d’aperçu. Téléchargez-le.",
   "Paused": "En pause",
   "Preparing the download": "Préparation du téléchargement",
-  "Copied": "Copié",
   "Saved": "Enregistré",
   "Renamed to “{name}”.": "Renommé en « {name} ».",
-  "{n} files moved to “{folder}”.": "{n} fichiers déplacés dans « {folder} ».",
   "You cannot move a folder into itself.": "Un dossier ne peut pas être déplacé dans lui-même.",
   "The code is no longer valid. We can send a new one.":
     "Ce code n’est plus valable. Nous pouvons en envoyer un nouveau.",
   "Too many tries. Try again in {time}.": "Trop d’essais. Réessayez dans {time}.",
-  "This address cannot join. Ask the operator for an invitation.":
-    "Cette adresse ne peut pas s’inscrire. Demandez une invitation à l’exploitant.",
   "The server is read-only for now. You can look and download.":
     "Le serveur est en lecture seule pour l’instant. Vous pouvez consulter et télécharger.",
-  "That is no MTN or Orange number in Cameroon.": "Ce n’est pas un numéro MTN ou Orange du Cameroun.",
-  "You refused on the phone. Nothing was charged.": "Vous avez refusé sur le téléphone. Rien n’a été prélevé.",
-  "The time to confirm ran out. Nothing was charged.": "Le délai de confirmation est passé. Rien n’a été prélevé.",
-  "The money arrived after all. You have {quota} now.": "L’argent est finalement arrivé. Vous avez maintenant {quota}.",
-  "The purchase was cancelled. Should money still arrive, the storage is added.":
-    "L’achat est annulé. Si l’argent arrive quand même, l’espace sera ajouté.",
-  "All {n} downloads of this link are used up.": "Les {n} téléchargements de ce lien sont épuisés.",
-  "Your files have arrived. Thank you.": "Vos fichiers sont arrivés. Merci.",
-  "{n} files exist only on {node}. Removing it loses them.":
-    "{n} fichiers n’existent que sur {node}. Si vous le retirez, ils sont perdus.",
   "Nothing is in the trash.": "La corbeille est vide.",
   "Nobody shares anything with you yet.": "Personne ne partage encore rien avec vous.",
-  "You have not bought storage yet.": "Vous n’avez pas encore acheté d’espace.",
-  "Nothing needs you. All files have all their copies.": "Rien à faire. Tous les fichiers ont toutes leurs copies.",
-  "Nothing can be stored: {n} nodes take data, {needed} are needed.":
-    "Rien ne peut être enregistré : {n} nœuds acceptent des données, il en faut {needed}.",
 
   // Of the page itself
   "No mail? Look in the spam folder.": "Pas de message ? Regardez dans les indésirables.",
@@ -255,7 +193,6 @@ export const french = {
   "Close the account?": "Fermer le compte ?",
   "You can open it again for some time, usually 30 days. Then your files are deleted.":
     "Vous pourrez le rouvrir pendant un certain temps, en général 30 jours. Ensuite, vos fichiers seront supprimés.",
-  "{browser}, {system}": "{browser}, {system}",
   "Browser": "Navigateur",
   "Shell": "Terminal",
   "Sign out all other devices": "Déconnecter tous les autres appareils",
@@ -281,7 +218,7 @@ export const french = {
   "Stop sharing": "Ne plus partager",
   "{who} can no longer open “{name}”.": "{who} ne peut plus ouvrir « {name} ».",
   "Remove “{name}” from your list?": "Retirer « {name} » de votre liste ?",
-  "Only {who} can share it with you again.": "Seule {who} pourra le partager à nouveau avec vous.",
+  "Only {who} can share it with you again.": "Pour le retrouver, il faudra que {who} le partage à nouveau.",
 
   // Uploads
   "Uploading {n} files": "Envoi de {n} fichiers",
@@ -300,15 +237,56 @@ export const french = {
   "New version": "Nouvelle version",
   "Skip": "Ignorer",
   "as above": "comme ci-dessus",
+  "See what uses your storage": "Voir ce qui occupe votre espace",
+
+  // Lists and what is done in them
+  "Sort": "Trier",
+  "A to Z": "De A à Z",
+  "Z to A": "De Z à A",
+  "Newest first": "Les plus récents d’abord",
+  "Oldest first": "Les plus anciens d’abord",
+  "Largest first": "Les plus gros d’abord",
+  "Smallest first": "Les plus petits d’abord",
+  "{n} items": "{n} éléments",
+  "Create": "Créer",
+  "Open its folder": "Ouvrir son dossier",
+  "Move {n} items": "Déplacer {n} éléments",
+  "Copy {n} items": "Copier {n} éléments",
+  "Copy here": "Copier ici",
+  "{n} items moved to “{folder}”.": "{n} éléments déplacés dans « {folder} ».",
+  "{n} items copied to “{folder}”.": "{n} éléments copiés dans « {folder} ».",
+  "This is in “{folder}” already.": "C’est déjà dans « {folder} ».",
+  "“{name}” is in the trash.": "« {name} » est dans la corbeille.",
+  "{n} items are in the trash.": "{n} éléments sont dans la corbeille.",
+  "Moved to the owner’s trash.": "Déplacé dans la corbeille du propriétaire.",
+  "Undone.": "Action annulée.",
+  "{n} failed:": "Échec pour {n} :",
+  "The download did not start. Select fewer files, or their folder.":
+    "Le téléchargement n’a pas démarré. Sélectionnez moins de fichiers, ou leur dossier.",
+  "This file or folder no longer exists.": "Ce fichier ou ce dossier n’existe plus.",
+  "The server refused this ({code}).": "Le serveur a refusé cette demande ({code}).",
+
+  // Content and versions
+  "Open the PDF": "Ouvrir le PDF",
+  "This file is empty.": "Ce fichier est vide.",
+  "These are the first {size}. Download the file to read all of it.":
+    "Voici les {size} du début. Téléchargez le fichier pour le lire en entier.",
+  "Version {n}": "Version {n}",
+  "Version {n} is the current one again.": "La version {n} est de nouveau la version actuelle.",
+  "Delete version {n}": "Supprimer la version {n}",
+  "Version {n} is deleted.": "La version {n} est supprimée.",
 } as const;
 
 export type Sentence = keyof typeof french;
 
 /** The forms for one thing, in English and French, by the sentence for several. */
 export const singular: { [S in Sentence]?: readonly [english: string, french: string] } = {
-  "{n} files are in the trash.": ["{n} file is in the trash.", "{n} fichier est dans la corbeille."],
+  "{n} items": ["{n} item", "{n} élément"],
+  "Move {n} items": ["Move {n} item", "Déplacer {n} élément"],
+  "Copy {n} items": ["Copy {n} item", "Copier {n} élément"],
+  "{n} items moved to “{folder}”.": ["{n} item moved to “{folder}”.", "{n} élément déplacé dans « {folder} »."],
+  "{n} items copied to “{folder}”.": ["{n} item copied to “{folder}”.", "{n} élément copié dans « {folder} »."],
   "{n} selected": ["{n} selected", "{n} sélectionné"],
-  "Move {n} files": ["Move {n} file", "Déplacer {n} fichier"],
   "{n} files are waiting. You need {size} more.": [
     "{n} file is waiting. You need {size} more.",
     "{n} fichier attend. Il manque {size}.",
@@ -330,5 +308,4 @@ export const singular: { [S in Sentence]?: readonly [english: string, french: st
   "{n} files uploaded": ["{n} file uploaded", "{n} fichier envoyé"],
   "{n} files were not uploaded": ["{n} file was not uploaded", "{n} fichier n’a pas été envoyé"],
   "and {n} more": ["and {n} more", "et {n} autre"],
-  "{n} files moved to “{folder}”.": ["{n} file moved to “{folder}”.", "{n} fichier déplacé dans « {folder} »."],
 };

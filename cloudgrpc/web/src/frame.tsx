@@ -1,10 +1,10 @@
 /** What surrounds every page: top bar, places, storage, notes, toasts and dialogs. */
 import type { ComponentChildren, JSX, TargetedKeyboardEvent } from "preact";
-import { useEffect, useRef } from "preact/hooks";
+import { useLayoutEffect, useRef } from "preact/hooks";
 import { Empty } from "./answers.tsx";
 import { call, isOnline, isReadOnly } from "./api.ts";
 import { Dialogs, toast, Toasts } from "./dialogs.tsx";
-import { folder } from "./entries.ts";
+import { confirmedAt, refresh } from "./browse/listing.ts";
 import { day, size, time } from "./format.ts";
 import { submitted, useWork } from "./forms.ts";
 import { Icon } from "./parts.tsx";
@@ -15,29 +15,32 @@ import { CutOffNote } from "./uploads/cut_off_note.tsx";
 import { Queue } from "./uploads/queue_view.tsx";
 import { choose, errorText, language, type Sentence, t } from "./words.ts";
 
-export { openDialog, toast } from "./dialogs.tsx";
-
 export function Frame({ children }: { children: ComponentChildren }): JSX.Element {
   const { place } = address.value;
   const closesAt = account.value?.closesAt;
   const lastPlace = useRef(place);
-  useEffect(() => {
+  useLayoutEffect(() => {
     if (place === lastPlace.current) return;
     lastPlace.current = place;
     // The new page begins at its heading, also for a screen reader.
-    const heading = document.querySelector<HTMLElement>("main h1");
+    if (document.activeElement?.closest("main, dialog")) return;
+    const heading = document.querySelector<HTMLElement>("h1");
     if (heading) heading.tabIndex = -1;
     heading?.focus({ preventScroll: true });
   }, [place]);
   return (
     <>
-      <a class="skip" href="#main">{t("Skip to the content")}</a>
-      <TopBar />
-      <Places />
-      <main class="page" id="main" tabIndex={-1}>
-        <Notes />
-        {closesAt && place !== "account" ? <Closed at={closesAt} /> : children}
-      </main>
+      {place === "preview" ? children : (
+        <>
+          <a class="skip" href="#main">{t("Skip to the content")}</a>
+          <TopBar />
+          <Places />
+          <main class="page" id="main" tabIndex={-1}>
+            <Notes />
+            {closesAt && place !== "account" ? <Closed at={closesAt} /> : children}
+          </main>
+        </>
+      )}
       <Queue />
       <Toasts />
       <Dialogs />
@@ -164,14 +167,13 @@ function Used(): JSX.Element | null {
 }
 
 function Notes(): JSX.Element {
-  const { place, parts } = address.value;
-  const isFolder = place === "files" || (place === "shared" && parts.length > 0);
+  const at = address.value.place !== "search" && confirmedAt();
   return (
     <div role="status">
       {!isOnline.value && (
         <Note icon="offline">
-          {isFolder
-            ? t("No connection. You see this folder as it was at {time}.", { time: time(folder.value.at) })
+          {at
+            ? t("No connection. You see this folder as it was at {time}.", { time: time(at) })
             : t("No connection. What you see may have changed.")}
         </Note>
       )}
@@ -206,7 +208,7 @@ export function ReopenButton(): JSX.Element {
   const reopen = async () => {
     await call("AuthService/ReopenAccount", {});
     await refreshAccount();
-    refreshStorage();
+    await Promise.all([refreshStorage(), refresh()]);
     toast(t("Your account is open again."));
   };
   return (

@@ -1,34 +1,18 @@
-/**
- * The start of the page. Where things are:
- *
- * - api.ts: `call("FileService/ListFiles", {…})`, `send(url, options)` for everything else, `ApiError`, `isOnline`,
- *   `isReadOnly`. Types of all calls: rpc_types.ts, generated from the proto. Answers leave out default values.
- * - words.ts: `t("Sentence", { n: 3 })`, `language`. New sentences go into fr.ts with their French, and into `singular`
- *   there if `n` can be 1. `errorText(error)`.
- * - format.ts: `size`, `when`, `time`, `duration`, `countdown`. kinds.ts: `kindOf(name, mime)`.
- * - router.tsx: `address`, `go`, `Link`, `pathTo(names)`.
- * - parts.tsx: `Icon`, `KindIcon`, `FileName`. dialogs.tsx: `openDialog`, `toast`, also exported by frame.tsx.
- * - session.ts: `account`, `storage`, `refreshStorage()`.
- * - entries.ts, folder.tsx, search.tsx, actions.ts: browse. uploads/: the queue, its view, and the menu of "Add".
- *   preview/, thumbnails.ts: preview.
- * - more.css: additions to the design. Tests: *_test.ts beside the module.
- *
- * `python3 scripts/page.py` builds cloudgrpc/web/static; `.venv/bin/deno check src`, `lint` and `fmt` work in cloudgrpc/web.
- */
+/** The start of the page. docs/CONTRIBUTING.md says where its parts are. */
 import { effect, untracked } from "@preact/signals";
 import { type JSX, render } from "preact";
-import { AccountPage } from "./account.tsx";
+import { AccountPage } from "./account/account.tsx";
 import { askForSignInBy, isOnline, watchConnection } from "./api.ts";
-import { refresh } from "./entries.ts";
-import { FolderPage } from "./folder.tsx";
+import { refresh, watchListing } from "./browse/listing.ts";
+import { FolderPage } from "./browse/folder.tsx";
 import { Frame, PLACE_NAMES } from "./frame.tsx";
 import { PreviewPage } from "./preview/preview.tsx";
 import { address, followHistory, type Place } from "./router.tsx";
-import { SearchPage } from "./search.tsx";
+import { SearchPage } from "./browse/search.tsx";
 import { account, isSignedIn, refreshAccount, refreshStorage } from "./session.ts";
 import { SharedPage } from "./shared.tsx";
-import { signInByDialog, SignInPage } from "./signin.tsx";
-import { StoragePage } from "./storage.tsx";
+import { signInByDialog, SignInPage } from "./account/signin.tsx";
+import { StoragePage } from "./account/storage.tsx";
 import { TrashPage } from "./trash.tsx";
 import { language, t } from "./words.ts";
 
@@ -63,11 +47,14 @@ async function look(): Promise<void> {
 askForSignInBy(signInByDialog);
 followHistory();
 watchConnection();
+watchListing();
 effect(() => {
   document.documentElement.lang = language.value;
 });
 effect(() => {
-  document.body.className = isSignedIn.value ? "app" : "alone-page";
+  document.body.className = isSignedIn.value && address.value.place !== "preview" ? "app" : "";
+});
+effect(() => {
   if (isSignedIn.value) untracked(look).catch(() => {});
 });
 effect(() => {

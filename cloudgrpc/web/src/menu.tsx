@@ -59,7 +59,7 @@ function Menu({ place, name, groups, title, close }: Props): JSX.Element {
     itemsIn(menu.current)[0]?.focus({ preventScroll: true });
   }, []);
   return (
-    <>
+    <section aria-label={name}>
       <div
         class="menu-ground"
         onClick={() => close()}
@@ -91,13 +91,13 @@ function Menu({ place, name, groups, title, close }: Props): JSX.Element {
               >
                 <Icon name={item.icon} />
                 {item.text}
-                {item.key && <kbd>{item.key}</kbd>}
+                {item.key && <kbd aria-hidden="true">{item.key}</kbd>}
               </button>
             ))}
           </Fragment>
         ))}
       </div>
-    </>
+    </section>
   );
 }
 

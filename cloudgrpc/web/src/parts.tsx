@@ -6,8 +6,19 @@ import type { Kind } from "./kinds.ts";
 export function Icon({ name, class: extra = "" }: { name: string; class?: string }): JSX.Element {
   return (
     <svg class={`icon ${extra}`} aria-hidden="true">
-      <use href={`/static/icons.svg#${name}`} />
+      {name && <use href={`/static/icons.svg#${name}`} />}
     </svg>
+  );
+}
+
+/** A button that shows only an icon. `name`: for screen readers and the mouse. */
+export function IconButton(
+  { icon, name, class: extra = "", ...rest }: JSX.IntrinsicElements["button"] & { icon: string; name: string },
+): JSX.Element {
+  return (
+    <button type="button" class={`button plain ${extra}`} aria-label={name} title={name} {...rest}>
+      <Icon name={icon} />
+    </button>
   );
 }
 

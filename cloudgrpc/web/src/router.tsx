@@ -15,12 +15,16 @@ export interface Address {
 
 const PLACES: readonly string[] = ["files", "shared", "preview", "search", "trash", "storage", "account"];
 
-export const address = signal<Address>(parse(globalThis.location?.pathname ?? "/", globalThis.location?.search ?? ""));
+/** The gateway takes this for the address of a file's bytes, but a folder may have such a name, too. */
+const DOWNLOAD = /^\/files\/[0-9a-f]{32}\/[^/]+$/;
 
-export function parse(pathname: string, search = ""): Address {
+export const address = signal<Address>(parse(globalThis.location ? location.pathname + location.search : "/"));
+
+export function parse(path: string): Address {
+  const [pathname, search] = path.split(/\?(.*)/);
   const [first = "files", ...parts] = pathname.split("/").filter(Boolean).map(decoded);
   const place = PLACES.includes(first) ? first as Place : "files";
-  return { place, parts: place === first ? parts : [], query: new URLSearchParams(search), path: pathname + search };
+  return { place, parts: place === first ? parts : [], query: new URLSearchParams(search), path };
 }
 
 function decoded(part: string): string {
@@ -33,7 +37,8 @@ function decoded(part: string): string {
 
 /** Return the address of one's own folder by its names, or of a shared one: `pathTo(names, "/shared/ID")`. */
 export function pathTo(names: string[], base = "/files"): string {
-  return names.length ? [base, ...names.map(encodeURIComponent)].join("/") : base === "/files" ? "/" : base;
+  const path = [base, ...names.map(encodeURIComponent)].join("/");
+  return path === "/files" ? "/" : DOWNLOAD.test(path) ? `${path}/` : path;
 }
 
 /** Show another address. `replace`: without an entry in the browser's history. */
@@ -45,11 +50,12 @@ export function go(path: string, options: { replace?: boolean } = {}): void {
 }
 
 function read(): void {
-  address.value = parse(location.pathname, location.search);
+  address.value = parse(location.pathname + location.search);
 }
 
 /** Follow the browser's back and forward buttons. */
 export function followHistory(): void {
+  history.scrollRestoration = "manual"; // a list does it, once it has its height
   addEventListener("popstate", read);
 }
 

@@ -125,6 +125,7 @@ export interface ListFilesRequest {
   pageSize?: number;
   pageToken?: string;
   namePrefix?: string;
+  withStamp?: boolean;
 }
 
 export interface ListFilesResponse {
@@ -132,6 +133,7 @@ export interface ListFilesResponse {
   files?: FileEntry[];
   folders?: FolderEntry[];
   nextPageToken?: string;
+  stamp?: string;
 }
 
 export interface FileEntry {

@@ -1,7 +1,7 @@
 /** What others share with the person, and what the person shares. */
 import type { JSX } from "preact";
 import { Empty, Shown, useLoaded } from "./answers.tsx";
-import { type Answers, call } from "./api.ts";
+import { type Answers, call, pages } from "./api.ts";
 import { ask, toast } from "./dialogs.tsx";
 import { when } from "./format.ts";
 import { kindOf } from "./kinds.ts";
@@ -30,24 +30,13 @@ export function SharedPage(): JSX.Element {
   );
 }
 
-/** Read all pages of a list. */
-async function all<T>(page: (pageToken: string) => Promise<[rows: T[] | undefined, next: string | undefined]>) {
-  const rows: T[] = [];
-  for (let token = "";;) {
-    const [more = [], next = ""] = await page(token);
-    rows.push(...more);
-    if (!next) return rows;
-    token = next;
-  }
-}
-
 function WithMe(): JSX.Element {
-  const shares = useLoaded(() =>
-    all<Received>(async (pageToken) => {
-      const answer = await call("FileService/GetSharedFiles", { pageSize: 1000, pageToken });
-      return [answer.sharedFiles, answer.nextPageToken];
-    })
-  );
+  const shares = useLoaded(async () => {
+    const rows: Received[] = [];
+    const listed = pages((pageToken) => call("FileService/GetSharedFiles", { pageSize: 1000, pageToken }));
+    for await (const { sharedFiles = [] } of listed) rows.push(...sharedFiles);
+    return rows;
+  });
   const leave = async ({ shareToken, filename: name = "", sharedByEmail: who = "" }: Received) => {
     const isSure = await ask({
       title: t("Remove “{name}” from your list?", { name }),
@@ -96,12 +85,12 @@ function ReceivedRow({ share, leave }: { share: Received; leave: () => void }): 
 }
 
 function ByMe(): JSX.Element {
-  const shares = useLoaded(() =>
-    all<Given>(async (pageToken) => {
-      const answer = await call("SharingService/ListShares", { pageSize: 1000, pageToken });
-      return [answer.shares, answer.nextPageToken];
-    })
-  );
+  const shares = useLoaded(async () => {
+    const rows: Given[] = [];
+    const listed = pages((pageToken) => call("SharingService/ListShares", { pageSize: 1000, pageToken }));
+    for await (const page of listed) rows.push(...page.shares ?? []);
+    return rows;
+  });
   const end = async (share: Given) => {
     const { shareToken, fileId, permission, until, sharedWithEmail: who = "" } = share;
     try {

@@ -52,7 +52,11 @@ function Names(
   return (
     <form onSubmit={submitted(({ choice }) => close({ all: choice as NameChoice, each }))}>
       <header>
-        <h2>{t("{n} of {all} names exist here", { n: taken.length, all })}</h2>
+        <h2>
+          {all > 1
+            ? t("{n} of {all} names exist here", { n: taken.length, all })
+            : t("“{name}” exists here already.", { name: taken[0] })}
+        </h2>
         <button type="button" class="button plain" aria-label={t("Close")} onClick={() => close()}>
           <Icon name="close" />
         </button>
@@ -63,13 +67,13 @@ function Names(
           {choices.map((choice, number) => (
             <label key={choice} class="choice">
               <input type="radio" name="choice" value={choice} defaultChecked={!number} />
-              <b>{texts[choice][0]}</b>
+              <b>{all > 1 ? texts[choice][0] : t(FOR_ONE[choice])}</b>
               <span />
               {texts[choice][1] && <span class="hint">{texts[choice][1]}</span>}
             </label>
           ))}
         </fieldset>
-        <details>
+        <details hidden={all === 1}>
           <summary>{t("Which ones?")}</summary>
           {hasEach
             ? <EachName names={taken.slice(0, MOST_EACH)} choices={choices} each={each} setEach={setEach} />

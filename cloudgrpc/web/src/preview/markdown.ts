@@ -1,4 +1,4 @@
-/** Read Markdown. This module is the bundle preview.js, which the page loads for the first Markdown file. */
+/** Read Markdown. This module is the bundle markdown.js, which the page loads for the first Markdown file. */
 import { Lexer, type MarkedToken, type Token, type Tokens } from "marked";
 import type { Branch, Tag, Tree } from "./tree.ts";
 

@@ -1,5 +1,5 @@
 /** The menu of "Add". */
-import { newFolder } from "../actions.ts";
+import { newFolder } from "../actions/changes.ts";
 import { type MenuItem, openMenu } from "../menu.tsx";
 import { t } from "../words.ts";
 import { chooseFiles } from "./queue.ts";

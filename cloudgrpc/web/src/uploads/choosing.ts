@@ -1,7 +1,7 @@
 /** Let a person choose files on their device. */
 import { toast } from "../dialogs.tsx";
-import { folder } from "../entries.ts";
-import { address } from "../router.tsx";
+import { listing, nameOf } from "../browse/listing.ts";
+import { parse } from "../router.tsx";
 import { t } from "../words.ts";
 import { momentName } from "./names.ts";
 import { addFiles } from "./queue.ts";
@@ -12,22 +12,23 @@ export type Kind = "files" | "folder" | "camera";
 export interface Place extends Target {
   /** What people call it. */
   name: string;
-  isWritable: boolean;
+  /** Why nothing can be added now; "" if it can. */
+  refusal: string;
 }
 
 /** Where files go that are given now: into the folder that is shown, or else into one's own. */
 export function currentPlace(): Place {
-  const { place, parts } = address.value;
-  const { id, path, names, permission } = folder.value;
-  const isFolder = place === "files" || (place === "shared" && parts.length > 0);
-  if (!isFolder) return { folderId: "", path: "/", name: t("Files"), isWritable: true };
-  return { folderId: id, path, name: names.at(-1) ?? t("Files"), isWritable: permission !== "read" };
+  const { id, path, permission, error } = listing.value;
+  if (!path || parse(path).place === "search") return { folderId: "", path: "/", name: t("Files"), refusal: "" };
+  const unknown = id === undefined && t(error ? "This folder did not open" : "The folder is opening");
+  const refusal = unknown || (permission === "read" ? t("You can read this folder, but not change it.") : "");
+  return { folderId: id ?? "", path, name: nameOf(listing.value), refusal };
 }
 
 /** Let the person choose files, a folder or a photo for the current folder. */
 export async function chooseFiles(kind: Kind): Promise<void> {
   const place = currentPlace();
-  if (!place.isWritable) return toast(t("You can read this folder, but not change it."));
+  if (place.refusal) return toast(place.refusal);
   const files = await chosen(kind);
   if (files.length) addFiles(files.map(itemOf), place);
 }

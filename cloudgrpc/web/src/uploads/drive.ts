@@ -1,5 +1,5 @@
 /** What exists in folders of the server. */
-import { type Answers, call } from "../api.ts";
+import { type Answers, call, pages } from "../api.ts";
 import { compared } from "../free_names.ts";
 import type { Drive, Existing } from "./folders.ts";
 
@@ -11,12 +11,10 @@ export const drive: Drive = {
     const found = new Map<string, Existing>();
     const prefixes = names.length > FEW ? [""] : names;
     await Promise.all(prefixes.map(async (namePrefix) => {
-      for (let pageToken = "";;) {
-        const page = await call("FileService/ListFiles", { folderId, namePrefix, pageSize: PAGE, pageToken });
-        add(page, found);
-        pageToken = page.nextPageToken ?? "";
-        if (!pageToken) return;
-      }
+      const listed = pages((pageToken) =>
+        call("FileService/ListFiles", { folderId, namePrefix, pageSize: PAGE, pageToken })
+      );
+      for await (const page of listed) add(page, found);
     }));
     return found;
   },

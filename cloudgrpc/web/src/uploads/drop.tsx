@@ -15,14 +15,12 @@ const isOver = signal(false);
 export function DropPlace(): JSX.Element | null {
   useEffect(watch, []);
   if (!isOver.value) return null;
-  const { name, isWritable } = currentPlace();
+  const { name, refusal } = currentPlace();
   return (
-    <div class="drop anywhere">
-      <Icon name={isWritable ? "upload" : "info"} />
+    <div class="drop anywhere" role="status">
+      <Icon name={refusal ? "info" : "upload"} />
       <span>
-        {isWritable
-          ? t("Drop to upload to {folder}", { folder: name })
-          : t("You can read this folder, but not change it.")}
+        {refusal || t("Drop to upload to {folder}", { folder: name })}
       </span>
     </div>
   );
@@ -33,7 +31,7 @@ function watch(): () => void {
   const over = (event: DragEvent) => {
     if (!event.dataTransfer?.types.includes("Files")) return;
     event.preventDefault();
-    event.dataTransfer.dropEffect = currentPlace().isWritable ? "copy" : "none";
+    event.dataTransfer.dropEffect = currentPlace().refusal ? "none" : "copy";
     isOver.value = true;
     // Browsers repeat this event while something is held over the page, but tell nobody when it has left.
     clearTimeout(timer);
@@ -63,7 +61,7 @@ function watch(): () => void {
 
 async function take(data: DataTransfer): Promise<void> {
   const [place, entries] = [currentPlace(), entriesOf(data)];
-  if (!place.isWritable) return toast(t("You can read this folder, but not change it."));
+  if (place.refusal) return toast(place.refusal);
   const { items, emptyFolders, unreadable } = await collect(entries);
   if (unreadable.length) toast(t("“{name}” could not be read.", { name: unreadable[0] }));
   if (items.length || emptyFolders.length) addFiles(items, place, emptyFolders);

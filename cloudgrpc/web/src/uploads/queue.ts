@@ -1,9 +1,9 @@
 /** Send files one after another, whatever page is shown. */
 import { ApiError, isOnline } from "../api.ts";
 import { toast } from "../dialogs.tsx";
-import { folder, refresh } from "../entries.ts";
+import { listing, refresh } from "../browse/listing.ts";
 import { refreshStorage } from "../session.ts";
-import { sendThumbnail } from "../thumbnails.ts";
+import { makeOfUpload } from "../thumbnails.ts";
 import { t } from "../words.ts";
 import { drive } from "./drive.ts";
 import { failureText, FileChanged, isReadable } from "./failures.ts";
@@ -23,7 +23,8 @@ import { type Batch, isActive, newUpload, type Target, type Upload, type UploadI
 export { chooseFiles } from "./choosing.ts";
 export type { Target, UploadItem };
 
-const REFRESH_MS = 1500;
+const REFRESH_MS = 300;
+const MS_PER_ENTRY = 10; // reading a long list again and again would take the line from the uploads
 const OTHER_TABS_MS = 10_000;
 
 /** Upload files into a folder. `emptyFolders`: paths of folders without files. */
@@ -108,13 +109,11 @@ async function outcomesOf(uploads: Upload[], signal: AbortSignal): Promise<(Stor
   }
 }
 
-let thumbnails: Promise<void> = Promise.resolve();
-
 function finish(upload: Upload, stored: Stored): void {
   upload.state = "done";
   upload.stored = stored;
   refreshIfShown(upload.batch);
-  thumbnails = thumbnails.then(() => sendThumbnail(upload.file, stored.fileId, stored.version)).catch(() => {});
+  makeOfUpload(upload.file, stored.fileId, stored.version);
 }
 
 /** Decide how an upload goes on after an error. */
@@ -169,9 +168,9 @@ function rest(): void {
 let refreshing = 0;
 
 function refreshIfShown({ target }: Batch): void {
-  if (refreshing || folder.peek().id !== target.folderId) return;
-  refreshing = setTimeout(() => {
+  if (refreshing || listing.peek().id !== target.folderId) return;
+  refreshing = setTimeout(async () => {
+    await refresh();
     refreshing = 0;
-    refresh();
-  }, REFRESH_MS);
+  }, REFRESH_MS + listing.peek().entries.length * MS_PER_ENTRY);
 }

@@ -5,7 +5,7 @@ import { useEffect } from "preact/hooks";
 import { isOnline } from "../api.ts";
 import { duration, size } from "../format.ts";
 import { kindOf } from "../kinds.ts";
-import { FileName, Icon, KindIcon } from "../parts.tsx";
+import { FileName, Icon, IconButton, KindIcon } from "../parts.tsx";
 import { Link } from "../router.tsx";
 import { storage } from "../session.ts";
 import { language, type Sentence, t } from "../words.ts";
@@ -14,7 +14,7 @@ import { DropPlace } from "./drop.tsx";
 import { failureText } from "./failures.ts";
 import { changed, listed, pace, said, speed } from "./list.ts";
 import { summarize, type Summary, worthSeeing } from "./summary.ts";
-import type { Upload } from "./upload.ts";
+import type { State, Upload } from "./upload.ts";
 import { watchUploads } from "./watching.ts";
 
 const MOST_ROWS = 60;
@@ -27,7 +27,8 @@ export function Queue(): JSX.Element {
   return (
     <>
       <p class="sr" role="status">{said.value}</p>
-      {changed.value >= 0 && listed().length > 0 && <List uploads={listed()} />}
+      {/* Uploads change in place, and a component is drawn again only if its properties differ. */}
+      {changed.value >= 0 && listed().length > 0 && <List uploads={[...listed()]} />}
       <DropPlace />
     </>
   );
@@ -52,10 +53,12 @@ function List({ uploads }: { uploads: readonly Upload[] }): JSX.Element {
           <Icon name="down" />
         </button>
       </header>
-      {sum.full > 0 && !sum.active && <Link class="button main wide" href="/storage">{t("Buy storage")}</Link>}
+      {sum.full > 0 && !sum.active && (
+        <Link class="button main wide" href="/storage">{t("See what uses your storage")}</Link>
+      )}
       {sum.done < sum.all && <Stitches kept={sum.kept} sent={sum.sent} isWaiting={!sum.active} />}
-      <ul>
-        {rows.map((upload) => <Row key={upload.id} upload={upload} />)}
+      <ul tabIndex={0} aria-label={t("Uploads")}>
+        {rows.map((upload) => <Row key={upload.id} upload={upload} state={upload.state} text={stateText(upload)} />)}
         {uploads.length > rows.length && (
           <li class="rest">
             <small>{t("and {n} more", { n: uploads.length - rows.length })}</small>
@@ -124,15 +127,11 @@ function ForAll({ sum, uploads }: { sum: Summary; uploads: readonly Upload[] }):
 function Act(
   { icon, name, of, onClick }: { icon: string; name: Sentence; of?: string; onClick: () => void },
 ): JSX.Element {
-  return (
-    <button type="button" class="button plain" aria-label={of ? `${t(name)}: ${of}` : t(name)} onClick={onClick}>
-      <Icon name={icon} />
-    </button>
-  );
+  return <IconButton icon={icon} name={of ? `${t(name)}: ${of}` : t(name)} onClick={onClick} />;
 }
 
-function Row({ upload }: { upload: Upload }): JSX.Element {
-  const { name, file, state, kept, sent } = upload;
+function Row({ upload, state, text }: { upload: Upload; state: State; text: string }): JSX.Element {
+  const { name, file, kept, sent } = upload;
   const isPart = state !== "done" && (kept > 0 || sent > 0);
   return (
     <li>
@@ -142,10 +141,10 @@ function Row({ upload }: { upload: Upload }): JSX.Element {
           <FileName name={name} />
         </span>
         {isPart && <Stitches kept={kept / file.size} sent={sent / file.size} name={name} />}
-        <small class={state === "failed" ? "error" : ""}>{stateText(upload)}</small>
+        <small class={state === "failed" ? "error" : ""}>{text}</small>
       </div>
       <span class="acts">
-        <RowActs upload={upload} />
+        <RowActs upload={upload} state={state} />
       </span>
     </li>
   );
@@ -161,8 +160,8 @@ function stateText({ state, kept, sent, file, error }: Upload): string {
   return state === "running" && sent ? done : t("Waiting");
 }
 
-function RowActs({ upload }: { upload: Upload }): JSX.Element {
-  const { state, name } = upload;
+function RowActs({ upload, state }: { upload: Upload; state: State }): JSX.Element {
+  const { name } = upload;
   if (state === "done") {
     return (
       <span class="button plain ok" aria-hidden="true">

@@ -1,5 +1,5 @@
 /** Send many tiny files with one request: a thousand requests take a minute, and these take seconds. */
-import { ApiError, send } from "../api.ts";
+import { type Answers, ApiError, bodyOf, send } from "../api.ts";
 import { FileChanged } from "./failures.ts";
 import { pace, speed } from "./list.ts";
 import { folderOf } from "./names.ts";
@@ -42,13 +42,13 @@ export async function sendTogether(uploads: Upload[], signal: AbortSignal): Prom
     body: JSON.stringify({ files }),
     signal,
   });
-  const { outcomes = [] } = answer ? await answer.json() : {};
+  const { outcomes = [] } = answer ? await bodyOf<Answers["FileService/UploadFiles"]>(answer) : {};
   const bytes = uploads.reduce((sum, { file }) => sum + file.size, 0);
   speed.add(bytes);
   pace.add(bytes + uploads.length * FILE_COST);
   return packed.map((each) => {
     if (each instanceof Error) return each;
-    const { errorCode, message, fileId, version } = outcomes.shift() ?? {};
+    const { errorCode, message = "", fileId, version = 1 } = outcomes.shift() ?? {};
     return fileId ? { fileId, version } : new ApiError(errorCode || "internal", message);
   });
 }

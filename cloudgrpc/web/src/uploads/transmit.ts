@@ -1,5 +1,5 @@
 /** Requests with a body whose progress can be watched, which `fetch` cannot do. */
-import { ApiError, errorOf, isOnline, send, signInAgain } from "../api.ts";
+import { ApiError, errorOf, isOnline, lostLine, send, signInAgain } from "../api.ts";
 import type { Transmit } from "./tus.ts";
 
 const SILENCE_MS = 60_000; // a line that moves nothing for this long is dead
@@ -51,7 +51,7 @@ function transmit(
       isOnline.value = true;
       resolve(responseOf(request));
     };
-    request.onerror = request.onabort = () => reject(signal.aborted ? signal.reason : lost());
+    request.onerror = request.onabort = () => reject(signal.aborted ? signal.reason : lostLine());
     request.onloadend = () => {
       clearTimeout(timer);
       signal.removeEventListener("abort", stop);
@@ -60,10 +60,6 @@ function transmit(
     expect(SILENCE_MS);
     request.send(body);
   });
-}
-
-function lost(): ApiError {
-  return new ApiError("gateway_unreachable", "The server did not answer.", {}, 0, true);
 }
 
 function responseOf(request: XMLHttpRequest): Response {

@@ -11,18 +11,16 @@ export interface View {
 export type Piece = { row: number } | { gap: number };
 export type Range = readonly [first: number, end: number];
 
-/** Up to this many rows are always drawn, so that the browser's own search finds them. */
+/** Up to this many entries are always drawn, so that the browser's own search finds them. */
 export const FEW = 150;
-const STEP = 8; // the range changes only every few rows, so that most of the scrolling changes nothing
+const MARGIN = .25;
 
-/** Return the rows to draw: those in view, and half as many above and below. */
-export function rowsInView({ top, height, rowHeight, count }: View): Range {
-  if (count <= FEW) return [0, count];
-  const margin = height / 2;
-  const first = Math.floor((top - margin) / rowHeight / STEP) * STEP;
-  const end = Math.ceil((top + height + margin) / rowHeight / STEP) * STEP;
-  const last = Math.min(count, Math.max(end, STEP));
-  return [Math.max(0, Math.min(first, count - STEP)), last];
+/** Return the rows to draw: those in view, and some above and below. `columns`: entries in a row. */
+export function rowsInView({ top, height, rowHeight, count }: View, columns = 1): Range {
+  if (count * columns <= FEW) return [0, count];
+  const first = Math.floor((top - height * MARGIN) / rowHeight);
+  const end = Math.ceil((top + height * (1 + MARGIN)) / rowHeight);
+  return [Math.max(0, Math.min(first, count - 1)), Math.min(count, Math.max(end, 1))];
 }
 
 /** Return the rows of a range and the gaps around it. The row with the focus is always there. */

@@ -1,15 +1,15 @@
 /** Sign-in and enrolment by a mailed code: as a page, and as a dialog when a session ends in the middle. */
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { ApiError, call } from "./api.ts";
+import { ApiError, call } from "../api.ts";
 import { CodeField, FieldError, NewCode, sendCode } from "./code_form.tsx";
-import { openDialog } from "./dialogs.tsx";
-import { size } from "./format.ts";
-import { submitted, useWork } from "./forms.ts";
-import { Brand, LanguageSwitch } from "./frame.tsx";
-import { Filled } from "./parts.tsx";
-import { account, isSignedIn, signOut, start } from "./session.ts";
-import { t } from "./words.ts";
+import { openDialog } from "../dialogs.tsx";
+import { size } from "../format.ts";
+import { submitted, useWork } from "../forms.ts";
+import { Brand, LanguageSwitch } from "../frame.tsx";
+import { Filled } from "../parts.tsx";
+import { account, isSignedIn, signOut, start } from "../session.ts";
+import { t } from "../words.ts";
 
 const STAYS = "stay-signed-in";
 

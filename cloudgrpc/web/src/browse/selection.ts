@@ -15,6 +15,8 @@ const NOBODY: ReadonlySet<string> = new Set();
 export const NOTHING: Selection = { picked: NOBODY, current: "", anchor: "", before: NOBODY };
 
 export const selection = signal(NOTHING);
+/** The entry whose name is being edited. */
+export const renaming = signal("");
 
 /** Select one, and nothing else. */
 export function only(id: string): Selection {

@@ -1,14 +1,14 @@
 /** How much storage is used, and by what. */
 import type { JSX } from "preact";
 import { useEffect } from "preact/hooks";
-import { Shown, useLoaded } from "./answers.tsx";
-import { type Answers, call } from "./api.ts";
-import { size } from "./format.ts";
-import { type Kind, kindOf } from "./kinds.ts";
-import { Icon, KindIcon } from "./parts.tsx";
-import { Link } from "./router.tsx";
-import { refreshStorage, storage } from "./session.ts";
-import { type Sentence, t } from "./words.ts";
+import { Shown, useLoaded } from "../answers.tsx";
+import { type Answers, call } from "../api.ts";
+import { size } from "../format.ts";
+import { type Kind, kindOf } from "../kinds.ts";
+import { Icon, KindIcon } from "../parts.tsx";
+import { Link } from "../router.tsx";
+import { refreshStorage, storage } from "../session.ts";
+import { type Sentence, t } from "../words.ts";
 
 type Usage = Answers["StorageService/GetStorageUsage"];
 

@@ -1,6 +1,6 @@
 /** The order of files and folders in a list. */
-import type { Entry } from "./entries.ts";
-import type { Language } from "./words.ts";
+import type { Entry } from "../entries.ts";
+import type { Language } from "../words.ts";
 
 export type Column = "name" | "changed" | "size";
 export interface Order {
@@ -61,8 +61,8 @@ export function ordered(byName: Entry[], { column, isDown }: Order): Entry[] {
 }
 
 function sorted(byName: Entry[], { column, isDown }: Order): Entry[] {
-  if (column === "name") return isDown ? byName.toReversed() : byName;
+  if (column === "name") return isDown ? [...byName].reverse() : byName;
   const value = column === "size" ? (entry: Entry) => entry.size : (entry: Entry) => entry.modifiedAt.getTime();
   const sign = isDown ? -1 : 1;
-  return byName.toSorted((one, other) => sign * (value(one) - value(other)));
+  return [...byName].sort((one, other) => sign * (value(one) - value(other)));
 }

@@ -1,10 +1,10 @@
 /** The field for a mailed code, and asking for a new one. Used to sign in and to close an account. */
 import type { JSX, TargetedClipboardEvent } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
-import { ApiError, call } from "./api.ts";
-import { countdown } from "./format.ts";
-import { Icon } from "./parts.tsx";
-import { errorText, t } from "./words.ts";
+import { ApiError, call } from "../api.ts";
+import { countdown } from "../format.ts";
+import { Icon } from "../parts.tsx";
+import { errorText, t } from "../words.ts";
 
 /** The gateway sends the next code after this time, unless it says otherwise. */
 const RESEND_S = 30;
@@ -15,7 +15,7 @@ export async function sendCode(email: string): Promise<number> {
     await call("AuthService/SendOTP", { email });
     return Date.now() + RESEND_S * 1000;
   } catch (error) {
-    if (!(error instanceof ApiError) || error.code !== "too_many_codes") throw error;
+    if (!(error instanceof ApiError) || error.code !== "too_many_codes" || error.retryAfterS > RESEND_S) throw error;
     return Date.now() + Number(error.facts.seconds ?? RESEND_S) * 1000;
   }
 }

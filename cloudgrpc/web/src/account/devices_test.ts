@@ -1,5 +1,5 @@
 import { deviceName } from "./devices.ts";
-import { assertEquals } from "./testing.ts";
+import { assertEquals } from "../testing.ts";
 
 Deno.test("a device is named by its browser and system, also when the gateway kept only 100 letters", () => {
   const agents = {

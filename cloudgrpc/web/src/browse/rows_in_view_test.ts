@@ -1,11 +1,11 @@
 import { pieces, rowsInView } from "./rows_in_view.ts";
-import { assertEquals } from "./testing.ts";
+import { assertEquals } from "../testing.ts";
 
 const view = { height: 800, rowHeight: 40, count: 10_000 };
 
 Deno.test("the rows in view are drawn, with some above and below", () => {
   const [first, end] = rowsInView({ ...view, top: 40_000 });
-  assertEquals([first <= 990, end >= 1030, end - first < 60], [true, true, true]);
+  assertEquals([first < 1000, end > 1020, end - first < 60], [true, true, true]);
   assertEquals(rowsInView({ ...view, top: 0 })[0], 0);
   assertEquals(rowsInView({ ...view, top: 400_000 })[1], 10_000);
 });

@@ -1,17 +1,17 @@
 /** The person's account: name, language, devices, and closing it. */
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { Shown, useLoaded } from "./answers.tsx";
-import { type Answers, call } from "./api.ts";
+import { Shown, useLoaded } from "../answers.tsx";
+import { type Answers, call } from "../api.ts";
 import { CodeField, NewCode, sendCode } from "./code_form.tsx";
 import { deviceName, isPhone } from "./devices.ts";
-import { openDialog, toast } from "./dialogs.tsx";
-import { day, when } from "./format.ts";
-import { submitted, useWork } from "./forms.ts";
-import { ReopenButton } from "./frame.tsx";
-import { Icon } from "./parts.tsx";
-import { account, refreshAccount, signOut } from "./session.ts";
-import { choose, errorText, type Language, language, t } from "./words.ts";
+import { openDialog, toast } from "../dialogs.tsx";
+import { day, when } from "../format.ts";
+import { submitted, useWork } from "../forms.ts";
+import { ReopenButton } from "../frame.tsx";
+import { Icon } from "../parts.tsx";
+import { account, refreshAccount, signOut } from "../session.ts";
+import { choose, errorText, type Language, language, t } from "../words.ts";
 
 export function AccountPage(): JSX.Element {
   return (
