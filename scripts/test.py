@@ -133,7 +133,7 @@ def build_executable() -> Counter[str]:
 
 def run_pytest(words: list[str], folder: Path) -> Counter[str]:
     report = folder / "report.xml"
-    command = [str(environment.PYTHON), "-m", "pytest", f"--junitxml={report}", "--durations=25", *words]
+    command = [str(environment.PYTHON), "-m", "pytest", f"--junitxml={report}", "--durations=25", "-rfEs", *words]
     exit_code = _wait(subprocess.Popen(command, cwd=ROOT, env=environment.tool_environment()))
     results = read_report(report)
     # A bad exit code without a failed test is a failure, too: pytest found no test, got a wrong argument, or crashed.

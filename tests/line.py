@@ -43,6 +43,14 @@ class Line:
         for each in self._sockets:
             each.close()
 
+    def cut(self) -> None:
+        """End all connections and lose what was paused. New connections work."""
+        for each in list(self._sockets):
+            with suppress(OSError):
+                each.shutdown(socket.SHUT_RDWR)
+        for way in (self.up, self.down):
+            way.release()
+
     def wait_idle(self) -> None:
         """Wait until all connections have ended and all their bytes were forwarded."""
         for pump in self._pumps:

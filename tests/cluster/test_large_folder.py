@@ -3,18 +3,15 @@
 from __future__ import annotations
 
 import re
-import sqlite3
 import time
-from contextlib import closing
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import pytest
-from psycopg2.extras import execute_values
 
-from cloudgrpc.meta.models import new_id
 from cloudgrpc.pb import cloud_storage_pb2 as pb
+from large_folder import FILE_BYTES, fill
 from user import CALL_S
 
 if TYPE_CHECKING:
@@ -26,7 +23,6 @@ if TYPE_CHECKING:
 pytestmark = [pytest.mark.soak, pytest.mark.timeout(1200)]
 
 FEW, MANY = 1_000, 100_000
-FILE_BYTES = 10
 PAGE = 1000
 BEST_OF = 5
 BY_PAGE = [
@@ -38,13 +34,6 @@ BY_PAGE = [
     "to the trash",
 ]
 SLACK_MS = 10.0  # milliseconds that a busy machine may add to any call
-
-TABLES = {
-    "entry": "entry_id account_id parent_id kind name name_key version_id created_at modified_at",
-    "version": "version_id entry_id number size_bytes digest mime_type created_at",
-    "chunk": "chunk_id length checksum created_at",
-    "extent": "version_id position chunk_id length",
-}
 
 
 @dataclass
@@ -144,29 +133,6 @@ def measure(cluster: Cluster, name: str, count: int) -> tuple[Figures, float]:
 def left(cluster: Cluster, user: User) -> int:
     ((count,),) = cluster.rows(f"SELECT count(*) FROM entry WHERE account_id = '{user.user_id}' AND kind = 'file'")
     return int(count)
-
-
-def fill(cluster: Cluster, user: User, folder: str, count: int) -> None:
-    """Insert the rows of this many uploaded files into the database. No node has their chunks."""
-    ids = [(new_id(), new_id(), new_id(), f"file{number:06}.jpg") for number in range(count)]
-    rows: dict[str, list[tuple[Any, ...]]] = {
-        "entry": [(e, user.user_id, folder, "file", name, name, v, 1, 1) for e, v, _, name in ids],
-        "version": [(v, e, 1, FILE_BYTES, "blake3:00", "image/jpeg", 1) for e, v, _, _ in ids],
-        "chunk": [(c, FILE_BYTES, "", 1) for _, _, c, _ in ids],
-        "extent": [(v, 0, c, FILE_BYTES) for _, v, c, _ in ids],
-    }
-    place = cluster.data / "metadata.sqlite3"
-    writable = cluster._connect() if cluster.database else sqlite3.connect(place, timeout=60)
-    with closing(writable) as connection, connection, closing(connection.cursor()) as cursor:
-        for table, columns in TABLES.items():
-            into = f"INSERT INTO {table} ({', '.join(columns.split())}) VALUES"
-            if cluster.database:
-                execute_values(cursor, f"{into} %s", rows[table], page_size=1000)
-            else:
-                cursor.executemany(f"{into} ({', '.join('?' * len(columns.split()))})", rows[table])
-        if cluster.database:
-            cursor.execute("ANALYZE")  # PostgreSQL would do this itself after a while
-        cursor.execute(f"UPDATE account SET used_bytes = {count * FILE_BYTES} WHERE account_id = '{user.user_id}'")
 
 
 def peak_mib(cluster: Cluster) -> float:

@@ -1,0 +1,43 @@
+"""A real browser for the tests of the page."""
+
+from __future__ import annotations
+
+import os
+
+import pytest
+
+from service.files_fixture import someone
+from tab import MISSING, Tab, find_chromium, launched
+
+
+# Not for the session: Playwright's event loop would be in the way of every later `asyncio.run`.
+@pytest.fixture(scope="module")
+def chromium():
+    if not find_chromium():
+        (pytest.fail if os.environ.get("CI") else pytest.skip)(MISSING)
+    with launched() as browser:
+        yield browser
+
+
+@pytest.fixture
+def user(calm):
+    return someone(calm)
+
+
+@pytest.fixture
+def visit(chromium):
+    """A function that opens the page: `visit(user, "/trash", "phone", "fr")`, or `visit(cluster)` as a stranger."""
+    tabs = []
+
+    def open_tab(who, path="/", *how, **options):
+        tab = Tab(chromium, getattr(who, "cluster", who), *how, **options)
+        tabs.append(tab)
+        if who is not tab.cluster:
+            tab.sign_in_as(who)
+        tab.page.goto(path)
+        return tab
+
+    yield open_tab
+    for tab in tabs:
+        tab.context.close()
+    assert not [fault for tab in tabs for fault in tab.faults]

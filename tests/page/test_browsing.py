@@ -1,0 +1,232 @@
+"""Browse, select and change files in a real browser."""
+
+from __future__ import annotations
+
+import zipfile
+
+import pytest
+from playwright.sync_api import expect
+
+from cluster_harness import CALM
+from large_folder import fill
+from program import free_port
+from service.files_fixture import someone
+from user import refused, small_file
+
+
+def store(user, *names, folder=""):
+    files = [small_file(name, name.encode(), folder=folder) for name in names]
+    return [outcome.file_id for outcome in user.upload_small(*files)]
+
+
+def test_folders_of_every_name_have_an_address_and_stay_text(visit, user):
+    names = ["0" * 32, "<img src=x onerror=alert(1)>", "javascript:alert(1)", "50% #1?&+ [été] \\ مرحبا 📷"]
+    folder = ""
+    for name in names:
+        folder = user.mkdir(name, folder)
+    tab = visit(user)
+    for name in names:
+        tab.link(name).click()
+        tab.page.reload()
+        expect(tab.page.locator("h1")).to_have_text(name)
+    tab.sees("This folder is empty")
+    tab.page.go_back()
+    tab.lists(names[3])
+    tab.link(names[0]).click()
+    tab.lists(names[1])
+    tab.search("[été]")
+    tab.lists(names[3])
+
+
+def test_the_list_follows_what_another_device_does(visit, user):
+    folder = user.mkdir("Trip")
+    tab = visit(user, "/files/Trip")
+    tab.sees("This folder is empty")
+    store(user, "a", folder=folder)
+    user.move(folder, name="Kribi")
+    expect(tab.page).to_have_url("/files/Kribi")
+    tab.lists("a")
+    user.delete(folder)
+    tab.sees("This file or folder no longer exists.")
+
+
+def test_a_mouse_sorts_selects_and_drags(visit, user):
+    folder = user.mkdir("z")
+    store(user, "f10", "f2", "éléphant", "a")
+    tab = visit(user)
+    tab.lists("z", "a", "éléphant", "f2", "f10")
+    tab.press("Size")
+    tab.lists("z", "éléphant", "f10", "f2", "a")
+    tab.row("éléphant").click()
+    tab.link("a").click(modifiers=["Shift"])
+    tab.link("f10").click(modifiers=["ControlOrMeta"])
+    tab.row("a").get_by_role("checkbox").click()
+    tab.has_selected("éléphant", "f2")
+    tab.row("f2").drag_to(tab.row("z"))
+    tab.lists("z", "f10", "a")
+    assert user.names(folder) == ["f2", "éléphant"]
+    tab.row("z").dblclick()
+    tab.row("f2").drag_to(tab.link("Files"))
+    tab.lists("éléphant")
+    tab.press("Undo")
+    tab.row("f2").click(button="right")
+    name, saved = tab.download(lambda: tab.press("Download", "menuitem"))
+    assert (name, saved.read_bytes()) == ("f2", b"f2")
+
+
+def test_the_keyboard_alone_does_it(visit, user):
+    store(user, "a.txt", "b.txt", "c.txt", "d.txt", folder=user.mkdir("docs"))
+    tab = visit(user)
+    expect(tab.row("docs")).to_be_focused()
+    tab.keys("Enter")
+    expect(tab.row("a.txt")).to_be_focused()
+    tab.keys("Control+a")
+    tab.has_selected("a.txt", "b.txt", "c.txt", "d.txt")
+    tab.keys("Escape", "b", "Space", "Shift+ArrowDown", "Delete")
+    tab.lists("a.txt", "d.txt")
+    expect(tab.row("d.txt")).to_be_focused()
+    tab.keys("F2", "x", "Escape", "F2", "a", "Enter")
+    tab.sees("“a.txt” exists here already.")
+    tab.keys("z", "Enter")
+    expect(tab.row("az.txt")).to_be_focused()
+    tab.keys("Shift+F10", "m", "Enter")
+    tab.sees("Move 1 item")
+    tab.keys("Escape")
+    expect(tab.row("az.txt")).to_be_focused()
+    tab.keys("Enter")
+    expect(tab.page.locator("pre")).to_have_text("d.txt")
+    tab.keys("ArrowLeft")
+    expect(tab.page.locator("pre")).to_have_text("a.txt")
+    tab.keys("Escape")
+    expect(tab.row("a.txt")).to_be_focused()
+
+
+def test_a_finger_selects_by_a_long_press_then_moves_and_copies(visit, user):
+    folder = user.mkdir("z")
+    store(user, "a.txt", folder=folder)
+    store(user, "a.txt", "b.txt", "c.txt")
+    tab = visit(user, "/", "phone")
+    box = tab.link("a.txt").bounding_box()
+    finger = {"x": box["x"] + 20, "y": box["y"] + 20}
+    tab.devtools.send("Input.dispatchTouchEvent", {"type": "touchStart", "touchPoints": [finger]})
+    tab.has_selected("a.txt")
+    tab.devtools.send("Input.dispatchTouchEvent", {"type": "touchEnd", "touchPoints": []})
+    tab.link("b.txt").tap()
+    tab.has_selected("a.txt", "b.txt")
+    tab.press("Move")
+    tab.press("z")
+    tab.press("Move here")
+    tab.sees("1 of 2 names exists here")
+    tab.press("Move")
+    tab.lists("z", "c.txt")
+    assert user.names(folder) == ["a (2).txt", "a.txt", "b.txt"]
+    tab.menu("c.txt", "Copy")
+    tab.press("Copy here")
+    tab.lists("z", "c (2).txt", "c.txt")
+    tab.press("Add")
+    tab.press("New folder", "menuitem")
+    tab.page.keyboard.type("y/\n")
+    tab.sees("A name cannot contain “/”.")
+    tab.keys("Backspace", "Enter")
+    tab.lists("y", "z", "c (2).txt", "c.txt")
+
+
+def test_a_selection_too_long_for_an_address_arrives_as_zip(visit, user):
+    names = [f"{number:03}" for number in range(110)]
+    store(user, *names[:55])
+    store(user, *names[55:])
+    tab = visit(user)
+    tab.field("Select all").click()
+    tab.link("000").click(modifiers=["ControlOrMeta"])
+    with zipfile.ZipFile(tab.download(lambda: tab.press("Download"))[1]) as archive:
+        assert sorted(archive.namelist()) == names[1:]
+
+
+def test_what_others_share_is_found_and_offers_only_what_is_allowed(visit, user):
+    owner = someone(user.cluster)
+    folder = owner.mkdir("Club", owner.mkdir("Private"))
+    store(owner, "dues.txt", folder=owner.mkdir("2026", folder))
+    owner.share(folder, user.email)
+    tab = visit(user, "/search?q=dues")
+    tab.menu("dues.txt", "Open its folder")
+    expect(tab.page.locator(".crumbs li")).to_have_text(["Shared", "Club", "2026"])
+    tab.press("More for dues.txt")
+    expect(tab.page.get_by_role("menuitem")).to_have_text(["Download", "Copy", "Details and versions", "Select all"])
+    tab.press("Copy", "menuitem")
+    tab.press("Copy here")
+    tab.sees("1 item copied to “Files”.")
+    assert user.names() == ["dues.txt"]
+
+
+def test_of_ten_thousand_files_only_those_in_view_are_drawn(visit, make_cluster):
+    user = someone(make_cluster(nodes=1, web_port=free_port(), **CALM))
+    fill(user.cluster, user, user.mkdir("big"), 10_000)
+    tab = visit(user, "/files/big")
+    expect(tab.page.get_by_role("grid")).to_have_attribute("aria-rowcount", "10001")
+    tab.page.evaluate("scrollTo(0, document.body.scrollHeight / 2)")
+    expect(tab.row("file005005.jpg")).to_be_in_viewport()
+    tab.press("Trash", "link")
+    tab.page.go_back()
+    expect(tab.row("file005005.jpg")).to_be_in_viewport()
+    tab.keys("End")
+    expect(tab.row("file009990.jpg")).to_be_in_viewport()
+    assert tab.page.locator("[data-id]").count() < 100
+    tab.press("As pictures")
+    tab.page.evaluate("scrollTo(0, document.body.scrollHeight)")
+    expect(tab.row("file009990.jpg")).to_be_in_viewport()
+    assert tab.page.locator("[data-id]").count() < 100
+
+
+@pytest.mark.parametrize(("screen", "language", "scheme"), [("desktop", "fr", "dark"), ("phone", "en", "light")])
+def test_every_place_is_accessible(visit, user, screen, language, scheme):
+    kept, deleted = store(user, "a" * 200 + ".pdf", "old.txt")
+    user.share(kept, "friend@example.org")
+    user.delete(deleted)
+    user.delete(*store(user, "b" * 200))
+    tab = visit(user, "/storage", screen, language, color_scheme=scheme)
+    places = {
+        "/storage": "Older versions",
+        "/account": "This device",
+        "/shared?by=me": "Stop sharing",
+        "/trash": "Empty the trash",
+    }
+    for path, sentence in places.items():
+        tab.page.goto(path)
+        tab.sees(sentence)
+        tab.is_accessible()
+    tab.press("Restore")
+    tab.sees("Restored to “{folder}”.", folder=tab.say("Files"))
+    tab.press("Files", "link")
+    tab.press("Select {name}", "checkbox", name="old.txt")
+    tab.is_accessible()
+    tab.press("As pictures")
+    tab.press("More")
+    tab.is_accessible()
+    tab.press("Move", "menuitem")
+    tab.is_accessible()
+
+
+def test_the_chosen_language_stays_and_the_page_can_be_installed(visit, calm):
+    tab = visit(calm, "/", "phone")
+    tab.press("Français")
+    tab.page.reload()
+    tab.sees("Recevoir un code")
+    obstacles = tab.devtools.send("Page.getInstallabilityErrors")["installabilityErrors"]
+    assert {one["errorId"] for one in obstacles} <= {"in-incognito"}
+    manifest = tab.context.request.get("/manifest.webmanifest").json()
+    assert (manifest["display"], manifest["start_url"]) == ("standalone", "/")
+    for icon in manifest["icons"]:
+        assert tab.context.request.get(icon["src"]).headers["content-type"].startswith("image/")
+
+
+def test_another_device_is_signed_out_and_then_this_one(visit, user):
+    other = user.cluster.login(user.email)
+    tab = visit(user, "/account")
+    devices = tab.page.locator(".items > li")
+    devices.filter(has_not_text="This device").get_by_role("button").click()
+    expect(devices).to_have_count(1)
+    devices.get_by_role("button").click()
+    tab.sees("Send me a code")
+    for ended in (other, user):
+        with refused("UNAUTHENTICATED"):
+            ended.ls()

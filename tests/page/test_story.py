@@ -1,0 +1,128 @@
+"""A new customer's first day, on a phone and on a desktop, in both languages, and behind the manual's proxy."""
+
+from __future__ import annotations
+
+import os
+import random
+import re
+import shutil
+import socket
+import subprocess
+import zipfile
+
+import pytest
+from playwright.sync_api import expect
+
+from cluster_harness import CALM
+from program import HOST, ROOT, free_port
+from service.files_fixture import CHUNK, content
+
+FILES = 1000
+
+
+@pytest.mark.timeout(300)
+@pytest.mark.parametrize(
+    ("screen", "language", "scheme"),
+    [
+        ("phone", "fr", "dark"),
+        ("desktop", "en", "light"),
+        pytest.param("phone", "en", "light", marks=pytest.mark.soak),
+        pytest.param("desktop", "fr", "dark", marks=pytest.mark.soak),
+    ],
+)
+def test_a_folder_goes_up_through_a_crash_and_comes_back_equal(visit, make_cluster, tmp_path, screen, language, scheme):
+    files = {f"Boutique/Mois {n % 12}/reçu {n}.bin": random.Random(n).randbytes(n) for n in range(FILES - 1)}
+    files["Boutique/Clés/Notes.md"] = "# Dépenses\n\nLoyer: **45 000 XAF**\n".encode()
+    for name, data in files.items():
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / name).write_bytes(data)
+    cluster = make_cluster(nodes=2, web_port=free_port(), **CALM)
+    tab = visit(cluster, "/", screen, language, color_scheme=scheme)
+    tab.is_accessible()
+    tab.enrol("aicha@example.org")
+    tab.is_accessible()
+
+    def stored():
+        return cluster.rows("SELECT count(*) FROM version")[0][0]
+
+    tab.slow_down(300, 1.6e6)
+    tab.give(tmp_path / "Boutique")
+    cluster.wait(lambda: stored() > 100)
+    cluster.kill_gateway()
+    assert stored() < FILES
+    tab.sees("Uploads wait for the connection")
+    cluster.start_gateway(ready=False)
+    tab.is_accessible()
+    tab.sees("{n} files uploaded", n="1,000" if language == "en" else "1\u202f000")
+    assert stored() == FILES
+    tab.slow_down(0, 0)
+    tab.press("Close")
+
+    tab.search("notes")
+    tab.lists("Notes.md")
+    tab.touch(tab.link("Notes.md"))
+    expect(tab.page.get_by_role("heading", name="Dépenses")).to_be_visible()
+    tab.is_accessible()
+    tab.touch(tab.page.get_by_role("link", name="Clés"))
+    tab.menu("Notes.md", "Rename")
+    tab.page.keyboard.type("Dépenses\n")
+    tab.lists("Dépenses.md")
+    tab.menu("Dépenses.md", "Delete")
+    tab.sees("This folder is empty")
+    tab.press("Undo")
+    tab.lists("Dépenses.md")
+    tab.is_accessible()
+
+    tab.page.goto("/")
+    name, saved = tab.download(lambda: tab.menu("Boutique", "Download"))
+    files["Boutique/Clés/Dépenses.md"] = files.pop("Boutique/Clés/Notes.md")
+    with zipfile.ZipFile(saved) as archive:
+        assert {one.filename: archive.read(one) for one in archive.infolist() if not one.is_dir()} == files
+    assert name == "Boutique.zip"
+
+
+@pytest.fixture
+def proxied(make_cluster, tmp_path):
+    """A cluster behind nginx with the configuration of docs/web.md."""
+    nginx = shutil.which("nginx") or shutil.which("/usr/sbin/nginx")
+    if not nginx:
+        (pytest.fail if os.environ.get("CI") else pytest.skip)("needs nginx (Debian: apt install nginx-light)")
+    inner, outer = free_port(), free_port()
+    cluster = make_cluster(
+        nodes=2, web_port=inner, web_public_url=f"https://{HOST}:{outer}", gateway_behind_proxy=True, **CALM
+    )
+    certify = "openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=drive -keyout privkey.pem -out fullchain.pem"
+    subprocess.run(certify.split(), cwd=tmp_path, check=True, capture_output=True)
+    server = re.search(r"```nginx\n(.*?)```", (ROOT / "docs" / "web.md").read_text(encoding="utf-8"), re.DOTALL)[1]
+    server = (
+        server.replace("443", f"{HOST}:{outer}")
+        .replace(":8080;", f":{inner};")
+        .replace("/etc/letsencrypt/live/drive.example.org/", "")
+    )
+    folders = "".join(f"{kind}_temp_path {kind};" for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
+    whole = f"daemon off; master_process off; pid pid; events {{}} http {{ access_log off; {folders} {server} }}"
+    (tmp_path / "nginx.conf").write_text(whole)
+
+    def listens():
+        with socket.socket() as line:
+            return not line.connect_ex((HOST, outer))
+
+    with subprocess.Popen([nginx, "-p", tmp_path, "-c", "nginx.conf", "-e", "stderr"]) as proxy:
+        try:
+            cluster.wait(listens)
+            yield cluster
+        finally:
+            proxy.kill()
+
+
+def test_the_page_works_behind_nginx_and_outlasts_its_bad_gateway(visit, proxied, tmp_path):
+    tab = visit(proxied, base_url=proxied.settings["web_public_url"], ignore_https_errors=True)
+    tab.enrol("aicha@example.org")
+    assert [(one["name"], one["secure"]) for one in tab.context.cookies()] == [("__Host-cloudgrpc", True)]
+    (tmp_path / "film.bin").write_bytes(data := content(2 * CHUNK + 1))
+    proxied.kill_gateway()
+    tab.give(tmp_path / "film.bin")
+    tab.sees("Uploads wait for the connection")
+    proxied.start_gateway()
+    tab.lists("film.bin")
+    assert tab.download(lambda: tab.menu("film.bin", "Download"))[1].read_bytes() == data

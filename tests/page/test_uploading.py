@@ -1,0 +1,150 @@
+"""Give files to the page in every way, and disturb their uploads."""
+
+from __future__ import annotations
+
+import copy
+import os
+
+import pytest
+
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+from line import Line
+from service.files_fixture import CHUNK, MIB, content
+
+FILM = content(3 * CHUNK + 5)
+
+
+@pytest.fixture
+def film(tmp_path):
+    (tmp_path / "film.bin").write_bytes(FILM)
+    return tmp_path / "film.bin"
+
+
+@pytest.fixture
+def line(calm):
+    with Line(calm.settings["web_port"]) as line:
+        yield line
+
+
+@pytest.fixture
+def halfway(visit, user, line, film):
+    """A tab whose line has stopped in the film's third chunk."""
+    tab = visit(user, base_url=f"http://{line.address}")
+    line.up.hold_after(2 * CHUNK + MIB)
+    tab.give(film)
+    line.up.wait_held()
+    return tab
+
+
+def stored(user, folder=""):
+    return {file.filename: (file.version, user.download(file.file_id)) for file in user.ls(folder).files}
+
+
+def test_dropped_folders_and_pasted_files_arrive(visit, user, tmp_path):
+    (tmp_path / "trip" / "empty").mkdir(parents=True)
+    (tmp_path / "trip" / "a.txt").write_text("a")
+    tab = visit(user)
+    tab.sees("This folder is empty")
+    data = {"items": [], "files": [str(tmp_path / "trip")], "dragOperationsMask": 1}
+    for step in ("dragEnter", "dragOver", "drop"):
+        tab.devtools.send("Input.dispatchDragEvent", {"type": step, "x": 600, "y": 500, "data": data})
+    tab.sees("1 file uploaded")
+    tab.link("trip").click()
+    tab.lists("empty", "a.txt")
+    tab.page.evaluate("""() => {
+        const clipboardData = new DataTransfer();
+        clipboardData.items.add(new File(["b"], "b.txt"));
+        document.body.dispatchEvent(new ClipboardEvent("paste", {clipboardData, bubbles: true}));
+    }""")
+    tab.lists("empty", "a.txt", "b.txt")
+    assert stored(user, user.resolve("/trip").folder.folder_id) == {"a.txt": (1, b"a"), "b.txt": (1, b"b")}
+
+
+@pytest.mark.parametrize(
+    ("choice", "wanted"),
+    [
+        ("Keep as new versions", {"a.txt": (2, b"new")}),
+        ("Keep both", {"a.txt": (1, b"old"), "a (2).txt": (1, b"new")}),
+        ("Skip them", {"a.txt": (1, b"old")}),
+    ],
+)
+def test_the_person_decides_about_names_that_exist(visit, user, tmp_path, choice, wanted):
+    user.upload("a.txt", b"old")
+    for name in ("a.txt", "b.txt"):
+        (tmp_path / name).write_text("new")
+    tab = visit(user)
+    tab.give(tmp_path / "a.txt", tmp_path / "b.txt")
+    tab.page.get_by_role("radio", name=choice).check()
+    tab.press("Upload")
+    tab.sees("1 file uploaded" if choice == "Skip them" else "2 files uploaded")
+    assert stored(user) == {**wanted, "b.txt": (1, b"new")}
+
+
+def test_after_a_reload_only_the_rest_is_sent(halfway, user, line, film):
+    halfway.page.goto("about:blank")
+    line.cut()
+    halfway.page.goto("/")
+    halfway.sees("1 upload was cut off.")
+    before = line.up.count
+    with halfway.page.expect_file_chooser() as chooser:
+        halfway.press("Choose files")
+    chooser.value.set_files(film)
+    halfway.sees("1 file uploaded")
+    assert line.up.count - before < len(FILM) - MIB
+    assert stored(user) == {"film.bin": (1, FILM)}
+
+
+def test_a_cut_line_and_a_second_tab_store_the_file_once(halfway, user, line, film):
+    halfway.context.set_offline(True)
+    line.cut()
+    halfway.sees("Uploads wait for the connection")
+    halfway.press("Pause all")
+    halfway.context.set_offline(False)
+    second = copy.copy(halfway)
+    second.page = halfway.context.new_page()
+    second.page.goto("/")
+    second.give(film)
+    halfway.press("Continue all")
+    for tab in (halfway, second):
+        tab.sees("1 file uploaded")
+    assert stored(user) == {"film.bin": (1, FILM)}
+
+
+def test_an_upload_goes_on_after_signing_in_again(halfway, user, line):
+    def end_session():
+        user.cluster.auth.Logout(pb.LogoutRequest(session_token=user.token))
+        line.cut()
+
+    halfway.enter_code(user.email, end_session)
+    halfway.sees("1 file uploaded")
+    assert stored(user.cluster.login(user.email)) == {"film.bin": (1, FILM)}
+
+
+def test_a_file_that_changes_is_never_stored_as_a_mixture(halfway, user, line, film):
+    halfway.press("Pause all")
+    line.cut()
+    film.write_bytes(FILM[::-1])
+    os.utime(film, (1e9, 1e9))
+    halfway.press("Continue all")
+    halfway.sees("The file changed while it was sent.")
+    assert not stored(user)
+    with halfway.page.expect_file_chooser() as chooser:
+        halfway.press("Try again: film.bin")
+    chooser.value.set_files(film)
+    halfway.sees("1 file uploaded")
+    assert stored(user) == {"film.bin": (1, FILM[::-1])}
+
+
+def test_uploads_wait_for_storage_and_go_on_when_the_trash_is_emptied(visit, user, tmp_path):
+    user.cluster.change(f"UPDATE account SET quota_bytes = {3 * MIB} WHERE account_id = '{user.user_id}'")
+    user.delete(user.upload("old", content(2 * MIB)).file_id)
+    (tmp_path / "new").write_bytes(content(2 * MIB))
+    tab = visit(user, "/", "desktop", "fr")
+    tab.give(tmp_path / "new")
+    tab.sees("Your storage is full")
+    tab.press("Trash", "link")
+    tab.press("Empty the trash")
+    tab.sees("This cannot be undone.")
+    tab.press("Empty the trash")
+    tab.sees("Done")
+    assert user.names() == ["new"]
