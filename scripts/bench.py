@@ -6,6 +6,7 @@
     --disk DIR      folder for the nodes' chunks during the run (default: /var/tmp)
     --json          print only the figures, for programs
     --only start    measure only the executable's size and start-up; builds it if necessary
+    --only web      measure only the page in Chromium, and transfers by HTTP against gRPC
 
 It reads /proc, so it runs on Linux only. bench_ops.py and bench_start.py explain what is measured and how, and
 roofline.py explains the comparison with bare gRPC.
@@ -77,7 +78,7 @@ def arguments(words: list[str]) -> argparse.Namespace:
     parser.add_argument("--files", type=positive, default=1000, help="how many small files (1000)")
     parser.add_argument("--rounds", type=positive, default=3, help="in turns with the roofline (3)")
     parser.add_argument("--disk", type=Path, default=default_disk(), help="where the nodes' chunks lie (%(default)s)")
-    parser.add_argument("--only", choices=["start"], help="size and start-up of the executable, nothing else")
+    parser.add_argument("--only", choices=["start", "web"], help="only the executable's start, or only the page")
     parser.add_argument("--json", action="store_true", help="print the figures as JSON")
     return parser.parse_args(words)
 
@@ -104,11 +105,14 @@ def main(words: list[str]) -> int:
     # blocks.
     needed = options.size * 2 * (options.rounds + 1) + options.files * options.rounds * 32_768
     needed += min(options.size, COMPARED_BYTES) * 4 * (COMPARED_ROUNDS + 1)
+    needed *= 3 if options.only == "web" else 1  # it uploads by both protocols, and beside small calls
     in_memory = MEMORY.is_dir() and shutil.disk_usage(MEMORY).free > options.size * 2
     needed += 0 if in_memory else options.size * 2
     if shutil.disk_usage(options.disk).free < needed * 1.2:
         return refuse(f"{options.disk} has not the {needed * 1.2 / (1 << 30):.1f} GiB free that this takes; see --disk")
     with folder_in(options.disk) as disk, folder_in(MEMORY if in_memory else options.disk) as files:
+        if options.only == "web":
+            return web(options, disk, files)
         rows = measure(options, disk, files)
     if options.json:
         print(json.dumps({"rows": [rounded(row) for row in rows]}))
@@ -129,6 +133,14 @@ def start_up(rounds: int, *, is_json: bool) -> int:
         print(json.dumps({"seconds": {each.what: each.seconds for each in starts}, "bytes": sizes}))
     else:
         bench_start.show(starts, sizes)
+    return 0
+
+
+def web(options: argparse.Namespace, disk: Path, files: Path) -> int:
+    import bench_web
+
+    figures = bench_web.measure(disk, files, options.size, options.rounds)
+    print(json.dumps({"figures": [asdict(one) for one in figures]}) if options.json else "\n".join(map(str, figures)))
     return 0
 
 

@@ -3,17 +3,22 @@
     bench_client.py upload ADDRESS TOKEN PATH
     bench_client.py download ADDRESS TOKEN FILE_ID          verifies the file and writes it to /dev/null
     bench_client.py stall ADDRESS TOKEN FILE_ID READERS     opens that many downloads and stops reading them
+    bench_client.py upload-http ADDRESS TOKEN PORT PATH     as the page does, by tus on the port of [web]
+    bench_client.py download-http ADDRESS TOKEN PORT FILE_ID
 
 The process prints "ready" when everything is imported, starts at the first line on stdin, and prints one line of JSON.
 """
 
 from __future__ import annotations
 
+import base64
+import http.client
 import json
+import mmap
 import sys
 import time
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.client.session import Gateway, Session
 from cloudgrpc.client.transfers.file_download import Extent
@@ -22,6 +27,8 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
     from collections.abc import Callable
+
+PATCH_BYTES = 64 << 20  # what the page sends with one request on a fast line
 
 
 def upload(session: Session, path: str) -> dict[str, object]:
@@ -51,9 +58,49 @@ def stall(session: Session, file_id: str, readers: str) -> dict[str, object]:
     return {"size": received}
 
 
+def upload_http(session: Session, port: str, path: str) -> dict[str, object]:
+    size = str(Path(path).stat().st_size)
+    headers = {
+        "Tus-Resumable": "1.0.0",
+        "Upload-Length": size,
+        "Upload-Metadata": f"filename {base64.b64encode(Path(path).name.encode()).decode()}",
+    }
+    address = _request(session, port, "POST", "/uploads", headers=headers).headers["Location"]
+    with Path(path).open("rb") as file:
+        content = memoryview(mmap.mmap(file.fileno(), 0, prot=mmap.PROT_READ))
+    for offset in range(0, len(content), PATCH_BYTES):
+        headers |= {"Upload-Offset": str(offset), "Content-Type": "application/offset+octet-stream"}
+        answer = _request(session, port, "PATCH", address, headers=headers, body=content[offset : offset + PATCH_BYTES])
+    return {"file_id": answer.headers["Cloudgrpc-File-Id"]}
+
+
+def download_http(session: Session, port: str, file_id: str) -> dict[str, object]:
+    answer, buffer = _request(session, port, "GET", f"/files/{file_id}/big", headers={}), bytearray(1 << 20)
+    return {"size": sum(iter(lambda: answer.readinto(buffer), 0))}
+
+
+def _request(
+    session: Session, port: str, verb: str, path: str, *, headers: dict[str, str], body: Any = None
+) -> http.client.HTTPResponse:
+    connection = http.client.HTTPConnection("127.0.0.1", int(port))
+    connection.request(
+        verb, path, body, {"Cookie": f"cloudgrpc-{port}={session.token}", "Sec-Fetch-Site": "none", **headers}
+    )
+    answer = connection.getresponse()
+    if answer.status >= 300:
+        raise RuntimeError(f"{verb} {path}: {answer.read()!r}")
+    return answer
+
+
 def main(words: list[str]) -> None:
     role, address, token, *rest = words
-    roles: dict[str, Callable[..., dict[str, object]]] = {"upload": upload, "download": download, "stall": stall}
+    roles: dict[str, Callable[..., dict[str, object]]] = {
+        "upload": upload,
+        "download": download,
+        "stall": stall,
+        "upload-http": upload_http,
+        "download-http": download_http,
+    }
     work = roles[role]
     with Gateway(address) as gateway:
         print("ready", flush=True)

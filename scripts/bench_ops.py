@@ -109,8 +109,8 @@ class Bench:
     """A running cluster with one user, for measuring transfers."""
 
     def __init__(self, cluster: Cluster, user: User, roofline: Callable[[int], Roofline], files: Path) -> None:
-        self._cluster = cluster
-        self._user = user
+        self.cluster = cluster
+        self.user = user
         self._roofline = roofline
         self._files = files
         self._meter = Meter(cluster)
@@ -118,8 +118,8 @@ class Bench:
 
     def start_afresh(self) -> None:
         """Restart all processes, so that the memory of earlier measurements does not count for the next row."""
-        self._cluster.restart()
-        self._meter = Meter(self._cluster)
+        self.cluster.restart()
+        self._meter = Meter(self.cluster)
 
     def upload(self, size: int, rounds: int) -> Row:
         source = random_file(self._files / "big", size)
@@ -131,13 +131,13 @@ class Bench:
         return self._in_turns("download", size, rounds, 1, lambda: self.download_once(size))
 
     def upload_once(self, source: Path) -> Sample:
-        sample, (answer,) = self._clients([["upload", source]])
+        sample, (answer,) = self.run_clients([["upload", source]])
         self._file_id = answer["file_id"]
         return sample
 
     def download_once(self, size: int) -> Sample:
         """Download the file that was uploaded last. Raise an error if it does not have `size` bytes."""
-        sample, (answer,) = self._clients([["download", self._file_id]])
+        sample, (answer,) = self.run_clients([["download", self._file_id]])
         if answer["size"] != size:
             raise RuntimeError(f"{answer['size']} of {size} bytes came back")
         return sample
@@ -146,7 +146,7 @@ class Bench:
         """Upload eight files at the same time, through separate connections. `size`: bytes of all files together."""
         each = size // AT_ONCE
         sources = [random_file(self._files / f"part{number}", each) for number in range(AT_ONCE)]
-        sample, _ = self._clients([["upload", source] for source in sources])
+        sample, _ = self.run_clients([["upload", source] for source in sources])
         for source in sources:
             source.unlink()
         return row_of("upload-8", each * AT_ONCE, [sample], files=AT_ONCE)
@@ -192,13 +192,13 @@ class Bench:
             random_file(folder / f"{number:05}.bin", SMALL_BYTES)
         with self._meter.measuring() as (cpu_s, growth):
             used, started = _children_cpu_s(), time.perf_counter()
-            ran = self._cluster.run("shell", "upload", "-r", str(folder), timeout_s=600)
+            ran = self.cluster.run("shell", "upload", "-r", str(folder), timeout_s=600)
             seconds = time.perf_counter() - started
         if ran.returncode:
             raise RuntimeError(f"upload -r ended with {ran.returncode}:\n{ran.stdout}{ran.stderr}")
         return Sample(seconds, {"client": _children_cpu_s() - used, **cpu_s}, dict(growth))
 
-    def _clients(self, works: Sequence[Sequence[object]]) -> tuple[Sample, list[dict[str, Any]]]:
+    def run_clients(self, works: Sequence[Sequence[object]]) -> tuple[Sample, list[dict[str, Any]]]:
         """Run several clients at the same time. The measured time ends when the last one has finished."""
         clients = [self._client(work) for work in works]
         try:
@@ -219,11 +219,11 @@ class Bench:
         role, *rest = map(str, work)
         command = [sys.executable, str(ROOT / "scripts" / "bench_client.py"), role]
         client = subprocess.Popen(
-            [*command, self._cluster.address, self._user.token, *rest],
+            [*command, self.cluster.address, self.user.token, *rest],
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             text=True,
-            env=self._cluster.environment(),
+            env=self.cluster.environment(),
         )
         _expect(client, "ready")
         return client

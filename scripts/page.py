@@ -6,6 +6,7 @@ The bundle is committed, so that users need neither deno nor node. deno.lock pin
 from __future__ import annotations
 
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -42,7 +43,7 @@ def build(target: Path) -> None:
     for name, source in BUNDLES.items():
         deno("bundle", "--quiet", "--frozen", "--platform", "browser", "--minify", source, "-o", str(target / name))
     joined = "".join((SOURCES / "styles" / name).read_text(encoding="utf-8") for name in STYLES)
-    (target / "style.css").write_text(joined, encoding="utf-8")
+    (target / "style.css").write_text(re.sub(r"\s*/\*.*?\*/", "", joined, flags=re.DOTALL), encoding="utf-8")
     for path in (SOURCES / "files").iterdir():
         shutil.copyfile(path, target / path.name)
 

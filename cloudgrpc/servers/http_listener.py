@@ -9,6 +9,7 @@ import asyncio
 import contextlib
 import errno
 import socket
+from collections import deque
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
@@ -24,12 +25,13 @@ from cloudgrpc.network.tls_contexts import server_context
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
 
-    from starlette.types import ASGIApp, Receive, Scope, Send
+    from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
     from cloudgrpc.network.rpc import Tls
 
 CONNECTIONS = 500  # at the same time; a further connection gets status 503
 BACKLOG = 128
+PIECES_AHEAD = 8  # of a body, up to 256 kB each
 HEADERS_S = 15.0  # for the headers of a request to arrive
 STALLED_S = 120.0  # how long a client may read nothing of a response; transfers of files have their own limit
 
@@ -118,8 +120,15 @@ class _Connection(H11Protocol):
 
     async def _respond(self, scope: Scope, receive: Receive, send: Send) -> None:
         cycle, self._responding = self.cycle, asyncio.current_task()
+        pieces = _pieces_of(scope)
+
+        async def receive_in_order() -> Message:
+            if not pieces:
+                pieces.append(await receive())  # what `_pass_on` adds during this wait is older
+            return pieces.popleft()
+
         try:
-            await self.config.loaded_app(scope, receive, send)
+            await self.config.loaded_app(scope, receive_in_order, send)
         except (CloudError, asyncio.CancelledError):
             if not cycle.response_started:
                 raise
@@ -137,8 +146,28 @@ class _Connection(H11Protocol):
             self._watch_headers()
 
     def data_received(self, data: bytes) -> None:
-        super().data_received(data)
-        self._watch_headers()
+        if not self._pass_on(data):
+            super().data_received(data)
+            self._watch_headers()
+
+    def _pass_on(self, data: bytes) -> bool:
+        """Hand a piece from the middle of a body straight to the app, and return whether it was one.
+
+        h11 and uvicorn would copy it five times, and stop reading after each piece. Only a body with a Content-Length
+        has a reader with `_remaining`.
+        """
+        reader: Any = self.conn._reader  # noqa: SLF001 - h11 has no public way to skip bytes
+        if len(data) >= getattr(reader, "_remaining", 0):
+            return False
+        if self.cycle.body or self.cycle.response_started or self.conn.trailing_data[0]:
+            return False
+        reader._remaining -= len(data)  # noqa: SLF001
+        pieces = _pieces_of(self.cycle.scope)
+        pieces.append({"type": "http.request", "body": data, "more_body": True})
+        if len(pieces) >= PIECES_AHEAD:
+            self.flow.pause_reading()
+        self.cycle.message_event.set()
+        return True
 
     def pause_writing(self) -> None:
         super().pause_writing()
@@ -172,6 +201,12 @@ class _Connection(H11Protocol):
         if self._stalled_timer is not None:
             self._stalled_timer.cancel()
             self._stalled_timer = None
+
+
+def _pieces_of(scope: Any) -> deque[Message]:
+    """Return the pieces of a request's body that the app has not read yet."""
+    pieces: deque[Message] = scope.setdefault("cloudgrpc.pieces", deque())
+    return pieces
 
 
 class _Server(uvicorn.Server):

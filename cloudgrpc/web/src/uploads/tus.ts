@@ -35,7 +35,7 @@ export interface Progress {
 }
 
 export const CHUNK_BYTES = 4 << 20; // the server keeps whole chunks
-const MOST_CHUNKS = 16;
+const MOST_CHUNKS = 16; // some proxies refuse requests of more than 100 MB
 const PIECE_S = 8;
 const TUS = { "Tus-Resumable": "1.0.0" };
 

@@ -1,0 +1,145 @@
+"""Measure the page in a real Chromium, and transfers by HTTP in turns with the same by gRPC."""
+
+from __future__ import annotations
+
+import os
+import time
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
+from statistics import median
+from typing import TYPE_CHECKING
+
+import bench_ops
+from browser import Browser
+from large_folder import fill
+from program import free_port
+from tab import MISSING, SCREENS, Tab, find_chromium, launched
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from pathlib import Path
+
+    from playwright.sync_api import Browser as Chromium
+
+    from bench_ops import Bench, Sample
+    from user import User
+
+LATENCY_MS, BITS_PER_S = 300, 1.6e6
+FILES = 10_000
+# Note when the first frame with the sign-in's field or with a file is drawn.
+USABLE = """window.usable = new Promise((done) => {
+    const look = () => document.querySelector("#mail, [data-id]") ? setTimeout(() => done(performance.now()))
+        : requestAnimationFrame(look);
+    look();
+})"""
+# Scroll as a quick flick does, 6,000 pixels a second for five seconds, and return the longest frame.
+SCROLL = """async () => {
+    let [last, longest] = [await new Promise(requestAnimationFrame), 0];
+    for (let frame = 0; frame < 300; frame++) {
+        scrollBy(0, 100);
+        const now = await new Promise(requestAnimationFrame);
+        [last, longest] = [now, Math.max(longest, now - last)];
+    }
+    return longest;
+}"""
+
+
+@dataclass(frozen=True)
+class Figure:
+    what: str
+    value: float
+    most: float | None = None
+
+    def __str__(self) -> str:
+        line = f"{self.what:58}{self.value:9.2f}"
+        return (
+            line
+            if self.most is None
+            else f"{line}   {'holds ' if self.value <= self.most else 'BROKEN'} <= {self.most:.3g}"
+        )
+
+
+def measure(disk: Path, files: Path, size: int, rounds: int) -> list[Figure]:
+    if not find_chromium():
+        raise SystemExit(MISSING)
+    # Without upkeep, which would look for the chunks that the large folder does not have.
+    with (
+        bench_ops.running(disk / "page", files, web_port=free_port(), upkeep_round_s=3600) as bench,
+        launched() as chromium,
+    ):
+        fill(bench.cluster, bench.user, bench.user.mkdir("big"), FILES)
+        figures = [*first_visits(chromium, bench.user, rounds), *scrolling(chromium, bench.user, rounds)]
+    with bench_ops.running(disk / "bytes", files, web_port=free_port()) as bench:
+        return [*figures, *transfers(bench, bench_ops.random_file(files / "big", size), rounds)]
+
+
+def first_visits(chromium: Chromium, user: User, rounds: int) -> Iterator[Figure]:
+    """Open the page with an empty cache on a slow line."""
+    for page in ("sign-in", "files"):
+        seconds, sizes = [], list[float]()
+        for _ in range(rounds):
+            tab = Tab(chromium, user.cluster, "phone")
+            if page == "files":
+                tab.sign_in_as(user)
+            tab.page.add_init_script(USABLE)
+            tab.page.wait_for_timeout(1000)  # the start of the browser's own processes does not count
+            tab.slow_down(LATENCY_MS, BITS_PER_S)
+            tab.page.goto("/", wait_until="networkidle")
+            seconds.append(tab.page.evaluate("usable") / 1000)
+            sizes.append(sum(tab.page.evaluate("performance.getEntries().map((one) => one.transferSize ?? 0)")))
+            tab.context.close()
+        yield Figure(f"first visit, {page}: kB", max(sizes) / 1000, 80)
+        yield Figure(f"first visit, {page}: seconds until usable", median(seconds), 1.5)
+
+
+def scrolling(chromium: Chromium, user: User, rounds: int) -> Iterator[Figure]:
+    for screen in SCREENS:
+        tab = Tab(chromium, user.cluster, screen)
+        tab.sign_in_as(user)
+        tab.page.add_init_script(USABLE)
+        tab.page.goto("/files/big")
+        yield Figure(f"{FILES:,} files, {screen}: seconds until the first rows", tab.page.evaluate("usable") / 1000)
+        tab.page.locator(f"[aria-rowcount='{FILES + 1}']").wait_for()
+        yield Figure(f"{FILES:,} files, {screen}: seconds until all", tab.page.evaluate("performance.now()") / 1000)
+        tab.page.wait_for_timeout(1000)
+        longest = max(tab.page.evaluate(SCROLL) for _ in range(rounds))
+        yield Figure(f"{FILES:,} files, {screen}: longest frame, ms", round(longest), 50)
+        tab.context.close()
+
+
+def transfers(bench: Bench, source: Path, rounds: int) -> Iterator[Figure]:
+    port, size = bench.cluster.settings["web_port"], source.stat().st_size
+    file_id = bench.run_clients([["upload", source]])[1][0]["file_id"]
+    for op, what in (("upload", source), ("download", file_id)):
+        works: dict[str, list[object]] = {"gRPC": [op, what], "HTTP": [f"{op}-http", port, what]}
+        samples: dict[str, list[Sample]] = {protocol: [] for protocol in works}
+        for _ in range(rounds):
+            for protocol, work in works.items():
+                bench.start_afresh()
+                os.sync()
+                samples[protocol].append(bench.run_clients([work])[0])
+        most_cpu_s = None
+        for protocol in works:
+            row = bench_ops.row_of(f"{op} by {protocol}", size, samples[protocol])
+            yield Figure(f"{row.op}: MiB/s", row.mib_s or 0)
+            yield Figure(f"{row.op}: gateway's CPU-s a GiB", row.cpu_s_per_gib["gateway"], most_cpu_s)
+            yield Figure(f"{row.op}: gateway's growth, MiB", row.rss_growth_mib["gateway"], 200)
+            most_cpu_s = row.cpu_s_per_gib["gateway"]
+    both: list[list[object]] = [["upload-http", port, source], ["download-http", port, file_id]]
+    yield Figure("small call beside two transfers: median, ms", _small_call_s(bench, both) * 1000, 50)
+
+
+def _small_call_s(bench: Bench, works: list[list[object]]) -> float:
+    """Return the median time of listing a folder while all of these transfers run."""
+    calls: dict[float, float] = {}  # seconds by their start
+    with ThreadPoolExecutor(1) as pool, Browser(bench.user) as browser:
+        running = pool.submit(bench.run_clients, works)
+        while not running.done():
+            began = time.monotonic()
+            browser.post("/api/FileService/ListFiles", json={}).raise_for_status()
+            calls[began] = time.monotonic() - began
+            time.sleep(0.02)
+    sample, answers = running.result()
+    first = time.monotonic() - sample.seconds
+    last = first + min(answer["seconds"] for answer in answers)
+    return median(seconds for began, seconds in calls.items() if first <= began <= last)
