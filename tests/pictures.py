@@ -2,8 +2,8 @@
 
   .venv/bin/python tests/pictures.py
 
-  scripts/shell.svg        a session at the shell's prompt
-  scripts/dashboard.svg    the operators' dashboard, just after a node has failed
+  docs/pictures/shell.svg        a session at the shell's prompt
+  docs/pictures/dashboard.svg    the operators' dashboard, just after a node has failed
 
 This takes about two minutes. Run it when texts in the pictures have changed, and check the result.
 """
@@ -43,7 +43,7 @@ from screen import COLUMNS, Screen
 if TYPE_CHECKING:
     from user import User
 
-SHELL, DASHBOARD = ROOT / "scripts" / "shell.svg", ROOT / "scripts" / "dashboard.svg"
+SHELL, DASHBOARD = ROOT / "docs" / "pictures" / "shell.svg", ROOT / "scripts" / "dashboard.svg"
 MB = 1 << 20
 LINES = 80  # lines of the terminal, enough for the whole session
 

@@ -326,7 +326,7 @@ def test_a_row_that_postgresql_cannot_hold_is_named_and_nothing_of_its_batch_sta
         ((bob,),) = connection.execute("SELECT account_id FROM account WHERE email = 'bob@example.org'")
     with (
         on_its_way(newest, postgres_database) as (source, _),
-        pytest.raises(RowNotCopied, match=f"account, row '{bob}' cannot be copied: {reason}"),
+        pytest.raises(RowNotCopied, match=f"Row '{bob}' of table account cannot be copied: {reason}"),
     ):
         fill(source)
     assert ask(postgres_database, "SELECT COUNT(*) FROM account") == [(0,)]

@@ -15,7 +15,7 @@ from cloudgrpc.errors import MasterKeyMissing
 from cloudgrpc.meta.accounts import closed_accounts
 from cloudgrpc.meta.encryption import master_keys, plain_data, sealing
 from cloudgrpc.meta.encryption.plain_data import Copies, Look, Plain, Sealed
-from cloudgrpc.meta.files import changes, copying, files, purging, sharing, versions
+from cloudgrpc.meta.files import changes, copying, files, purging, sharing, thumbnails, versions
 from cloudgrpc.meta.files.copying import CopyTo
 from cloudgrpc.meta.files.sharing import Terms
 from cloudgrpc.meta.models import Account, Stray, Version, new_id
@@ -119,6 +119,14 @@ def remove(database: Meta, person: Caller) -> None:
 
 
 # Keys
+
+
+def test_no_plain_thumbnail_is_left_of_a_version_with_a_key(database: Meta, alice: Caller) -> None:
+    file_id = put_plain(database, alice, "a.jpg", 100)
+    database.run(thumbnails.store, alice, file_id, 0, b"picture")
+    assert database.read(thumbnails.read, alice, file_id, 0) == b"picture"
+    give_keys(database)
+    assert database.rows("SELECT 1 FROM thumbnail") == []
 
 
 def test_all_that_share_chunks_get_one_key_each_for_its_owner(database: Meta, alice: Caller, bob: Caller) -> None:

@@ -66,7 +66,7 @@ def test_certificates_are_made_and_whom_nobody_vouches_for_is_refused(place: Pla
     with gateway_of(place) as (_, address):
         # The bundled root certificates do not include the new authority. Without them, the reason would differ.
         refused = place.run("shell", "--gateway", address, "--tls", "login", "alice@example.com")
-        assert (refused.returncode, "no authority" in refused.stderr) == (Exit.NOT_NOW, True), refused.stderr
+        assert (refused.returncode, "trusted authority" in refused.stderr) == (Exit.NOT_NOW, True), refused.stderr
         ca = place.folder / "cloudgrpc-data" / "certs" / "ca.crt"
         trusted = place.run("shell", "--gateway", address, "--ca", str(ca), "ls")
         assert trusted.returncode == Exit.NOT_SIGNED_IN, trusted.stderr

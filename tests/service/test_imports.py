@@ -59,6 +59,7 @@ class Start:
         self.person.environment |= {
             "IMPORTS_TOLD": str(self.told),
             "PYTHONPATH": os.pathsep.join([str(PROBE), str(ROOT)]),
+            "CLOUDGRPC_WEB_PORT": "0",  # the shared cluster has its port
             "NO_COLOR": "1",  # otherwise colour codes would follow the prompt that a test waits for
         }
         self.environment = self.person.environment

@@ -318,7 +318,7 @@ def test_a_code_is_read_from_a_file_or_standard_input(
 
 def test_without_an_authority_nobody_is_invited(plain: Cluster) -> None:
     request = pb.InviteNodeRequest(admin_key=admin_key(plain), node_id="node3")
-    with pytest.raises(grpc.RpcError, match="no authority") as refused:
+    with pytest.raises(grpc.RpcError, match="no certificate authority") as refused:
         plain.admin.InviteNode(request, timeout=CALL_S)
     assert refused.value.code() is grpc.StatusCode.FAILED_PRECONDITION
     assert refusal(plain, secret="x", node_id="node3", csr=b"x") == ("FAILED_PRECONDITION", "authority_missing")
@@ -441,7 +441,7 @@ def test_an_operator_does_all_of_it_by_the_command(cluster: TlsCluster, machine:
     code, words = certs(*at(cluster), "invite", "node7", "--address", f"localhost:{cluster.port}")
     assert decoded(code).host == "localhost"
     assert "cloudgrpc node node7 PORT CAPACITY_GB" in words
-    assert "node7 until" in certs(*at(cluster), "list")[0]
+    assert "A join code for node7" in certs(*at(cluster), "list")[0]
     assert machine.join(changed(code.strip(), host=HOST), "node7")
     listed = json.loads(certs(*at(cluster), "list", "--json")[0])
     (mine,) = [each for each in listed["certificates"] if each["node_id"] == "node7"]

@@ -18,7 +18,7 @@ from cloudgrpc.errors import DiskFailed, NodeRemoved, NodesTooFew
 from cloudgrpc.meta import schema
 from cloudgrpc.meta.models import Node, RemovedNode
 from cloudgrpc.network import rpc
-from cloudgrpc.servers.gateway.components import ExternalServices, build_components, build_server
+from cloudgrpc.servers.gateway.components import ExternalServices, build_components, build_server, build_services
 from cloudgrpc.servers.node.membership import Membership, NodeProfile
 from contract.meta_fixture import Meta, opened, wish_for
 from contract.transfer_fixture import cut, reader
@@ -106,7 +106,7 @@ async def town(meta: Meta, folder: Path) -> AsyncIterator[Town]:
             whole, meta.database, KNOWN, meta.run(schema.cluster_id), ExternalServices(_no_mail, None)
         )
         stack.push_async_callback(house.close)
-        server = build_server(house, whole, KNOWN)
+        server = build_server(house, whole, KNOWN, build_services(house, whole))
         port = rpc.listen(server, "127.0.0.1", 0, "")
         await server.start()
         stack.push_async_callback(server.stop, None)

@@ -193,6 +193,7 @@ def test_an_address_that_is_enrolled_later_sees_what_waits_for_it(cluster: Clust
         for email in (bob.email, late)
     )
     known.share_token = unknown.share_token = ""
+    known.message = known.message.replace(bob.email, late)
     assert known == unknown
     user = cluster.enroll(late)
     assert user.download(user.shared_with_me()[0].file_id) == b"waits"

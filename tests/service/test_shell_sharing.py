@@ -74,11 +74,11 @@ def test_a_share_is_told_to_both_with_the_path_to_type(alice: Person, hers: User
     )
     assert f"Shared /our trip/ with {his.email} for reading and writing until 2099-12-31 18:00\nToken " in said
     assert f"Shared /plan with {his.email} read-only\nToken " in said
-    assert re.search(rf"\n{his.email}  write  2099-12-31 18:00  /our trip/\n", said)
-    assert len(re.findall(rf"\n{his.email}  read   -+ +/plan\n", said)) == 1
+    assert re.search(rf"\n{his.email}  write   2099-12-31 18:00  /our trip/\n", said)
+    assert len(re.findall(rf"\n{his.email}  read    -+ +/plan\n", said)) == 2  # in both lists
     said = bob.script("shared", f"ls 'shared:{hers.email}/our trip'", f"stat 'shared:{hers.email}/our trip/map.pdf'")
-    assert re.search(rf"\n +write  2099-12-31 18:00  shared:{hers.email}/our trip/\n", said)
-    assert re.search(rf"\n +1 B  read   -  +shared:{hers.email}/plan\n", said)
+    assert re.search(rf"\n +write   2099-12-31 18:00  shared:{hers.email}/our trip/\n", said)
+    assert re.search(rf"\n +1 B  read    -  +shared:{hers.email}/plan\n", said)
     assert "map.pdf" in said
     mine = json.loads(alice.here("shares", "--json"))
     assert {(share["path"], share["kind"], share["with"], share["permission"]) for share in mine} == {

@@ -135,7 +135,7 @@ def test_what_does_not_fit_is_refused_with_both_figures_before_a_byte_is_sent(al
             with refused("RESOURCE_EXHAUSTED", "quota_exceeded"):
                 send(alice, [metadata(alice, "film.mp4", size)])
     assert "7.0 MB" in str(errors[0])
-    assert "6.0 MB of 10.0 MB" in str(errors[0])
+    assert "6.0 MB of the 10.0 MB" in str(errors[0])
     assert alice.upload("fits", content(6 * MIB)).success
     assert alice.download(alice.upload("empty", b"").file_id) == b"", "nothing always fits"
     alice.delete(alice.ls().files[0].file_id, permanent=True)

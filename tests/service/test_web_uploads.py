@@ -4,22 +4,21 @@ from __future__ import annotations
 
 import base64
 import email.utils
-import itertools
-import threading
 import time
-from concurrent.futures import ThreadPoolExecutor
 from typing import TYPE_CHECKING, Any
 
 import pytest
 import requests
 
 from browser import Browser
-from line import Line
-from program import free_port
+from cloudgrpc.api.http.tus import SILENCE_S
+from cluster_harness import CALM
+from program import PATIENCE_S, free_port
 from service.files_fixture import CHUNK, MIB, arrived, content, digest, limit_quota, nothing_kept, someone, versions_of
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator
+    import socket
+    from collections.abc import Callable, Iterable
 
     from cluster_harness import Cluster
     from user import User
@@ -127,8 +126,9 @@ def test_nothing_is_kept_of_a_small_file_that_breaks_off(user: User, browser: Br
     with nothing_kept(user):
         line = browser.connect(f"PUT /files?name=a HTTP/1.1\r\nContent-Length: {2 * CHUNK}")
         line.sendall(bytes(sent))
+        user.cluster.wait(lambda: user.cluster.used_bytes(user.email)[1], what="storage reserved")
         line.close()
-        user.cluster.wait(lambda: not arrived(user)[0], what="the upload abandoned")
+        user.cluster.wait(lambda: not user.cluster.used_bytes(user.email)[1], what="the upload abandoned")
     assert user.names() == []
 
 
@@ -195,7 +195,7 @@ def test_wrong_requests_change_nothing(calm: Cluster, browser: Browser) -> None:
         400,
         "invalid_field",
     )
-    assert refusal("PUT") == (405, "")
+    assert browser.put(upload.path).status_code == 405
     assert refusal("POST") == (405, "")
     upload.browser = Browser(someone(calm))
     assert refusal("PATCH", data=upload.data, **at) == (404, "upload_unknown")
@@ -253,59 +253,44 @@ def test_a_file_that_changed_meanwhile_is_replaced_only_on_demand(browser: Brows
     assert upload.finish().headers["Cloudgrpc-Version"] == "2"
 
 
-@pytest.mark.parametrize("cut", [0, 1, CHUNK - 1, CHUNK, 2 * CHUNK + 12345, 3 * CHUNK - 1])
-def test_whole_chunks_survive_a_cut_connection(browser: Browser, cut: int) -> None:
-    upload = Upload(browser, content(3 * CHUNK))
-    line = browser.connect(
+def sending(upload: Upload, count: int) -> socket.socket:
+    """Announce the whole file, send only its first bytes, and return the open connection."""
+    line = upload.browser.connect(
         f"PATCH {upload.path} HTTP/1.1\r\nTus-Resumable: 1.0.0\r\nContent-Type: {CONTENT}\r\n"
-        f"Upload-Offset: 0\r\nContent-Length: {3 * CHUNK}"
+        f"Upload-Offset: 0\r\nContent-Length: {len(upload.data)}"
     )
-    line.sendall(upload.data[:cut])
-    line.close()
-    browser_waits(upload, cut // CHUNK * CHUNK)
+    line.sendall(upload.data[:count])
+    return line
+
+
+@pytest.mark.parametrize("cut", [0, 1, CHUNK - 1, CHUNK, 2 * CHUNK + 12345, 3 * CHUNK - 1])
+def test_whole_chunks_survive_a_cut_connection(calm: Cluster, browser: Browser, cut: int) -> None:
+    upload, kept = Upload(browser, content(3 * CHUNK)), cut // CHUNK * CHUNK
+    with sending(upload, cut):
+        calm.wait(lambda: upload.offset() == kept)
+    calm.wait(lambda: upload.send(kept).ok)  # refused until the gateway has noticed the cut
     upload.finish()
 
 
-def browser_waits(upload: Upload, offset: int) -> None:
-    """Wait until the gateway has stored as much, and check that it stores no more."""
-    deadline = time.monotonic() + 20
-    while upload.offset() < offset and time.monotonic() < deadline:
-        time.sleep(0.05)
-    assert upload.offset() == offset
-
-
-def test_a_second_sender_is_refused_while_the_first_sends(browser: Browser) -> None:
+def test_a_second_sender_is_refused_until_the_first_one_is_silent(calm: Cluster, browser: Browser) -> None:
     upload = Upload(browser, content(3 * CHUNK))
-    has_begun, goes_on = threading.Event(), threading.Event()
-
-    def slowly() -> Iterator[bytes]:
-        yield upload.data[: CHUNK + 1]
-        has_begun.set()
-        while not goes_on.wait(0.5):
-            yield upload.data[:0] or b""
-        yield upload.data[CHUNK + 1 :]
-
-    with ThreadPoolExecutor(1) as threads:
-        first = threads.submit(upload.send, 0, None, slowly())
-        assert has_begun.wait(20)
-        browser_waits(upload, CHUNK)
-        second = Browser(upload.browser_user) if hasattr(upload, "browser_user") else browser
-        answer = upload.send(CHUNK)
-        goes_on.set()
-        assert (answer.status_code, answer.json()["error"]) == (409, "upload_in_use")
-        assert second is browser
-        assert first.result().headers["Upload-Offset"] == str(3 * CHUNK)
-
-
-def test_a_sender_whose_line_is_dead_makes_way(calm: Cluster, browser: Browser) -> None:
-    upload = Upload(browser, content(3 * CHUNK))
-    with Line(browser.port) as line:
-        assert line is not None
-    assert calm is not None
-    assert itertools is not None
+    began = time.monotonic()
+    with sending(upload, CHUNK + 1):
+        calm.wait(lambda: upload.offset() == CHUNK)
+        while not (answer := upload.send(CHUNK, 2 * CHUNK)).ok:
+            assert (answer.status_code, answer.json()["error"]) == (409, "upload_in_use")
+            assert time.monotonic() - began < PATIENCE_S
+            time.sleep(0.2)
+        assert time.monotonic() - began > SILENCE_S
+        upload.finish()
 
 
 def test_an_upload_survives_a_killed_gateway(make_cluster: Callable[..., Cluster]) -> None:
-    cluster = make_cluster(nodes=2, web_port=free_port())
-    browser = Browser(someone(cluster))
-    assert browser is not None
+    cluster = make_cluster(nodes=2, web_port=free_port(), **CALM)
+    upload = Upload(Browser(someone(cluster)), content(3 * CHUNK))
+    with sending(upload, 2 * CHUNK + 1):
+        cluster.wait(lambda: upload.offset() == 2 * CHUNK)
+        cluster.kill_gateway()
+    cluster.start_gateway()
+    assert upload.offset() == 2 * CHUNK
+    upload.finish()
