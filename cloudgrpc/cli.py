@@ -197,7 +197,11 @@ def _common_flags() -> argparse.ArgumentParser:
 
 def _add_gateway(roles: argparse._SubParsersAction[argparse.ArgumentParser], common: argparse.ArgumentParser) -> None:
     gateway = roles.add_parser(
-        "gateway", parents=[common], help="run the gateway, the server for clients and storage nodes"
+        "gateway",
+        parents=[common],
+        help="run the gateway, the server for browsers, clients and storage nodes",
+        description="Serve clients and storage nodes by gRPC, and the drive's page for browsers on [web] port"
+        " (default: 8080). The page's address is printed at start.",
     )
     gateway.add_argument("--host", help="address to listen on (default: 127.0.0.1)")
     gateway.add_argument("--port", type=int, help="port to listen on (default: 50051)")

@@ -33,7 +33,7 @@ BARE: list[Told] = []  # measurements of `import grpc`: the fastest is used, and
 NO_PACKAGES = ("_cython_", "_sysconfigdata_")  # ignored: modules that depend on how packages and Python were compiled
 SPEAKS = {"google", "msgspec"}  # in addition to the packages that gRPC imports
 SEALS = {"_cffi_backend", "_openssl", "cryptography"}
-SERVES = {"uvloop", "xxhash"}
+SERVES = {"prometheus_client", "uvloop", "xxhash"}
 KEEPS = {"peewee", "playhouse", "psycopg2"}  # peewee imports psycopg2 even when SQLite is used
 PROMPT = {"attr", "cmd2", "prompt_toolkit", "pygments", "pyperclip", "rich", "rich_argparse", "wcwidth"}
 

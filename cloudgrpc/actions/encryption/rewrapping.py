@@ -22,7 +22,7 @@ REST_S = 60.0
 class KeyRewrapping:
     def __init__(self, database: Database) -> None:
         self._db = database
-        self._last_key = ""  # the master key of the last check
+        self._last_key = ""  # ID of the master key that was current at the last check
         self._rest_until = 0.0
 
     async def round(self) -> None:
