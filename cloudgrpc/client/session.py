@@ -31,8 +31,7 @@ if TYPE_CHECKING:
 CALL_TIMEOUT_S = 10.0
 TREE_TIMEOUT_S = 600.0  # for calls that change a folder and all its contents in one transaction
 MAIL_TIMEOUT_S = 60.0  # a gateway waits 20 s for its mail server, or as long as its settings say
-# A transfer has no deadline, but a gateway that does not even answer pings is given up after 45 s.
-KEEPALIVE = [("grpc.keepalive_time_ms", 30_000), ("grpc.keepalive_timeout_ms", 15_000)]
+KEEPALIVE = rpc.client_keepalive()
 # Without this option, each message of a download is handed over between two threads.
 ONE_THREAD = [("SingleThreadedUnaryStream", 1)]
 # How much a gateway may send before the client reads it. `rpc.CHANNEL_OPTIONS` sets this option to 1 MiB. gRPC uses the

@@ -58,8 +58,32 @@ OPTIONS: list[tuple[str, int]] = [
     ("grpc.http2.bdp_probe", 0),
     ("grpc.http2.lookahead_bytes", 1 << 20),
 ]
+PING_S = 30.0  # between a client's pings during a quiet call
+
+
+def client_keepalive(ping_s: float = PING_S) -> list[tuple[str, int]]:
+    """Return the options with which a client notices a dead server during a call without a deadline."""
+    return [
+        ("grpc.keepalive_time_ms", int(ping_s * 1000)),
+        ("grpc.keepalive_timeout_ms", 15_000),
+        ("grpc.http2.max_pings_without_data", 0),  # no limit, however long the call is quiet
+    ]
+
+
+def server_keepalive(ping_s: float = PING_S) -> list[tuple[str, int]]:
+    """Return the options with which a server accepts these pings, and notices a dead client."""
+    return [
+        ("grpc.keepalive_time_ms", int(2 * ping_s * 1000)),
+        # By default gRPC allows one ping in 5 minutes, and hangs up after two too many. The margin is for delayed ones.
+        ("grpc.http2.min_ping_interval_without_data_ms", int(ping_s * 1000 / 3)),
+        ("grpc.http2.max_pings_without_data", 0),
+        # A paused client still pings for a download that the server has already sent to its end.
+        ("grpc.keepalive_permit_without_calls", 1),
+    ]
+
+
 # SO_REUSEPORT is off, because it would let two servers share a port by accident.
-SERVER_OPTIONS = [*OPTIONS, ("grpc.so_reuseport", 0), ("grpc.keepalive_time_ms", 60_000)]
+SERVER_OPTIONS = [*OPTIONS, ("grpc.so_reuseport", 0), *server_keepalive()]
 # Certificates are checked only when a connection begins. So a server closes connections between the cluster's machines
 # after this time. A revoked certificate or a replaced authority then stops working soon. Calls in progress may finish.
 CONNECTION_S = 300.0
