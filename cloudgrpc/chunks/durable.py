@@ -18,7 +18,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Protocol, TypeVar
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
+    from collections.abc import Callable, Iterator, Sequence
     from pathlib import Path
 
 T = TypeVar("T")
@@ -52,9 +52,11 @@ class Os:
         """Write the pieces one after the other into the new file."""
         length = sum(map(len, pieces))
         if DIRECT_FROM <= length <= DIRECT_MOST and _use_direct_io(descriptor):
-            _write_directly(descriptor, pieces, length)
-        else:
-            _write_all(descriptor, [memoryview(piece) for piece in pieces if piece])
+            with _or_buffered(descriptor):
+                _write_directly(descriptor, pieces, length)
+                return
+            os.ftruncate(descriptor, 0)  # a part may have been written
+        _write_all(descriptor, [memoryview(piece) for piece in pieces if piece])
 
     def fdatasync(self, descriptor: int) -> None:
         """Wait until the file's bytes and its length are on the disk."""
@@ -95,7 +97,8 @@ class Os:
         try:
             length = os.fstat(descriptor).st_size
             if DIRECT_FROM <= length <= DIRECT_MOST and _use_direct_io(descriptor):
-                return _read_directly(descriptor, head_bytes, length)
+                with _or_buffered(descriptor):
+                    return _read_directly(descriptor, head_bytes, length)
             return _read_exactly(descriptor, head_bytes), _read_exactly(descriptor, max(length - head_bytes, 0))
         finally:
             os.close(descriptor)
@@ -238,6 +241,21 @@ def _use_direct_io(descriptor: int) -> bool:
     except OSError:
         return False
     return True
+
+
+@contextlib.contextmanager
+def _or_buffered(descriptor: int) -> Iterator[None]:
+    """Suppress the block's error if direct I/O is refused, and rewind the file for buffered I/O.
+
+    CIFS before Linux 6.10 accepts the flag O_DIRECT, and then fails each read and write with EINVAL.
+    """
+    try:
+        yield
+    except OSError as error:
+        if error.errno != errno.EINVAL:
+            raise
+        fcntl.fcntl(descriptor, fcntl.F_SETFL, 0)
+        os.lseek(descriptor, 0, os.SEEK_SET)
 
 
 def _write_all(descriptor: int, left: list[memoryview]) -> None:
