@@ -1049,6 +1049,12 @@ class MobileMoneyDown(Unavailable):
     hint = "Try again in a few minutes."
 
 
+class PaymentThrottled(Unavailable):
+    code = "payment_throttled"
+    words = "Campay accepts no further payment request right now: {reason}. Nothing was charged."
+    hint = "Wait a few minutes, then try again."
+
+
 class CampayDown(Unavailable):
     """Campay did not report the status of a payment. The gateway keeps the last known status."""
 

@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: f186b498e5f3fe6361f3793fca7fd4acaaf1a63dc35979d27ed89a79c2f335c8
+# sha256 of the proto: a09245353fa8f9325e631ab842ba4ac4103aa9b3155e15d72a025a453c3fb9e8

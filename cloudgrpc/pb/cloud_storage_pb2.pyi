@@ -3151,9 +3151,12 @@ class StorageTier(_message.Message):
     AMOUNT_XAF_FIELD_NUMBER: _builtins.int
     BOUGHT_FIELD_NUMBER: _builtins.int
     OPEN_PAYMENT_ID_FIELD_NUMBER: _builtins.int
+    TITLE_FIELD_NUMBER: _builtins.int
     tier_id: _builtins.str
     name: _builtins.str
+    """the short name, equal to tier_id: "starter" """
     display_name: _builtins.str
+    """for people: "Starter (250.0 MB)" """
     storage_bytes: _builtins.int
     price_xaf: _builtins.int
     description: _builtins.str
@@ -3163,6 +3166,8 @@ class StorageTier(_message.Message):
     """how often the caller bought it"""
     open_payment_id: _builtins.str
     """the caller's open payment for this tier"""
+    title: _builtins.str
+    """display_name without the size: "Starter" """
     def __init__(
         self,
         *,
@@ -3175,10 +3180,11 @@ class StorageTier(_message.Message):
         amount_xaf: _builtins.int = ...,
         bought: _builtins.int = ...,
         open_payment_id: _builtins.str = ...,
+        title: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["amount_xaf", b"amount_xaf", "bought", b"bought", "description", b"description", "display_name", b"display_name", "name", b"name", "open_payment_id", b"open_payment_id", "price_xaf", b"price_xaf", "storage_bytes", b"storage_bytes", "tier_id", b"tier_id"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["amount_xaf", b"amount_xaf", "bought", b"bought", "description", b"description", "display_name", b"display_name", "name", b"name", "open_payment_id", b"open_payment_id", "price_xaf", b"price_xaf", "storage_bytes", b"storage_bytes", "tier_id", b"tier_id", "title", b"title"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

@@ -13,6 +13,7 @@ import pytest
 from cloudgrpc.actions.accounts.admin_keys import AdminKeys
 from cloudgrpc.actions.payments.payment_admin import filter_of
 from cloudgrpc.actions.payments.payment_reconciliation import FRESH_S
+from cloudgrpc.api.services.payment_serializers import words
 from cloudgrpc.core.nodes.peers import Visitor
 from cloudgrpc.core.payments.payment_states import GIVE_UP_US, UNKNOWN_AFTER_US, State
 from cloudgrpc.errors import (
@@ -37,6 +38,7 @@ from cloudgrpc.errors import (
     TierUnknown,
     TooManyPayments,
     TooManyTries,
+    Unavailable,
 )
 from cloudgrpc.integrations.campay import sandbox_scenarios
 from cloudgrpc.integrations.campay.sandbox_scenarios import Reply, Scenario
@@ -597,3 +599,32 @@ def test_of_many_guesses_at_once_only_a_few_are_judged(buying: Buying) -> None:
     assert sum(isinstance(each, TooManyTries) for each in told) == 95
     with pytest.raises(TooManyTries):
         buying.shop.act(admins.check("the right key of this gateway"))
+
+
+def test_a_failure_whose_reason_is_the_text_none_is_explained(buying: Buying) -> None:
+    payment = buying.buy(WAITING)
+    transaction = buying.campay.sandbox.transactions[payment.reference]
+    transaction.status, transaction.reason = "FAILED", "None"
+    assert words(buying.look(payment)) == "It failed: Campay reports that it was not confirmed. Nothing was added."
+
+
+def test_a_rate_limit_at_campay_does_not_blame_the_balance(buying: Buying) -> None:
+    with pytest.raises(Unavailable, match="Rate limit per phone number") as refused:
+        buying.buy("237670000023")
+    assert refused.value.advice.startswith("Wait")
+    assert buying.database.rows("SELECT state FROM payment") == [("failed",)]
+
+
+@pytest.mark.parametrize(
+    ("mode", "amount_xaf", "is_completed"),
+    [("demo", 0, True), ("demo", 1, False), ("production", 0, False), ("sandbox", 0, False)],
+)
+def test_a_recorded_amount_of_zero_completes_only_a_demo_payment(
+    buying: Buying, mode: str, amount_xaf: int, is_completed: bool
+) -> None:
+    payment = buying.buy(WAITING)
+    buying.shop.client.mode = mode
+    buying.database.sql(f"UPDATE payment SET mode = '{mode}'")
+    transaction = buying.campay.sandbox.transactions[payment.reference]
+    transaction.status, transaction.amount = "SUCCESSFUL", amount_xaf
+    assert (buying.look(payment).state == State.COMPLETED) == is_completed

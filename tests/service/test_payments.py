@@ -179,3 +179,8 @@ def test_a_gateway_for_real_customers_refuses_a_sandbox(
         ran = cluster.run("gateway", *words)
         assert ran.returncode == 2
         assert "is a sandbox on this machine" in ran.stderr
+
+
+def test_a_tier_has_its_short_name_and_a_name_for_people(calm: Cluster) -> None:
+    tier = calm.payments.GetStorageTiers(pb.GetStorageTiersRequest(), timeout=CALL_S).tiers[0]
+    assert (tier.name, tier.display_name) == ("starter", "Starter (250.0 MB)")

@@ -150,7 +150,7 @@ def test_a_part_of_a_longer_word_is_not_our_payment(words: str) -> None:
 def test_the_table_of_numbers_names_every_play() -> None:
     words = "\n".join(table())
     assert all(play.words in words for play in PLAYS.values())
-    assert sorted(PLAYS) == list(range(1, 23))
+    assert sorted(PLAYS) == list(range(1, 24))
     assert play_of("237690000013") is PLAYS[13]
     assert play_of("237670000099") is play_of("237677777711")  # neither number is in the table
 

@@ -254,4 +254,6 @@ class PaymentReconciler:
 
 
 def _expected(payment: Payment, reference: str) -> Expected:
-    return Expected(payment.reference or reference, payment.payment_id, payment.amount_xaf)
+    return Expected(
+        payment.reference or reference, payment.payment_id, payment.amount_xaf, is_demo=payment.mode == "demo"
+    )

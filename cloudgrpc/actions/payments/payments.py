@@ -221,7 +221,7 @@ class Payments:
 
 
 def _reason(error: CloudError) -> str:
-    return str(error).removesuffix(".").removesuffix("; nothing was charged")
+    return str(error).removesuffix(".").removesuffix(". Nothing was charged")
 
 
 def _checked_request_id(request_id: str) -> str | None:

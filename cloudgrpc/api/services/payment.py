@@ -95,7 +95,8 @@ class PaymentService(PaymentServiceServicer):
 def _tier(offer: Offer, bought: int = 0, open_payment_id: str = "") -> pb.StorageTier:
     return pb.StorageTier(
         tier_id=offer.tier_id,
-        name=offer.name,
+        name=offer.tier_id,
+        title=offer.name,
         display_name=f"{offer.name} ({format_size(offer.storage_bytes)})",
         storage_bytes=offer.storage_bytes,
         price_xaf=offer.price_xaf,

@@ -65,6 +65,7 @@ class Expected:
     reference: str
     payment_id: str
     amount_xaf: int
+    is_demo: bool = False  # Campay's demo may record an amount of 0, whatever was requested
 
 
 @dataclass(frozen=True)
@@ -105,7 +106,7 @@ def difference(expected: Expected, record: Record) -> str:
         return "it is about another payment"
     if record.currency != CURRENCY:
         return f"it is in {record.currency[:10]!r}, not in {CURRENCY}"
-    if record.amount_xaf != expected.amount_xaf:
+    if record.amount_xaf != expected.amount_xaf and not (expected.is_demo and record.amount_xaf == 0):
         amount = "no whole amount" if record.amount_xaf is None else f"{record.amount_xaf} XAF"
         return f"it is about {amount}, not about {expected.amount_xaf} XAF"
     return ""

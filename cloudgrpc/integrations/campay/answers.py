@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.core.payments.payment_states import Record
 from cloudgrpc.core.payments.phone import masked
-from cloudgrpc.errors import AmountRefused, PaymentRefused, PhoneWrong
+from cloudgrpc.errors import AmountRefused, PaymentRefused, PaymentThrottled, PhoneWrong
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -20,6 +20,8 @@ WHOLE = re.compile(r"([0-9]{1,15})(\.0+)?")
 CODE = re.compile(r"(?<![A-Za-z0-9])ER(101|102|201|301)(?![A-Za-z0-9])", re.IGNORECASE)
 LONG_NUMBER = re.compile(r"\+?[0-9](?:[ .-]?[0-9]){7,}")  # eight digits or more: perhaps a phone number
 OUR_ID = re.compile(r"(?<![\w-])[0-9a-f]{32}(?![\w-])")
+RATE_LIMIT = re.compile(r"rate.?limit|too many|throttled", re.IGNORECASE)
+NOTHING = frozenset({"none", "null"})  # Campay sends missing values as text
 LETTERS = 160
 MOST_DIGITS = 15  # otherwise 1e999999999 would become an integer of a billion digits
 MOST_DEPTH = 20
@@ -87,7 +89,7 @@ def error_code(body: Any, text: str) -> str:
 
 
 def refusal(code: str, saying: str) -> CloudError:
-    """Return our error for one of Campay's codes. An unknown code, or "", becomes PaymentRefused."""
+    """Return our error for one of Campay's codes, or for its message if there is no code."""
     match code:
         case "ER101":
             return PhoneWrong(reason="Campay does not accept it as a mobile number")
@@ -95,7 +97,15 @@ def refusal(code: str, saying: str) -> CloudError:
             return PhoneWrong(reason="Campay does not support its operator, only MTN and Orange")
         case "ER201":
             return AmountRefused(reason=saying)
+    if not code and RATE_LIMIT.search(saying):
+        return PaymentThrottled(reason=saying)
     return PaymentRefused(reason=saying)
+
+
+def text_in(body: dict[str, Any], key: str) -> str:
+    """Return a field as one printable line, or "" if Campay left it empty."""
+    words = printable(str(body.get(key) or ""))
+    return "" if words.lower() in NOTHING else words
 
 
 def saying(body: Any, text: str, secrets: Iterable[str] = ()) -> str:
@@ -135,7 +145,7 @@ def record_in(body: Any) -> Record | None:
         amount_xaf=whole_xaf(body.get("amount")),
         currency=_word(body, "currency"),
         status=_word(body, "status"),
-        reason=printable(str(body.get("reason") or "")),
+        reason=text_in(body, "reason"),
     )
 
 
@@ -178,8 +188,8 @@ def _word(body: dict[str, Any], key: str) -> str:
 
 
 def _strings(body: Any, depth: int = 0) -> Iterator[str]:
-    """Yield every string in the JSON, including keys."""
-    if isinstance(body, str):
+    """Yield every string in the JSON, including keys, except those that stand for a missing value."""
+    if isinstance(body, str) and body.strip().lower() not in NOTHING:
         yield body
     elif isinstance(body, dict) and depth < MOST_DEPTH:
         for key, value in body.items():

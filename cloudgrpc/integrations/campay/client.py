@@ -85,7 +85,8 @@ class Campay:
         """Ask a phone's owner for money, once.
 
         `payment_id`: our ID, which Campay keeps as `external_reference`. `phone`: 237 and nine digits.
-        Raises: PhoneWrong, AmountRefused, PaymentRefused, MobileMoneyDown if certainly no money can move; else Unclear.
+        Raises: PhoneWrong, AmountRefused, PaymentRefused, PaymentThrottled or MobileMoneyDown if certainly no money can
+        move; else Unclear.
         """
         request = {
             "amount": str(amount_xaf),
@@ -166,7 +167,7 @@ class Campay:
     def _collected(self, answer: Answer) -> Collected:
         reference = answers.reference_in(answer.body)
         if 200 <= answer.status < 300 and reference:
-            return Collected(reference, answers.printable(str(answer.body.get("ussd_code") or "")))
+            return Collected(reference, answers.text_in(answer.body, "ussd_code"))
         code = answers.error_code(answer.body, answer.text)
         if code:
             raise answers.refusal(code, self._message_of(answer))

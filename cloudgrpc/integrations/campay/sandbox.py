@@ -200,7 +200,7 @@ class Sandbox:
         if play.reply is Reply.REFUSED:
             return self._refused("ER301", "Insufficient balance")
         if not play.is_made:
-            return _server_error()
+            return _throttled() if play.reply is Reply.THROTTLED else _server_error()
         made = Transaction(
             external_reference=str(fields.get("external_reference", "")),
             phone=phone,
@@ -295,6 +295,10 @@ async def _cut(request: Request) -> Response:
     request.receive.__self__.transport.abort()  # type: ignore[attr-defined]
     await _until_gone(request, 1.0)
     return Response()  # never sent
+
+
+def _throttled() -> Response:
+    return JSONResponse({"message": "Rate limit per phone number exceeded"}, 400)
 
 
 def _server_error() -> Response:

@@ -18,6 +18,7 @@ class Reply(StrEnum):
     ERROR = "error"  # HTTP 500
     CUT = "cut"  # the connection ends without an answer
     REFUSED = "refused"  # ER301
+    THROTTLED = "throttled"  # HTTP 400 without a code
 
 
 @dataclass(frozen=True)
@@ -76,6 +77,7 @@ PLAYS: dict[int, Scenario] = {
         (Step(1, SUCCESSFUL, 1),),
         Reply.CUT,
     ),
+    23: Scenario("refused: too many requests for this number", reply=Reply.THROTTLED, is_made=False),
 }
 
 

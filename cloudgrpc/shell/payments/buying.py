@@ -22,7 +22,7 @@ from cloudgrpc.errors import (
     UsageWrong,
 )
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.shell.payments.money import PROVIDERS, operator, xaf
+from cloudgrpc.shell.payments.money import PROVIDERS, operator, tier_title, xaf
 from cloudgrpc.shell.payments.offers import choice_words, money_words, tier_of
 
 if TYPE_CHECKING:
@@ -101,7 +101,9 @@ class Buying:
         """
         phone = self._phone(options.phone)
         provider = self._provider(options.provider, phone)
-        self._user.tell(f"{tier.name}: {format_size(tier.storage_bytes)} more storage for {xaf(tier.price_xaf)}.")
+        self._user.tell(
+            f"{tier_title(tier)}: {format_size(tier.storage_bytes)} more storage for {xaf(tier.price_xaf)}."
+        )
         if money := money_words(offer):
             self._user.tell(money)
         charged = f"{xaf(tier.amount_xaf)} will be charged to {phone} ({operator(provider)})."

@@ -2,8 +2,13 @@
 
 from __future__ import annotations
 
+from typing import TYPE_CHECKING
+
 from cloudgrpc.console import render
 from cloudgrpc.core.payments.phone import OPERATORS
+
+if TYPE_CHECKING:
+    from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 PROVIDERS = {"mtn": "mtn_momo", "orange": "orange_money"}  # value of --provider -> name in the gRPC request
 # Descriptions of the modes (`PaymentRecord.mode`) in which no storage is really sold.
@@ -29,3 +34,8 @@ def mode_words(mode: str, most_xaf: int) -> str:
     if mode == "demo":
         return f"{NO_SALE[mode]}; at most {xaf(most_xaf)} is charged, whatever the price."
     return f"{NO_SALE[mode]}." if mode in NO_SALE else ""
+
+
+def tier_title(tier: pb.StorageTier) -> str:
+    """Return a tier's name for people. Older gateways send it as `name`."""
+    return tier.title or tier.name

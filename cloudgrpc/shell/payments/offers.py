@@ -8,7 +8,7 @@ from cloudgrpc.console import render
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import TierUnknown
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.shell.payments.money import mode_words, xaf
+from cloudgrpc.shell.payments.money import mode_words, tier_title, xaf
 from cloudgrpc.shell.payments.payments import SHOWN_ID
 
 if TYPE_CHECKING:
@@ -51,7 +51,7 @@ def show(offer: pb.GetStorageTiersResponse, *, is_mine: bool) -> None:
     if under_way:
         print("\nOpen payments:")
     for tier in under_way:
-        name = render.printable(tier.name)
+        name = render.printable(tier_title(tier))
         print(f"  {name}; see its status with: pay status --payment-id {tier.open_payment_id[:SHOWN_ID]}")
 
 
@@ -68,7 +68,7 @@ def facts(offer: pb.GetStorageTiersResponse, *, is_mine: bool) -> dict[str, obje
         "tiers": [
             {
                 "tier_id": tier.tier_id,
-                "name": tier.name,
+                "name": tier_title(tier),
                 "description": tier.description,
                 "storage_bytes": tier.storage_bytes,
                 "price_xaf": tier.price_xaf,
@@ -90,4 +90,11 @@ def choice_words(tier: pb.StorageTier) -> str:
 def _row(tier: pb.StorageTier, *, is_mine: bool) -> list[str]:
     bought = [str(tier.bought) if tier.bought else ""] if is_mine else []
     storage, price = format_size(tier.storage_bytes), xaf(tier.price_xaf)
-    return [tier.tier_id, render.printable(tier.name), storage, price, *bought, render.printable(tier.description)]
+    return [
+        tier.tier_id,
+        render.printable(tier_title(tier)),
+        storage,
+        price,
+        *bought,
+        render.printable(tier.description),
+    ]

@@ -20,6 +20,7 @@ from cloudgrpc.console.completion_hints import Completes, mark_of
 from cloudgrpc.core.files.paths import name_key
 from cloudgrpc.errors import CloudError
 from cloudgrpc.pb import cloud_storage_pb2 as pb
+from cloudgrpc.shell.payments.money import tier_title
 from cloudgrpc.shell.prompt.expected import expected
 from cloudgrpc.shell.prompt.typed import continued, typed
 
@@ -153,7 +154,7 @@ class Completer:
         request = pb.GetStorageTiersRequest(session_token=session.token)
         tiers = session.call(session.gateway.payments.GetStorageTiers, request).tiers
         return _with_prefix(
-            ((tier.tier_id, render.printable(f"{tier.name}, {tier.price_xaf:,} XAF")) for tier in tiers), word
+            ((tier.tier_id, render.printable(f"{tier_title(tier)}, {tier.price_xaf:,} XAF")) for tier in tiers), word
         )
 
     def _payments(self, word: str) -> Iterable[Candidate]:
