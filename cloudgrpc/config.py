@@ -9,6 +9,7 @@ from __future__ import annotations
 import functools
 import ipaddress
 import os
+import re
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any, get_type_hints
 from urllib.parse import urlsplit
@@ -58,6 +59,7 @@ FAMILIAR = {
     "DB_NAME": ("database", "name"),
     "DB_USER": ("database", "user"),
     "DB_PASSWORD": ("database", "password"),
+    "DB_SSLMODE": ("database", "sslmode"),
     "GRPC_SERVER_HOST": ("gateway", "host"),
     "GRPC_SERVER_PORT": ("gateway", "port"),
     "GMAIL_USER": ("mail", "user"),
@@ -95,6 +97,19 @@ class Database(Struct, frozen=True, forbid_unknown_fields=True):
     name: Text = "cloudgrpc"
     user: Text = "cloudgrpc"
     password: str = ""
+    sslmode: Annotated[str, Meta(pattern="^(|disable|allow|prefer|require|verify-ca|verify-full)$")] = ""
+    ca_file: str = ""
+    target_session_attrs: Annotated[str, Meta(pattern="^(|any|read-write|primary)$")] = ""
+
+    @property
+    def servers(self) -> list[tuple[str, int]]:
+        """The host and port of each server that `host` lists."""
+        servers = []
+        for entry in map(str.strip, self.host.split(",")):
+            with_port = re.fullmatch(r"(\[.+\]|[^:/]+):([0-9]{1,9})", entry)
+            host, port = (with_port[1], int(with_port[2])) if with_port else (entry, self.port)
+            servers.append((host.strip("[]"), port))
+        return servers
 
 
 class Cluster(Struct, frozen=True, forbid_unknown_fields=True):
@@ -514,6 +529,10 @@ def _broken_rules(config: Config) -> list[str]:
         ),
         (campay.is_here or not campay.base_url.startswith("http://"), "[campay] base_url: must begin with https://"),
         (bool(campay.host), "[campay] base_url: must be a URL"),
+        (
+            not config.database.host or all(_is_server(*server) for server in config.database.servers),
+            "[database] host: must be HOST or HOST:PORT, or several of these with commas between",
+        ),
         (_is_address(cluster.listen), "[cluster] listen: must be HOST:PORT"),
         (
             bool(config.tls.certificate_file) == bool(config.tls.key_file),
@@ -536,6 +555,10 @@ def _is_address(text: str) -> bool:
     """Return whether the text is HOST:PORT. Also accept an empty text, which means the default."""
     host, _, port = text.rpartition(":")
     return not text or (bool(host) and port.isascii() and port.isdigit() and 1 <= int(port) <= 65535)
+
+
+def _is_server(host: str, port: int) -> bool:
+    return bool(host) and (host.count(":") != 1 or host.startswith("/")) and 1 <= port <= 65535
 
 
 def _strong(secret: str) -> bool:

@@ -63,6 +63,7 @@ class Postgres:
     user = "postgres"
 
     def __init__(self, reaper: Reaper) -> None:
+        self.reaper = reaper
         self.folder = reaper.new_folder("cloudgrpc-postgres-")
         self._names = (f"test_{number}" for number in itertools.count(1))
         self.port = free_port()

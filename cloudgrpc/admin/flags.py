@@ -204,7 +204,7 @@ Every local user can see a password in the URL. Use DB_PASSWORD, [database]
 password or password_file, PGPASSWORD or ~/.pgpass instead.
 For a Unix socket: postgresql://USER@/NAME?host=/run/postgresql"""
         parser.epilog = """examples:
-  cloudgrpc admin migrate-database --to postgresql://cloudgrpc@db.example.org/cloudgrpc
+  cloudgrpc admin migrate-database --to 'postgresql://cloudgrpc@db.example.org/cloudgrpc?sslmode=verify-full'
   cloudgrpc admin migrate-database --data-dir /srv/drive --yes"""
         parser.add_argument(
             "--to", metavar="URL", help="postgresql://USER@HOST:PORT/NAME (default: as set in [database])"

@@ -21,6 +21,7 @@ import psycopg2.errors
 from playhouse.pool import PooledPostgresqlDatabase
 
 from cloudgrpc.errors import DatabaseUnavailable, SqliteTooOld
+from cloudgrpc.meta import connection
 from cloudgrpc.meta.events import event_notifier
 from cloudgrpc.meta.events.event_notifier import EventNotifier, PostgresNotifier
 from cloudgrpc.meta.models import DATABASE
@@ -180,7 +181,7 @@ def check_sqlite() -> None:
 
 def describe(settings: config.Database, folder: Path) -> str:
     if settings.host:
-        return f"PostgreSQL {settings.name} on {settings.host}:{settings.port}"
+        return f"PostgreSQL {settings.name} on {connection.addresses(settings)}"
     return f"SQLite in {folder / SQLITE_FILE}"
 
 
@@ -269,28 +270,10 @@ def _read_snapshot(engine: peewee.SqliteDatabase, calls: list[Call]) -> None:
             _set_result(call, result, None)
 
 
-def reach(settings: config.Database, program: str) -> dict[str, Any]:
-    """Return the parameters for connecting to PostgreSQL. Its list of connections shows the name `program`."""
-    return {
-        "host": settings.host,
-        "port": settings.port,
-        "user": settings.user,
-        "password": settings.password or None,
-        "connect_timeout": 5,
-        # Without these settings, a running call would notice only after 15 minutes that the server is gone. An idle
-        # connection would notice it after two hours.
-        "keepalives_idle": 15,
-        "keepalives_interval": 5,
-        "keepalives_count": 3,
-        "tcp_user_timeout": 30_000,  # milliseconds
-        "application_name": f"cloudgrpc {program}",
-    }
-
-
 def _open_postgres(settings: config.Database) -> Database:
     engine = PooledPostgresqlDatabase(
         settings.name,
-        **reach(settings, "gateway"),
+        **connection.parameters(settings, "gateway"),
         max_connections=CONNECTIONS,
         stale_timeout=300,
         timeout=LOCK_WAIT_S,
@@ -313,7 +296,7 @@ def _run_pooled(engine: PooledPostgresqlDatabase, notifier: EventNotifier, calls
 
 
 def _with_retries(engine: PooledPostgresqlDatabase, call: Call) -> object:
-    """Run the call's transaction. Repeat it after a conflict with another one, or if the connection broke.
+    """Run the call's transaction. Repeat it after a conflict with another one, a broken connection or a failover.
 
     If the connection broke during the commit, the transaction is not repeated, because it may have been committed.
     """
@@ -332,11 +315,24 @@ def _with_retries(engine: PooledPostgresqlDatabase, call: Call) -> object:
         except peewee.IntegrityError as error:
             if not tries_left or not _lost_race(error):
                 raise
+        except (peewee.InternalError, psycopg2.InternalError) as error:
+            if call.is_read or not _is_refused_by_reader(error):  # a write in a snapshot is our own bug
+                raise
+            # The idle connections lead to the same server. New ones resolve the name again, and try each host.
+            engine.manual_close()
+            engine.close_idle()
+            if not tries_left:
+                raise peewee.OperationalError from error
         else:
             engine.close()
             return result
         time.sleep(0.02)
     raise AssertionError("the last try returns or raises")
+
+
+def _is_refused_by_reader(error: Exception) -> bool:
+    """Return whether the server refused a write because it only reads, as a former primary does after a failover."""
+    return isinstance(getattr(error, "orig", error), psycopg2.errors.ReadOnlySqlTransaction)
 
 
 def _lost_race(error: peewee.PeeweeException) -> bool:

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.about.doctor.checks_machine import judge_skew
 from cloudgrpc.about.doctor.findings import Finding, failed, note, ok, wrong
 from cloudgrpc.errors import DatabaseUnavailable, SchemaNewer, SqliteTooOld
-from cloudgrpc.meta import db, schema
+from cloudgrpc.meta import connection, db, schema
 from cloudgrpc.meta.database import inspection
 
 if TYPE_CHECKING:
@@ -34,7 +34,7 @@ def look(config: Config) -> Iterator[Finding]:
 
 def _advice(config: Config) -> str:
     if config.database.host:
-        return "Start the server, or correct [database] host, port, name, user and password (DB_HOST, DB_PORT, …)."
+        return "Start the server, or correct [database] host, port, name, user, password, sslmode and ca_file."
     return "Stop the gateway, keep a copy of the file, and restore a backup with: cloudgrpc admin restore FILE"
 
 
@@ -70,9 +70,15 @@ def _schema(words: str, steps: list[str]) -> Finding:
 def _postgres(config: Config, place: str) -> Iterator[Finding]:
     seen = inspection.look_at_postgres(config.database)
     yield _schema(f"{place} (server {seen.version}) answers", seen.steps)
+    yield _protection(config)
     yield from _server(seen)
     yield from _rights(config, seen)
     yield judge_skew(seen.asked_at - seen.clock, "the database's")
+
+
+def _protection(config: Config) -> Finding:
+    words = f"connection: {connection.protection(config.database)}"
+    return note(CHECK, words, connection.ADVICE) if connection.is_exposed(config.database) else ok(CHECK, words)
 
 
 def _server(seen: PostgresLook) -> Iterator[Finding]:
@@ -82,7 +88,7 @@ def _server(seen: PostgresLook) -> Iterator[Finding]:
         yield wrong(
             CHECK,
             "this server is a standby, which does not accept writes",
-            "Set [database] host to the primary server.",
+            "Set [database] host to the primary server, or list all servers there.",
         )
     if seen.encoding != "UTF8":
         yield wrong(

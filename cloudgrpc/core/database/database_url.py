@@ -8,6 +8,7 @@ from urllib.parse import parse_qsl, unquote, urlsplit
 from cloudgrpc.errors import UsageWrong
 
 SCHEMES = {"postgresql", "postgres"}
+SSLMODES = ("disable", "allow", "prefer", "require", "verify-ca", "verify-full")
 USUAL_PORT = 5432
 
 
@@ -18,6 +19,7 @@ class DatabaseAddress:
     name: str
     user: str  # "" if not given
     password: str  # "" if not given
+    sslmode: str = ""  # "" if not given
 
 
 def parse(url: str) -> DatabaseAddress:
@@ -30,9 +32,11 @@ def parse(url: str) -> DatabaseAddress:
     if parts.scheme not in SCHEMES:
         raise _wrong("must begin with postgresql://, as in postgresql://USER@HOST:PORT/NAME")
     more = dict(parse_qsl(parts.query, keep_blank_values=True))
-    if unknown := sorted(set(more) - {"host", "port"}):
+    if unknown := sorted(set(more) - {"host", "port", "sslmode"}):
         # The gateway will connect with its own settings file, which has no fields for other options.
-        raise _wrong(f"{unknown[0]} is not supported; set other libpq options in the environment, such as PGSSLMODE")
+        raise _wrong(f"{unknown[0]} is not supported; set other libpq options in the environment, such as PGSSLCERT")
+    if "sslmode" in more and more["sslmode"] not in SSLMODES:
+        raise _wrong(f"sslmode must be one of {', '.join(SSLMODES)}")
     if parts.fragment:
         raise _wrong("contains #, which must be written as %23")
     host, name = more.get("host") or parts.hostname or "", unquote(parts.path.removeprefix("/"))
@@ -43,7 +47,14 @@ def parse(url: str) -> DatabaseAddress:
     if "port" in more and not (more["port"].isascii() and more["port"].isdigit() and 0 < int(more["port"]) < 1 << 16):
         raise _wrong("has an invalid port")
     port = int(more["port"]) if "port" in more else port
-    return DatabaseAddress(host, port or USUAL_PORT, name, unquote(parts.username or ""), unquote(parts.password or ""))
+    return DatabaseAddress(
+        host,
+        port or USUAL_PORT,
+        name,
+        unquote(parts.username or ""),
+        unquote(parts.password or ""),
+        more.get("sslmode", ""),
+    )
 
 
 def _wrong(reason: str) -> UsageWrong:

@@ -18,7 +18,7 @@ import psycopg2
 import psycopg2.errors
 
 from cloudgrpc.errors import DatabaseInUse, DatabaseNotEmpty, DatabaseUnavailable, DatabaseUnfit, RowNotCopied
-from cloudgrpc.meta import bulk, db, schema
+from cloudgrpc.meta import bulk, connection, schema
 from cloudgrpc.meta.models import DATABASE
 
 if TYPE_CHECKING:
@@ -63,7 +63,7 @@ def opened(settings: config.Database) -> Iterator[None]:
 
     Raises: DatabaseInUse, DatabaseUnavailable.
     """
-    engine = peewee.PostgresqlDatabase(settings.name, **db.reach(settings, "migrate-database"))
+    engine = peewee.PostgresqlDatabase(settings.name, **connection.parameters(settings, "migrate-database"))
     DATABASE.initialize(engine)
     try:
         with told():

@@ -12,6 +12,7 @@ from urllib.parse import quote
 import psycopg2
 
 from cloudgrpc.errors import DatabaseUnavailable
+from cloudgrpc.meta.connection import parameters
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -156,15 +157,11 @@ def _sqlite_steps(connection: sqlite3.Connection) -> list[str]:
 def _postgres(settings: config.Database, connect_s: int) -> Iterator[Any]:
     try:
         connection = psycopg2.connect(
-            host=settings.host,
-            port=settings.port,
+            **parameters(settings, "doctor") | {"connect_timeout": connect_s},
             dbname=settings.name,
-            user=settings.user,
-            password=settings.password or None,
-            connect_timeout=connect_s,
-            application_name="cloudgrpc doctor",
-            options=f"-c statement_timeout={STATEMENT_MS} -c default_transaction_read_only=on",
+            options=f"-c statement_timeout={STATEMENT_MS}",
         )
+        connection.readonly = True  # only now, because a read-only session does not count as read-write
         with contextlib.closing(connection), connection.cursor() as cursor:
             yield cursor
     except psycopg2.Error as error:

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 import peewee
 
 from cloudgrpc.errors import DatabaseInUse, DatabaseUnavailable
-from cloudgrpc.meta import db, schema
+from cloudgrpc.meta import connection, db, schema
 from cloudgrpc.meta.database.backup import name_of
 from cloudgrpc.meta.models import DATABASE
 from cloudgrpc.meta.tables import TABLES
@@ -66,7 +66,7 @@ def opened(settings: config.Database, folder: Path) -> Iterator[None]:
     """
     engine: peewee.Database
     if settings.host:
-        engine = peewee.PostgresqlDatabase(settings.name, **db.reach(settings, "reset-database"))
+        engine = peewee.PostgresqlDatabase(settings.name, **connection.parameters(settings, "reset-database"))
     else:
         # Foreign keys stay off, because SQLite would check them for every deleted row.
         engine = peewee.SqliteDatabase(str(folder / db.SQLITE_FILE), timeout=db.LOCK_WAIT_S, lock_type="IMMEDIATE")

@@ -13,7 +13,7 @@ from cloudgrpc import config as settings
 from cloudgrpc.console.terminal import ProgressLine, check_can_ask, confirm_change
 from cloudgrpc.core.database.database_url import parse
 from cloudgrpc.errors import CopyLeft, DatabaseInUse, DatabaseUnavailable, FolderInUse, UsageWrong
-from cloudgrpc.meta import db
+from cloudgrpc.meta import connection, db
 from cloudgrpc.meta.database import comparison, copy_target
 from cloudgrpc.meta.database.sqlite_source import Source
 from cloudgrpc.servers.data_folder import check_database, held
@@ -65,6 +65,8 @@ def _target(config: Config, url: str | None) -> settings.Database:
         name=named.name,
         user=named.user or configured.user,
         password=named.password or configured.password,
+        sslmode=named.sslmode or configured.sslmode,
+        ca_file=configured.ca_file,
     )
 
 
@@ -113,10 +115,12 @@ def _fill(source: Source, counts: dict[str, int], before: int) -> Copied:
 
 
 def _description(target: settings.Database) -> str:
-    return f"PostgreSQL {target.name} on {target.host}:{target.port} as {target.user}"
+    return f"PostgreSQL {target.name} on {connection.addresses(target)} as {target.user}"
 
 
 def _next_steps(target: settings.Database, path: Path) -> str:
+    sslmode = target.sslmode or (connection.VERIFIED if connection.is_exposed(target) else "")
+    encryption = f'\n       sslmode = "{sslmode}"' if sslmode else ""
     return f"""
 Next steps:
   1. In config.toml:
@@ -124,7 +128,7 @@ Next steps:
        host = "{target.host}"
        port = {target.port}
        name = "{target.name}"
-       user = "{target.user}"
+       user = "{target.user}"{encryption}
      and the password, if any, with DB_PASSWORD or password_file.
   2. Start the gateway as before, with the same data folder. It still contains
      the secrets and the chunks, and all users stay signed in.

@@ -12,7 +12,7 @@ from cloudgrpc.core.encryption.rotation import fingerprint
 from cloudgrpc.core.monitoring.cluster_health import SAVE_SECRETS
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import MasterKeyElsewhere, SettingsWrong
-from cloudgrpc.meta import db, schema
+from cloudgrpc.meta import connection, db, schema
 from cloudgrpc.meta.encryption import claims, sealing
 from cloudgrpc.meta.nodes import nodes
 from cloudgrpc.network import rpc
@@ -77,6 +77,8 @@ async def serve(config: Config, *, exit_with_parent: bool = False) -> None:
     if trust is None:
         rpc.check_listen(config.gateway.host, config.cluster.allow_plaintext)
     _check_campay(config)
+    if warning := connection.warning(config.database):
+        log.warning("%s", warning)
     stop = stop_event()
     with (
         held(config.data_folder),
@@ -210,6 +212,7 @@ def _announce(
         *([f"  nodes       {rpc.address(*config.cluster_place)}, with certificates of this cluster"] if trust else []),
         *([f"  http        {rpc.address(config.http.host, http.inner_port)}"] if http.inner_port else []),
         f"  database    {db.describe(config.database, config.data_folder)}",
+        *([f"{'':14}{connection.protection(config.database)}"] if config.database.host else []),
         f"  pool        {format_size(pool) if pool else '0 GB'}{more}",
         f"  mail        {_mail(config)}",
         f"  payments    {PAYMENTS[config.campay.mode].format(most=config.campay.demo_max_xaf)}",

@@ -1,0 +1,93 @@
+"""Turn the settings of PostgreSQL into libpq's parameters, and describe how safe the connection is."""
+
+from __future__ import annotations
+
+import ipaddress
+import os
+import ssl
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+if TYPE_CHECKING:
+    from cloudgrpc import config
+
+VERIFIED = "verify-full"
+ADVICE = f'Set [database] sslmode = "{VERIFIED}".'
+PROTECTION = {
+    "disable": "not encrypted",
+    "require": "encrypted, but the server is not verified",
+    "verify-ca": "encrypted, but the server's name is not verified",
+    VERIFIED: "encrypted and verified",
+}
+
+
+def parameters(settings: config.Database, program: str) -> dict[str, Any]:
+    """Return the parameters for connecting to PostgreSQL. Its list of connections shows the name `program`."""
+    servers = settings.servers
+    # libpq takes a parameter that is None from its own environment variables.
+    return {
+        "host": ",".join(host for host, _ in servers),
+        "port": ",".join(str(port) for _, port in servers),
+        "user": settings.user,
+        "password": settings.password or None,
+        "sslmode": settings.sslmode or None,
+        "sslrootcert": _authorities(settings),
+        "target_session_attrs": settings.target_session_attrs or ("read-write" if len(servers) > 1 else None),
+        "connect_timeout": 5,
+        # Without these settings, a running call would notice only after 15 minutes that the server is gone. An idle
+        # connection would notice it after two hours.
+        "keepalives_idle": 15,
+        "keepalives_interval": 5,
+        "keepalives_count": 3,
+        "tcp_user_timeout": 30_000,  # milliseconds
+        "application_name": f"cloudgrpc {program}",
+    }
+
+
+def addresses(settings: config.Database) -> str:
+    return ", ".join(f"{host}:{port}" for host, port in settings.servers)
+
+
+def protection(settings: config.Database) -> str:
+    """Describe how the connection is protected."""
+    if all(host.startswith("/") for host, _ in settings.servers):
+        return "by a Unix socket"
+    mode = _sslmode(settings)
+    return f"sslmode {mode}: {PROTECTION.get(mode, 'not verified, and perhaps not encrypted')}"
+
+
+def is_exposed(settings: config.Database) -> bool:
+    """Return whether metadata goes to an unverified server on another machine."""
+    return (
+        bool(settings.host)
+        and _sslmode(settings) != VERIFIED
+        and not all(_is_here(host) for host, _ in settings.servers)
+    )
+
+
+def warning(settings: config.Database) -> str:
+    """Return a warning if the connection is exposed although no operator chose that, otherwise ""."""
+    if settings.sslmode or not is_exposed(settings):
+        return ""
+    return f"The connection to PostgreSQL uses {protection(settings)}. {ADVICE}"
+
+
+def _sslmode(settings: config.Database) -> str:
+    return settings.sslmode or os.environ.get("PGSSLMODE") or "prefer"
+
+
+def _authorities(settings: config.Database) -> str | None:
+    if settings.ca_file:
+        return str(Path(settings.ca_file).expanduser())
+    own = os.path.expanduser("~/.postgresql/root.crt")  # noqa: PTH111 - Path raises for a user without a home
+    if settings.sslmode != VERIFIED or "PGSSLROOTCERT" in os.environ or os.access(own, os.R_OK):
+        return None
+    # libpq's own value "system" would look where the OpenSSL in psycopg2's wheel was built.
+    return ssl.get_default_verify_paths().cafile
+
+
+def _is_here(host: str) -> bool:
+    try:
+        return host == "localhost" or host.startswith("/") or ipaddress.ip_address(host).is_loopback
+    except ValueError:
+        return False
