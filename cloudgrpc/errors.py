@@ -575,6 +575,12 @@ class NotRestored(NotNow):
     hint = "Compare the metadata with the nodes with: cloudgrpc admin check"
 
 
+class ClockDiffers(NotNow):
+    code = "clock_differs"
+    words = "The time was not confirmed: the cluster's clock shows {cluster}, not {other}."
+    hint = "Correct the clock that is wrong. If the cluster's is right: cloudgrpc admin clock --confirm --force"
+
+
 class NotReconciled(NotNow):
     code = "not_reconciled"
     words = "The gateway stays read-only: {waiting}."

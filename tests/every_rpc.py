@@ -11,6 +11,7 @@ import secrets
 import threading
 import time
 from dataclasses import dataclass, field
+from datetime import UTC, datetime
 from enum import Enum
 from typing import TYPE_CHECKING, Any
 
@@ -428,6 +429,7 @@ RPCS: dict[str, Rpc] = {
     "AdminService/RemoveNode": _admins(lambda p: pb.RemoveNodeRequest(node_id="node1", dry_run=True)),
     "AdminService/StartRepair": _admins(lambda p: pb.StartRepairRequest(now=True)),
     "AdminService/StartScrub": _admins(lambda p: pb.StartScrubRequest(node_id="node1")),
+    "AdminService/ConfirmClock": _admins(lambda p: pb.ConfirmClockRequest(time=datetime.now(UTC).isoformat())),
     "AdminService/CheckCluster": _admins(lambda p: pb.CheckClusterRequest()),
     "AdminService/BackupMetadata": _admins(lambda p: pb.BackupMetadataRequest()),
     "AdminService/RestoreMetadata": _admins(lambda p: pb.RestoreMetadataRequest(data=CONTENT)),

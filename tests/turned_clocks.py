@@ -92,3 +92,9 @@ def turn(cluster: Cluster, chunk_id: str, by_us: int) -> None:
 
     cluster.wait(is_known, what=f"{chunk_id} being known as needless")
     execute(cluster, *(f"UPDATE {table} SET {at} = {at} - {by_us} {which}" for table, at in AGING))
+
+
+def postgres_clock(ahead_s: float) -> str:
+    """Return the statement that sets the clock of a database whose search path is `public, pg_catalog`."""
+    return f"""CREATE OR REPLACE FUNCTION public.clock_timestamp() RETURNS timestamptz LANGUAGE sql
+        AS $$ SELECT pg_catalog.clock_timestamp() + interval '{ahead_s} seconds' $$"""

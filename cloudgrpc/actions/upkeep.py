@@ -143,8 +143,7 @@ class Upkeep:
         async with state.lock:
             moment = time.monotonic()
             if moment >= state.until_s:
-                span = int(max(round_s * 3, 5) * 1_000_000)
-                state.leads = await self._db.run(nodes.take_lease, lease, self._holder, span)
+                state.leads = await self._db.run(nodes.take_lease, lease, self._holder, lease_us(round_s))
                 state.until_s = moment + round_s
             return state.leads
 
@@ -167,6 +166,10 @@ class Upkeep:
             if await self._db.run(uploads.abandon, upload_id):
                 log.info("upload %s was abandoned: no data arrived", upload_id)
         await self._db.run(uploads.forget, int(self._settings.upload_record_s * 1_000_000))
+
+
+def lease_us(round_s: float) -> int:
+    return int(max(round_s * 3, 5) * 1_000_000)
 
 
 async def _wait_for(wanted: asyncio.Event, seconds: float) -> None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import deque
 from dataclasses import dataclass
+from datetime import datetime
 from itertools import islice
 from typing import TYPE_CHECKING
 
@@ -74,6 +75,14 @@ class AdminClient:
     def status(self) -> pb.SystemStatusResponse:
         request = pb.SystemStatusRequest(admin_key=self._key)
         return self._gateway.call(self._admin.GetSystemStatus, request, VIEW_TIMEOUT_S)
+
+    def now(self) -> datetime:
+        """Return the cluster's time."""
+        return datetime.fromisoformat(self.status().asked_at)
+
+    def confirm_clock(self, time: str) -> None:
+        request = pb.ConfirmClockRequest(admin_key=self._key, time=time)
+        self._gateway.call(self._admin.ConfirmClock, request, COUNT_TIMEOUT_S)
 
     def events(self, kinds: Kinds, start: Start, stop_at_end: bool = False) -> Iterator[pb.SystemEvent]:
         """Yield events in order. Then wait for new events, unless `stop_at_end` is set."""

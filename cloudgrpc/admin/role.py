@@ -26,6 +26,7 @@ ACTS: dict[str, str] = {
     **dict.fromkeys(["quota", "user"], "cloudgrpc.admin.commands.accounts"),
     **dict.fromkeys(["node", "repair", "scrub"], "cloudgrpc.admin.commands.nodes"),
     **dict.fromkeys(["check", "backup", "restore", "reconcile"], "cloudgrpc.admin.commands.database"),
+    "clock": "cloudgrpc.admin.commands.clock",
     "key": "cloudgrpc.admin.commands.keys",
     "payment": "cloudgrpc.admin.commands.payments",
 }
@@ -47,7 +48,10 @@ def _show_view(config: Config, args: argparse.Namespace) -> int:
     view = importlib.import_module(f"cloudgrpc.admin.views.{selection.VIEWS[name].module}")
     wanted = view.wanted(args)
     with gateway_of(config, args) as gateway:
-        return view.show(AdminClient(gateway, admin_key(config)), wanted) or Exit.OK
+        client = AdminClient(gateway, admin_key(config))
+        if args.since or args.until:  # the options are valid, but spans count from the cluster's time
+            wanted = view.wanted(args, client.now())
+        return view.show(client, wanted) or Exit.OK
 
 
 def _run_dashboard(config: Config, args: argparse.Namespace) -> int:

@@ -11,6 +11,7 @@ import fcntl
 import os
 import tempfile
 from contextlib import contextmanager
+from datetime import UTC, datetime
 from pathlib import Path
 from typing import TYPE_CHECKING, Self, TypeVar, cast
 
@@ -196,6 +197,11 @@ class Session:
     ) -> Reply:
         """Call a method as `Gateway.call` does. The caller must put the session token into the request."""
         return self.gateway.call(method, request, timeout_s)
+
+    def now(self) -> datetime:
+        """Return the cluster's time, or this computer's if the gateway is too old to report it."""
+        asked_at = self.call(self.gateway.auth.WhoAmI, pb.WhoAmIRequest(session_token=self.token)).asked_at
+        return datetime.fromisoformat(asked_at) if asked_at else datetime.now(UTC)
 
 
 class SessionStore:

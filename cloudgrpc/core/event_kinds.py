@@ -37,6 +37,8 @@ KINDS = {
     "certificate.revoked": "an operator revoked a node's certificates",
     "certificate.unrenewed": "a certificate expires soon and was not renewed",
     "chunks.collected": "unused chunks were deleted from a node",
+    "clock.confirmed": "the time was confirmed, so expired data is deleted again",
+    "clock.jumped": "the clock jumped or differs from a gateway's; nothing expired is deleted until it is confirmed",
     "cluster.reconciled": "the gateway accepts writes again after a restore",
     "cluster.restored": "an operator restored the metadata from a backup",
     "code.made": "a sign-in code was created",

@@ -74,10 +74,36 @@ class Lease(Table):
         table_name = "lease"
 
 
+class Clock(Table):
+    """What the gateways know about the database's clock. There is one row. `core.clock.ClockState` explains it."""
+
+    name = TextField(primary_key=True)
+    seen_at = BigIntegerField()
+    ahead_us = BigIntegerField()
+    lowest_at = BigIntegerField()
+    highest_at = BigIntegerField()
+    is_confirmed = BooleanField()
+    finding = TextField()
+
+    class Meta:
+        table_name = "clock"
+
+
+class Backup(Table):
+    """A backup of the metadata. For the grace period, even full nodes keep the chunks that it refers to."""
+
+    backup_id = TextField(primary_key=True)
+    began_at = BigIntegerField()  # before its snapshot was taken
+    made_at = BigIntegerField(null=True)  # after its snapshot was taken; null until the backup is written
+
+    class Meta:
+        table_name = "backup"
+
+
 class Account(Table):
     """A person's account.
 
-    No upload can raise used_bytes + reserved_bytes above the quota. It reserves its size in one conditional UPDATE.
+    No upload can raise used_bytes + reserved_bytes above the quota by more than the open uploads will free.
     """
 
     account_id = TextField(primary_key=True)
@@ -111,6 +137,17 @@ class OtpChallenge(Table):
 
     class Meta:
         table_name = "otp_challenge"
+
+
+class MailedCode(Table):
+    """A mail with a sign-in code. It counts against the daily budget for 24 hours."""
+
+    mail_id = TextField(primary_key=True)
+    sent_at = BigIntegerField(index=True)
+    reserve_for = TextField()  # the account for which it was taken from the reserve; "" if it was not
+
+    class Meta:
+        table_name = "mailed_code"
 
 
 class Proof(Table):
@@ -417,6 +454,8 @@ class Upload(Table):
     digest = TextField(default="")  # encrypted in the same way as Version.digest
     version = IntegerField(default=0)
     wrapped_key = TextField(default="")  # the wrapped data key; the commit copies it to Version.wrapped_key
+    # The size of the old versions that its commit is expected to delete. If it is not 0, entry_id is their file.
+    credit_bytes = BigIntegerField(default=0)
 
     class Meta:
         table_name = "upload"

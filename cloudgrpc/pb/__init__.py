@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: a09245353fa8f9325e631ab842ba4ac4103aa9b3155e15d72a025a453c3fb9e8
+# sha256 of the proto: 0425b92dc3ba7a5a0e42d706d1953df1cc46ff55926184621c17b3a43963b7db

@@ -298,6 +298,7 @@ class WhoAmIResponse(_message.Message):
     CREATED_AT_FIELD_NUMBER: _builtins.int
     SESSION_EXPIRES_AT_FIELD_NUMBER: _builtins.int
     CLOSES_AT_FIELD_NUMBER: _builtins.int
+    ASKED_AT_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     user_id: _builtins.str
     email: _builtins.str
@@ -306,6 +307,8 @@ class WhoAmIResponse(_message.Message):
     session_expires_at: _builtins.str
     closes_at: _builtins.str
     """when the files of a closed account are deleted; "" while the account is open"""
+    asked_at: _builtins.str
+    """the cluster's time, from which clients count spans such as "1h" """
     def __init__(
         self,
         *,
@@ -316,10 +319,11 @@ class WhoAmIResponse(_message.Message):
         created_at: _builtins.str = ...,
         session_expires_at: _builtins.str = ...,
         closes_at: _builtins.str = ...,
+        asked_at: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["closes_at", b"closes_at", "created_at", b"created_at", "email", b"email", "full_name", b"full_name", "session_expires_at", b"session_expires_at", "success", b"success", "user_id", b"user_id"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["asked_at", b"asked_at", "closes_at", b"closes_at", "created_at", b"created_at", "email", b"email", "full_name", b"full_name", "session_expires_at", b"session_expires_at", "success", b"success", "user_id", b"user_id"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -3639,6 +3643,8 @@ class HeartbeatRequest(_message.Message):
     READ_ONLY_REASON_FIELD_NUMBER: _builtins.int
     AUTHORITIES_DIGEST_FIELD_NUMBER: _builtins.int
     REFUSED_FIELD_NUMBER: _builtins.int
+    CLOCK_US_FIELD_NUMBER: _builtins.int
+    CLOCK_ID_FIELD_NUMBER: _builtins.int
     node_id: _builtins.str
     storage_used: _builtins.int
     chunk_count: _builtins.int
@@ -3649,6 +3655,10 @@ class HeartbeatRequest(_message.Message):
     """shown to operators"""
     authorities_digest: _builtins.str
     """of the authorities that the node trusts; empty without TLS"""
+    clock_us: _builtins.int
+    """the node's time in microseconds since 1970"""
+    clock_id: _builtins.str
+    """equal for all processes that share a clock"""
     @_builtins.property
     def refused(self) -> _containers.RepeatedCompositeFieldContainer[Global___RefusedCall]:
         """refused by the node since its last heartbeat"""
@@ -3664,10 +3674,12 @@ class HeartbeatRequest(_message.Message):
         read_only_reason: _builtins.str = ...,
         authorities_digest: _builtins.str = ...,
         refused: _abc.Iterable[Global___RefusedCall] | None = ...,
+        clock_us: _builtins.int = ...,
+        clock_id: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["authorities_digest", b"authorities_digest", "chunk_count", b"chunk_count", "instance_id", b"instance_id", "node_id", b"node_id", "read_only", b"read_only", "read_only_reason", b"read_only_reason", "refused", b"refused", "storage_used", b"storage_used"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["authorities_digest", b"authorities_digest", "chunk_count", b"chunk_count", "clock_id", b"clock_id", "clock_us", b"clock_us", "instance_id", b"instance_id", "node_id", b"node_id", "read_only", b"read_only", "read_only_reason", b"read_only_reason", "refused", b"refused", "storage_used", b"storage_used"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -4928,6 +4940,48 @@ class StartRepairResponse(_message.Message):
 Global___StartRepairResponse: _TypeAlias = StartRepairResponse  # noqa: Y015
 
 @_typing.final
+class ConfirmClockRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    ADMIN_KEY_FIELD_NUMBER: _builtins.int
+    TIME_FIELD_NUMBER: _builtins.int
+    admin_key: _builtins.str
+    time: _builtins.str
+    """the present time; the call fails if the cluster's differs by more than 10 minutes"""
+    def __init__(
+        self,
+        *,
+        admin_key: _builtins.str = ...,
+        time: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key", "time", b"time"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ConfirmClockRequest: _TypeAlias = ConfirmClockRequest  # noqa: Y015
+
+@_typing.final
+class ConfirmClockResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["success", b"success"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ConfirmClockResponse: _TypeAlias = ConfirmClockResponse  # noqa: Y015
+
+@_typing.final
 class StartScrubRequest(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -5942,6 +5996,9 @@ class SystemStatusResponse(_message.Message):
     PROMISABLE_BYTES_FIELD_NUMBER: _builtins.int
     ASKED_AT_FIELD_NUMBER: _builtins.int
     LAST_EVENT_ID_FIELD_NUMBER: _builtins.int
+    CLOCK_UNCONFIRMED_FIELD_NUMBER: _builtins.int
+    CLOCK_FINDING_FIELD_NUMBER: _builtins.int
+    DATABASE_FIELD_NUMBER: _builtins.int
     ENCRYPTS_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     global_capacity_bytes: _builtins.int
@@ -5984,6 +6041,12 @@ class SystemStatusResponse(_message.Message):
     promisable_bytes: _builtins.int
     asked_at: _builtins.str
     last_event_id: _builtins.int
+    clock_unconfirmed: _builtins.bool
+    """nothing expired is deleted, see ConfirmClock"""
+    clock_finding: _builtins.str
+    """the last jump of the clock in words; "" if there never was one"""
+    database: _builtins.str
+    """its kind, and how the connection to it is protected"""
     encrypts: _builtins.bool
     """new data is encrypted immediately, and older data in the background"""
     @_builtins.property
@@ -6032,11 +6095,14 @@ class SystemStatusResponse(_message.Message):
         promisable_bytes: _builtins.int = ...,
         asked_at: _builtins.str = ...,
         last_event_id: _builtins.int = ...,
+        clock_unconfirmed: _builtins.bool = ...,
+        clock_finding: _builtins.str = ...,
+        database: _builtins.str = ...,
         encrypts: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["chunks", b"chunks"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["asked_at", b"asked_at", "can_write", b"can_write", "chunks", b"chunks", "disabled_users", b"disabled_users", "down_bytes_s", b"down_bytes_s", "encrypts", b"encrypts", "global_allocated_bytes", b"global_allocated_bytes", "global_capacity_bytes", b"global_capacity_bytes", "global_used_bytes", b"global_used_bytes", "last_event_id", b"last_event_id", "mode", b"mode", "online_nodes", b"online_nodes", "payments_attention", b"payments_attention", "payments_today", b"payments_today", "promisable_bytes", b"promisable_bytes", "promised_bytes", b"promised_bytes", "revenue_today_xaf", b"revenue_today_xaf", "sessions", b"sessions", "speeds", b"speeds", "started_at", b"started_at", "success", b"success", "system_health", b"system_health", "total_chunks", b"total_chunks", "total_files", b"total_files", "total_nodes", b"total_nodes", "total_users", b"total_users", "up_bytes_s", b"up_bytes_s", "uploads", b"uploads", "version", b"version", "warnings", b"warnings"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["asked_at", b"asked_at", "can_write", b"can_write", "chunks", b"chunks", "clock_finding", b"clock_finding", "clock_unconfirmed", b"clock_unconfirmed", "database", b"database", "disabled_users", b"disabled_users", "down_bytes_s", b"down_bytes_s", "encrypts", b"encrypts", "global_allocated_bytes", b"global_allocated_bytes", "global_capacity_bytes", b"global_capacity_bytes", "global_used_bytes", b"global_used_bytes", "last_event_id", b"last_event_id", "mode", b"mode", "online_nodes", b"online_nodes", "payments_attention", b"payments_attention", "payments_today", b"payments_today", "promisable_bytes", b"promisable_bytes", "promised_bytes", b"promised_bytes", "revenue_today_xaf", b"revenue_today_xaf", "sessions", b"sessions", "speeds", b"speeds", "started_at", b"started_at", "success", b"success", "system_health", b"system_health", "total_chunks", b"total_chunks", "total_files", b"total_files", "total_nodes", b"total_nodes", "total_users", b"total_users", "up_bytes_s", b"up_bytes_s", "uploads", b"uploads", "version", b"version", "warnings", b"warnings"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

@@ -3097,6 +3097,11 @@ class AdminServiceStub:
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.StartScrubRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.StartScrubResponse.FromString,
                 _registered_method=True)
+        self.ConfirmClock = channel.unary_unary(
+                '/cloudstorage.AdminService/ConfirmClock',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ConfirmClockRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ConfirmClockResponse.FromString,
+                _registered_method=True)
         self.CheckCluster = channel.unary_stream(
                 '/cloudstorage.AdminService/CheckCluster',
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.CheckClusterRequest.SerializeToString,
@@ -3271,6 +3276,13 @@ class AdminServiceServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def ConfirmClock(self, request, context):
+        """Confirm the cluster's time after a jump of its clock. Until then nothing expired is deleted.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
     def CheckCluster(self, request, context):
         """Compare the metadata with the chunks on the nodes, in both directions. Nothing is changed.
         """
@@ -3432,6 +3444,11 @@ def add_AdminServiceServicer_to_server(servicer, server):
                     servicer.StartScrub,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.StartScrubRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.StartScrubResponse.SerializeToString,
+            ),
+            'ConfirmClock': grpc.unary_unary_rpc_method_handler(
+                    servicer.ConfirmClock,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ConfirmClockRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ConfirmClockResponse.SerializeToString,
             ),
             'CheckCluster': grpc.unary_stream_rpc_method_handler(
                     servicer.CheckCluster,
@@ -3948,6 +3965,33 @@ class AdminService:
             '/cloudstorage.AdminService/StartScrub',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.StartScrubRequest.SerializeToString,
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.StartScrubResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ConfirmClock(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.AdminService/ConfirmClock',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ConfirmClockRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ConfirmClockResponse.FromString,
             options,
             channel_credentials,
             insecure,

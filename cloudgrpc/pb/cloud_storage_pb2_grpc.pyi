@@ -888,6 +888,8 @@ class AdminServiceStub:
     """Look for missing copies immediately. With `now`, also replace the copies on nodes that just went offline."""
     StartScrub: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.StartScrubRequest, _cloud_storage_pb2.StartScrubResponse]
     """Read every chunk on one or all nodes, as fast as the settings allow."""
+    ConfirmClock: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ConfirmClockRequest, _cloud_storage_pb2.ConfirmClockResponse]
+    """Confirm the cluster's time after a jump of its clock. Until then nothing expired is deleted."""
     CheckCluster: _grpc.UnaryStreamMultiCallable[_cloud_storage_pb2.CheckClusterRequest, _cloud_storage_pb2.CheckClusterResponse]
     """Compare the metadata with the chunks on the nodes, in both directions. Nothing is changed."""
     BackupMetadata: _grpc.UnaryStreamMultiCallable[_cloud_storage_pb2.BackupMetadataRequest, _cloud_storage_pb2.BackupMetadataResponse]
@@ -940,6 +942,8 @@ class AdminServiceAsyncStub(AdminServiceStub):
     """Look for missing copies immediately. With `now`, also replace the copies on nodes that just went offline."""
     StartScrub: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.StartScrubRequest, _cloud_storage_pb2.StartScrubResponse]  # type: ignore[assignment]
     """Read every chunk on one or all nodes, as fast as the settings allow."""
+    ConfirmClock: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ConfirmClockRequest, _cloud_storage_pb2.ConfirmClockResponse]  # type: ignore[assignment]
+    """Confirm the cluster's time after a jump of its clock. Until then nothing expired is deleted."""
     CheckCluster: _aio.UnaryStreamMultiCallable[_cloud_storage_pb2.CheckClusterRequest, _cloud_storage_pb2.CheckClusterResponse]  # type: ignore[assignment]
     """Compare the metadata with the chunks on the nodes, in both directions. Nothing is changed."""
     BackupMetadata: _aio.UnaryStreamMultiCallable[_cloud_storage_pb2.BackupMetadataRequest, _cloud_storage_pb2.BackupMetadataResponse]  # type: ignore[assignment]
@@ -1091,6 +1095,14 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.StartScrubResponse, _abc.Awaitable[_cloud_storage_pb2.StartScrubResponse]]:
         """Read every chunk on one or all nodes, as fast as the settings allow."""
+
+    @_abc_1.abstractmethod
+    def ConfirmClock(
+        self,
+        request: _cloud_storage_pb2.ConfirmClockRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.ConfirmClockResponse, _abc.Awaitable[_cloud_storage_pb2.ConfirmClockResponse]]:
+        """Confirm the cluster's time after a jump of its clock. Until then nothing expired is deleted."""
 
     @_abc_1.abstractmethod
     def CheckCluster(

@@ -38,7 +38,7 @@ async def keep_renewed(credentials: Credentials, renew: Renew, clock: Callable[[
     wait_s, logged = LOOK_S, ""
     while True:
         await asyncio.sleep(min(wait_s, max(0.2, (credentials.expires_at - clock()) / 10)))
-        if credentials.renew_at > clock():
+        if not credentials.is_due(clock()):
             continue
         try:
             await renew()

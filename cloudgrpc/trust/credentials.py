@@ -105,6 +105,14 @@ class Credentials:
             return 0
         return self.expires_at - lifetime_s(snapshot.certificate) / LEFT
 
+    def is_due(self, now: float) -> bool:
+        """Return whether to renew the certificate.
+
+        A gateway also replaces one that it signed while its clock was ahead. A node's own clock proves nothing.
+        """
+        is_early = now < self._current().certificate.not_valid_before_utc.timestamp()
+        return self.renew_at <= now or (is_early and self.identity == THE_GATEWAY)
+
     @property
     def names(self) -> list[str]:
         """The host names and IP addresses in the certificate, without the identity's own name."""

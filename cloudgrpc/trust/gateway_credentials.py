@@ -46,7 +46,7 @@ def open_gateway_credentials(config: Config, clock: Callable[[], float] = time.t
     if credentials is None:
         credentials = Credentials(folder, THE_GATEWAY)
         certify(authority, credentials, default_names(config))
-    elif credentials.renew_at <= clock():
+    elif credentials.is_due(clock()):
         certify(authority, credentials, credentials.names)
     return credentials
 

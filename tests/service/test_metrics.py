@@ -274,6 +274,7 @@ def gateway_figures(folder: Path) -> GatewayFigures:
         OvercommitPolicy(1, 2, 4.0),
         endings=CertificateExpiry(database, list),
         is_key_unsaved=lambda: False,
+        settings=config.Database(),
     )
     return GatewayFigures(Meters(), database, overviews, Readiness(nodes))
 

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import time
 from typing import TYPE_CHECKING
 
 from cloudgrpc.about.doctor.checks_machine import judge_skew
 from cloudgrpc.about.doctor.findings import Finding, failed, note, ok, wrong
+from cloudgrpc.core.clock import CONFIRM, find_jump
 from cloudgrpc.errors import DatabaseUnavailable, SchemaNewer, SqliteTooOld
 from cloudgrpc.meta import connection, db, schema
 from cloudgrpc.meta.database import inspection
@@ -50,6 +52,7 @@ def _sqlite(config: Config, place: str) -> Iterator[Finding]:
         return
     checked = "is intact" if seen.faults is not None else f"is large, so its check was stopped after {CHECK_S:.0f} s"
     yield _schema(f"{place} {checked}", seen.steps)
+    yield from _jumps(config, seen.steps, time.time())
 
 
 def _schema(words: str, steps: list[str]) -> Finding:
@@ -74,6 +77,23 @@ def _postgres(config: Config, place: str) -> Iterator[Finding]:
     yield from _server(seen)
     yield from _rights(config, seen)
     yield judge_skew(seen.asked_at - seen.clock, "the database's")
+    if not seen.unusable:
+        yield from _jumps(config, seen.steps, seen.clock)
+
+
+def _jumps(config: Config, steps: list[str], now_s: float) -> Iterator[Finding]:
+    """Report the jumps of the clock that gateways noticed, or will notice at their start."""
+    path = config.data_folder / db.SQLITE_FILE
+    state = inspection.clock_state(config.database, path) if steps == schema.known_steps() else None
+    if state is None:
+        return
+    advice = f"Correct the clock. If it is right, run this while the gateway runs: {CONFIRM}"
+    if not state.is_confirmed:
+        yield wrong("clock", f"{state.finding}; nothing expired is deleted until the time is confirmed", advice)
+    elif finding := find_jump(state.seen_at, int(now_s * 1_000_000))[1]:
+        yield note("clock", finding, advice)
+    elif state.finding:
+        yield ok("clock", f"confirmed after its last jump: {state.finding}")
 
 
 def _protection(config: Config) -> Finding:

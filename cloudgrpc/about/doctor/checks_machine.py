@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import contextlib
-import ctypes
 import platform
 import resource
 import sys
@@ -14,6 +13,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.about.doctor.findings import note, ok, wrong
 from cloudgrpc.config import MIB
 from cloudgrpc.core.units import format_size
+from cloudgrpc.machine_clocks import TIME_ERROR, kernel_clock
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -28,7 +28,6 @@ LEAST_MEMORY, MEMORY = 64 * MIB, 300 * MIB
 CGROUP = Path("/sys/fs/cgroup")
 SKEW_S = 30.0  # a larger error makes sign-in codes and new certificates invalid
 # For adjtimex(2): a buffer larger than its struct, and its result "clock not synchronized".
-TIMEX_BYTES, TIME_ERROR = 256, 5
 
 
 def look(config: Config) -> Iterator[Finding]:
@@ -114,16 +113,7 @@ def _clock(config: Config) -> Iterator[Finding]:
                     f"{ahead_s:.0f} s behind the time of the last change to {path.name}, so it was set back",
                     "Synchronize it with a time server, for example: timedatectl set-ntp true",
                 )
-    if (state := _kernel_clock()) == TIME_ERROR:
+    if (state := kernel_clock()[0]) == TIME_ERROR:
         yield note("clock", "not synchronized, according to the kernel", "Synchronize it: timedatectl set-ntp true")
     elif state is not None:
         yield ok("clock", "synchronized, according to the kernel")
-
-
-def _kernel_clock() -> int | None:
-    """Return the state of the clock according to Linux, or None if it is unknown."""
-    if sys.platform != "linux":
-        return None
-    # A buffer of zeros only reads the state.
-    state = int(ctypes.CDLL(None).adjtimex(ctypes.create_string_buffer(TIMEX_BYTES)))
-    return state if state >= 0 else None

@@ -10,7 +10,6 @@ from cloudgrpc.actions.files.files import limits_of
 from cloudgrpc.actions.page_tokens import read_token, write_token
 from cloudgrpc.core.files import paths
 from cloudgrpc.core.paging import check_page_size
-from cloudgrpc.meta.db import now
 from cloudgrpc.meta.files import purging, trash
 
 if TYPE_CHECKING:
@@ -56,7 +55,7 @@ class Trash:
 
     async def empty(self, person: Person) -> Emptied:
         """Permanently delete everything that is in the trash now, in batches."""
-        until = await self._db.read(now)
+        until = await self._db.read(trash.last_trashed_at, person)
         entries = size = 0
         while (emptied := await self._db.run(trash.empty, person, until, TAKEN_AT_ONCE)).entries:
             entries += emptied.entries

@@ -10,12 +10,14 @@ from cloudgrpc.core.accounts import quota
 from cloudgrpc.core.monitoring import cluster_health, trends
 from cloudgrpc.core.monitoring.cluster_health import Facts, NodeFacts
 from cloudgrpc.core.monitoring.trends import Sample
+from cloudgrpc.meta import connection
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.monitoring import overview
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Awaitable, Callable, Sequence
 
+    from cloudgrpc import config
     from cloudgrpc.actions.monitoring.census import Census
     from cloudgrpc.actions.nodes.certificate_expiry import CertificateExpiry
     from cloudgrpc.actions.nodes.nodes import Nodes
@@ -73,6 +75,7 @@ class Status:
     encrypts: bool
     health: float
     warnings: list[str]
+    database: str
 
     @property
     def mode(self) -> str:
@@ -83,6 +86,7 @@ class Overviews:
     """Collects the state of the cluster.
 
     `started_at`: when this gateway started, in microseconds since 1970; `is_key_unsaved`: see `trust.secrets_backup`.
+    `warners` return the warnings of other components.
     """
 
     def __init__(
@@ -94,12 +98,16 @@ class Overviews:
         *,
         endings: CertificateExpiry,
         is_key_unsaved: Callable[[], bool],
+        settings: config.Database,
+        warners: Sequence[Callable[[], Awaitable[list[str]]]] = (),
     ) -> None:
         self._db = database
         self._nodes = nodes
         self._census = census
         self._promise = promise
         self._endings = endings
+        self._settings = settings
+        self._warners = warners
         self.is_key_unsaved = is_key_unsaved
         self.started_at = time.time_ns() // 1000
         self._drains: dict[str, list[Sample]] = {}  # node ID -> recent samples of the copies left on a draining node
@@ -124,6 +132,7 @@ class Overviews:
             is_key_unsaved=self.is_key_unsaved(),
             endings=await self._endings.look(),
             nodes=[_facts(node) for node in nodes],
+            notices=await self._notices(),
         )
         return Status(
             figures=figures,
@@ -137,6 +146,7 @@ class Overviews:
             encrypts=sealing.seals_new(),
             health=cluster_health.health(facts),
             warnings=cluster_health.warnings(facts),
+            database=f"PostgreSQL, {connection.protection(self._settings)}" if self._settings.host else "SQLite",
         )
 
     async def nodes(self) -> list[NodeView]:
@@ -149,6 +159,10 @@ class Overviews:
 
     def promisable(self, capacity_bytes: int) -> int:
         return quota.promise_limit(capacity_bytes, self._promise.copies, self._promise.overcommit)
+
+    async def _notices(self) -> list[str]:
+        lines = [line for warner in self._warners for line in await warner()]
+        return list(filter(None, [*lines, connection.warning(self._settings)]))
 
     def _view(self, record: NodeRecord) -> NodeView:
         left = record.copies_left

@@ -23,6 +23,7 @@ from cloudgrpc.core.payments.payment_states import (
     judge,
 )
 from cloudgrpc.errors import CampayDown, CloudError, PaymentsOff, ReferenceKnown, ReferenceTaken, ReferenceWrong
+from cloudgrpc.meta.clock.confirmed import earliest_now
 from cloudgrpc.meta.payments import payments
 
 if TYPE_CHECKING:
@@ -174,11 +175,13 @@ class PaymentReconciler:
     async def _search(self, payment: Payment) -> None:
         """Look for the payment in Campay's history, and record its reference if it is there.
 
-        The range has an extra day on both sides, because Campay may count days in another time zone.
+        The range has an extra day on both sides, because Campay may count days in another time zone. It reaches
+        further back in case the clock was ahead when the payment began.
         """
         begun = datetime.fromtimestamp(payment.created_at / 1_000_000, UTC)
-        until = begun + timedelta(microseconds=GIVE_UP_US) + DAY
-        reference = await self._api(payment).find(payment.payment_id, begun - DAY, until)
+        present = datetime.fromtimestamp(await self._db.read(earliest_now) / 1_000_000, UTC)
+        span = timedelta(microseconds=GIVE_UP_US) + DAY
+        reference = await self._api(payment).find(payment.payment_id, min(begun, present) - span, begun + span)
         if reference:
             await self._adopt_named(payment, reference)
 

@@ -1,7 +1,8 @@
 """Keep the wanted number of copies of every chunk, spread evenly over the nodes.
 
 Each round begins with a survey of all copies. Then missing copies are restored and surplus ones deleted. If there were
-none of either kind, copies are moved from full nodes to emptier ones.
+none of either kind, copies are moved from full nodes to emptier ones. While the time is unconfirmed, only a drain
+deletes copies.
 """
 
 from __future__ import annotations
@@ -11,6 +12,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.replication.chunk_copier import BATCH_S
 from cloudgrpc.core.replication.repair import rest_s
+from cloudgrpc.meta.clock.confirmed import is_confirmed
 from cloudgrpc.meta.nodes import node_admin
 from cloudgrpc.meta.replication import spread
 
@@ -75,9 +77,11 @@ class ReplicationManager:
         survey_s = time.monotonic() - began
         self._not_before = time.monotonic() + SURVEYS_APART * survey_s
         is_more, is_short = await self._repair.make_missing(survey, self._stop_after(began + BATCH_S))
-        given_up = await self._surplus.give_up_surplus(survey, self._stop_after(time.monotonic() + BATCH_S))
+        given_up, may_delete = 0, await self._db.read(is_confirmed)
+        if may_delete:
+            given_up = await self._surplus.give_up_surplus(survey, self._stop_after(time.monotonic() + BATCH_S))
         given_up += await self._surplus.give_up_leaving(survey, self._stop_after(time.monotonic() + BATCH_S))
-        if is_short or given_up:
+        if is_short or given_up or not may_delete:
             # Missing copies that could not be made are retried soon, since a node may be away only briefly.
             return self._plan_next_round(is_more or given_up > 0, survey_s)
         until = self._stop_after(time.monotonic() + BATCH_S)

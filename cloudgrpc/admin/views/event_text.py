@@ -18,6 +18,7 @@ if TYPE_CHECKING:
     Run = tuple[pb.SystemEvent, int]
 
 GRAVE = {
+    "clock.jumped",
     "code.undelivered",
     "collecting.stopped",
     "copy.bad",
@@ -27,7 +28,15 @@ GRAVE = {
     "payment.attention",
     "payment.unclear",
 }
-GOOD = {"collecting.resumed", "copy.made", "node.joined", "node.returned", "node.writable", "payment.completed"}
+GOOD = {
+    "clock.confirmed",
+    "collecting.resumed",
+    "copy.made",
+    "node.joined",
+    "node.returned",
+    "node.writable",
+    "payment.completed",
+}
 MANY = {"chunks.collected", "copy.bad", "copy.made"}
 TYPE_LETTERS = 18
 OPERATOR = "operator"  # in an event caused with an admin key, `by` is this word and the key's name

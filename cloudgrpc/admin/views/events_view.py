@@ -34,11 +34,11 @@ class EventsOptions:
     is_json: bool
 
 
-def wanted(args: argparse.Namespace) -> EventsOptions:
-    """Convert the command-line options of this view. Raises: UsageWrong."""
+def wanted(args: argparse.Namespace, now: datetime | None = None) -> EventsOptions:
+    """Convert the command-line options of this view. `now`: the cluster's time, once known. Raises: UsageWrong."""
     if args.lines is not None and args.lines < 0:
         raise UsageWrong(reason="-n must be a whole number; 0 means all")
-    start = start_of(args.since)
+    start = start_of(args.since, now)
     # With --since, print all events from there on, unless -n limits them.
     usual = LINES if start is None else 0
     return EventsOptions(kinds_of(args), start, usual if args.lines is None else args.lines, args.json)
@@ -48,7 +48,7 @@ def kinds_of(args: argparse.Namespace) -> Kinds:
     return Kinds(tuple(args.type or ()), args.user or "")
 
 
-def start_of(word: str | None) -> Start | None:
+def start_of(word: str | None, now: datetime | None = None) -> Start | None:
     """Convert the value of --since, which is an event ID or a time. Raises: UsageWrong."""
     if not word:
         return None
@@ -56,7 +56,7 @@ def start_of(word: str | None) -> Start | None:
         if int(word) >= LARGEST_ID:
             raise UsageWrong(reason=f"{word} is not an event ID")
         return Start(after_id=int(word))
-    return Start(since=dates.start(word, datetime.now(UTC)))
+    return Start(since=dates.start(word, now or datetime.now(UTC)))
 
 
 def show(client: AdminClient, view: EventsOptions) -> None:

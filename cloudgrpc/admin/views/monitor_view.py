@@ -14,6 +14,7 @@ from cloudgrpc.console import render
 
 if TYPE_CHECKING:
     import argparse
+    from datetime import datetime
 
     from cloudgrpc.admin.client import AdminClient, Kinds
     from cloudgrpc.errors import CloudError
@@ -26,9 +27,9 @@ class MonitorOptions:
     is_json: bool
 
 
-def wanted(args: argparse.Namespace) -> MonitorOptions:
-    """Convert the command-line options of this view. Raises: UsageWrong."""
-    return MonitorOptions(events_view.kinds_of(args), events_view.start_of(args.since), args.json)
+def wanted(args: argparse.Namespace, now: datetime | None = None) -> MonitorOptions:
+    """Convert the command-line options of this view. `now`: the cluster's time, once known. Raises: UsageWrong."""
+    return MonitorOptions(events_view.kinds_of(args), events_view.start_of(args.since, now), args.json)
 
 
 def show(client: AdminClient, view: MonitorOptions) -> None:

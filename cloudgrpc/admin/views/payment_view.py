@@ -38,9 +38,9 @@ class PaymentsOptions:
     last_day: date  # last day in the revenue chart, in UTC
 
 
-def wanted(args: argparse.Namespace) -> PaymentsOptions:
-    """Convert the command-line options of this view. Raises: UsageWrong."""
-    now = datetime.now(UTC)
+def wanted(args: argparse.Namespace, now: datetime | None = None) -> PaymentsOptions:
+    """Convert the command-line options of this view. `now`: the cluster's time, once known. Raises: UsageWrong."""
+    now = now or datetime.now(UTC)
     if args.status is not None and args.status not in [*State]:
         raise UsageWrong(reason=f"--status must be one of {', '.join(State)}, not {args.status!r}")
     if args.lines is not None and args.lines < 0:

@@ -5,7 +5,7 @@ The exit code shows whether copies are missing or data is lost.
 
 from __future__ import annotations
 
-from datetime import UTC, datetime
+from datetime import datetime
 from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.views import charts, status_text
@@ -40,7 +40,7 @@ def show(client: AdminClient, is_json: bool) -> int:
         print(render.styled(render.printable(f"! {warning}"), YELLOW))
     if status.warnings:
         print()
-    for label, words, style in _lines(status, client.address, datetime.now(UTC)):
+    for label, words, style in _lines(status, client.address, datetime.fromisoformat(status.asked_at)):
         print(f"{render.styled(label.ljust(LABEL_LETTERS), render.BOLD)}{render.styled(words, style)}")
     return status_text.exit_code(status)
 
@@ -51,6 +51,8 @@ def _lines(status: pb.SystemStatusResponse, address: str, now: datetime) -> Iter
     yield "Cluster", f"{state.value} (health {health})", STYLES.get(state, YELLOW)
     up = charts.ago(status.started_at, now).removesuffix(" ago")
     yield "Gateway", f"{address}, version {render.printable(status.version)}, up for {up}", ""
+    if status.database:
+        yield "Database", render.printable(status.database), ""
     yield "Pool used", _bar(status.global_used_bytes, status.global_capacity_bytes), ""
     yield "Allocated", _bar(status.promised_bytes, status.promisable_bytes), ""
     yield "Nodes", status_text.nodes(status), ""
@@ -97,6 +99,8 @@ def facts(status: pb.SystemStatusResponse) -> dict[str, object]:
         "version": status.version,
         "started_at": status.started_at,
         "asked_at": status.asked_at,
+        "clock_confirmed": not status.clock_unconfirmed,
+        "database": status.database,
         "last_event_id": status.last_event_id,
         "pool": {
             "capacity_bytes": status.global_capacity_bytes,

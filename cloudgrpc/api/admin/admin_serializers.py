@@ -52,6 +52,9 @@ def status(overview: Status, speeds: Speeds, started_at: int) -> pb.SystemStatus
         promisable_bytes=overview.promisable_bytes,
         asked_at=rfc3339(figures.asked_at),
         last_event_id=figures.last_event_id,
+        clock_unconfirmed=not figures.clock.is_confirmed,
+        clock_finding=figures.clock.finding,
+        database=overview.database,
     )
 
 

@@ -11,11 +11,13 @@ from cloudgrpc.api.admin.nodes import AdminNodes
 from cloudgrpc.api.admin.payments import AdminPayments
 from cloudgrpc.api.admin.secrets import AdminSecrets
 from cloudgrpc.api.admin.status import AdminViews
+from cloudgrpc.api.admin.upkeep import AdminUpkeep
 from cloudgrpc.api.admin.users import AdminUsers
 
 if TYPE_CHECKING:
     from cloudgrpc.actions.accounts.admin_keys import AdminKeys
     from cloudgrpc.actions.accounts.user_admin import UserAdmin
+    from cloudgrpc.actions.clock_watch import ClockWatch
     from cloudgrpc.actions.database.backups import Backups
     from cloudgrpc.actions.database.restore_mode import RestoreMode
     from cloudgrpc.actions.encryption.master_keys import MasterKeys
@@ -29,7 +31,15 @@ if TYPE_CHECKING:
 
 
 class AdminService(
-    AdminPayments, AdminViews, AdminUsers, AdminNodes, AdminEvents, AdminCare, AdminSecrets, AdminCertificates
+    AdminPayments,
+    AdminViews,
+    AdminUsers,
+    AdminNodes,
+    AdminEvents,
+    AdminCare,
+    AdminSecrets,
+    AdminCertificates,
+    AdminUpkeep,
 ):
     """Serve all RPCs for operators. `mode`: of the Campay account, as in config.Campay.mode."""
 
@@ -49,6 +59,7 @@ class AdminService(
         standing: RestoreMode,
         master_keys: MasterKeys,
         joining: Joining,
+        clock: ClockWatch,
     ) -> None:
         self._admins = admins
         self._desk = desk
@@ -62,4 +73,5 @@ class AdminService(
         self._checking = checking
         self._standing = standing
         self._joining = joining
+        self._clock = clock
         self._master_keys = master_keys

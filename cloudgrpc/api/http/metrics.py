@@ -129,6 +129,7 @@ def _of_status(status: Status) -> Iterator[Metric]:
     yield _single("accounts", "Accounts.", figures.users)
     yield _single("accounts_disabled", "Accounts that an operator shut out.", figures.disabled_users)
     yield _single("sessions", "Sessions in force.", figures.sessions)
+    yield _single("clock_confirmed", "0 while nothing expired is deleted.", int(figures.clock.is_confirmed))
     yield _single("uploads", "Uploads under way.", figures.uploads)
     yield _single("files", "Files, without the trash.", count.files)
     yield _single("used_bytes", "Bytes that count in the quotas.", figures.used_bytes)

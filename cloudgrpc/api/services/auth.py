@@ -63,6 +63,7 @@ class AuthService(AuthServiceServicer):
             created_at=rfc3339(caller.created_at),
             session_expires_at=rfc3339(caller.session_expires_at),
             closes_at=rfc3339(caller.closes_at),
+            asked_at=rfc3339(caller.read_at),
         )
 
     async def ListSessions(self, request: pb.ListSessionsRequest, _context: Context) -> pb.ListSessionsResponse:

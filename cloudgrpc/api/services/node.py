@@ -14,6 +14,7 @@ from cloudgrpc.pb.cloud_storage_pb2_grpc import NodeServiceServicer
 if TYPE_CHECKING:
     import grpc
 
+    from cloudgrpc.actions.clock_watch import ClockWatch
     from cloudgrpc.actions.events.audit import Audit
     from cloudgrpc.actions.nodes.joining import Joining
     from cloudgrpc.actions.nodes.nodes import Nodes
@@ -22,7 +23,8 @@ if TYPE_CHECKING:
 
 
 class NodeService(NodeServiceServicer):
-    def __init__(self, nodes: Nodes, joining: Joining, audit: Audit) -> None:
+    def __init__(self, nodes: Nodes, joining: Joining, audit: Audit, clock: ClockWatch) -> None:
+        self._clock = clock
         self._nodes = nodes
         self._audit = audit
         self._joining = joining
@@ -63,6 +65,7 @@ class NodeService(NodeServiceServicer):
             is_read_only=request.read_only,
             read_only_reason=reason_line(request.read_only_reason) if request.read_only else "",
         )
+        self._clock.hear(request.node_id, request.clock_id, request.clock_us)
         self._audit.reported(
             request.node_id,
             [Refused(one.error_code, one.message, one.method, one.peer) for one in request.refused],

@@ -8,6 +8,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+SLACK_US = 1_000_000  # a small correction of the clock resets no limit
+
 
 @dataclass(frozen=True)
 class RateLimit:
@@ -27,7 +29,8 @@ def per_hour(name: str, count: int) -> RateLimit:
 
 def take_turn(rule: RateLimit, due_at: int, now: int) -> tuple[int, int]:
     """Return the new `due_at` and 0 if the call is allowed, otherwise the old `due_at` and the microseconds to wait."""
-    due = max(due_at, now)
+    # No call can move `due_at` further ahead than one burst. A later one comes from a clock that was ahead.
+    due = due_at if now < due_at <= now + rule.at_once * rule.every_us + SLACK_US else now
     wait = due - (rule.at_once - 1) * rule.every_us - now
     return (due_at, wait) if wait > 0 else (due + rule.every_us, 0)
 

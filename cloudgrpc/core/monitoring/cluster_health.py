@@ -53,6 +53,7 @@ class Facts:
     is_key_unsaved: bool  # the master key exists only on this machine, without a backup
     endings: Sequence[Ending]
     nodes: Sequence[NodeFacts]
+    notices: Sequence[str] = ()  # warnings about the clock, the database and mail
 
     @property
     def takers(self) -> int:
@@ -85,6 +86,7 @@ def warnings(facts: Facts) -> list[str]:
         *_of_data(facts),
         *(line for node in facts.nodes for line in _of_node(node)),
         *_of_copies(facts),
+        *facts.notices,
         *_of_keys(facts),
         *(ending.words for ending in facts.endings),
         *_of_storage(facts),

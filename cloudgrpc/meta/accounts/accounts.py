@@ -5,7 +5,7 @@ Callers pass only keyed digests of codes and tokens, never the codes and tokens 
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.accounts import otp
@@ -22,6 +22,7 @@ from cloudgrpc.errors import (
     TooManyTries,
 )
 from cloudgrpc.meta.accounts import overcommit, rate_limits
+from cloudgrpc.meta.clock.confirmed import confirmed_now
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.models import Account, Entry, OtpChallenge, Proof, Session, new_id
@@ -47,6 +48,7 @@ class Caller:
     session_id: str
     session_expires_at: int
     closes_at: int | None  # when the files of a closed account are deleted; None if the account is open
+    read_at: int = field(default=0, compare=False)  # when the session was checked
 
 
 _DISABLED = Prepared(
@@ -205,11 +207,13 @@ def find_caller(digest: str) -> Caller:
 
     Raises: AccountDisabled, or SessionEnded if there is no such session or it has expired.
     """
-    row = _CALLER.one(digest=digest, now=now())
+    moment = now()
+    row = _CALLER.one(digest=digest, now=moment)
     if row is None:
         raise SessionEnded
     *columns, disabled_at, disabled_reason = row
     check_enabled(disabled_at, disabled_reason)
+    columns.append(moment)
     return Caller(*columns)
 
 
@@ -228,7 +232,7 @@ def check_enabled(disabled_at: int | None, reason: str) -> None:
 
 def sweep() -> None:
     """Delete expired codes, proofs and sessions, and the state of rate limits that no longer delay any call."""
-    moment = now()
+    moment = confirmed_now()
     OtpChallenge.delete().where(OtpChallenge.expires_at < moment).execute()
     Proof.delete().where(Proof.expires_at < moment).execute()
     for session in locked(Session.select(Session, Account).join(Account).where(Session.expires_at < moment)):

@@ -8,6 +8,7 @@ from peewee import fn
 
 from cloudgrpc.meta.accounts import sessions
 from cloudgrpc.meta.accounts.accounts import use_proof
+from cloudgrpc.meta.clock.confirmed import confirmed_now
 from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.models import Account, Entry, Session, Upload
@@ -54,7 +55,7 @@ def reopen(caller: Caller, visitor: Visitor) -> bool:
 
 def due(limit: int) -> list[str]:
     """Return the IDs of closed accounts whose grace period is over."""
-    query = Account.select(Account.account_id).where((Account.closes_at <= now()) & _HAS_ROOT_FOLDER)
+    query = Account.select(Account.account_id).where((Account.closes_at <= confirmed_now()) & _HAS_ROOT_FOLDER)
     return [account_id for (account_id,) in rows(query.order_by(Account.closes_at).limit(limit))]
 
 
@@ -64,7 +65,7 @@ def remove(account_id: str) -> bool:
     Nobody can reach its contents afterwards, and its address can enroll again. Its rows are deleted later, in small
     steps.
     """
-    is_due = (Account.account_id == account_id) & (Account.closes_at <= now()) & _HAS_ROOT_FOLDER
+    is_due = (Account.account_id == account_id) & (Account.closes_at <= confirmed_now()) & _HAS_ROOT_FOLDER
     account = locked(Account.select().where(is_due)).first()
     if account is None:
         return False

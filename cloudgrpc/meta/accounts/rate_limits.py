@@ -19,11 +19,11 @@ def take(rules: Sequence[RateLimit]) -> int:
 
     Return the microseconds to wait, or 0 if the call is allowed and was counted.
     """
-    moment, dues, wait = now(), {}, 0
+    dues, wait = {}, 0
     for rule in sorted(rules, key=lambda rule: rule.name):  # always in the same order, to avoid deadlocks
         _lock(rule.name)
         last_due_at = Pace.get_by_id(rule.name).due_at
-        dues[rule.name], rule_wait = take_turn(rule, last_due_at, moment)
+        dues[rule.name], rule_wait = take_turn(rule, last_due_at, now())  # read after the wait for the lock
         wait = max(wait, rule_wait)
     if not wait:
         for name, due_at in dues.items():
@@ -33,8 +33,8 @@ def take(rules: Sequence[RateLimit]) -> int:
 
 def wait(rules: Sequence[RateLimit]) -> int:
     """Return how many microseconds a call would have to wait now. No call is counted."""
-    moment = now()
     due_times = {pace.name: pace.due_at for pace in Pace.select().where(Pace.name.in_([rule.name for rule in rules]))}
+    moment = now()
     return max((take_turn(rule, due_times.get(rule.name, 0), moment)[1] for rule in rules), default=0)
 
 

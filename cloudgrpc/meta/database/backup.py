@@ -13,10 +13,13 @@ from cloudgrpc.meta.db import is_postgres, now
 from cloudgrpc.meta.files.tree import below
 from cloudgrpc.meta.models import (
     DATABASE,
+    Backup,
+    Clock,
     Cluster,
     Entry,
     Invite,
     Lease,
+    MailedCode,
     OtpChallenge,
     Pace,
     Proof,
@@ -34,8 +37,10 @@ if TYPE_CHECKING:
 BATCH = 2_000  # how many rows are in memory at once
 # These tables are not backed up. A restore must not bring back sessions, sign-in codes, join codes, leases and rate
 # limits. Strays are unknown files on nodes. The next inventory of each node finds them again. Browsers make
-# thumbnails again, which would be most of a backup.
-LEFT_OUT: frozenset[type[Table]] = frozenset({Pace, Lease, Invite, OtpChallenge, Proof, Session, Stray, Thumbnail})
+# thumbnails again, which would be most of a backup. What is known about the clock and other backups would be outdated.
+LEFT_OUT: frozenset[type[Table]] = frozenset(
+    {Pace, Lease, Invite, OtpChallenge, Proof, Session, Stray, Thumbnail, MailedCode, Clock, Backup}
+)
 KEPT = [table for table in TABLES if table not in LEFT_OUT]
 
 

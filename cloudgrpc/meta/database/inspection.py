@@ -11,7 +11,9 @@ from urllib.parse import quote
 
 import psycopg2
 
+from cloudgrpc.core.clock import ClockState
 from cloudgrpc.errors import DatabaseUnavailable
+from cloudgrpc.meta.clock import confirmed
 from cloudgrpc.meta.connection import parameters
 
 if TYPE_CHECKING:
@@ -111,6 +113,21 @@ def postgres_steps(settings: config.Database, connect_s: int = CONNECT_S) -> tup
     with _postgres(settings, connect_s) as cursor:
         figures = _one(cursor, FIGURES)
         return str(figures[1]), _all(cursor, STEPS) if figures[4] else []
+
+
+def clock_state(settings: config.Database, path: Path) -> ClockState | None:
+    """Return what the gateways know about the clock, from PostgreSQL or from SQLite at `path`.
+
+    Raises: DatabaseUnavailable, also if the schema is too old.
+    """
+    query = f"SELECT {', '.join(confirmed.COLUMNS)} FROM clock"  # noqa: S608 - our own columns
+    if settings.host:
+        with _postgres(settings, CONNECT_S) as cursor:
+            row = _one(cursor, query)
+    else:
+        with _sqlite(path) as connection:
+            row = connection.execute(query).fetchone()
+    return ClockState(*row) if row else None
 
 
 def look_at_postgres(settings: config.Database) -> PostgresLook:

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from peewee import fn
 
 from cloudgrpc.core.event_kinds import KINDS
+from cloudgrpc.meta.clock.confirmed import confirmed_now
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.events import event_notifier
 from cloudgrpc.meta.models import Cluster, Event
@@ -97,7 +98,7 @@ def sweep(age_us: int, limit: int) -> int:
     """
     old = (
         Event.select(Event.event_id)
-        .where((Event.at < now() - age_us) & Event.number.is_null(False))
+        .where((Event.at < confirmed_now() - age_us) & Event.number.is_null(False))
         .order_by(Event.at)
         .limit(limit)
     )

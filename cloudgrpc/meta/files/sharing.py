@@ -10,6 +10,7 @@ from peewee import JOIN
 from cloudgrpc.core.paging import how_many_fit
 from cloudgrpc.core.units import minute, rfc3339
 from cloudgrpc.errors import InvalidField, ShareUnknown
+from cloudgrpc.meta.clock.confirmed import confirmed_now
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import tree
@@ -175,7 +176,7 @@ def mine(person: Person, entry_id: str, after: Place | None, limit: int) -> tupl
 
 def end_expired(limit: int) -> int:
     """Delete up to `limit` expired shares. Return their number."""
-    due = _named().where(Share.until_at <= now()).order_by(Share.until_at)
+    due = _named().where(Share.until_at <= confirmed_now()).order_by(Share.until_at)
     return sum(_expire(*row) for row in rows(due.limit(limit)))
 
 
@@ -259,7 +260,7 @@ def _end(person: Person, which: Any) -> bool:
 
 def _expire(share_id: str, owner_id: str, entry_id: str, email: str, *_: str) -> bool:
     """Delete an expired share. Return False if it was ended or extended in the meantime."""
-    if not Share.delete().where((Share.share_id == share_id) & (Share.until_at <= now())).execute():
+    if not Share.delete().where((Share.share_id == share_id) & (Share.until_at <= confirmed_now())).execute():
         return False
     events.record(
         "share.ended",

@@ -5,12 +5,13 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from peewee import JOIN
+from peewee import JOIN, fn
 
 from cloudgrpc.core.files import paths
 from cloudgrpc.core.paging import how_many_fit
 from cloudgrpc.errors import Missing, NameTaken, NotInTrash, OtherDrive, PlaceGone
-from cloudgrpc.meta.db import now, rows
+from cloudgrpc.meta.clock.confirmed import confirmed_now
+from cloudgrpc.meta.db import rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import changes, tree
 from cloudgrpc.meta.models import Entry, Version
@@ -102,6 +103,12 @@ def restore(person: Person, entry_id: str, place: RestoreTarget, limits: Limits)
     return path
 
 
+def last_trashed_at(person: Person) -> int:
+    """Return the latest moment in the person's trash. It lies in the future if the clock was ahead."""
+    mine = (Entry.account == person.account_id) & Entry.trashed_at.is_null(False)
+    return int(Entry.select(fn.MAX(Entry.trashed_at)).where(mine).scalar() or 0)
+
+
 def empty(person: Person, until: int, limit: int) -> Emptied:
     """Permanently delete up to `limit` entries that were moved to the person's trash by the time `until`."""
     tree.lock([person.account_id])
@@ -123,14 +130,14 @@ def empty(person: Person, until: int, limit: int) -> Emptied:
 
 def due(age_us: int, limit: int) -> list[tuple[str, str]]:
     """Return entries that have been in the trash for longer than `age_us`, each with its owner's ID."""
-    old = Entry.select(Entry.entry_id, Entry.account).where(Entry.trashed_at < now() - age_us)
+    old = Entry.select(Entry.entry_id, Entry.account).where(Entry.trashed_at < confirmed_now() - age_us)
     return [(entry_id, owner_id) for entry_id, owner_id in rows(old.order_by(Entry.trashed_at).limit(limit))]
 
 
 def end(found: Sequence[tuple[str, str]], age_us: int) -> int:
     """Permanently delete the entries that `due` found, unless they were restored meanwhile. Return their number."""
     tree.lock({owner_id for _, owner_id in found})
-    before = now() - age_us
+    before = confirmed_now() - age_us
     deleted = 0
     for owner_id in sorted({owner_id for _, owner_id in found}):
         named = [entry_id for entry_id, its_owner_id in found if its_owner_id == owner_id]

@@ -10,6 +10,7 @@ from peewee import SQL, Case, fn
 from cloudgrpc.core.payments.payment_states import State
 from cloudgrpc.meta.accounts import overcommit
 from cloudgrpc.meta.accounts.users import IS_STANDING
+from cloudgrpc.meta.clock import confirmed
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.models import Account, Cluster, Node, Session, Upload
 from cloudgrpc.meta.nodes import nodes
@@ -17,6 +18,7 @@ from cloudgrpc.meta.nodes.node_admin import copies_left, copies_stuck
 from cloudgrpc.meta.payment_models import Payment
 
 if TYPE_CHECKING:
+    from cloudgrpc.core.clock import ClockState
     from cloudgrpc.meta.nodes.nodes import NodeState
 
 DAY_US = 86_400_000_000
@@ -40,6 +42,7 @@ class Overview:
     payments_attention: int
     restored_at: int | None
     last_event_id: int
+    clock: ClockState
 
 
 @dataclass(frozen=True)
@@ -73,6 +76,7 @@ def overview() -> Overview:
         payments_attention=Payment.select().where(SQL("attention <> ''")).count(),
         restored_at=cluster.restored_at,
         last_event_id=cluster.last_event_number,
+        clock=confirmed.state(),
     )
 
 

@@ -17,6 +17,7 @@ from cloudgrpc.errors import (
     JoinCodeUsed,
 )
 from cloudgrpc.meta.accounts import rate_limits
+from cloudgrpc.meta.clock.confirmed import confirmed_now
 from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.models import Certificate, Event, Invite, Node, RemovedNode
@@ -227,7 +228,7 @@ def _mark_offline(node_id: str, moment: int) -> None:
 def revoked_serials() -> list[str]:
     """Return the serial numbers of revoked certificates that have not expired, or expired less than LATE_US ago."""
     live = Certificate.select(Certificate.serial).where(
-        Certificate.revoked_at.is_null(False) & (Certificate.expires_at > now() - LATE_US)
+        Certificate.revoked_at.is_null(False) & (Certificate.expires_at > confirmed_now() - LATE_US)
     )
     return [each.serial for each in live.order_by(Certificate.expires_at)]
 
@@ -285,5 +286,5 @@ def tell_ending(ending: Ending) -> bool:
 
 def sweep() -> None:
     """Delete certificates and join codes that expired long ago."""
-    Certificate.delete().where(Certificate.expires_at < now() - KEPT_US).execute()
-    Invite.delete().where(Invite.expires_at < now() - KEPT_US).execute()
+    Certificate.delete().where(Certificate.expires_at < confirmed_now() - KEPT_US).execute()
+    Invite.delete().where(Invite.expires_at < confirmed_now() - KEPT_US).execute()

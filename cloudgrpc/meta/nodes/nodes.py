@@ -9,6 +9,7 @@ from peewee import fn
 
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import NodeIdTaken, NodeRemoved, NodeUnknown
+from cloudgrpc.meta.clock import confirmed
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.models import Copy, Lease, Node, Receipt, RemovedNode, Stray
@@ -146,7 +147,7 @@ def heartbeat(
 
 def call_late(silence_us: int) -> list[str]:
     """Mark nodes as offline that sent no heartbeat for `silence_us`. Return their IDs."""
-    moment = now()
+    moment = confirmed.state().checked(now())  # a jump of the clock is no silence
     late = [
         node.node_id
         for node in locked(Node.select().where(Node.is_online & (Node.last_heartbeat_at < moment - silence_us)))

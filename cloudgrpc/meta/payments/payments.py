@@ -17,6 +17,7 @@ from cloudgrpc.core.payments.payment_states import State
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import PaymentEnded, PaymentUnknown, RequestIdReused, SoldOut, TooManyPayments
 from cloudgrpc.meta.accounts import overcommit, rate_limits
+from cloudgrpc.meta.clock.confirmed import confirmed_now
 from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.events.events import OPERATOR
 from cloudgrpc.meta.models import Account, new_id
@@ -303,7 +304,7 @@ def take_due(mode: str, often_us: int, limit: int) -> list[str]:
     due = list(locked(query.limit(limit)))
     for payment in due:
         has_failed = payment.state == State.FAILED
-        wait = states.wait_us(moment - payment.created_at, payment.looks, often_us, has_failed=has_failed)
+        wait = states.wait_us(_age_us(payment, moment), payment.looks, often_us, has_failed=has_failed)
         look_at = None if wait is None else moment + wait
         Payment.update(looks=Payment.looks + 1, look_at=look_at).where(
             Payment.payment_id == payment.payment_id
@@ -315,13 +316,18 @@ def take_due(mode: str, often_us: int, limit: int) -> list[str]:
 
 def give_up_elsewhere(mode: str, limit: int) -> None:
     """Mark old payments of other modes for an operator, because this gateway cannot ask Campay about them."""
-    old = Payment.created_at <= now() - states.GIVE_UP_US
+    old = Payment.created_at <= confirmed_now() - states.GIVE_UP_US
     query = Payment.select().where((Payment.look_at <= now()) & (Payment.mode != mode) & old)
     for payment in list(locked(query.limit(limit))):
         Payment.update(look_at=None).where(Payment.payment_id == payment.payment_id).execute()
         if payment.state == State.PENDING:
             unsent(payment.payment_id)
         _give_up(payment, ELSEWHERE.format(mode=payment.mode))
+
+
+def _age_us(payment: Payment, moment: int) -> int:
+    """Return a payment's age. Only by a confirmed time is it old enough to be given up."""
+    return int(max(confirmed_now() - payment.created_at, min(moment - payment.created_at, states.GIVE_UP_US - 1)))
 
 
 def _give_up(payment: Payment, attention: str) -> None:

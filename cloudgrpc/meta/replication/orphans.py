@@ -15,8 +15,10 @@ from typing import TYPE_CHECKING, Any
 
 from peewee import fn
 
+from cloudgrpc.core.clock import TOLERANCE_US
 from cloudgrpc.core.replication.placement import wanted_copies
 from cloudgrpc.errors import NodeUnknown
+from cloudgrpc.meta.clock.confirmed import confirmed_now
 from cloudgrpc.meta.database.restore_mode import is_restored
 from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.events import events
@@ -59,7 +61,7 @@ def doom_orphans(grace_us: int, limit: int) -> int:
         chunk.chunk_id
         for chunk in locked(
             Chunk.select(Chunk.chunk_id)
-            .where(Chunk.unreferenced_at < now() - grace_us)
+            .where(Chunk.unreferenced_at < confirmed_now() - grace_us)
             .where(fn.EXISTS(Copy.select().where((Copy.chunk == Chunk.chunk_id) & (Copy.state != "doomed"))))
             .limit(limit)
         )
@@ -108,7 +110,7 @@ def forget_bare_chunks(grace_us: int, limit: int) -> int:
     unused = [
         chunk.chunk_id
         for chunk in Chunk.select(Chunk.chunk_id)
-        .where(Chunk.unreferenced_at < oldest_inventory_at - 2 * grace_us)
+        .where(Chunk.unreferenced_at < min(oldest_inventory_at, confirmed_now()) - 2 * grace_us)
         .where(~fn.EXISTS(Copy.select().where(Copy.chunk == Chunk.chunk_id)))
         .where(~fn.EXISTS(Stray.select().where(Stray.chunk_id == Chunk.chunk_id)))
         .limit(limit)
@@ -134,7 +136,12 @@ def compare_page(node_id: str, listed: Sequence[str], span: tuple[str, str], lis
     missing = 0
     for chunk_id in [one for one, state in copies if state == "good" and one not in on_node]:
         still_good = (Copy.chunk == chunk_id) & (Copy.node == node_id) & (Copy.state == "good")
-        if Copy.update(state="bad").where(still_good & (Copy.created_at < listed_at)).execute():
+        # A moment in the future comes from a clock that was ahead.
+        if (
+            Copy.update(state="bad")
+            .where(still_good & ~Copy.created_at.between(listed_at, now() + TOLERANCE_US))
+            .execute()
+        ):
             missing += 1
             events.record("copy.bad", f"chunk {chunk_id} is missing on {node_id}", node_id=node_id, chunk_id=chunk_id)
     _forget_strays_that_went(node_id, on_node, span)
@@ -156,7 +163,7 @@ def due_strays(node_id: str, grace_us: int, factor: int, limit: int) -> list[Due
     keepers_count = Copy.select(fn.COUNT(Copy.node)).where((Copy.chunk == Stray.chunk_id) & (Copy.state == "good"))
     query = (
         Stray.select(Stray.chunk_id, is_needed)
-        .where((Stray.node == node_id) & Stray.doomed_at.is_null() & (Stray.first_seen_at < now() - grace_us))
+        .where((Stray.node == node_id) & Stray.doomed_at.is_null() & (Stray.first_seen_at < confirmed_now() - grace_us))
         .where(~is_needed | (keepers_count >= wanted))
     )
     due = []
@@ -179,7 +186,12 @@ def doom_stray(node_id: str, chunk_id: str, grace_us: int, verified: Iterable[st
     """
     stray = locked(Stray.select().where((Stray.node == node_id) & (Stray.chunk_id == chunk_id))).first()
     locked(Chunk.select().where(Chunk.chunk_id == chunk_id)).execute()
-    if stray is None or stray.doomed_at is not None or stray.first_seen_at >= now() - grace_us or is_restored():
+    if (
+        stray is None
+        or stray.doomed_at is not None
+        or stray.first_seen_at >= confirmed_now() - grace_us
+        or is_restored()
+    ):
         return False
     # Check in this order, because a commit turns an upload's chunk into a copy.
     if UploadChunk.get_or_none(UploadChunk.chunk_id == chunk_id) is not None:

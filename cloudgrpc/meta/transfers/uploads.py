@@ -16,6 +16,7 @@ from cloudgrpc.core.files import paths
 from cloudgrpc.errors import Missing, RequestIdReused, UploadEnded
 from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.accounts.accounts import check_enabled
+from cloudgrpc.meta.clock.confirmed import confirmed_now
 from cloudgrpc.meta.db import is_postgres, locked, now, rows
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.events import events
@@ -343,14 +344,16 @@ def abandon(upload_id: str) -> bool:
 
 def expired(limit: int) -> list[str]:
     """Return open uploads whose lease has expired."""
-    query = Upload.select(Upload.upload_id).where((Upload.state == "open") & (Upload.lease_until_at <= now()))
+    # One that cannot be resumed is of no use to anybody, so it must not keep its quota until the time is confirmed.
+    is_over = (Upload.lease_until_at <= now()) & (~Upload.is_resumable | (Upload.lease_until_at <= confirmed_now()))
+    query = Upload.select(Upload.upload_id).where((Upload.state == "open") & is_over)
     return [upload_id for (upload_id,) in rows(query.limit(limit))]
 
 
 def forget(age_us: int) -> None:
     """Delete the records of uploads that ended more than `age_us` ago. By then, no client repeats its request."""
     Upload.delete().where(
-        Upload.state.in_(("committed", "abandoned")) & (Upload.lease_until_at < now() - age_us)
+        Upload.state.in_(("committed", "abandoned")) & (Upload.lease_until_at < confirmed_now() - age_us)
     ).execute()
 
 

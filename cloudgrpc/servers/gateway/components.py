@@ -13,6 +13,7 @@ from cloudgrpc.actions.accounts.admin_keys import AdminKeys
 from cloudgrpc.actions.accounts.own_account import OwnAccount
 from cloudgrpc.actions.accounts.rate_limiter import RateLimiter
 from cloudgrpc.actions.accounts.user_admin import UserAdmin
+from cloudgrpc.actions.clock_watch import ClockWatch
 from cloudgrpc.actions.database.backups import Backups
 from cloudgrpc.actions.database.restore_mode import RestoreMode
 from cloudgrpc.actions.encryption.master_keys import MasterKeys
@@ -72,6 +73,7 @@ from cloudgrpc.api.services.storage import StorageService
 from cloudgrpc.api.services.upload import UploadService, add_upload_service
 from cloudgrpc.chunks.remote import RemoteStore
 from cloudgrpc.config import MIB
+from cloudgrpc.machine_clocks import MachineClocks
 from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meters import Meters
@@ -147,6 +149,7 @@ class GatewayComponents:
     standing: RestoreMode
     master_keys: MasterKeys
     joining: Joining
+    clock: ClockWatch
 
     async def close(self) -> None:
         await self.payments.close()
@@ -222,8 +225,16 @@ def build_components(
     ]
     is_key_unsaved = watch_unsaved(config, lambda: sealing.keyring().ids)
     readiness = Readiness(nodes)
+    clock = ClockWatch(database, config, MachineClocks())
     overviews = Overviews(
-        database, nodes, census, overcommit, endings=certificate_expiry, is_key_unsaved=is_key_unsaved
+        database,
+        nodes,
+        census,
+        overcommit,
+        endings=certificate_expiry,
+        is_key_unsaved=is_key_unsaved,
+        settings=config.database,
+        warners=[clock.warnings],
     )
     return GatewayComponents(
         limiter=RateLimiter(config.limits.peer_calls_per_second),
@@ -270,6 +281,7 @@ def build_components(
         checking=ConsistencyCheck(database, nodes),
         standing=restore_mode,
         joining=joining,
+        clock=clock,
         master_keys=MasterKeys(database),
     )
 
@@ -367,6 +379,7 @@ def build_server(
         checking=components.checking,
         standing=components.standing,
         joining=components.joining,
+        clock=components.clock,
         master_keys=components.master_keys,
     )
     services.add_AdminServiceServicer_to_server(admin, server)
@@ -397,5 +410,5 @@ def build_cluster_server(components: GatewayComponents, secret: AnySecret) -> gr
 
 def _add_node_service(components: GatewayComponents, server: grpc.aio.Server) -> None:
     # The generated base class answers with UNIMPLEMENTED for methods that NodeService does not implement.
-    service = NodeService(components.nodes, components.joining, components.audit)  # type: ignore[abstract]
+    service = NodeService(components.nodes, components.joining, components.audit, components.clock)  # type: ignore[abstract]
     services.add_NodeServiceServicer_to_server(service, server)

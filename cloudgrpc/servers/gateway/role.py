@@ -93,6 +93,7 @@ async def serve(config: Config, *, exit_with_parent: bool = False) -> None:
         campay = _campay(config)
         external = ExternalServices(mailer.send_code if mailer else _print_code, campay)
         components = build_components(config, database, secret, cluster_id, external, trust=trust)
+        await components.clock.check()
         cleanup.enter_context(heard(lambda failed: _note_handshake(components, config, failed)))
         people = build_services(components, config)
         server = build_server(components, config, secret, people, hears_nodes=trust is None)
@@ -113,6 +114,7 @@ async def serve(config: Config, *, exit_with_parent: bool = False) -> None:
         probing = components.nodes.keep_probing(config.upkeep.round_s)
         work = [
             components.upkeep.run(),
+            components.clock.run(),
             probing,
             components.speeds.run(),
             components.pulse.run(),

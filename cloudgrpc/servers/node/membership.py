@@ -23,6 +23,7 @@ from cloudgrpc.errors import (
     NodeRemoved,
     NotNow,
 )
+from cloudgrpc.machine_clocks import MachineClocks, clock_id
 from cloudgrpc.network import rpc
 from cloudgrpc.network.cluster_channel import ClusterChannel
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -210,6 +211,8 @@ class Membership:
     async def _heartbeat_request(self) -> pb.HeartbeatRequest:
         usage = await self._store.usage()
         return pb.HeartbeatRequest(
+            clock_us=MachineClocks().wall(),
+            clock_id=clock_id(),
             node_id=self._store.name,
             storage_used=usage.used_bytes,
             chunk_count=usage.chunk_count,

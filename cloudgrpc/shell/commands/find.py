@@ -113,7 +113,8 @@ class FindCommands:
         from cloudgrpc.client.search import search
 
         where, name = split_words(args.words, args.name)
-        request = wanted(name, args.type or "", args.larger, args.newer, datetime.now(UTC))
+        now = self._session().now() if args.newer else datetime.now(UTC)
+        request = wanted(name, args.type or "", args.larger, args.newer, now)
         places = self._places()
         pages = search(self._session(), places.folder(where), request)
         if args.json:

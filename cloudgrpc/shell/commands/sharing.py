@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 
 from cloudgrpc.console import dates
@@ -122,7 +121,7 @@ class SharingCommands:
         return parser
 
     def _share(self, args: argparse.Namespace) -> None:
-        until = "" if args.until is None else dates.end(args.until, datetime.now(UTC))
+        until = "" if args.until is None else dates.end(args.until, self._session().now())
         self._sharing().share(args.who, args.path, "write" if args.write else "read", until)
 
     def _unshare(self, args: argparse.Namespace) -> None:

@@ -1,0 +1,116 @@
+"""Compare the database's clock with all other clocks that this gateway can read. Every gateway does this."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from functools import partial
+from typing import TYPE_CHECKING
+
+from cloudgrpc.actions.accounts.accounts import LASTING_SESSION_US, SESSION_US
+from cloudgrpc.actions.nodes.joining import CODE_S
+from cloudgrpc.actions.payments.payments import TIMEOUTS_OF_ONE
+from cloudgrpc.actions.upkeep import lease_us
+from cloudgrpc.core.clock import DAY_US, TOLERANCE_US, Reading, offset_words
+from cloudgrpc.core.payments.payment_states import SECOND_US, SELDOM_US
+from cloudgrpc.errors import CloudError
+from cloudgrpc.machine_clocks import MachineClocks, clock_id
+from cloudgrpc.meta.clock import checks, confirmed
+from cloudgrpc.meta.clock.moments import Moments, Spans
+
+if TYPE_CHECKING:
+    from cloudgrpc.config import Config
+    from cloudgrpc.core.accounts.operators import Operator
+    from cloudgrpc.meta.db import Database
+
+log = logging.getLogger(__name__)
+
+LONGEST_ROUND_S = 3600.0  # far below the pause after which the time needs a confirmation
+
+
+class ClockWatch:
+    def __init__(self, database: Database, config: Config, clocks: MachineClocks) -> None:
+        self._db = database
+        self._clocks = clocks
+        self._moments = Moments(_spans(config))
+        self._round_s = min(config.upkeep.round_s, LONGEST_ROUND_S)
+        self._lock = asyncio.Lock()
+        self._checked_us: int | None = None  # when the last check began, by the monotonic clock
+        self._off_us = 0
+        # Gateway and database may share one clock, even under two host names. Only a difference proves that they don't.
+        self._has_own_clock = False
+        self._heard: dict[str, tuple[str, int, int]] = {}  # node -> its clock's ID, its time, our monotonic time
+
+    def hear(self, node_id: str, its_clock_id: str, at: int) -> None:
+        """Note the time that a node reports, unless it shares this machine's clock."""
+        if its_clock_id not in ("", clock_id()):
+            self._heard[node_id] = its_clock_id, at, self._clocks.monotonic()
+
+    async def run(self) -> None:
+        """Check the clock each round, until cancelled."""
+        while True:
+            await asyncio.sleep(self._round_s)
+            try:
+                await self.check()
+            except CloudError as error:
+                log.warning("the clock was not checked: %s", error)
+            except Exception:
+                log.exception("the clock was not checked; the next round tries again")
+
+    async def check(self) -> None:
+        """Check the clock, and correct stored moments that lie too far ahead. Raises: DatabaseUnavailable."""
+        async with self._lock:
+            began_us = self._clocks.monotonic()
+            read = partial(self._read, self._clocks.wall())
+            reading, verdict = await self._db.run(checks.check, read, self._moments)
+            self._checked_us, self._off_us = began_us, reading.gateway_off_us
+            self._has_own_clock |= bool(self._off_us)
+        if verdict.finding:
+            log.warning("%s", verdict.state.warning or verdict.finding)
+        if verdict.confirmed_by:
+            log.info("the time was confirmed by %s", verdict.confirmed_by)
+
+    async def confirm(self, operator: Operator, shown_at: int) -> None:
+        """Accept an operator's word that the time `shown_at` is right. Raises: ClockDiffers."""
+        await self.check()
+        await self._db.run(checks.confirm, shown_at, operator.name, self._moments)
+
+    async def warnings(self) -> list[str]:
+        doubt = (await self._db.read(confirmed.state)).warning
+        own = f"This gateway's clock is {offset_words(self._off_us)} the database's." if self._off_us else ""
+        return [line for line in (doubt, own) if line]
+
+    def _read(self, wall_before: int, now: int) -> Reading:
+        wall, monotonic = self._clocks.wall(), self._clocks.monotonic()
+        # The database read its clock between our two readings, however long the process was held up.
+        agrees = min(wall_before, wall) - TOLERANCE_US <= now <= max(wall_before, wall) + TOLERANCE_US
+        witnesses = self._times_of_nodes(monotonic)
+        if (synchronized := self._clocks.synchronized()) is not None:
+            witnesses["a time server"] = synchronized
+        elif self._has_own_clock or not agrees:
+            witnesses["a gateway's clock"] = wall
+        elapsed_us = None if self._checked_us is None else monotonic - self._checked_us
+        return Reading(now, elapsed_us, 0 if agrees else wall - now, bool(self._off_us), witnesses)
+
+    def _times_of_nodes(self, monotonic: int) -> dict[str, int]:
+        """Return the present time of each other machine that was heard just now."""
+        by_clock = {
+            its_clock_id: (f"the clock of {node_id}", at + monotonic - heard_us)
+            for node_id, (its_clock_id, at, heard_us) in self._heard.copy().items()
+            if monotonic - heard_us <= TOLERANCE_US
+        }
+        return dict(by_clock.values())
+
+
+def _spans(config: Config) -> Spans:
+    look_s = max(config.payments.look_s, config.campay.timeout_s * TIMEOUTS_OF_ONE)
+    return Spans(
+        lease_us=lease_us(config.upkeep.round_s),
+        look_us=max(SELDOM_US, int(look_s * SECOND_US)),
+        invite_us=CODE_S * SECOND_US,
+        session_us=SESSION_US,
+        lasting_session_us=LASTING_SESSION_US,
+        upload_us=int(config.drive.upload_lease_s * SECOND_US),
+        resumable_upload_us=int(config.drive.upload_days * DAY_US),
+        closed_account_us=int(config.upkeep.closed_account_s * SECOND_US),
+    )

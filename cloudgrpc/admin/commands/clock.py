@@ -1,0 +1,64 @@
+"""`admin clock`: show the cluster's time, and confirm it after a jump."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from cloudgrpc.admin.commands import common
+from cloudgrpc.console import render
+from cloudgrpc.console.parser import Parser
+from cloudgrpc.core.clock import CONFIRM, TOLERANCE_US
+from cloudgrpc.core.units import micros_of, minute
+from cloudgrpc.errors import ClockDiffers, UsageWrong
+from cloudgrpc.machine_clocks import MachineClocks
+
+if TYPE_CHECKING:
+    import argparse
+    from collections.abc import Sequence
+
+    from cloudgrpc.admin.client import AdminClient
+
+
+def parsed(words: Sequence[str]) -> argparse.Namespace:
+    """Parse the words of the subcommand. Raises: UsageWrong; SystemExit for --help."""
+    args: argparse.Namespace = parser_of(words[0]).parse_args(words[1:])
+    if args.force and not args.confirm:
+        raise UsageWrong(reason="--force needs --confirm")
+    if args.json and args.confirm:
+        raise UsageWrong(reason="--json cannot be combined with --confirm")
+    return args
+
+
+def parser_of(subcommand: str) -> Parser:
+    prog = f"cloudgrpc admin {subcommand}"
+    words = "Show the cluster's time. After a jump of its clock, nothing expired is deleted until it is confirmed."
+    parser = Parser(prog, words, f"{prog}\n{prog} --confirm")
+    parser.set_defaults(act=_clock)
+    parser.add_argument("--confirm", action="store_true", help="confirm that the cluster's time is right")
+    parser.add_argument("--force", action="store_true", help="confirm it although this computer shows another time")
+    common.add_yes(parser)
+    common.add_json(parser)
+    return parser
+
+
+def _clock(client: AdminClient, args: argparse.Namespace) -> None:
+    status = client.status()
+    if args.json:
+        last_jump = status.clock_finding or None
+        render.print_json({"time": status.asked_at, "confirmed": not status.clock_unconfirmed, "last_jump": last_jump})
+        return
+    theirs, ours = micros_of(status.asked_at, "asked_at"), MachineClocks().wall()
+    print(f"Cluster        {minute(theirs)}, {'unconfirmed' if status.clock_unconfirmed else 'confirmed'}")
+    print(f"This computer  {minute(ours)}")
+    common.print_status(f"Last jump      {status.clock_finding or 'none'}")
+    if not status.clock_unconfirmed:
+        return
+    if not args.confirm:
+        print(f"Nothing expired is deleted. Correct the clock, or if it is right: {CONFIRM}")
+        return
+    if abs(theirs - ours) > TOLERANCE_US and not args.force:
+        raise ClockDiffers(cluster=minute(theirs), other=minute(ours))
+    price = "Trash, closed accounts and unused chunks that have expired by this time will be permanently deleted."
+    if common.confirm_unless_yes(args, [price], "Is the cluster's time right?"):
+        client.confirm_clock(status.asked_at)
+        print("The time is confirmed. Expired data is deleted again.")

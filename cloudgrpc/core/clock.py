@@ -1,0 +1,123 @@
+"""Decide whether the cluster's time, which is that of the database, can be trusted.
+
+After a jump or a long pause the time is unconfirmed. It is confirmed again when the clock returns, when an independent
+clock agrees with it, or by an operator. Times are microseconds since 1970.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING
+
+from cloudgrpc.core.units import minute
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+MINUTE_US = 60_000_000
+DAY_US = 1440 * MINUTE_US
+TOLERANCE_US = MINUTE_US  # clocks that differ by no more than this agree
+PAUSE_US = DAY_US  # a cluster may be off for this long, as over night, without a confirmation
+CONFIRM = "cloudgrpc admin clock --confirm"
+
+
+@dataclass(frozen=True)
+class ClockState:
+    """What the gateways know about the clock."""
+
+    seen_at: int  # the time at the last check by any gateway
+    ahead_us: int = 0  # the sum of the unconfirmed jumps; negative if the clock went back
+    lowest_at: int = 0  # where the clock began to run behind, while `ahead_us` is negative
+    highest_at: int = 0  # no moment was stored later than this, apart from those that were corrected since
+    is_confirmed: bool = True
+    finding: str = ""  # the last jump in words; "" if there never was one
+
+    def checked(self, now: int) -> int:
+        """Return `now`, or the time of the last check if the clock may have jumped since."""
+        return now if now <= self.seen_at + TOLERANCE_US else self.seen_at
+
+    def confirmed(self) -> ClockState:
+        return replace(self, ahead_us=0, is_confirmed=True)
+
+    @property
+    def warning(self) -> str:
+        if self.is_confirmed:
+            return ""
+        return f"The time is unconfirmed, so nothing expired is deleted: {self.finding}. Correct it, or run: {CONFIRM}"
+
+
+@dataclass(frozen=True)
+class Reading:
+    """What one gateway reads from all clocks."""
+
+    now: int  # by the database
+    elapsed_us: int | None  # since this gateway's last check, by its monotonic clock; None at its start
+    gateway_off_us: int  # how far the gateway's own clock is ahead of the database's; 0 if they agree
+    was_gateway_off: bool  # at its last check
+    witnesses: Mapping[str, int]  # the times of independent clocks, by their names
+
+
+@dataclass(frozen=True)
+class Verdict:
+    state: ClockState
+    jump_us: int
+    finding: str  # what this check noticed, or ""
+    confirmed_by: str  # what ended a doubt at this check, or ""
+
+
+def judge(before: ClockState, reading: Reading) -> Verdict:
+    """Return what follows from a check of the clocks."""
+    now = reading.now
+    jump_us, finding = find_jump(before.seen_at, now, reading.elapsed_us)
+    if not finding and reading.gateway_off_us and not reading.was_gateway_off:
+        finding = f"a gateway's clock was {offset_words(reading.gateway_off_us)} the database's"
+    lowest_at = min(now, before.lowest_at + max(0, jump_us)) if before.ahead_us < 0 else now
+    state = ClockState(
+        seen_at=now,
+        ahead_us=before.ahead_us + jump_us,
+        lowest_at=lowest_at,
+        highest_at=max(before.highest_at, before.seen_at, now),
+        is_confirmed=before.is_confirmed and not finding,
+        finding=finding or before.finding,
+    )
+    by = "" if state.is_confirmed else _confirmation(state.ahead_us, jump_us, reading)
+    return Verdict(state.confirmed() if by else state, jump_us, finding, by)
+
+
+def find_jump(seen_at: int, now: int, elapsed_us: int | None = None) -> tuple[int, str]:
+    """Return how far the clock jumped since `seen_at`, also in words, or 0 and "".
+
+    Another gateway may have checked since this one did, so less than `elapsed_us` may have passed.
+    """
+    passed_us = now - seen_at
+    if passed_us < -TOLERANCE_US:
+        return passed_us, f"the clock jumped {span_words(passed_us)} back, to {minute(now)}"
+    if elapsed_us is not None and passed_us > elapsed_us + TOLERANCE_US:
+        return passed_us - elapsed_us, f"the clock jumped {span_words(passed_us - elapsed_us)} ahead, to {minute(now)}"
+    if passed_us > PAUSE_US:
+        return passed_us, f"the clock jumped ahead, or no gateway ran, for {span_words(passed_us)} until {minute(now)}"
+    return 0, ""
+
+
+def offset_words(off_us: int) -> str:
+    return f"{span_words(off_us)} {'ahead of' if off_us > 0 else 'behind'}"
+
+
+def span_words(span_us: int) -> str:
+    for unit_us, name in ((DAY_US, "days"), (60 * MINUTE_US, "hours"), (MINUTE_US, "minutes")):
+        if abs(span_us) >= 2 * unit_us:
+            return f"{round(abs(span_us) / unit_us):,} {name}"
+    return f"{abs(span_us) // 1_000_000} seconds"
+
+
+def _confirmation(ahead_us: int, jump_us: int, reading: Reading) -> str:
+    agreeing = [name for name, at in reading.witnesses.items() if abs(at - reading.now) <= TOLERANCE_US]
+    if 2 * len(agreeing) > len(reading.witnesses):
+        return ", ".join(sorted(agreeing))
+    if reading.gateway_off_us:
+        return ""
+    if not ahead_us and not jump_us:  # the doubt came from a gateway's own clock
+        return "a gateway's clock"
+    # A jump and its correction cancel out, except for the time in which no gateway ran.
+    has_returned = abs(ahead_us) <= max(TOLERANCE_US, min(PAUSE_US, abs(jump_us) // 10))
+    return "its return to the expected time" if has_returned else ""

@@ -1,0 +1,63 @@
+"""Read the clocks of this machine, in microseconds."""
+
+from __future__ import annotations
+
+import ctypes
+import functools
+import hashlib
+import os
+import sys
+import time
+from pathlib import Path
+
+TIME_ERROR = 5  # adjtimex(2): the clock is not synchronized
+
+
+class _Timex(ctypes.Structure):
+    """Linux's `struct timex`, of which only the time is needed. Each field before it takes the space of a long."""
+
+    _fields_ = (("before", ctypes.c_long * 9), ("seconds", ctypes.c_long), ("after", ctypes.c_char * 256))
+
+
+class MachineClocks:
+    """The clocks of this machine, one method each, so that tests can hand in others."""
+
+    def wall(self) -> int:
+        return time.time_ns() // 1000
+
+    def monotonic(self) -> int:
+        """Return the time of a clock that nobody can set, and that keeps running while the machine sleeps."""
+        return time.clock_gettime_ns(getattr(time, "CLOCK_BOOTTIME", time.CLOCK_MONOTONIC)) // 1000
+
+    def synchronized(self) -> int | None:
+        """Return the kernel's time if it follows a time server, otherwise None. Setting the clock ends that state."""
+        state, at = kernel_clock()
+        return None if state in (None, TIME_ERROR) else at
+
+
+def kernel_clock() -> tuple[int | None, int]:
+    """Return the state of the clock according to Linux, or None if it is unknown, and the kernel's time."""
+    if sys.platform != "linux" or _is_filtered():
+        return None, 0
+    timex = _Timex()  # a structure of zeros only reads
+    state = int(ctypes.CDLL(None).adjtimex(ctypes.byref(timex)))
+    return (state if state >= 0 else None), timex.seconds * 1_000_000
+
+
+@functools.cache
+def _is_filtered() -> bool:
+    """Return whether systemd filters this service's system calls. It may then kill it for calling adjtimex."""
+    try:
+        return "INVOCATION_ID" in os.environ and b"Seccomp:\t2" in Path("/proc/self/status").read_bytes()
+    except OSError:
+        return True
+
+
+@functools.cache
+def clock_id() -> str:
+    """Return a name that is equal for all processes with the same clock, also in different containers."""
+    try:
+        name = Path("/proc/sys/kernel/random/boot_id").read_bytes()
+    except OSError:
+        name = os.uname().nodename.encode()
+    return hashlib.sha256(name).hexdigest()[:16]

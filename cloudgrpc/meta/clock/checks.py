@@ -1,0 +1,77 @@
+"""Record the checks of the clock, its jumps and their confirmations."""
+
+from __future__ import annotations
+
+from dataclasses import asdict, replace
+from typing import TYPE_CHECKING
+
+from peewee import fn
+
+from cloudgrpc.core.clock import MINUTE_US, TOLERANCE_US, ClockState, Reading, Verdict, judge
+from cloudgrpc.core.units import minute
+from cloudgrpc.errors import ClockDiffers
+from cloudgrpc.meta.clock import confirmed
+from cloudgrpc.meta.db import locked, now
+from cloudgrpc.meta.events import events
+from cloudgrpc.meta.models import Clock, Node
+from cloudgrpc.meta.prepared import Prepared, blank
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from cloudgrpc.meta.clock.moments import Moments
+
+CONFIRMING_US = 10 * MINUTE_US  # how long an operator may take to confirm a time
+_LOCK = Prepared(lambda: locked(Clock.select(Clock.name)))
+_STORE = Prepared(lambda: Clock.update(**{name: blank(name) for name in confirmed.COLUMNS}))
+
+
+def check(read: Callable[[int], Reading], moments: Moments) -> tuple[Reading, Verdict]:
+    """Check the clock, and correct stored moments. `read` gets the database's time and reads the other clocks."""
+    before = _lock()
+    reading = read(now())
+    verdict = judge(before, reading)
+    if verdict.finding:
+        events.record("clock.jumped", verdict.finding, seconds=verdict.jump_us // 1_000_000)
+    if verdict.confirmed_by:
+        events.record("clock.confirmed", f"the time was confirmed by {verdict.confirmed_by}")
+    if verdict.jump_us > 0:
+        _follow_jump(before, reading, verdict.jump_us, moments)
+    _store(verdict.state, moments)
+    return reading, verdict
+
+
+def confirm(shown_at: int, operator: str, moments: Moments) -> None:
+    """Accept an operator's word that the time `shown_at` was right. Raises: ClockDiffers if the clock shows another."""
+    state = _lock()
+    if abs(state.seen_at - shown_at) > CONFIRMING_US:
+        raise ClockDiffers(cluster=minute(state.seen_at), other=minute(shown_at))
+    if not state.is_confirmed:
+        events.record("clock.confirmed", "the time was confirmed by an operator", by=events.OPERATOR, operator=operator)
+        _store(state.confirmed(), moments)
+
+
+def _lock() -> ClockState:
+    if _LOCK.one() is None:
+        # In a database of an earlier version, the heartbeats show when it was last in use.
+        seen_at = Node.select(fn.MAX(Node.last_heartbeat_at)).scalar() or now()
+        Clock.insert(name="database", **asdict(ClockState(seen_at))).on_conflict_ignore().execute()
+        _LOCK.one()
+    return confirmed.state()
+
+
+def _follow_jump(before: ClockState, reading: Reading, jump_us: int, moments: Moments) -> None:
+    if reading.elapsed_us is not None:  # no node was silent during the skipped time
+        heard_before = Node.is_online & (Node.last_heartbeat_at <= reading.now - jump_us + TOLERANCE_US)
+        Node.update(last_heartbeat_at=Node.last_heartbeat_at + jump_us).where(heard_before).execute()
+    if before.ahead_us < 0:
+        margin_us = TOLERANCE_US + (reading.elapsed_us or 0)  # the jumps happened between two checks
+        moments.postpone(before.lowest_at - margin_us, before.seen_at + margin_us, min(jump_us, -before.ahead_us))
+
+
+def _store(state: ClockState, moments: Moments) -> None:
+    moments.limit(state.seen_at, is_confirmed=state.is_confirmed)
+    if state.is_confirmed and state.highest_at > state.seen_at + TOLERANCE_US:
+        moments.limit_promised(state.seen_at)
+        state = replace(state, highest_at=state.seen_at)
+    _STORE.run(**asdict(state))

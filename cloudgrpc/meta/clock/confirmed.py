@@ -1,0 +1,38 @@
+"""Tell the time to transactions that a wrong clock must not mislead."""
+
+from __future__ import annotations
+
+from dataclasses import fields
+
+from cloudgrpc.core.clock import ClockState
+from cloudgrpc.meta.db import now
+from cloudgrpc.meta.models import Clock
+from cloudgrpc.meta.prepared import Prepared
+
+COLUMNS = [field.name for field in fields(ClockState)]
+_STATE = Prepared(lambda: Clock.select(*(getattr(Clock, name) for name in COLUMNS)))
+
+
+def state() -> ClockState:
+    """Return what is known about the clock. A gateway checks it before it does anything else."""
+    row = _STATE.one()
+    return ClockState(*row) if row else ClockState(now())
+
+
+def is_confirmed() -> bool:
+    return bool(state().is_confirmed)
+
+
+def confirmed_now() -> int:
+    """Return the time by which data may be deleted. It is 0, when nothing was due yet, while the time is unconfirmed.
+
+    A jump that no gateway has noticed yet does not count either.
+    """
+    known = state()
+    return known.checked(now()) if known.is_confirmed else 0
+
+
+def earliest_now() -> int:
+    """Return the time without unconfirmed jumps ahead. It keeps running while the time is unconfirmed."""
+    known = state()
+    return known.checked(now()) - max(0, known.ahead_us)
