@@ -101,4 +101,4 @@ def _read_place(page_token: str) -> tuple[str, str, str] | None:
 
 
 def limits_of(settings: Drive) -> Limits:
-    return Limits(settings.max_depth, settings.max_path_bytes)
+    return Limits(settings.max_depth, settings.max_path_bytes, settings.keep_versions)

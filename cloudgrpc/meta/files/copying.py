@@ -148,7 +148,8 @@ def _check_existing(source: Reached, existing: Child | None, to: CopyTo, name: s
 
 def _replace(person: Person, source: Reached, existing: Child, target: Reached, keep: int) -> Copied:
     version = Version.get_by_id(source.version_id)
-    quota.charge(target.owner_id, existing.name, version.size_bytes)
+    freed = versions.freed_by_next(target.owner_id, existing.entry_id, person.email, keep)
+    quota.charge(target.owner_id, existing.name, version.size_bytes, freed)
     wrapped_key = _Rewrapping(source.owner_id, target.owner_id).key(version.wrapped_key)
     number = versions.add(existing.entry_id, version.version_id, person.email, wrapped_key)
     path = inside(target.owner_path, existing.name)

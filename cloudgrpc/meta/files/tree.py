@@ -44,6 +44,7 @@ class Limits:
 
     max_depth: int
     max_path_bytes: int
+    keep_versions: int = 10  # of each file
 
 
 @dataclass(frozen=True)

@@ -43,6 +43,13 @@ _NEWEST_NUMBER = Prepared(
         .where(Entry.entry_id == blank("entry_id"))
     )
 )
+_NEWEST_FIRST = Prepared(
+    lambda: (
+        Version.select(Version.version_id, Version.made_by, Version.size_bytes)
+        .where(Version.entry == blank("entry_id"))
+        .order_by(Version.number.desc())
+    )
+)
 
 
 def newest_number(file_id: str) -> int:
@@ -94,7 +101,8 @@ def restore(person: Person, file_id: str, number: int, expected_version: int | N
     newest = Version.get_by_id(file.version_id)
     if _has_same_content(newest, wanted, sealing.wrapped_of(file.owner_id)):
         return int(newest.number)
-    quota.charge(file.owner_id, file.name, wanted.size_bytes)
+    freed = freed_by_next(file.owner_id, file.entry_id, person.email, keep)
+    quota.charge(file.owner_id, file.name, wanted.size_bytes, freed)
     added = add(file.entry_id, wanted.version_id, person.email, wanted.wrapped_key)
     record(
         "version.restored",
@@ -164,13 +172,7 @@ def prune(owner_id: str, file_id: str, path: str, newest: int, keep: int) -> int
     """
     if newest <= keep:  # numbers start at 1, so there are at most `keep` versions
         return 0
-    query = Version.select(Version.version_id, Version.made_by).where(Version.entry == file_id)
-    found = rows(query.order_by(Version.number.desc()))
-    if len(found) <= keep:
-        return 0
-    owners = {"", Account.get_by_id(owner_id).email}  # "" is in old versions, when only owners could write
-    own = next((version_id for version_id, made_by in found if made_by in owners), None)
-    old = [version_id for version_id, _ in found[keep:] if version_id != own]
+    old = list(_beyond_limit(owner_id, _newest_first(file_id), keep))
     if old:
         events.record(
             "versions.ended",
@@ -182,6 +184,25 @@ def prune(owner_id: str, file_id: str, path: str, newest: int, keep: int) -> int
             by="",
         )
     return len(old)
+
+
+def freed_by_next(owner_id: str, file_id: str, made_by: str, keep: int) -> int:
+    """Return the bytes that `prune` will free if the person with the address `made_by` adds a version now."""
+    return sum(_beyond_limit(owner_id, [("", made_by, 0), *_newest_first(file_id)], keep).values())
+
+
+def _newest_first(file_id: str) -> list[tuple[str, str, int]]:
+    """Return the ID, author and size of each version of a file."""
+    return _NEWEST_FIRST.all(entry_id=file_id)
+
+
+def _beyond_limit(owner_id: str, found: Sequence[tuple[str, str, int]], keep: int) -> dict[str, int]:
+    """Return the sizes of the versions that the limit does not keep, by their IDs."""
+    if len(found) <= keep:
+        return {}
+    owners = {"", Account.get_by_id(owner_id).email}  # "" is in old versions, when only owners could write
+    own = next((version_id for version_id, made_by, _ in found if made_by in owners), None)
+    return {version_id: size for version_id, _, size in found[keep:] if version_id != own}
 
 
 def discard(owner_id: str, version_ids: Sequence[str]) -> int:

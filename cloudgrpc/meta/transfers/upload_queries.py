@@ -53,6 +53,8 @@ OPEN = Prepared(
         expected_version=blank("expected_version"),
         is_resumable=blank("is_resumable"),
         fingerprint=blank("fingerprint"),
+        credit_bytes=blank("credit_bytes"),
+        entry_id=blank("entry_id"),
         wrapped_key=blank("wrapped_key"),
     )
 )
@@ -99,6 +101,7 @@ TO_COMMIT = Prepared(
             Upload.mime_type,
             Upload.size_bytes,
             Upload.expected_version,
+            Upload.credit_bytes,
             Upload.wrapped_key,
             owners_key(Upload.account),
             Account.account_id,

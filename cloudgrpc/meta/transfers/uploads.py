@@ -83,6 +83,7 @@ class _OpenUpload:
     mime_type: str
     size_bytes: int
     expected_version: int | None
+    credit_bytes: int
     wrapped_key: str
     owners_key: str
     account_id: str  # of the person who uploads, like the next two fields
@@ -197,7 +198,8 @@ def make(
     target = find_target(person, request.parent_id, request.name, reaching)
     target.check_place(limits)
     target.check_version(request.expected_version)
-    wrapped_key, seal = sealing.new_data_key(target.owner_id, _reserve(target.owner_id, request))
+    credit = _credit(target, request, limits.keep_versions)
+    wrapped_key, seal = sealing.new_data_key(target.owner_id, _reserve(target.owner_id, request, credit))
     moment = now()
     queries.OPEN.run(
         upload_id=upload_id,
@@ -213,6 +215,8 @@ def make(
         expected_version=request.expected_version,
         is_resumable=is_resumable,
         fingerprint=fingerprint,
+        credit_bytes=credit,
+        entry_id=target.standing if credit else None,
         wrapped_key=wrapped_key,
     )
     return Opened(seal)
@@ -260,7 +264,7 @@ def commit(
     beginning of the upload, unless it is None.
 
     Raises: UploadEnded (the lease expired, another attempt replaced the upload, or its folder was deleted),
-    ReadOnlyShare, NameTaken (a folder took the name), VersionMoved, AccountDisabled.
+    ReadOnlyShare, NameTaken (a folder took the name), VersionMoved, AccountDisabled, QuotaExceeded.
     """
     lock_drive(upload_id)
     return commit_locked(upload_id, stored, digest, quorum, keep, expected_version=expected_version)
@@ -290,6 +294,7 @@ def commit_locked(
     except Missing as error:
         raise UploadEnded from error
     target.check_version(upload.expected_version if expected_version is None else expected_version)
+    _check_credit(upload, target, keep)
     chunks, receipts = _check_complete(upload_id, upload.size_bytes, quorum)
     seal = sealing.seal_of(upload.owners_key, upload.wrapped_key)
     stored_digest = seal.close_digest(digest) if seal else digest
@@ -363,10 +368,31 @@ def lock_drive(upload_id: str) -> None:
         queries.LOCK_DRIVE.one(upload_id=upload_id)
 
 
-def _reserve(owner_id: str, request: UploadRequest) -> str:
+def _freed(target: Target, email: str, keep: int) -> int:
+    return versions.freed_by_next(target.owner_id, target.standing, email, keep) if target.standing else 0
+
+
+def _credit(target: Target, request: UploadRequest, keep: int) -> int:
+    """Return how much of an upload is paid for by the versions that it will push out. Each of them counts only once."""
+    freed = _freed(target, request.person.email, keep)
+    if not freed or target.standing is None:
+        return 0
+    return max(0, min(request.size_bytes, freed - quota.credited(target.standing)))
+
+
+def _check_credit(upload: _OpenUpload, target: Target, keep: int) -> None:
+    """Check the quota again if versions that the upload counted on have gone meanwhile. Raises: QuotaExceeded."""
+    if upload.credit_bytes and (gone := upload.credit_bytes - _freed(target, upload.email, keep)) > 0:
+        quota.check(upload.owner_id, upload.name, gone)
+
+
+def _reserve(owner_id: str, request: UploadRequest, credit: int) -> str:
     """Reserve quota, which locks the owner's row, and return the owner's wrapped key. Raises: QuotaExceeded."""
     if not queries.RESERVE.run(account_id=owner_id, size_bytes=request.size_bytes):
-        raise quota.exceeded(owner_id, request.name, request.size_bytes)
+        if not credit or request.size_bytes > credit:
+            quota.check(owner_id, request.name, request.size_bytes - credit)
+        reserved = Account.reserved_bytes + request.size_bytes
+        Account.update(reserved_bytes=reserved).where(Account.account_id == owner_id).execute()
     return sealing.wrapped_of(owner_id)
 
 
