@@ -348,7 +348,10 @@ class SoldOut(Limit):
 class PoolFull(Limit):
     code = "pool_full"
     words = "The storage nodes are full: only {candidates} of the {quorum} required nodes can take another chunk."
-    hint = "Ask the operator to add a storage node."
+    hint = (
+        "Ask the operator to free space or add a storage node. Permanently deleted files usually make room within a"
+        " minute, but only after days if a recent backup contains them."
+    )
 
 
 class DiskFull(Limit):

@@ -430,6 +430,7 @@ RPCS: dict[str, Rpc] = {
     "AdminService/StartRepair": _admins(lambda p: pb.StartRepairRequest(now=True)),
     "AdminService/StartScrub": _admins(lambda p: pb.StartScrubRequest(node_id="node1")),
     "AdminService/ConfirmClock": _admins(lambda p: pb.ConfirmClockRequest(time=datetime.now(UTC).isoformat())),
+    "AdminService/ReclaimSpace": _admins(lambda p: pb.ReclaimSpaceRequest(dry_run=True)),
     "AdminService/CheckCluster": _admins(lambda p: pb.CheckClusterRequest()),
     "AdminService/BackupMetadata": _admins(lambda p: pb.BackupMetadataRequest()),
     "AdminService/RestoreMetadata": _admins(lambda p: pb.RestoreMetadataRequest(data=CONTENT)),

@@ -24,6 +24,7 @@ VIEW_TIMEOUT_S = 5.0  # for calls that the dashboard and similar views repeat of
 COUNT_TIMEOUT_S = 60.0  # for calls that count rows for the whole cluster
 CAMPAY_TIMEOUT_S = 90.0  # for calls during which the gateway waits for the payment provider Campay
 RESTORE_TIMEOUT_S = 24 * 3600.0
+RECLAIM_TIMEOUT_S = 3600.0
 
 
 @dataclass(frozen=True)
@@ -83,6 +84,10 @@ class AdminClient:
     def confirm_clock(self, time: str) -> None:
         request = pb.ConfirmClockRequest(admin_key=self._key, time=time)
         self._gateway.call(self._admin.ConfirmClock, request, COUNT_TIMEOUT_S)
+
+    def reclaim(self, *, dry_run: bool = False, until_us: int | None = None) -> pb.ReclaimSpaceResponse:
+        request = pb.ReclaimSpaceRequest(admin_key=self._key, dry_run=dry_run, until_us=until_us)
+        return self._gateway.call(self._admin.ReclaimSpace, request, RECLAIM_TIMEOUT_S)
 
     def events(self, kinds: Kinds, start: Start, stop_at_end: bool = False) -> Iterator[pb.SystemEvent]:
         """Yield events in order. Then wait for new events, unless `stop_at_end` is set."""

@@ -39,6 +39,7 @@ confirmation, unless --yes is given:
                                    (--lost: with the chunks on it)
   repair [--now]                   restore missing copies now
   scrub [NODE]                     read all chunks to find damaged copies
+  reclaim [--dry-run]              free the disk space of deleted files now
   clock [--confirm]                show the time, or confirm it after a jump
   check                            compare metadata and nodes; changes nothing
   backup FILE                      save the metadata to a file

@@ -27,6 +27,7 @@ ACTS: dict[str, str] = {
     **dict.fromkeys(["node", "repair", "scrub"], "cloudgrpc.admin.commands.nodes"),
     **dict.fromkeys(["check", "backup", "restore", "reconcile"], "cloudgrpc.admin.commands.database"),
     "clock": "cloudgrpc.admin.commands.clock",
+    "reclaim": "cloudgrpc.admin.commands.reclaim",
     "key": "cloudgrpc.admin.commands.keys",
     "payment": "cloudgrpc.admin.commands.payments",
 }

@@ -27,6 +27,15 @@ def format_size(size: int) -> str:
     raise AssertionError("the last step returns")
 
 
+def percent(part: float, whole: float) -> str:
+    """Format a share in percent. Only nothing is 0%, and only everything is 100%."""
+    if whole <= 0 or part <= 0:
+        return "0%"
+    if part >= whole:
+        return f"{round(part / whole * 100)}%"
+    return f"{min(99, max(1, round(part / whole * 100)))}%"
+
+
 def rfc3339(micros: int | None) -> str:
     """Return a time in microseconds since 1970 as the protocol writes it, in UTC. None becomes ""."""
     if micros is None:

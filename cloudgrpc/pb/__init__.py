@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 0425b92dc3ba7a5a0e42d706d1953df1cc46ff55926184621c17b3a43963b7db
+# sha256 of the proto: 70a5c56d3f43cd3cdf70134c6ca0476e1cb60d67114acc8a6f3770a750d95519

@@ -4940,6 +4940,92 @@ class StartRepairResponse(_message.Message):
 Global___StartRepairResponse: _TypeAlias = StartRepairResponse  # noqa: Y015
 
 @_typing.final
+class ReclaimSpaceRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    ADMIN_KEY_FIELD_NUMBER: _builtins.int
+    DRY_RUN_FIELD_NUMBER: _builtins.int
+    UNTIL_US_FIELD_NUMBER: _builtins.int
+    admin_key: _builtins.str
+    dry_run: _builtins.bool
+    until_us: _builtins.int
+    """from the reply to a dry run: delete no more than that reply showed"""
+    def __init__(
+        self,
+        *,
+        admin_key: _builtins.str = ...,
+        dry_run: _builtins.bool = ...,
+        until_us: _builtins.int | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_until_us", b"_until_us", "until_us", b"until_us"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_until_us", b"_until_us", "admin_key", b"admin_key", "dry_run", b"dry_run", "until_us", b"until_us"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__until_us: _TypeAlias = _typing.Literal["until_us"]  # noqa: Y015
+    _WhichOneofArgType__until_us: _TypeAlias = _typing.Literal["_until_us", b"_until_us"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__until_us) -> _WhichOneofReturnType__until_us | None: ...
+
+Global___ReclaimSpaceRequest: _TypeAlias = ReclaimSpaceRequest  # noqa: Y015
+
+@_typing.final
+class ReclaimSpaceResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    DISK_BYTES_FIELD_NUMBER: _builtins.int
+    WAITING_BYTES_FIELD_NUMBER: _builtins.int
+    BACKUPS_FIELD_NUMBER: _builtins.int
+    UNTIL_US_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    disk_bytes: _builtins.int
+    """of all copies"""
+    waiting_bytes: _builtins.int
+    """on nodes that will delete them when they answer again"""
+    until_us: _builtins.int
+    @_builtins.property
+    def backups(self) -> _containers.RepeatedCompositeFieldContainer[Global___BackupLoss]:
+        """those younger than the grace period that lose content, the oldest first"""
+
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+        disk_bytes: _builtins.int = ...,
+        waiting_bytes: _builtins.int = ...,
+        backups: _abc.Iterable[Global___BackupLoss] | None = ...,
+        until_us: _builtins.int = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["backups", b"backups", "disk_bytes", b"disk_bytes", "success", b"success", "until_us", b"until_us", "waiting_bytes", b"waiting_bytes"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ReclaimSpaceResponse: _TypeAlias = ReclaimSpaceResponse  # noqa: Y015
+
+@_typing.final
+class BackupLoss(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    MADE_AT_FIELD_NUMBER: _builtins.int
+    LOST_BYTES_FIELD_NUMBER: _builtins.int
+    made_at: _builtins.str
+    lost_bytes: _builtins.int
+    def __init__(
+        self,
+        *,
+        made_at: _builtins.str = ...,
+        lost_bytes: _builtins.int = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["lost_bytes", b"lost_bytes", "made_at", b"made_at"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___BackupLoss: _TypeAlias = BackupLoss  # noqa: Y015
+
+@_typing.final
 class ConfirmClockRequest(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -5999,6 +6085,7 @@ class SystemStatusResponse(_message.Message):
     CLOCK_UNCONFIRMED_FIELD_NUMBER: _builtins.int
     CLOCK_FINDING_FIELD_NUMBER: _builtins.int
     DATABASE_FIELD_NUMBER: _builtins.int
+    DISK_FIELD_NUMBER: _builtins.int
     ENCRYPTS_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     global_capacity_bytes: _builtins.int
@@ -6006,7 +6093,7 @@ class SystemStatusResponse(_message.Message):
     global_allocated_bytes: _builtins.int
     """the sum of all quotas"""
     global_used_bytes: _builtins.int
-    """what counts toward quotas; for the space used on nodes, see NodeInfo"""
+    """what counts toward quotas; for the space used on nodes, see disk"""
     total_users: _builtins.int
     total_nodes: _builtins.int
     online_nodes: _builtins.int
@@ -6063,6 +6150,8 @@ class SystemStatusResponse(_message.Message):
     def warnings(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """for operators, the worst first"""
 
+    @_builtins.property
+    def disk(self) -> Global___DiskSpace: ...
     def __init__(
         self,
         *,
@@ -6098,11 +6187,12 @@ class SystemStatusResponse(_message.Message):
         clock_unconfirmed: _builtins.bool = ...,
         clock_finding: _builtins.str = ...,
         database: _builtins.str = ...,
+        disk: Global___DiskSpace | None = ...,
         encrypts: _builtins.bool = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["chunks", b"chunks"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["chunks", b"chunks", "disk", b"disk"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["asked_at", b"asked_at", "can_write", b"can_write", "chunks", b"chunks", "clock_finding", b"clock_finding", "clock_unconfirmed", b"clock_unconfirmed", "database", b"database", "disabled_users", b"disabled_users", "down_bytes_s", b"down_bytes_s", "encrypts", b"encrypts", "global_allocated_bytes", b"global_allocated_bytes", "global_capacity_bytes", b"global_capacity_bytes", "global_used_bytes", b"global_used_bytes", "last_event_id", b"last_event_id", "mode", b"mode", "online_nodes", b"online_nodes", "payments_attention", b"payments_attention", "payments_today", b"payments_today", "promisable_bytes", b"promisable_bytes", "promised_bytes", b"promised_bytes", "revenue_today_xaf", b"revenue_today_xaf", "sessions", b"sessions", "speeds", b"speeds", "started_at", b"started_at", "success", b"success", "system_health", b"system_health", "total_chunks", b"total_chunks", "total_files", b"total_files", "total_nodes", b"total_nodes", "total_users", b"total_users", "up_bytes_s", b"up_bytes_s", "uploads", b"uploads", "version", b"version", "warnings", b"warnings"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["asked_at", b"asked_at", "can_write", b"can_write", "chunks", b"chunks", "clock_finding", b"clock_finding", "clock_unconfirmed", b"clock_unconfirmed", "database", b"database", "disabled_users", b"disabled_users", "disk", b"disk", "down_bytes_s", b"down_bytes_s", "encrypts", b"encrypts", "global_allocated_bytes", b"global_allocated_bytes", "global_capacity_bytes", b"global_capacity_bytes", "global_used_bytes", b"global_used_bytes", "last_event_id", b"last_event_id", "mode", b"mode", "online_nodes", b"online_nodes", "payments_attention", b"payments_attention", "payments_today", b"payments_today", "promisable_bytes", b"promisable_bytes", "promised_bytes", b"promised_bytes", "revenue_today_xaf", b"revenue_today_xaf", "sessions", b"sessions", "speeds", b"speeds", "started_at", b"started_at", "success", b"success", "system_health", b"system_health", "total_chunks", b"total_chunks", "total_files", b"total_files", "total_nodes", b"total_nodes", "total_users", b"total_users", "up_bytes_s", b"up_bytes_s", "uploads", b"uploads", "version", b"version", "warnings", b"warnings"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -6122,6 +6212,7 @@ class ChunkCounts(_message.Message):
     COUNTED_AT_FIELD_NUMBER: _builtins.int
     COPIES_WANTED_FIELD_NUMBER: _builtins.int
     WRITE_QUORUM_FIELD_NUMBER: _builtins.int
+    COPIES_PROMISED_FIELD_NUMBER: _builtins.int
     UNSEALED_FIELD_NUMBER: _builtins.int
     BYTES_UNSEALED_FIELD_NUMBER: _builtins.int
     whole: _builtins.int
@@ -6139,6 +6230,8 @@ class ChunkCounts(_message.Message):
     counted_at: _builtins.str
     copies_wanted: _builtins.int
     write_quorum: _builtins.int
+    copies_promised: _builtins.int
+    """replication_factor; more than copies_wanted while there are too few nodes"""
     unsealed: _builtins.int
     """chunks that are not encrypted (yet)"""
     bytes_unsealed: _builtins.int
@@ -6155,16 +6248,62 @@ class ChunkCounts(_message.Message):
         counted_at: _builtins.str = ...,
         copies_wanted: _builtins.int = ...,
         write_quorum: _builtins.int = ...,
+        copies_promised: _builtins.int = ...,
         unsealed: _builtins.int = ...,
         bytes_unsealed: _builtins.int = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["bytes_missing", b"bytes_missing", "bytes_unsealed", b"bytes_unsealed", "copies_missing", b"copies_missing", "copies_wanted", b"copies_wanted", "counted_at", b"counted_at", "lost", b"lost", "missing", b"missing", "repair_bytes_s", b"repair_bytes_s", "repair_seconds_left", b"repair_seconds_left", "unsealed", b"unsealed", "whole", b"whole", "write_quorum", b"write_quorum"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["bytes_missing", b"bytes_missing", "bytes_unsealed", b"bytes_unsealed", "copies_missing", b"copies_missing", "copies_promised", b"copies_promised", "copies_wanted", b"copies_wanted", "counted_at", b"counted_at", "lost", b"lost", "missing", b"missing", "repair_bytes_s", b"repair_bytes_s", "repair_seconds_left", b"repair_seconds_left", "unsealed", b"unsealed", "whole", b"whole", "write_quorum", b"write_quorum"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___ChunkCounts: _TypeAlias = ChunkCounts  # noqa: Y015
+
+@_typing.final
+class DiskSpace(_message.Message):
+    """The disk space of all nodes."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    USED_BYTES_FIELD_NUMBER: _builtins.int
+    LIVE_BYTES_FIELD_NUMBER: _builtins.int
+    HISTORY_BYTES_FIELD_NUMBER: _builtins.int
+    DELETED_BYTES_FIELD_NUMBER: _builtins.int
+    REPLICA_BYTES_FIELD_NUMBER: _builtins.int
+    OTHER_BYTES_FIELD_NUMBER: _builtins.int
+    FREE_BYTES_FIELD_NUMBER: _builtins.int
+    used_bytes: _builtins.int
+    """the sum of the next five"""
+    live_bytes: _builtins.int
+    """one copy of the newest versions outside the trash"""
+    history_bytes: _builtins.int
+    """one copy of what only older versions and the trash need"""
+    deleted_bytes: _builtins.int
+    """all copies of chunks in their grace period"""
+    replica_bytes: _builtins.int
+    """second and further copies"""
+    other_bytes: _builtins.int
+    """unfinished uploads, headers and unknown files"""
+    free_bytes: _builtins.int
+    def __init__(
+        self,
+        *,
+        used_bytes: _builtins.int = ...,
+        live_bytes: _builtins.int = ...,
+        history_bytes: _builtins.int = ...,
+        deleted_bytes: _builtins.int = ...,
+        replica_bytes: _builtins.int = ...,
+        other_bytes: _builtins.int = ...,
+        free_bytes: _builtins.int = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["deleted_bytes", b"deleted_bytes", "free_bytes", b"free_bytes", "history_bytes", b"history_bytes", "live_bytes", b"live_bytes", "other_bytes", b"other_bytes", "replica_bytes", b"replica_bytes", "used_bytes", b"used_bytes"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___DiskSpace: _TypeAlias = DiskSpace  # noqa: Y015
 
 @_typing.final
 class SpeedSample(_message.Message):

@@ -3097,6 +3097,11 @@ class AdminServiceStub:
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.StartScrubRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.StartScrubResponse.FromString,
                 _registered_method=True)
+        self.ReclaimSpace = channel.unary_unary(
+                '/cloudstorage.AdminService/ReclaimSpace',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ReclaimSpaceRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ReclaimSpaceResponse.FromString,
+                _registered_method=True)
         self.ConfirmClock = channel.unary_unary(
                 '/cloudstorage.AdminService/ConfirmClock',
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ConfirmClockRequest.SerializeToString,
@@ -3276,6 +3281,13 @@ class AdminServiceServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def ReclaimSpace(self, request, context):
+        """Delete unused chunks before their grace period ends. Earlier backups can no longer restore their files.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
     def ConfirmClock(self, request, context):
         """Confirm the cluster's time after a jump of its clock. Until then nothing expired is deleted.
         """
@@ -3444,6 +3456,11 @@ def add_AdminServiceServicer_to_server(servicer, server):
                     servicer.StartScrub,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.StartScrubRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.StartScrubResponse.SerializeToString,
+            ),
+            'ReclaimSpace': grpc.unary_unary_rpc_method_handler(
+                    servicer.ReclaimSpace,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ReclaimSpaceRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ReclaimSpaceResponse.SerializeToString,
             ),
             'ConfirmClock': grpc.unary_unary_rpc_method_handler(
                     servicer.ConfirmClock,
@@ -3965,6 +3982,33 @@ class AdminService:
             '/cloudstorage.AdminService/StartScrub',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.StartScrubRequest.SerializeToString,
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.StartScrubResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ReclaimSpace(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.AdminService/ReclaimSpace',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ReclaimSpaceRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ReclaimSpaceResponse.FromString,
             options,
             channel_credentials,
             insecure,

@@ -888,6 +888,8 @@ class AdminServiceStub:
     """Look for missing copies immediately. With `now`, also replace the copies on nodes that just went offline."""
     StartScrub: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.StartScrubRequest, _cloud_storage_pb2.StartScrubResponse]
     """Read every chunk on one or all nodes, as fast as the settings allow."""
+    ReclaimSpace: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ReclaimSpaceRequest, _cloud_storage_pb2.ReclaimSpaceResponse]
+    """Delete unused chunks before their grace period ends. Earlier backups can no longer restore their files."""
     ConfirmClock: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ConfirmClockRequest, _cloud_storage_pb2.ConfirmClockResponse]
     """Confirm the cluster's time after a jump of its clock. Until then nothing expired is deleted."""
     CheckCluster: _grpc.UnaryStreamMultiCallable[_cloud_storage_pb2.CheckClusterRequest, _cloud_storage_pb2.CheckClusterResponse]
@@ -942,6 +944,8 @@ class AdminServiceAsyncStub(AdminServiceStub):
     """Look for missing copies immediately. With `now`, also replace the copies on nodes that just went offline."""
     StartScrub: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.StartScrubRequest, _cloud_storage_pb2.StartScrubResponse]  # type: ignore[assignment]
     """Read every chunk on one or all nodes, as fast as the settings allow."""
+    ReclaimSpace: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ReclaimSpaceRequest, _cloud_storage_pb2.ReclaimSpaceResponse]  # type: ignore[assignment]
+    """Delete unused chunks before their grace period ends. Earlier backups can no longer restore their files."""
     ConfirmClock: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ConfirmClockRequest, _cloud_storage_pb2.ConfirmClockResponse]  # type: ignore[assignment]
     """Confirm the cluster's time after a jump of its clock. Until then nothing expired is deleted."""
     CheckCluster: _aio.UnaryStreamMultiCallable[_cloud_storage_pb2.CheckClusterRequest, _cloud_storage_pb2.CheckClusterResponse]  # type: ignore[assignment]
@@ -1095,6 +1099,14 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.StartScrubResponse, _abc.Awaitable[_cloud_storage_pb2.StartScrubResponse]]:
         """Read every chunk on one or all nodes, as fast as the settings allow."""
+
+    @_abc_1.abstractmethod
+    def ReclaimSpace(
+        self,
+        request: _cloud_storage_pb2.ReclaimSpaceRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.ReclaimSpaceResponse, _abc.Awaitable[_cloud_storage_pb2.ReclaimSpaceResponse]]:
+        """Delete unused chunks before their grace period ends. Earlier backups can no longer restore their files."""
 
     @_abc_1.abstractmethod
     def ConfirmClock(

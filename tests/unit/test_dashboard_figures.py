@@ -9,6 +9,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from cloudgrpc.admin.views import charts
+from cloudgrpc.core.units import percent
 
 GB = 1 << 30
 NOW = datetime(2026, 11, 23, 12, 0, tzinfo=UTC)
@@ -42,7 +43,7 @@ def test_a_graph_shows_all_values_and_ends_with_the_newest() -> None:
     [(0, 100, "0%"), (1, 1000, "1%"), (999, 1000, "99%"), (1000, 1000, "100%"), (3, 2, "150%"), (1, 0, "0%")],
 )
 def test_only_what_is_all_is_100_percent(part: int, whole: int, words: str) -> None:
-    assert charts.percent(part, whole) == words
+    assert percent(part, whole) == words
 
 
 @pytest.mark.parametrize(

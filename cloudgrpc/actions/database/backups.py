@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc import __version__
 from cloudgrpc.core.database.backup_format import Seal
 from cloudgrpc.errors import LocalFile
-from cloudgrpc.meta.database import backup, restoring
+from cloudgrpc.meta.database import backup, recent_backups, restoring
 from cloudgrpc.meta.events import events
 
 if TYPE_CHECKING:
@@ -83,10 +83,14 @@ class Backups:
             raise self._failed(error) from error
 
     async def _write_backup(self, file: BinaryIO) -> Made:
+        backup_id = await self._db.run(recent_backups.begin)
         try:
-            return await self._db.read(backup.write, file, __version__)
+            made = await self._db.read(backup.write, file, __version__)
         except OSError as error:
+            await self._db.run(recent_backups.forget, backup_id)
             raise self._failed(error) from error
+        await self._db.run(recent_backups.finish, backup_id, made.made_at)
+        return made
 
     def _write_piece(self, file: BinaryIO, seal: Seal, piece: bytes) -> None:
         try:

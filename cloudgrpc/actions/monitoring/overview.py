@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.accounts import quota
@@ -76,6 +76,15 @@ class Status:
     health: float
     warnings: list[str]
     database: str
+    disk_used_bytes: int
+    copies_promised: int
+
+    @property
+    def disk(self) -> dict[str, int]:
+        """Return the parts of the disk space, which add up to the capacity."""
+        used, recorded = self.disk_used_bytes, self.count.disk
+        free = max(0, self.figures.capacity_bytes - used)
+        return asdict(recorded) | {"other_bytes": used - recorded.total_bytes, "free_bytes": free}
 
     @property
     def mode(self) -> str:
@@ -133,6 +142,9 @@ class Overviews:
             endings=await self._endings.look(),
             nodes=[_facts(node) for node in nodes],
             notices=await self._notices(),
+            disk=count.disk,
+            copies_wanted=count.copies_wanted,
+            copies_promised=self._promise.copies,
         )
         return Status(
             figures=figures,
@@ -146,6 +158,8 @@ class Overviews:
             encrypts=sealing.seals_new(),
             health=cluster_health.health(facts),
             warnings=cluster_health.warnings(facts),
+            disk_used_bytes=facts.used_bytes,
+            copies_promised=facts.copies_promised,
             database=f"PostgreSQL, {connection.protection(self._settings)}" if self._settings.host else "SQLite",
         )
 

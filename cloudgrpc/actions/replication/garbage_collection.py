@@ -67,7 +67,7 @@ class GarbageCollector:
         for node in (await self._nodes.view()).values():
             if node.is_online:
                 await self._doom_strays(node)
-                await self._delete_doomed(node)
+                await self.delete_doomed(node)
 
     @property
     def _grace_us(self) -> int:
@@ -118,15 +118,17 @@ class GarbageCollector:
                 verified.append(keeper)
         return verified
 
-    async def _delete_doomed(self, node: NodeState) -> None:
+    async def delete_doomed(self, node: NodeState) -> int:
+        """Let a node delete one batch of its doomed copies, and return how many it deleted."""
         doomed = await self._db.read(orphans.doomed_on, node.node_id, DELETES)
         if not doomed:
-            return
+            return 0
         try:
             still_there = set(await self._nodes.store(node).delete(doomed))
         except CloudError as error:
             log.warning("could not ask %s to delete %d chunks: %s", node.node_id, len(doomed), error)
-            return
+            return 0
         gone = [chunk_id for chunk_id in doomed if chunk_id not in still_there]
         await self._db.run(orphans.confirm_deleted, node.node_id, gone)
         log.info("deleted %d unused chunks from %s", len(gone), node.node_id)
+        return len(gone)

@@ -22,6 +22,7 @@ from cloudgrpc.admin.dashboard.text import (
     section,
 )
 from cloudgrpc.admin.views import charts, node_text, status_text
+from cloudgrpc.core.units import percent
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -59,7 +60,7 @@ def _figures(status: pb.SystemStatusResponse, width: int) -> list[Text]:
     chunks = status.chunks
     grave = BAD if chunks.lost else WARN if chunks.missing else GOOD
     return [
-        _share("Pool used", status.global_used_bytes, status.global_capacity_bytes, cells),
+        _share("Pool used", status_text.pool_used(status), status.global_capacity_bytes, cells),
         _share("Allocated", status.promised_bytes, status.promisable_bytes, cells),
         _line("Chunks", Text(status_text.chunks(chunks), grave)),
         _line("Repair", Text(status_text.repair(chunks), WARN if chunks.copies_missing else "")),
@@ -142,7 +143,7 @@ def _node(node: pb.NodeInfo, row: str, width: int) -> Text:
 
 
 def _share(label: str, part: int, whole: int, cells: int) -> Text:
-    words = f" {charts.sizes(part, whole)}, {charts.percent(part, whole)}"
+    words = f" {charts.sizes(part, whole)}, {percent(part, whole)}"
     return _line(label, bar(part, whole, cells), Text(words))
 
 

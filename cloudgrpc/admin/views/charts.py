@@ -7,7 +7,7 @@ from datetime import datetime
 from typing import TYPE_CHECKING
 
 from cloudgrpc.console.stream_table import cells
-from cloudgrpc.core.units import format_size
+from cloudgrpc.core.units import format_size, percent
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
@@ -51,15 +51,6 @@ def _reduce_to_width(values: Sequence[float], width: int) -> list[float]:
 def _eighths(value: float, top: float, height: int) -> int:
     """Return the height of a value's column in the graph, in eighths of a cell."""
     return max(1, round(value / top * height * 8)) if value > 0 and top > 0 else 1
-
-
-def percent(part: float, whole: float) -> str:
-    """Format a share in percent. Only nothing is 0%, and only everything is 100%."""
-    if whole <= 0 or part <= 0:
-        return "0%"
-    if part >= whole:
-        return f"{round(part / whole * 100)}%"
-    return f"{min(99, max(1, round(part / whole * 100)))}%"
 
 
 def sizes(part: int, whole: int) -> str:

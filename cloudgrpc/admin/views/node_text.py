@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.views import charts
 from cloudgrpc.console.render import local_time, printable
+from cloudgrpc.core.units import percent
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -58,7 +59,7 @@ def details(node: pb.NodeInfo, now: datetime) -> Iterator[tuple[str, str]]:
     yield "State", state(node)
     yield "Accepts data", f"no: {printable(node.reason)}" if node.reason else "yes"
     yield "Health", f"{charts.meter(node.health_score, 1, 10)} {charts.health(node.health_score)}"
-    full = charts.percent(node.storage_used, node.storage_capacity)
+    full = percent(node.storage_used, node.storage_capacity)
     used = f"{charts.sizes(node.storage_used, node.storage_capacity)}, {full}"
     yield "Used", f"{charts.meter(node.storage_used, node.storage_capacity, 10)} {used}"
     yield "Chunks", f"{node.chunk_count:,}"
@@ -99,7 +100,7 @@ def scrub(node: pb.NodeInfo, now: datetime) -> str:
     bad = f", {node.scrub_bad:,} damaged" if node.scrub_bad else ""
     if 0 < node.scrub_progress < 1:
         bar = charts.meter(node.scrub_progress, 1, 10)
-        return f"{bar} {charts.percent(node.scrub_progress, 1)} done{bad}; {last}"
+        return f"{bar} {percent(node.scrub_progress, 1)} done{bad}; {last}"
     return f"{last}{bad}"
 
 

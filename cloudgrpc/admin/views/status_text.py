@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.admin.views import charts
 from cloudgrpc.console.render import count
 from cloudgrpc.core.payments.payment_states import State as PaymentState
-from cloudgrpc.core.units import format_size
+from cloudgrpc.core.units import format_size, percent
 from cloudgrpc.errors import Exit
 from cloudgrpc.shell.payments.money import xaf
 
@@ -35,13 +35,22 @@ def state(status: pb.SystemStatusResponse) -> State:
         return State.RESTORED
     if not status.can_write:
         return State.NO_WRITES
-    return State.MISSING if status.chunks.missing else State.HEALTHY
+    return State.MISSING if _lacks_copies(status.chunks) else State.HEALTHY
 
 
 def exit_code(status: pb.SystemStatusResponse) -> int:
     if status.chunks.lost:
         return Exit.LOST
-    return Exit.MISSING if status.chunks.missing else Exit.OK
+    return Exit.MISSING if _lacks_copies(status.chunks) else Exit.OK
+
+
+def _lacks_copies(counts: pb.ChunkCounts) -> bool:
+    return bool(counts.missing or (counts.whole and counts.copies_wanted < counts.copies_promised))
+
+
+def pool_used(status: pb.SystemStatusResponse) -> int:
+    """Return the used disk space. Older gateways report only what counts toward quotas."""
+    return status.disk.used_bytes if status.HasField("disk") else status.global_used_bytes
 
 
 def chunks(counts: pb.ChunkCounts) -> str:
@@ -49,7 +58,8 @@ def chunks(counts: pb.ChunkCounts) -> str:
 
 
 def copies(counts: pb.ChunkCounts) -> str:
-    return f"{counts.copies_wanted} per chunk, {counts.write_quorum} required for a write"
+    instead = f" instead of {counts.copies_promised}" if counts.copies_wanted < counts.copies_promised else ""
+    return f"{counts.copies_wanted} per chunk{instead}, {counts.write_quorum} required for a write"
 
 
 def repair(counts: pb.ChunkCounts) -> str:
@@ -66,7 +76,7 @@ def encryption(status: pb.SystemStatusResponse) -> str:
         return f"off: {size} stored unencrypted" if left else "off for new data"
     if not left:
         return "all data"
-    done = charts.percent(status.total_chunks - left, status.total_chunks)
+    done = percent(status.total_chunks - left, status.total_chunks)
     return f"encrypting earlier data: {done}, {size} left"
 
 

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.admin.views import charts, status_text
 from cloudgrpc.admin.views.status_text import State
 from cloudgrpc.console import render
+from cloudgrpc.core.units import format_size, percent
 
 if TYPE_CHECKING:
     import argparse
@@ -23,6 +24,14 @@ LABEL_LETTERS = 14
 BAR, GRAPH = 30, 30  # widths in terminal cells
 RED, GREEN, YELLOW = "31", "32", "33"  # ANSI styles
 STYLES = {State.HEALTHY: GREEN, State.LOST: RED}
+DISK_PARTS = {
+    "live_bytes": "live data",
+    "history_bytes": "versions and trash",
+    "deleted_bytes": "deleted but kept",
+    "replica_bytes": "second copies",
+    "other_bytes": "unfinished uploads and overhead",
+    "free_bytes": "free",
+}
 
 
 def wanted(args: argparse.Namespace) -> bool:
@@ -53,7 +62,9 @@ def _lines(status: pb.SystemStatusResponse, address: str, now: datetime) -> Iter
     yield "Gateway", f"{address}, version {render.printable(status.version)}, up for {up}", ""
     if status.database:
         yield "Database", render.printable(status.database), ""
-    yield "Pool used", _bar(status.global_used_bytes, status.global_capacity_bytes), ""
+    yield "Pool used", _bar(status_text.pool_used(status), status.global_capacity_bytes), ""
+    for part, words in DISK_PARTS.items() if status.HasField("disk") else ():
+        yield "", f"{format_size(getattr(status.disk, part)):>9}  {words}", ""
     yield "Allocated", _bar(status.promised_bytes, status.promisable_bytes), ""
     yield "Nodes", status_text.nodes(status), ""
     yield "Chunks", status_text.chunks(status.chunks), ""
@@ -74,7 +85,7 @@ def _lines(status: pb.SystemStatusResponse, address: str, now: datetime) -> Iter
 
 def _bar(part: int, whole: int) -> str:
     bar = charts.meter(part, whole, BAR)
-    return f"{bar}  {charts.sizes(part, whole)}, {charts.percent(part, whole)}"
+    return f"{bar}  {charts.sizes(part, whole)}, {percent(part, whole)}"
 
 
 def facts(status: pb.SystemStatusResponse) -> dict[str, object]:
@@ -83,6 +94,7 @@ def facts(status: pb.SystemStatusResponse) -> dict[str, object]:
     state: the worst that applies of "healthy", "missing", "no_writes", "restored" and "lost".
     health: 0 to 1.
     mode: "open", or "restored" while the gateway is read-only after a restore.
+    pool: its used_bytes is what counts toward quotas. disk: the space on the nodes, and its parts.
     chunks: the number of chunks by the state of their copies.
     repair: the copies to restore, and the remaining seconds, or null if they are unknown.
     encryption: whether new data is encrypted, and how much older data is not encrypted yet.
@@ -108,6 +120,7 @@ def facts(status: pb.SystemStatusResponse) -> dict[str, object]:
             "promised_bytes": status.promised_bytes,
             "promisable_bytes": status.promisable_bytes,
         },
+        "disk": {part: getattr(status.disk, part) for part in ("used_bytes", *DISK_PARTS)},
         "nodes": {"total": status.total_nodes, "online": status.online_nodes},
         "chunks": {
             "total": status.total_chunks,
@@ -115,6 +128,7 @@ def facts(status: pb.SystemStatusResponse) -> dict[str, object]:
             "missing": chunks.missing,
             "lost": chunks.lost,
             "copies_wanted": chunks.copies_wanted,
+            "copies_promised": chunks.copies_promised,
             "write_quorum": chunks.write_quorum,
             "counted_at": chunks.counted_at or None,
         },

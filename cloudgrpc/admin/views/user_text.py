@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.views import charts
 from cloudgrpc.console.render import count, local_time, printable
-from cloudgrpc.core.units import format_size
+from cloudgrpc.core.units import format_size, percent
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -53,7 +53,7 @@ def details(reply: pb.UserDetailsResponse, now: datetime) -> Iterator[tuple[str,
     yield "Who", f"{printable(user.email)}, {printable(user.name)}"
     yield "ID", user.user_id
     yield "State", "; ".join(notes(user)) or "open"
-    full = charts.percent(user.storage_used, user.storage_allocated)
+    full = percent(user.storage_used, user.storage_allocated)
     used = f"{charts.sizes(user.storage_used, user.storage_allocated)}, {full}"
     yield "Used", f"{charts.meter(user.storage_used, user.storage_allocated, 10)} {used}"
     kept = [(reply.trash_bytes, "in the trash"), (reply.version_bytes, "in older versions")]

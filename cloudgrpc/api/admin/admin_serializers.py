@@ -55,6 +55,7 @@ def status(overview: Status, speeds: Speeds, started_at: int) -> pb.SystemStatus
         clock_unconfirmed=not figures.clock.is_confirmed,
         clock_finding=figures.clock.finding,
         database=overview.database,
+        disk=pb.DiskSpace(used_bytes=overview.disk_used_bytes, **overview.disk),
     )
 
 
@@ -137,6 +138,7 @@ def _chunk_counts(overview: Status) -> pb.ChunkCounts:
         repair_bytes_s=overview.repair_bytes_s,
         counted_at=rfc3339(count.counted_at),
         copies_wanted=count.copies_wanted,
+        copies_promised=overview.copies_promised,
         write_quorum=overview.quorum,
         unsealed=count.unsealed,
         bytes_unsealed=count.bytes_unsealed,

@@ -28,6 +28,7 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.nodes.node_admin import NodeAdmin
     from cloudgrpc.actions.payments.payment_admin import PaymentAdmin
     from cloudgrpc.actions.replication.consistency import ConsistencyCheck
+    from cloudgrpc.actions.replication.reclaiming import Reclaiming
 
 
 class AdminService(
@@ -60,6 +61,7 @@ class AdminService(
         master_keys: MasterKeys,
         joining: Joining,
         clock: ClockWatch,
+        reclaiming: Reclaiming,
     ) -> None:
         self._admins = admins
         self._desk = desk
@@ -74,4 +76,5 @@ class AdminService(
         self._standing = standing
         self._joining = joining
         self._clock = clock
+        self._reclaiming = reclaiming
         self._master_keys = master_keys

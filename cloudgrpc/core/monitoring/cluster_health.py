@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.units import format_size, minute
+from cloudgrpc.core.replication.pool import DiskUse
+from cloudgrpc.core.units import format_size, minute, percent
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -54,6 +55,14 @@ class Facts:
     endings: Sequence[Ending]
     nodes: Sequence[NodeFacts]
     notices: Sequence[str] = ()  # warnings about the clock, the database and mail
+    disk: DiskUse = field(default_factory=DiskUse)
+    copies_wanted: int = 1  # fewer than promised while too few nodes remain
+    copies_promised: int = 1
+
+    @property
+    def used_bytes(self) -> int:
+        """Return the used disk space. The nodes report new chunks only with their next heartbeat."""
+        return max(self.disk.total_bytes, sum(node.used_bytes for node in self.nodes))
 
     @property
     def takers(self) -> int:
@@ -68,12 +77,12 @@ def health(facts: Facts) -> float:
     """Return the cluster's health from 0 to 1.
 
     It is the share of chunks with all their copies, or the mean score of the nodes if that is lower. It is 0 if nothing
-    can be written.
+    can be written. With too few nodes for the promised copies, the share counts only in that proportion.
     """
     if not facts.can_write:
         return 0.0
     chunks = facts.whole + facts.missing + facts.lost
-    share = facts.whole / chunks if chunks else 1.0
+    share = facts.whole / chunks * facts.copies_wanted / facts.copies_promised if chunks else 1.0
     return min(share, sum(node.score for node in facts.nodes) / len(facts.nodes))
 
 
@@ -85,6 +94,7 @@ def warnings(facts: Facts) -> list[str]:
     return [
         *_of_data(facts),
         *(line for node in facts.nodes for line in _of_node(node)),
+        *_of_promise(facts),
         *_of_copies(facts),
         *facts.notices,
         *_of_keys(facts),
@@ -130,6 +140,13 @@ def _of_node(node: NodeFacts) -> list[str]:
     return lines
 
 
+def _of_promise(facts: Facts) -> list[str]:
+    if facts.copies_wanted >= facts.copies_promised or not facts.nodes:
+        return []
+    copies = f"{facts.copies_wanted} of the {facts.copies_promised} promised copies"
+    return [f"Too few nodes: each chunk keeps only {copies}. Add a node, or lower [cluster] replication_factor."]
+
+
 def _of_copies(facts: Facts) -> list[str]:
     if not facts.missing:
         return []
@@ -139,9 +156,11 @@ def _of_copies(facts: Facts) -> list[str]:
 
 def _of_storage(facts: Facts) -> list[str]:
     lines = []
-    used, capacity = (sum(getattr(node, name) for node in facts.nodes) for name in ("used_bytes", "capacity_bytes"))
+    used, capacity = facts.used_bytes, sum(node.capacity_bytes for node in facts.nodes)
     if capacity and used / capacity > NEARLY:
-        lines.append(f"The pool is {used / capacity:.0%} full: add a node.")
+        kept = facts.disk.deleted_bytes
+        other = f", or free {format_size(kept)} of deleted files with: cloudgrpc admin reclaim" if kept else "."
+        lines.append(f"The pool is {percent(used, capacity)} full: add a node{other}")
     if facts.promised_bytes > facts.promisable_bytes * NEARLY:
         lines.append(
             f"The quotas of all accounts add up to {format_size(facts.promised_bytes)}; "

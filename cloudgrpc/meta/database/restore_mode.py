@@ -11,7 +11,7 @@ from cloudgrpc.core.payments.payment_states import CREDITABLE, State
 from cloudgrpc.errors import NotReconciled, NotRestored
 from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.models import Chunk, Cluster, Event, Node, Stray
+from cloudgrpc.meta.models import Backup, Chunk, Cluster, Event, Node, Stray, new_id
 from cloudgrpc.meta.payment_models import Payment
 from cloudgrpc.meta.replication import consistency
 
@@ -98,6 +98,8 @@ def allow_writes(operator: str, *, sells: bool, force: bool) -> Reconciliation:
         raise NotReconciled(waiting=waiting)
     Cluster.update(restored_at=None).execute()
     _start_grace_periods(row.restored_at)
+    # This row stands for the restored backup and all later ones, which the operator may still want instead.
+    Backup.create(backup_id=new_id(), began_at=row.backup_made_at or 0, made_at=now())
     events.record(
         "cluster.reconciled",
         "the restored drive accepts writes again",

@@ -12,10 +12,11 @@ from peewee import JOIN, SQL, Case, fn
 
 from cloudgrpc.core.payments.payment_states import State
 from cloudgrpc.core.replication.placement import wanted_copies
+from cloudgrpc.core.replication.pool import DiskUse
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.encryption import plain_data
 from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.models import Chunk, Copy, Entry, Node
+from cloudgrpc.meta.models import Chunk, Copy, Entry, Extent, Node, Version
 from cloudgrpc.meta.payment_models import Payment
 from cloudgrpc.meta.replication.copies import staying_nodes
 from cloudgrpc.meta.replication.spread import NOT_GOOD
@@ -40,6 +41,7 @@ class Count:
     payments: dict[str, int]  # by status
     revenue_xaf: int  # from completed payments
     counted_at: int
+    disk: DiskUse
 
     @property
     def chunks(self) -> int:
@@ -48,7 +50,8 @@ class Count:
 
 def count(factor: int) -> Count:
     wanted = wanted_copies(factor, staying_nodes())
-    chunks, whole, lost, copies_missing, bytes_missing = _tally(wanted)
+    chunks, whole, lost, copies_missing, bytes_missing, first_bytes, all_bytes = _tally(wanted)
+    history_bytes = _history_bytes()
     unsealed_chunks, bytes_unsealed = plain_data.count()
     payments, revenue = _payments()
     return Count(
@@ -64,11 +67,14 @@ def count(factor: int) -> Count:
         payments=payments,
         revenue_xaf=revenue,
         counted_at=now(),
+        disk=DiskUse(first_bytes - history_bytes, history_bytes, _deleted_bytes(), all_bytes - first_bytes),
     )
 
 
 def _tally(wanted: int) -> tuple[int, ...]:
     """Return the numbers of needed chunks, complete chunks, lost chunks and missing copies, and the missing bytes.
+
+    The last two numbers are the bytes of one copy of each needed chunk, and of all their copies.
 
     The index of copies by chunk does not contain their state, and reading the rows is slow. So all copies are first
     counted as good. The few chunks with a copy that is not good are then counted again, to correct the result.
@@ -101,7 +107,32 @@ def counted(wanted: int, online: list[str], chunks: Any = True, copies: Any = Tr
         _sum(Case(None, [(is_there, 0)], 1)),
         _sum(lacking),
         _sum(lacking * copies_by_chunk.c.length),
+        _sum(Case(None, [(is_there, copies_by_chunk.c.length)], 0)),
+        _sum(copies_by_chunk.c.anywhere * copies_by_chunk.c.length),
     )
+
+
+def _history_bytes() -> int:
+    """Return the size of the stored chunks that only older versions and deleted entries use."""
+    found = tree.below(Entry.trashed_at.is_null(False) | Entry.purged_at.is_null(False))
+    older = Version.select(Version.version_id) - Entry.select(Entry.version_id)
+    deleted = Entry.select(Entry.version_id).join(found, on=(found.c.entry_id == Entry.entry_id))
+    every = Extent.alias()
+    uses = every.select(fn.COUNT(SQL("*"))).where(every.chunk == Extent.chunk)
+    only_theirs = (
+        Extent.select(Extent.chunk)
+        .where(Extent.version.in_(older | deleted))
+        .group_by(Extent.chunk)
+        .having(fn.COUNT(SQL("*")) == uses)
+    )
+    is_stored = fn.EXISTS(Copy.select(SQL("1")).where((Copy.chunk == Chunk.chunk_id) & (Copy.state == "good")))
+    query = Chunk.select(_sum(Chunk.length)).where(Chunk.chunk_id.in_(only_theirs) & is_stored)
+    return int(query.with_cte(found).scalar())
+
+
+def _deleted_bytes() -> int:
+    copies = Copy.select(fn.COUNT(SQL("*"))).where((Copy.chunk == Chunk.chunk_id) & (Copy.state != "bad"))
+    return int(Chunk.select(_sum(Chunk.length * copies)).where(Chunk.unreferenced_at.is_null(False)).scalar())
 
 
 def _sum(of: Any) -> Any:

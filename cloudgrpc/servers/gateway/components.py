@@ -46,6 +46,7 @@ from cloudgrpc.actions.replication.consistency import ConsistencyCheck
 from cloudgrpc.actions.replication.garbage_collection import GarbageCollector
 from cloudgrpc.actions.replication.manager import ReplicationManager
 from cloudgrpc.actions.replication.rebalance import Rebalance
+from cloudgrpc.actions.replication.reclaiming import Reclaiming
 from cloudgrpc.actions.replication.repair import Repair
 from cloudgrpc.actions.replication.scrub import Scrub
 from cloudgrpc.actions.replication.surplus_copies import SurplusCopies
@@ -150,6 +151,7 @@ class GatewayComponents:
     master_keys: MasterKeys
     joining: Joining
     clock: ClockWatch
+    reclaiming: Reclaiming
 
     async def close(self) -> None:
         await self.payments.close()
@@ -203,6 +205,7 @@ def build_components(
     scrub = Scrub(database, nodes, config.upkeep, lambda: budget.busy, meters)
     garbage_collector = GarbageCollector(database, nodes, config.upkeep)
     trash, versions = Trash(database, config.drive), Versions(database, config.drive)
+    reclaiming = Reclaiming(database, nodes, garbage_collector, trash, config)
     sharing = Sharing(database)
     reconciler = PaymentReconciler(database, external.campay, config.payments.look_s)
     restored_payments = RestoredPayments(database, external.campay, reconciler)
@@ -214,6 +217,7 @@ def build_components(
     harmless = [garbage_collector.take_inventories, feed.tidy, joining.tidy, certificate_expiry.tell]
     chores = [
         garbage_collector.collect,
+        reclaiming.relieve,
         scrub.round,
         own_account.tidy,
         trash.end_old,
@@ -282,6 +286,7 @@ def build_components(
         standing=restore_mode,
         joining=joining,
         clock=clock,
+        reclaiming=reclaiming,
         master_keys=MasterKeys(database),
     )
 
@@ -380,6 +385,7 @@ def build_server(
         standing=components.standing,
         joining=components.joining,
         clock=components.clock,
+        reclaiming=components.reclaiming,
         master_keys=components.master_keys,
     )
     services.add_AdminServiceServicer_to_server(admin, server)

@@ -1,0 +1,53 @@
+"""`admin reclaim`: free the disk space of permanently deleted files at once."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from cloudgrpc.admin.commands import common
+from cloudgrpc.console import render
+from cloudgrpc.console.parser import Parser
+from cloudgrpc.core.units import format_size
+
+if TYPE_CHECKING:
+    import argparse
+    from collections.abc import Sequence
+
+    from cloudgrpc.admin.client import AdminClient
+
+
+def parsed(words: Sequence[str]) -> argparse.Namespace:
+    """Parse the words of the subcommand. Raises: UsageWrong; SystemExit for --help."""
+    args: argparse.Namespace = parser_of(words[0]).parse_args(words[1:])
+    return args
+
+
+def parser_of(subcommand: str) -> Parser:
+    prog = f"cloudgrpc admin {subcommand}"
+    words = "Free the disk space of permanently deleted files now. Earlier backups can then no longer restore them."
+    parser = Parser(prog, words, f"{prog} --dry-run\n{prog} --yes")
+    parser.set_defaults(act=_reclaim)
+    parser.add_argument("--dry-run", action="store_true", help="only show what it would free, and what backups lose")
+    common.add_yes(parser)
+    return parser
+
+
+def _reclaim(client: AdminClient, args: argparse.Namespace) -> None:
+    price = client.reclaim(dry_run=True)
+    if not price.disk_bytes:
+        print("There is nothing to free.")
+        return
+    print(f"Permanently deleted files and abandoned uploads still take {format_size(price.disk_bytes)} on the nodes.")
+    print("Without them, no earlier backup or database dump can bring those files back. Other files are not affected.")
+    for backup in price.backups:
+        print(f"  The backup of {render.local_time(backup.made_at)} loses {format_size(backup.lost_bytes)} of content.")
+    if not price.backups:
+        print("  No backup within the grace period contains them.")
+    if args.dry_run or not common.confirm_unless_yes(args, [], "Delete them now?"):
+        return
+    done = client.reclaim(until_us=price.until_us)
+    print(f"Freed {format_size(max(0, done.disk_bytes - done.waiting_bytes))}.")
+    if done.waiting_bytes:
+        print(f"Another {format_size(done.waiting_bytes)} will be freed when their nodes answer again.")
+    if done.backups:
+        print("Make a new backup with: cloudgrpc admin backup FILE")

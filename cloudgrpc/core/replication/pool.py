@@ -1,0 +1,31 @@
+"""Divide the disk space of the pool into its uses, and decide when a node must free some."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+PRESSED = 0.9  # a node that is fuller than this deletes unused chunks before their grace period ends
+RELIEVED = 0.8  # until it is only this full
+HEADROOM_BYTES = 8 << 20  # two chunks; on a tiny node this is more than those shares
+
+
+@dataclass(frozen=True)
+class DiskUse:
+    """The disk space that recorded copies take on all nodes."""
+
+    live_bytes: int = 0  # one copy of the newest versions outside the trash
+    history_bytes: int = 0  # one copy of what only older versions and the trash need
+    deleted_bytes: int = 0  # all copies of the chunks that no file needs
+    replica_bytes: int = 0  # the second and further copies of what files need
+
+    @property
+    def total_bytes(self) -> int:
+        return self.live_bytes + self.history_bytes + self.deleted_bytes + self.replica_bytes
+
+
+def excess_bytes(used_bytes: int, capacity_bytes: int, *, is_read_only: bool) -> int:
+    """Return how much a node should free now. A read-only one counts as full: its disk may be smaller than it says."""
+    limit = min(used_bytes, capacity_bytes) if is_read_only else capacity_bytes
+    if used_bytes <= min(limit * PRESSED, limit - HEADROOM_BYTES):
+        return 0
+    return used_bytes - max(0, min(int(limit * RELIEVED), limit - HEADROOM_BYTES))

@@ -1,0 +1,40 @@
+"""Remember when backups were made, so that full nodes keep the chunks that a recent one refers to."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from peewee import Case, fn
+
+from cloudgrpc.core.clock import MINUTE_US
+from cloudgrpc.meta.clock.confirmed import confirmed_now, earliest_now
+from cloudgrpc.meta.db import now
+from cloudgrpc.meta.models import Backup, Chunk, new_id
+
+SNAPSHOT_US = 10 * MINUTE_US  # a running backup has taken its snapshot by this long after it began
+_MADE_AT = fn.COALESCE(Backup.made_at, Backup.began_at + SNAPSHOT_US)
+
+
+def begin() -> str:
+    """Record a backup before its snapshot is taken, and return its ID."""
+    return str(Backup.create(backup_id=new_id(), began_at=now()).backup_id)
+
+
+def finish(backup_id: str, made_at: int) -> None:
+    Backup.update(made_at=made_at).where(Backup.backup_id == backup_id).execute()
+
+
+def forget(backup_id: str) -> None:
+    Backup.delete().where(Backup.backup_id == backup_id).execute()
+
+
+def forget_old(grace_us: int) -> None:
+    Backup.delete().where(confirmed_now() - grace_us > _MADE_AT).execute()
+
+
+def refers_to_chunk(grace_us: int) -> Any:
+    """Return the condition that a backup is younger than the grace period, and was made while a file used a chunk."""
+    existed = (Chunk.created_at <= _MADE_AT) | (Chunk.created_at > Chunk.unreferenced_at)  # by a clock that was ahead
+    # Encryption replaces chunks of live files. The snapshot may have missed a replacement that began just before it.
+    was_used = Chunk.unreferenced_at + Case(None, [(Chunk.is_sealed, 0)], MINUTE_US) >= Backup.began_at
+    return (earliest_now() - grace_us <= _MADE_AT) & existed & was_used

@@ -1,0 +1,91 @@
+"""Unused chunks on full nodes, and the parts of the disk space, on both engines."""
+
+from __future__ import annotations
+
+from dataclasses import asdict, replace
+
+import pytest
+
+from cloudgrpc.core.clock import ClockState
+from cloudgrpc.core.encryption.sealing import TAG_BYTES
+from cloudgrpc.core.replication.pool import DiskUse, excess_bytes
+from cloudgrpc.errors import DriveRestored
+from cloudgrpc.meta.database import recent_backups
+from cloudgrpc.meta.db import now
+from cloudgrpc.meta.files import changes, copying
+from cloudgrpc.meta.models import Clock
+from cloudgrpc.meta.monitoring import census
+from cloudgrpc.meta.replication import orphans, reclaiming
+from contract.meta_fixture import GB, HOUR, KEEP, LIMITS, Meta
+
+HOLDS = reclaiming.Holds(transfer_us=0, unsealed_us=0, backup_us=72 * HOUR)
+STORED = 1 + TAG_BYTES
+
+
+def relieved(database: Meta, excess: int = GB, holds: reclaiming.Holds = HOLDS) -> set[str]:
+    database.run(reclaiming.relieve, "pool", excess, holds, 100)
+    return set(database.run(orphans.doomed_on, "pool", 100))
+
+
+def test_only_a_nearly_full_or_read_only_node_frees_space() -> None:
+    assert [excess_bytes(used * GB, 100 * GB, is_read_only=False) for used in (0, 90, 91)] == [0, 0, 11 * GB]
+    assert excess_bytes(10 * GB, 100 * GB, is_read_only=True) == 2 * GB
+
+
+def test_the_oldest_unused_chunks_go_first_and_nothing_that_is_needed(database: Meta) -> None:
+    alice = database.enroll()
+    database.add_node("roomy")
+    database.run(changes.trash, alice, database.put(alice, "trashed", 1))
+    database.send(database.begin(alice, "running", 1), 0, 1)
+    newer, older = (database.orphan(alice, on=("pool", "roomy")) for _ in range(2))
+    database.age("chunk", "unreferenced_at", HOUR, f"chunk_id = '{older}'")
+    assert not relieved(database, holds=replace(HOLDS, transfer_us=2 * HOUR))
+    assert relieved(database, STORED) == relieved(database, STORED) == {older}
+    assert relieved(database) == {older, newer}
+    assert database.state(older, "roomy") == "good"
+
+
+def test_a_recent_backup_keeps_its_chunks_until_an_operator_pays_the_price(database: Meta) -> None:
+    alice = database.enroll()
+    before, file_id = database.orphan(alice), database.put(alice, "saved", 1)
+    (saved,) = database.chunks_of(file_id)
+    backup_id, made_at = database.run(recent_backups.begin), database.run(now)
+    database.run(changes.purge, alice, file_id)
+    after = database.orphan(alice)
+    assert relieved(database) == {before}  # the backup is still being written
+    database.run(recent_backups.finish, backup_id, made_at)
+    assert relieved(database) == {before, after}
+    assert not database.read(reclaiming.price, None, 0).backups  # once it is old
+    price = database.read(reclaiming.price, None, HOLDS.backup_us)
+    assert (price.disk_bytes, [size for _, size in price.backups]) == (STORED, [STORED])
+    unpriced = database.orphan(alice)
+    database.run(reclaiming.reclaim, price.until_at, "boss", 100)
+    assert [database.state(one, "pool") for one in (saved, unpriced)] == ["doomed", "good"]
+
+
+def test_nothing_goes_early_while_the_time_or_the_database_is_in_doubt(database: Meta) -> None:
+    chunk_id = database.orphan(database.enroll())
+    database.run(Clock.create, name="database", **asdict(ClockState(database.run(now), is_confirmed=False)))
+    relieved(database)
+    database.sql("DELETE FROM clock")
+    database.sql("UPDATE node SET is_collecting = FALSE")
+    relieved(database)
+    database.sql("UPDATE node SET is_collecting = TRUE")
+    database.sql("UPDATE cluster SET restored_at = 1")
+    relieved(database)
+    with pytest.raises(DriveRestored):
+        database.run(reclaiming.reclaim, 1 << 62, "boss", 100)
+    assert database.state(chunk_id, "pool") == "good"
+
+
+def test_each_byte_on_disk_counts_in_one_part(database: Meta, unsealed: None) -> None:
+    alice, both = database.enroll(), ("pool", "other")
+    database.add_node("other")
+    database.orphan(alice, on=both)
+    database.put(alice, "file", 20, on=both)
+    file_id, folder_id = database.put(alice, "file", 300, on=both), database.mkdir(alice, "folder")
+    database.put(alice, "inside", 4000, parent_id=folder_id)
+    database.run(copying.copy, alice, file_id, copying.CopyTo(folder_id, "twin"), LIMITS, KEEP)
+    database.run(changes.trash, alice, folder_id)
+    expected = DiskUse(live_bytes=300, history_bytes=4020, deleted_bytes=2, replica_bytes=320)
+    assert database.read(census.count, 2).disk == expected
