@@ -378,6 +378,17 @@ class TooManyCodes(TooMany):
     hint = "Enter the newest code that you received, or wait."
 
 
+class MailBudgetSpent(TooMany):
+    code = "mail_budget_spent"
+    words = "This server has mailed too many codes today. It can send you one within {hours} h."
+    hint = "Try again later, or tell the operator. Devices that are signed in keep working."
+
+
+class MailBusy(TooMany):
+    code = "mail_busy"
+    words = "The mail server asks for a pause, so no code was sent. Try again in {seconds} s."
+
+
 class TooManyTries(TooMany):
     code = "too_many_tries"
     words = "Too many failed attempts. Try again in {seconds} s."

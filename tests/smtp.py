@@ -108,6 +108,7 @@ class MailServer(Controller):
         self.stuck: set[str] = set()
         self.manner = "polite"
         self.quotes = ""
+        self.is_throttling = False  # answer every sign-in as Gmail does after too many
         self.received: list[Received] = []
         self.passwords: list[str] = []  # all passwords that clients have sent
         self.connections = 0
@@ -171,6 +172,8 @@ class MailServer(Controller):
         self, server: SMTP, session: Session, envelope: Envelope, mechanism: str, told: LoginPassword
     ) -> AuthResult:
         self.passwords.append(told.password.decode())
+        if self.is_throttling:
+            return AuthResult(success=False, handled=False, message="454 4.7.0 Too many login attempts")
         if self.quotes == "password":
             plain = b64encode(b"\0" + told.login + b"\0" + told.password).decode()
             words = (

@@ -58,6 +58,7 @@ KINDS = {
     "entry.trashed": "a file or folder was moved to the trash",
     "file.uploaded": "a file or a new version of it was uploaded",
     "folder.made": "a folder was created",
+    "mail.limited": "the daily budget of mailed codes is used up, or only its reserve for existing accounts is left",
     "master_key.rewrapped": "the keys of accounts were wrapped again with the current master key",
     "node.drained": "a node that is being drained is empty",
     "node.draining": "an operator started to drain a node",

@@ -7,7 +7,6 @@ import base64
 import contextlib
 import html
 import logging
-import socket
 import ssl
 from datetime import UTC, datetime
 from email.headerregistry import Address
@@ -16,11 +15,11 @@ from email.policy import SMTP as SMTP_POLICY
 from email.utils import make_msgid
 from typing import TYPE_CHECKING
 
-from aiohappyeyeballs import start_connection
-from aiosmtplib import SMTP, SMTPConnectError, SMTPException, SMTPRecipientsRefused, SMTPResponseException
+from aiosmtplib import SMTPConnectError, SMTPException, SMTPRecipientsRefused, SMTPResponseException
 
 from cloudgrpc.core.accounts.otp import VALID_US
-from cloudgrpc.errors import MailFailed, SettingsWrong
+from cloudgrpc.errors import MailBusy, MailFailed, SettingsWrong
+from cloudgrpc.integrations.mail_connections import FIRST_PAUSE_S, Connections, SignInPaused
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
@@ -31,9 +30,7 @@ log = logging.getLogger(__name__)
 
 CONNECTIONS = 4  # Gmail needs a second or two per mail, and providers allow one user few connections at once
 AT_ONCE = CONNECTIONS + 32  # mails being sent or waiting; the last one is sent just before the usual deadline
-# After this time the server's next address is tried as well, because the first one may be dead (often IPv6). RFC 8305
-# recommends this value.
-NEXT_ADDRESS_S = 0.25
+SHARE_S = 4.0  # how long a mail waits for the connection in use before it takes another one
 LOG_LETTERS = 500
 VALID_MINUTES = VALID_US // 60_000_000
 # Names of aiosmtplib's errors, and the names that smtplib gives them, which operators can look up.
@@ -47,9 +44,11 @@ NAMES = {
 class Mailer:
     """Sends sign-in codes by mail. Raises: SettingsWrong if the trusted certificates cannot be read."""
 
-    def __init__(self, settings: Mail) -> None:
+    def __init__(self, settings: Mail, share_s: float = SHARE_S) -> None:
         self._settings = settings
-        self._tls = _trust(settings.ca_file)
+        self._connections = Connections(settings, _trust(settings.ca_file), _domain(settings))
+        self._share_s = min(share_s, settings.timeout_s / 4)
+        self._in_line = asyncio.Lock()
         self._slots = asyncio.Semaphore(CONNECTIONS)
         self._under_way: set[Delivery] = set()
         self._is_closed = False
@@ -57,20 +56,23 @@ class Mailer:
     async def send_code(self, email: str, code: str) -> None:
         """Send a code, and return when the mail server has accepted the mail.
 
-        Raises: MailFailed; the log has the reason.
+        Raises: MailBusy, MailFailed; the log has the reason.
         """
-        delivery = Delivery(self._settings, self._tls)
+        delivery = Delivery(self._settings.timeout_s)
         try:
             await self._send(delivery, email, code)
-        except (OSError, ValueError, SMTPException, _NotSent) as error:
+        except (OSError, ValueError, SMTPException, _NotSent, SignInPaused) as error:
             words = f"no code was mailed to {email}: {delivery.step}: {_reason(error, self._settings.timeout_s)}"
             log.warning("%s", _loggable(words, [*_secrets(self._settings), code]))
             # Not `from error`: the server's message may quote the code, and a traceback would show it.
+            if isinstance(error, SignInPaused):
+                raise MailBusy(seconds=self._connections.wait_s or FIRST_PAUSE_S) from None
             raise MailFailed(email=email) from None
 
     def close(self) -> None:
         """End all running deliveries. Otherwise the process would wait for them."""
         self._is_closed = True
+        self._connections.close()
         for delivery in self._under_way:
             if not delivery.deadline.expired():
                 delivery.deadline.reschedule(0)
@@ -82,14 +84,25 @@ class Mailer:
         try:
             async with delivery.deadline:
                 self._under_way.add(delivery)
-                async with self._slots:
-                    await delivery.run(message, email)
+                async with self._turn(), self._slots, self._connections.signed_in(delivery.report) as client:
+                    delivery.report("handing over the mail")
+                    # Name the recipient here. Otherwise the library would parse it from the header.
+                    await client.send_message(message, sender=_sender(self._settings), recipients=[email])
         except TimeoutError:
             if self._is_closed:
                 raise _NotSent("the gateway is stopping") from None
             raise
         finally:
             self._under_way.discard(delivery)
+
+    @contextlib.asynccontextmanager
+    async def _turn(self) -> AsyncIterator[None]:
+        """Wait for earlier mails, so that a burst shares one connection. Pass them if they are too slow."""
+        async with contextlib.AsyncExitStack() as turn:
+            with contextlib.suppress(TimeoutError):
+                async with asyncio.timeout(self._share_s):
+                    await turn.enter_async_context(self._in_line)
+            yield
 
 
 def fault_of(settings: Mail) -> str:
@@ -102,70 +115,28 @@ def fault_of(settings: Mail) -> str:
 
 
 async def _fault_of(settings: Mail, tls: ssl.SSLContext) -> str:
-    delivery = Delivery(settings, tls)
+    delivery = Delivery(settings.timeout_s)
     try:
-        async with delivery.deadline, delivery.signed_in():
-            return ""
-    except (OSError, ValueError, SMTPException) as error:
+        with contextlib.closing(Connections(settings, tls, _domain(settings))) as connections:
+            async with delivery.deadline, connections.signed_in(delivery.report):
+                return ""
+    except (OSError, ValueError, SMTPException, SignInPaused) as error:
         return _loggable(f"{delivery.step}: {_reason(error, settings.timeout_s)}", _secrets(settings))
 
 
 class Delivery:
     """One exchange with the mail server. `step` says what it is doing."""
 
-    def __init__(self, settings: Mail, tls: ssl.SSLContext) -> None:
+    def __init__(self, timeout_s: float) -> None:
         self.step = "waiting for its turn"
-        self.deadline = asyncio.timeout(settings.timeout_s)
-        self._settings = settings
-        self._tls = tls
+        self.deadline = asyncio.timeout(timeout_s)
 
-    async def run(self, message: EmailMessage, email: str) -> None:
-        """Send one mail."""
-        async with self.signed_in() as client:
-            self.step = "handing over the mail"
-            # Name the recipient here. Otherwise the library would parse it from the header.
-            await client.send_message(message, sender=_sender(self._settings), recipients=[email])
-
-    @contextlib.asynccontextmanager
-    async def signed_in(self) -> AsyncIterator[SMTP]:
-        """Connect and sign in. Yield the client, and close the connection after the block."""
-        mail = self._settings
-        client = SMTP(
-            hostname=mail.host,
-            use_tls=mail.security == "ssl",
-            start_tls=False,  # done below as a separate step
-            tls_context=self._tls,
-            # Without this, the client would look up this machine's name, which can take long, and send it to the
-            # server.
-            local_hostname=_domain(mail),
-            timeout=mail.timeout_s,
-        )
-        self.step = f"connecting to {mail.host}:{mail.port}"
-        connection = await _connect(mail.host, mail.port)
-        try:
-            await client.connect(sock=connection)
-            if mail.security == "starttls":
-                self.step = "starting TLS"
-                await client.starttls()
-            self.step = f"signing in as {mail.user}"
-            await client.login(mail.user.encode("ascii"), mail.password.encode("ascii"))
-            yield client
-            if client.protocol:
-                client.protocol.write(b"QUIT\r\n")  # the reply does not matter: the mail was accepted
-                await asyncio.sleep(0)  # lets uvloop send this, which it does at the end of an iteration
-        finally:
-            with contextlib.suppress(OSError):  # not connected any more
-                connection.shutdown(socket.SHUT_RDWR)  # closing TLS would wait for the server
-            client.close()
+    def report(self, step: str) -> None:
+        self.step = step
 
 
 class _NotSent(Exception):
     pass
-
-
-async def _connect(host: str, port: int) -> socket.socket:
-    addresses = await asyncio.get_running_loop().getaddrinfo(host, port, type=socket.SOCK_STREAM)
-    return await start_connection(addresses, happy_eyeballs_delay=NEXT_ADDRESS_S)
 
 
 def compose(mail: Mail, email: str, code: str) -> EmailMessage:
@@ -239,7 +210,7 @@ def _reason(error: BaseException, timeout_s: float) -> str:
     match error:
         case TimeoutError():
             return f"not done within {timeout_s:g} s"
-        case _NotSent():
+        case _NotSent() | SignInPaused():
             return str(error)
         case SMTPRecipientsRefused(recipients=[refusal]):
             return f"{name}: {refusal.code} {refusal.message}"

@@ -1,17 +1,22 @@
-"""A pool that is full of deleted files, and one with fewer nodes than copies."""
+"""A pool that is full of deleted files, and one with too few or too many copies."""
 
 from __future__ import annotations
 
+import time
 from typing import TYPE_CHECKING
 
 import pytest
 
 from cloudgrpc.errors import Exit
+from cloudgrpc.network import rpc
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+from cloudgrpc.pb.cloud_storage_pb2_grpc import NodeServiceStub
 from cluster.failing_nodes import CHUNK, told
+from cluster.wrong_clock import AHEAD, LAUNCHER, set_clock, wait_rounds
 from cluster_harness import PATIENT, Cluster
 from operating import admin, admin_json, exit_code_of
 from turned_clocks import execute
-from user import refused
+from user import CALL_S, refused
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -71,3 +76,20 @@ def test_a_cluster_with_fewer_copies_than_promised_says_so_until_it_has_them(tin
     assert any("only 1 of the 2 promised copies" in line for line in status["warnings"])
     admin(tiny, "node", "undrain", "node2", "--yes")
     tiny.wait(lambda: exit_code_of(tiny, "--status") == Exit.OK)
+
+
+def test_surplus_copies_stay_until_a_node_on_another_machine_confirms_the_time(tiny: Cluster) -> None:
+    carol = tiny.enroll("carol@example.org")
+    (chunk_id,) = tiny.chunks_of(carol.upload("file", b"content").file_id)
+    tiny.stop_gateway()
+    execute(tiny, "DELETE FROM lease")
+    set_clock(tiny, AHEAD)
+    tiny.start_gateway(LAUNCHER, cluster_replication_factor=1, cluster_write_quorum=1, upkeep_round_s=0.1)
+    wait_rounds(tiny, 10)
+    assert tiny.holders(chunk_id) == ["node1", "node2"]
+    secret = ((rpc.SECRET_KEY, (tiny.data / "secrets" / "cluster.key").read_text().strip()),)
+    at = int((time.time() + AHEAD.total_seconds()) * 1e6)
+    for node_id, instance_id in tiny.rows("SELECT node_id, instance_id FROM node"):
+        request = pb.HeartbeatRequest(node_id=node_id, instance_id=instance_id, clock_id=node_id, clock_us=at)
+        NodeServiceStub(tiny.channel).Heartbeat(request, metadata=secret, wait_for_ready=True, timeout=CALL_S)
+    tiny.wait(lambda: len(tiny.holders(chunk_id)) == 1, what="the surplus copy going")

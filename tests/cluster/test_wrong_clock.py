@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import time
 from datetime import UTC, datetime, timedelta
-from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
@@ -13,29 +12,13 @@ from cloudgrpc import cli, config
 from cloudgrpc.about.doctor import checks_database
 from cloudgrpc.client.session import SessionStore, SignIn, config_folder
 from cloudgrpc.errors import ClockDiffers
+from cluster.wrong_clock import AHEAD, LAUNCHER, set_clock, wait_rounds
 from operating import admin, admin_json
-from turned_clocks import execute, postgres_clock
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
     from cluster_harness import Cluster
-
-AHEAD = timedelta(days=35)
-
-
-def set_clock(cluster: Cluster, ahead: timedelta) -> None:
-    (cluster.logs / "next").write_text(str(int(ahead.total_seconds())))
-    (cluster.logs / "next").replace(cluster.logs / "ahead")
-    if cluster.database:  # only the database's clock is wrong
-        path = f"ALTER DATABASE {cluster.database.name} SET search_path = public, pg_catalog"
-        execute(cluster, path, postgres_clock(ahead.total_seconds()))
-
-
-def wait_rounds(cluster: Cluster, count: int) -> None:
-    seen: set[tuple[int]] = set()
-    lease = "SELECT until_at FROM lease WHERE name = 'upkeep'"
-    cluster.wait(lambda: seen.update(cluster.rows(lease)) or len(seen) > count, what="rounds of maintenance")
 
 
 @pytest.mark.parametrize("engine", ["sqlite", "postgres"])
@@ -48,7 +31,7 @@ def test_a_clock_that_was_ahead_destroys_nothing_and_holds_nothing_back(
     database = request.getfixturevalue("postgres_database") if engine == "postgres" else None
     cluster = make_cluster(start=False, database=database, upkeep_round_s=0.1, cluster_write_quorum=1)
     set_clock(cluster, timedelta())
-    cluster.start_gateway(None if database else Path(__file__).with_name("clock_launcher.py"))
+    cluster.start_gateway(None if database else LAUNCHER)
     cluster.start_nodes("node1")
     alice = cluster.enroll("alice@example.org")
     alice.mkdir("shared")

@@ -14,16 +14,19 @@ import pytest
 from msgspec.structs import replace
 
 from cloudgrpc import config
+from cloudgrpc.about.doctor import checks_database
 from cloudgrpc.errors import DatabaseUnavailable, SettingsWrong
 from cloudgrpc.meta import db
 from cloudgrpc.meta.database import inspection
+from cluster_harness import CALM, Cluster
 from contract.meta_fixture import opened, settings_of
+from operating import admin
 from postgres import Database, Postgres
 from program import HOST
 from smtp import Certificate
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterator
     from pathlib import Path
 
 DEMOTE = "SET default_transaction_read_only = on"
@@ -118,3 +121,14 @@ def test_a_wrong_list_of_hosts_or_sslmode_is_refused(variables: dict[str, str], 
 
 def test_hosts_may_be_ipv6_addresses_and_sockets() -> None:
     assert config.Database(host="::1,[::1]:7,/run/pg").servers == [("::1", 5432), ("::1", 7), ("/run/pg", 5432)]
+
+
+def test_a_gateway_without_sslmode_goes_on_and_says_so(
+    make_cluster: Callable[..., Cluster], postgres_database: Database
+) -> None:
+    hosts = f"{HOST},standby.invalid"  # the first one answers, so the second is never looked up
+    cluster = make_cluster(nodes=0, database=postgres_database, database_host=hosts, **CALM)
+    assert "! The connection to PostgreSQL uses sslmode prefer" in admin(cluster, "--status")
+    assert "verify-full" in cluster.gateway.err.read_text()
+    findings = checks_database.look(config.Config(database=replace(settings_of(postgres_database), host=hosts)))
+    assert any("verify-full" in finding.to_do for finding in findings)

@@ -15,12 +15,14 @@ import pytest
 from hypothesis import assume, given
 from hypothesis import strategies as st
 
-from cloudgrpc.config import Mail
+from cloudgrpc.about.doctor.checks_integrations import look_at_mail
+from cloudgrpc.config import Config, Mail
 from cloudgrpc.core.accounts.otp import check_email
-from cloudgrpc.errors import InvalidField, MailFailed, SettingsWrong
+from cloudgrpc.errors import InvalidField, MailFailed, SettingsWrong, TooMany
 from cloudgrpc.integrations import mail
 from cloudgrpc.integrations.mail import Mailer, compose
 from cloudgrpc.pb import cloud_storage_pb2 as pb
+from operating import admin
 from program import HOST, PATIENCE_S, free_port
 from smtp import PASSWORD, USER, Certificate, MailServer
 from user import CALL_S, User, refused
@@ -131,12 +133,50 @@ def test_a_server_is_known_by_its_name_as_well(server: MailServer) -> None:
 
 def test_many_codes_at_once_each_reach_their_owner(server: MailServer) -> None:
     async def all_of_them() -> None:
-        with closing(Mailer(server.settings(timeout_s=FOREVER_S))) as mailer:
+        with closing(Mailer(server.settings(timeout_s=FOREVER_S), share_s=FOREVER_S)) as mailer:
             await asyncio.gather(*(mailer.send_code(f"p{n}@example.org", f"{n:06}") for n in range(mail.AT_ONCE)))
 
     asyncio.run(all_of_them())
     told = {received.recipients[0]: received.code for received in server.received}
     assert told == {f"p{n}@example.org": f"{n:06}" for n in range(mail.AT_ONCE)}
+    assert len(server.passwords) == 1
+
+
+def test_a_connection_is_kept_until_it_breaks_or_stays_unused(server: MailServer) -> None:
+    server.refused.add("nobody@example.org")
+
+    async def burst() -> None:
+        with closing(Mailer(server.settings(timeout_s=FOREVER_S))) as mailer:
+            with pytest.raises(MailFailed):
+                await mailer.send_code("nobody@example.org", CODE)
+            await mailer.send_code(ALICE, CODE)
+            assert len(server.passwords) == 1
+            for transport in list(server.transports):
+                server.loop.call_soon_threadsafe(transport.abort)
+            await mailer.send_code(ALICE, CODE)
+            pass_by(FOREVER_S)
+            await asyncio.to_thread(hung_up, server)
+
+    asyncio.run(burst())
+    assert len(server.received) == len(server.passwords) == 2
+
+
+def test_too_many_login_attempts_are_a_wait_and_no_wrong_password(server: MailServer) -> None:
+    server.is_throttling = True
+    (finding,) = look_at_mail(Config(mail=server.settings()))
+    assert finding.to_do.startswith("Wait")
+
+    async def waiting() -> None:
+        with closing(Mailer(server.settings())) as mailer:
+            for _ in range(3):
+                with pytest.raises(TooMany, match="pause"):
+                    await mailer.send_code(ALICE, CODE)
+            assert len(server.passwords) == 2
+            server.is_throttling = False
+            pass_by(FOREVER_S)
+            await mailer.send_code(ALICE, CODE)
+
+    asyncio.run(waiting())
 
 
 # Errors of the server
@@ -275,7 +315,7 @@ def test_a_hanging_send_holds_up_nobody_else(server: MailServer, log: list[str])
     async def beside() -> tuple[float, float]:
         # With a single thread, the test would hang if sending a mail occupied one.
         asyncio.get_running_loop().set_default_executor(ThreadPoolExecutor(1))
-        with closing(Mailer(server.settings(timeout_s=FOREVER_S))) as mailer:
+        with closing(Mailer(server.settings(timeout_s=FOREVER_S), share_s=0.01)) as mailer:
             hanging = [asyncio.create_task(mailer.send_code(ALICE, CODE)) for _ in range(mail.CONNECTIONS - 1)]
             while len(server.passwords) < len(hanging):
                 await asyncio.sleep(0.01)
@@ -300,7 +340,7 @@ def test_connections_are_free_again_after_a_deadline(server: MailServer, log: li
     server.stuck.add(ALICE)
 
     async def after() -> None:
-        with closing(Mailer(server.settings(timeout_s=FOREVER_S))) as mailer:
+        with closing(Mailer(server.settings(timeout_s=FOREVER_S), share_s=0.01)) as mailer:
             stuck = [asyncio.create_task(mailer.send_code(ALICE, CODE)) for _ in range(mail.CONNECTIONS)]
             while [each.step for each in mailer._under_way] != ["handing over the mail"] * mail.CONNECTIONS:
                 await asyncio.sleep(0.01)
@@ -317,7 +357,7 @@ def test_who_hangs_up_frees_the_connection(server: MailServer) -> None:
     server.stuck.add(ALICE)
 
     async def hang_up() -> None:
-        with closing(Mailer(server.settings(timeout_s=FOREVER_S))) as mailer:
+        with closing(Mailer(server.settings(timeout_s=FOREVER_S), share_s=0.01)) as mailer:
             callers = [asyncio.create_task(mailer.send_code(ALICE, CODE)) for _ in range(mail.CONNECTIONS)]
             while len(server.passwords) < len(callers):
                 await asyncio.sleep(0.01)
@@ -400,7 +440,7 @@ def test_every_other_address_stands_in_one_header_as_it_is(local: str) -> None:
 
 
 def test_a_person_enrolls_by_the_code_in_the_mail(make_cluster: Callable[..., Cluster], server: MailServer) -> None:
-    mailing = make_cluster(nodes=1, **server.variables())
+    mailing = make_cluster(nodes=1, limits_codes_per_day=2, **server.variables())
     mailing.auth.SendOTP(pb.SendOTPRequest(email=ALICE), timeout=CALL_S)
     code = server.mail_to(ALICE).code
     proof = mailing.auth.VerifyOTP(pb.VerifyOTPRequest(email=ALICE, otp=code), timeout=CALL_S).verification_token
@@ -408,6 +448,10 @@ def test_a_person_enrolls_by_the_code_in_the_mail(make_cluster: Callable[..., Cl
         pb.EnrollRequest(email=ALICE, full_name="Alice", verification_token=proof), timeout=CALL_S
     )
     assert User(mailing, ALICE, enrolled.user_id, enrolled.session_token).names() == []
+    assert "only existing accounts get more" in admin(mailing, "--status")
+    with refused("RESOURCE_EXHAUSTED", "mail_budget_spent"):
+        mailing.auth.SendOTP(pb.SendOTPRequest(email="stranger@example.org"), timeout=CALL_S)
+    mailing.auth.SendOTP(pb.SendOTPRequest(email=ALICE), timeout=CALL_S)
     said = mailing.gateway.out.read_text()
     assert f"  mail        {HOST}:{server.port} as {USER}\n" in said
     for told in (said, mailing.gateway.err.read_text()):
@@ -418,7 +462,7 @@ def test_a_person_enrolls_by_the_code_in_the_mail(make_cluster: Callable[..., Cl
 def test_a_mail_that_cannot_be_sent_is_told_and_asking_again_is_no_fault(
     make_cluster: Callable[..., Cluster], server: MailServer
 ) -> None:
-    cluster = make_cluster(nodes=0, **server.variables(password="another-secret"))
+    cluster = make_cluster(nodes=0, limits_codes_per_day=1, **server.variables(password="another-secret"))
     for _ in range(2):
         with refused("UNAVAILABLE", "mail_failed") as errors:
             cluster.auth.SendOTP(pb.SendOTPRequest(email=ALICE), timeout=CALL_S)

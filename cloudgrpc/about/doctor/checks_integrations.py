@@ -45,6 +45,10 @@ def look_at_mail(config: Config) -> Iterator[Finding]:
 
 
 def _mail_help(fault: str) -> str:
+    from cloudgrpc.integrations.mail_connections import ASKS_TO_WAIT
+
+    if ASKS_TO_WAIT in fault:
+        return "Wait some minutes, then try again. The settings need no change."
     if "signing in" in fault:
         return "Correct [mail] user and password. Gmail needs an app password, not your account password."
     return "Correct [mail] host, port, security and ca_file, and check that this machine can reach the server."

@@ -6,26 +6,37 @@ import asyncio
 import hashlib
 import hmac
 import logging
+import math
 import re
 import secrets
 import time
+from functools import partial
 from typing import TYPE_CHECKING
 
 import pyotp
 
 from cloudgrpc.actions.accounts.rate_limiter import RateLimiter
 from cloudgrpc.core.accounts.otp import Verdict, check_email
-from cloudgrpc.core.accounts.rate_limit import RateLimit, per_hour
+from cloudgrpc.core.accounts.rate_limit import RateLimit, in_seconds, per_hour
 from cloudgrpc.core.nodes.peers import VISITOR
 from cloudgrpc.core.units import day
-from cloudgrpc.errors import AccountClosed, CloudError, CodeSpent, CodeWrong, InvalidField, SessionEnded
-from cloudgrpc.meta.accounts import accounts, sessions
+from cloudgrpc.errors import (
+    AccountClosed,
+    CloudError,
+    CodeSpent,
+    CodeWrong,
+    InvalidField,
+    MailBudgetSpent,
+    SessionEnded,
+)
+from cloudgrpc.meta.accounts import accounts, mail_budget, rate_limits, sessions
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
 
     from cloudgrpc.config import Limits
     from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.meta.accounts.mail_budget import MailBudget
     from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
     from cloudgrpc.meta.db import Database
 
@@ -45,7 +56,7 @@ class Accounts:
     """Enrolls users and signs them in.
 
     `deliver(email, code)`: sends a code to its owner; `promise`: the quota of a new account, and the limit on the sum
-    of all quotas.
+    of all quotas; `budget`: None if codes are not mailed.
     """
 
     def __init__(
@@ -55,12 +66,15 @@ class Accounts:
         deliver: Callable[[str, str], Awaitable[None]],
         promise: OvercommitPolicy,
         limits: Limits,
+        *,
+        budget: MailBudget | None = None,
     ) -> None:
         self._db = database
         self._key = digest_key.encode()
         self._deliver = deliver
         self._promise = promise
         self._limits = limits
+        self._budget = budget
         self._rate_limiter = RateLimiter(limits.calls_per_second)
         self._touched: dict[str, float] = {}  # session digest -> when its last use was recorded
         self._touching: set[asyncio.Task[None]] = set()
@@ -68,7 +82,7 @@ class Accounts:
     async def send_code(self, email: str) -> str:
         """Create a code, store its digest and deliver the code. Return the address in its stored form.
 
-        Raises: InvalidField, TooManyCodes, MailFailed.
+        Raises: InvalidField, TooManyCodes, MailBudgetSpent, MailBusy, MailFailed.
         """
         address, visitor = check_email(email), VISITOR.get()
         code = pyotp.HOTP(pyotp.random_base32()).at(secrets.randbelow(1 << 31))
@@ -77,13 +91,23 @@ class Accounts:
         if visitor.host:
             rules.append(per_hour(f"codes by {visitor.host}", self._limits.peer_codes_per_hour))
         digest = self._digest("code", f"{address}:{code}")
-        await self._db.run(accounts.remember_code, address, digest, rules, visitor)
+        mail_id = secrets.token_hex(16)
+        spend = partial(mail_budget.take, self._budget, mail_id, address) if self._budget else None
+        if wait_us := await self._db.run(accounts.remember_code, address, digest, rules, visitor, spend):
+            await self._db.run(rate_limits.give_back, waiting.name)  # its error would claim that a code was sent
+            raise MailBudgetSpent(seconds=in_seconds(wait_us), hours=math.ceil(in_seconds(wait_us) / 3600))
         try:
             await self._deliver(address, code)
-        except (CloudError, asyncio.CancelledError):  # the caller may have left while the mail was on its way
+        except (CloudError, asyncio.CancelledError) as error:
             await self._db.run(accounts.forget_code, address, waiting.name, visitor)
+            if isinstance(error, CloudError):  # if the caller left instead, the mail may have been sent
+                await self._db.run(mail_budget.give_back, mail_id)
             raise
         return address
+
+    async def warnings(self) -> list[str]:
+        line = await self._db.read(mail_budget.warning, self._budget) if self._budget else ""
+        return [line] if line else []
 
     async def verify_code(self, email: str, code: str) -> str:
         """Check a code, and return a token that proves once that the caller owns the address.

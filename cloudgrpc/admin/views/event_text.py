@@ -22,6 +22,7 @@ GRAVE = {
     "code.undelivered",
     "collecting.stopped",
     "copy.bad",
+    "mail.limited",
     "node.offline",
     "node.read_only",
     "node.replaced",

@@ -29,7 +29,7 @@ from cloudgrpc.meta.models import Account, Entry, OtpChallenge, Proof, Session, 
 from cloudgrpc.meta.prepared import Prepared, blank
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Callable, Sequence
 
     from cloudgrpc.core.accounts.rate_limit import RateLimit
     from cloudgrpc.core.nodes.peers import Visitor
@@ -86,20 +86,28 @@ class NewSession:
     is_renewed: bool = False  # each use lets it last for another `valid_us`
 
 
-def remember_code(email: str, digest: str, rules: Sequence[RateLimit], visitor: Visitor) -> None:
+def remember_code(
+    email: str, digest: str, rules: Sequence[RateLimit], visitor: Visitor, spend: Callable[[], int] | None = None
+) -> int:
     """Store a new sign-in code for an e-mail address. An older code for the address becomes invalid.
 
     `rules` are the rate limits for requesting codes. Raises: TooManyCodes if one of them is exceeded.
+
+    `spend` takes the mail from a budget. If it returns a wait, no code is stored and this wait is returned. The request
+    still counts against the rules, because its refusal shows that the address has no account.
     """
     wait = rate_limits.take(rules)
     if wait:
         raise TooManyCodes(seconds=in_seconds(wait))
+    if spend and (wait := spend()):
+        return wait
     row = {"email": email, "digest": digest, "expires_at": now() + otp.VALID_US, "attempts": 0}
     OtpChallenge.insert(row).on_conflict(
         conflict_target=[OtpChallenge.email],
         update={OtpChallenge.digest: digest, OtpChallenge.expires_at: row["expires_at"], OtpChallenge.attempts: 0},
     ).execute()
     events.record("code.made", f"a sign-in code for {email} was created", visitor=visitor)
+    return 0
 
 
 def forget_code(email: str, rule: str, visitor: Visitor) -> None:

@@ -21,7 +21,7 @@ def take(rules: Sequence[RateLimit]) -> int:
     """
     dues, wait = {}, 0
     for rule in sorted(rules, key=lambda rule: rule.name):  # always in the same order, to avoid deadlocks
-        _lock(rule.name)
+        lock(rule.name)
         last_due_at = Pace.get_by_id(rule.name).due_at
         dues[rule.name], rule_wait = take_turn(rule, last_due_at, now())  # read after the wait for the lock
         wait = max(wait, rule_wait)
@@ -38,7 +38,7 @@ def wait(rules: Sequence[RateLimit]) -> int:
     return max((take_turn(rule, due_times.get(rule.name, 0), moment)[1] for rule in rules), default=0)
 
 
-def _lock(name: str) -> None:
+def lock(name: str) -> None:
     """Lock the row of a limit until the transaction ends. Create the row if it does not exist.
 
     An existing row is updated with its own value, which locks it. If the insert ignored the existing row instead,

@@ -75,6 +75,7 @@ from cloudgrpc.api.services.upload import UploadService, add_upload_service
 from cloudgrpc.chunks.remote import RemoteStore
 from cloudgrpc.config import MIB
 from cloudgrpc.machine_clocks import MachineClocks
+from cloudgrpc.meta.accounts.mail_budget import MailBudget
 from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meters import Meters
@@ -196,6 +197,8 @@ def build_components(
         config.drive.new_account_mb * MIB, config.cluster.replication_factor, config.drive.overcommit
     )
     digest_key = shared_secret(config, DIGEST)
+    mails = MailBudget(config.limits.codes_per_day, config.limits.code_reserve_percent) if config.mail.user else None
+    accounts = Accounts(database, digest_key, external.deliver, overcommit, config.limits, budget=mails)
     own_account = OwnAccount(database, config.upkeep.closed_account_s)
     meters = Meters()
     budget = Budget()
@@ -238,11 +241,11 @@ def build_components(
         endings=certificate_expiry,
         is_key_unsaved=is_key_unsaved,
         settings=config.database,
-        warners=[clock.warnings],
+        warners=[clock.warnings, accounts.warnings],
     )
     return GatewayComponents(
         limiter=RateLimiter(config.limits.peer_calls_per_second),
-        accounts=Accounts(database, digest_key, external.deliver, overcommit, config.limits),
+        accounts=accounts,
         admins=AdminKeys(database, shared_secret(config, ADMIN), config.limits.admin_tries_per_hour),
         care=own_account,
         audit=audit,

@@ -13,6 +13,8 @@ export const frenchErrors: Record<string, string> = {
   code_spent: "Il n’y a pas de code valable pour {email} : il a servi, expiré ou été essayé trop souvent.",
   too_many_codes: "Trop de codes demandés. Le prochain peut partir dans {seconds} s.",
   too_many_tries: "Trop d’essais. Réessayez dans {seconds} s.",
+  mail_budget_spent: "Ce serveur a envoyé trop de codes aujourd’hui. Il pourra vous en envoyer un d’ici {hours} h.",
+  mail_busy: "Le serveur de messagerie demande une pause. Aucun code n’est parti. Réessayez dans {seconds} s.",
   mail_failed: "Le code n’a pas pu être envoyé à {email}.",
   account_unknown: "{email} n’a pas encore de compte.",
   already_enrolled: "{email} a déjà un compte.",
