@@ -380,7 +380,7 @@ class TooManyCodes(TooMany):
 
 class MailBudgetSpent(TooMany):
     code = "mail_budget_spent"
-    words = "This server has mailed too many codes today. It can send you one within {hours} h."
+    words = "This server has mailed too many codes today. It can send you one within {hours} h ({seconds} s)."
     hint = "Try again later, or tell the operator. Devices that are signed in keep working."
 
 

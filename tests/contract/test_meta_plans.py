@@ -11,6 +11,7 @@ import pytest
 
 from cloudgrpc.core.accounts.operators import Role
 from cloudgrpc.meta.accounts import account_admin, accounts, admin_keys, closed_accounts, exports, users
+from cloudgrpc.meta.clock.moments import Moments, Spans
 from cloudgrpc.meta.database import restore_mode
 from cloudgrpc.meta.db import is_postgres, now
 from cloudgrpc.meta.encryption import plain_data, sealing
@@ -25,7 +26,7 @@ from cloudgrpc.meta.files.trash import RestoreTarget
 from cloudgrpc.meta.models import DATABASE, Entry, new_id
 from cloudgrpc.meta.monitoring import overview
 from cloudgrpc.meta.nodes import certificates, node_admin, nodes
-from cloudgrpc.meta.replication import consistency, copies, orphans, scrubs, spread
+from cloudgrpc.meta.replication import consistency, copies, orphans, reclaiming, scrubs, spread
 from cloudgrpc.meta.replication.spread import Spare
 from cloudgrpc.meta.transfers import small_uploads, uploads
 from cloudgrpc.meta.transfers.small_uploads import Sent
@@ -39,7 +40,7 @@ if TYPE_CHECKING:
     from postgres import Postgres
 
 # Tables that may be read whole, since they stay small or since an operation needs all of their rows.
-SMALL = {"node", "cluster", "lease", "otp_challenge", "proof"}
+SMALL = {"node", "cluster", "clock", "backup", "lease", "otp_challenge", "proof"}
 KINDS = ("SELECT", "UPDATE", "DELETE", "INSERT", "WITH")
 CTE = re.compile(r'(?:WITH|RECURSIVE|,) "(\w+)" \(')  # names of common table expressions, which are not tables
 TABLE = re.compile(r'"(\w+)" AS "(t\d+)"')
@@ -405,6 +406,17 @@ def test_what_a_look_at_all_copies_found_is_looked_up_without_reading_them_all(
     for group in survey.groups:
         check(database, statements, partial(spread.find, survey, [([group], HOUR)], 10), sorts=False)
     check(database, statements, partial(copies.short, survey, 10, {chunk_id}), sorts=False)
+
+
+def test_neither_a_full_node_nor_a_check_of_the_clock_reads_a_large_table(
+    database: Meta, statements: Statements
+) -> None:
+    database.orphan(database.enroll())
+    check(database, statements, partial(reclaiming.relieve, "pool", 100, reclaiming.Holds(0, 0, HOUR), 10))
+    statements.seen.clear()
+    database.run(Moments(Spans(*[HOUR] * 8)).limit, 1 << 60, is_confirmed=True)
+    ((sql, values),) = statements.seen
+    assert not database.run(scanned, sql, values) & {"entry", "chunk", "upload", "payment", "session"}
 
 
 def check(database: Meta, statements: Statements, *works: Callable[[], object], sorts: bool = True) -> None:

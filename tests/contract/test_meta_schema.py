@@ -109,7 +109,7 @@ def test_trash_of_before_becomes_trees_that_can_be_restored(empty: Meta, tmp_pat
     migrate_to(empty, tmp_path, "0002_accounts")
     for statement in TREE_BEFORE_0003.split(";")[:-1]:
         empty.sql(statement)
-    after = ["0003_drive", "0004_payments", "0005_operators", "0006_trust", "0007_master_key", "0008_browsers"]
+    after = schema.known_steps()[2:]
     assert empty.run(schema.migrate) == after
     trashed = "SELECT entry_id, parent_id, trashed_at, trashed_from_id, trashed_path FROM entry WHERE trashed_at > 0"
     assert sorted(empty.rows(trashed)) == [
@@ -222,3 +222,10 @@ def wanted_indexes(model: type[Table]) -> list[tuple[tuple[str, ...], bool]]:
         (tuple(fields[name].column_name for name in names), is_unique) for names, is_unique in model._meta.indexes
     ]
     return single + several
+
+
+def test_backups_of_an_earlier_version_keep_their_chunks(empty: Meta) -> None:
+    empty.run(schema.migrate, "0007_master_key")
+    empty.sql("""INSERT INTO event (at, kind, message, details) VALUES (9, 'backup.made', '', '{"made_at": 7}')""")
+    empty.run(schema.migrate)
+    assert empty.rows("SELECT began_at, made_at FROM backup") == [(7, 7)]

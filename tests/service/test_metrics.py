@@ -45,6 +45,9 @@ METRIC = re.compile(r"\b(?:cloudgrpc|process)_[a-z_]+\b")
 MIB = 1 << 20
 # Metrics that the Grafana dashboard does not show.
 UNTOLD = {
+    "cloudgrpc_clock_confirmed",
+    "cloudgrpc_copies_promised",
+    "cloudgrpc_pool_bytes",
     "cloudgrpc_copies_wanted",
     "cloudgrpc_restored",
     # The gateway's metrics have the same figures.

@@ -36,7 +36,7 @@ def look(config: Config) -> Iterator[Finding]:
 
 def _advice(config: Config) -> str:
     if config.database.host:
-        return "Start the server, or correct [database] host, port, name, user, password, sslmode and ca_file."
+        return "Start the server, or correct [database] host, port, name, user, password and sslmode (DB_HOST, …)."
     return "Stop the gateway, keep a copy of the file, and restore a backup with: cloudgrpc admin restore FILE"
 
 
