@@ -119,15 +119,17 @@ def _history_bytes() -> int:
     deleted = Entry.select(Entry.version_id).join(found, on=(found.c.entry_id == Entry.entry_id))
     every = Extent.alias()
     uses = every.select(fn.COUNT(SQL("*"))).where(every.chunk == Extent.chunk)
+    # These are look-ups for each chunk. As joins, PostgreSQL expects one row of them and takes quadratic time.
+    good = Copy.select(_sum(Case(None, [(Copy.state == "good", 1)], 0))).where(Copy.chunk == Extent.chunk)
+    length = Chunk.select(Chunk.length).where(Chunk.chunk_id == Extent.chunk)
     only_theirs = (
-        Extent.select(Extent.chunk)
+        Extent.select(Case(None, [(good > 0, length)], 0).alias("length"))
         .where(Extent.version.in_(older | deleted))
         .group_by(Extent.chunk)
         .having(fn.COUNT(SQL("*")) == uses)
+        .alias("history")
     )
-    is_stored = fn.EXISTS(Copy.select(SQL("1")).where((Copy.chunk == Chunk.chunk_id) & (Copy.state == "good")))
-    query = Chunk.select(_sum(Chunk.length)).where(Chunk.chunk_id.in_(only_theirs) & is_stored)
-    return int(query.with_cte(found).scalar())
+    return int(only_theirs.select_from(_sum(only_theirs.c.length)).with_cte(found).scalar())
 
 
 def _deleted_bytes() -> int:
