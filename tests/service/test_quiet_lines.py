@@ -25,7 +25,7 @@ def test_a_server_accepts_the_pings_of_a_client_during_a_quiet_call() -> None:
     ping_s = 0.3
 
     def slow(request: bytes, _context: object) -> bytes:
-        time.sleep(8 * ping_s)
+        time.sleep(5.5)  # gRPC sends one ping a second at most, and by default hangs up at the fifth
         return request
 
     handler = grpc.method_handlers_generic_handler("Quiet", {"Slow": grpc.unary_unary_rpc_method_handler(slow)})
