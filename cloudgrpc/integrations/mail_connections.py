@@ -81,7 +81,8 @@ class Connections:
         timer.cancel()
         with contextlib.suppress(OSError, SMTPException), contextlib.ExitStack() as on_failure:
             on_failure.callback(client.hang_up)
-            await client.rset(timeout=self._settings.timeout_s / 4)
+            async with asyncio.timeout(self._settings.timeout_s / 4):
+                await client.rset()
             on_failure.pop_all()
             return client
         return None
@@ -98,7 +99,9 @@ class Connections:
             # Without this, the client would look up this machine's name, which can take long, and send it to the
             # server.
             local_hostname=self._domain,
-            timeout=mail.timeout_s,
+            # The caller's deadline covers every step. The library's own timeout uses asyncio.wait_for, which in Python
+            # 3.11 swallows a cancellation that arrives together with an answer.
+            timeout=None,
         )
         report(f"connecting to {mail.host}:{mail.port}")
         connection = await _connect(mail.host, mail.port)
