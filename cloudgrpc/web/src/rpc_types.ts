@@ -62,6 +62,7 @@ export interface WhoAmIResponse {
   createdAt?: string;
   sessionExpiresAt?: string;
   closesAt?: string;
+  askedAt?: string;
 }
 
 export type ListSessionsRequest = object;
@@ -544,6 +545,7 @@ export interface StorageTier {
   amountXaf?: number;
   bought?: number;
   openPaymentId?: string;
+  title?: string;
 }
 
 export interface InitiatePaymentRequest {
