@@ -121,6 +121,7 @@ class _Connection(H11Protocol):
     async def _respond(self, scope: Scope, receive: Receive, send: Send) -> None:
         cycle, self._responding = self.cycle, asyncio.current_task()
         pieces = _pieces_of(scope)
+        scope["cloudgrpc.abort"] = self.transport.abort  # the payment sandbox simulates lost answers with it
 
         async def receive_in_order() -> Message:
             if not pieces:

@@ -291,8 +291,8 @@ async def _until_gone(request: Request, most_s: float) -> None:
 
 
 async def _cut(request: Request) -> Response:
-    """End the connection without an answer. ASGI cannot do that, so this ends the HTTP server's own connection."""
-    request.receive.__self__.transport.abort()  # type: ignore[attr-defined]
+    """End the connection without an answer. ASGI cannot do that, so `HttpListener` offers it."""
+    request.scope["cloudgrpc.abort"]()
     await _until_gone(request, 1.0)
     return Response()  # never sent
 
