@@ -28,6 +28,7 @@ PROGRAMS = (
     "/Applications/Google Chrome.app/Contents/MacOS/Google Chrome",
 )
 PATIENCE_MS = 3000 * PATIENCE_S  # one step may be a whole upload on a slow line
+FLAGS = ["--disable-gpu"]  # on a server, Chromium would emulate one
 MISSING = "the page's tests need Chromium or Chrome (Debian: apt install chromium)"
 SCREENS: dict[str, dict[str, Any]] = {
     "desktop": {"viewport": {"width": 1366, "height": 768}},
@@ -44,7 +45,10 @@ def find_chromium() -> str | None:
 @contextmanager
 def launched() -> Iterator[Browser]:
     expect.set_options(timeout=PATIENCE_MS)
-    with sync_playwright() as playwright, playwright.chromium.launch(executable_path=find_chromium()) as browser:
+    with (
+        sync_playwright() as playwright,
+        playwright.chromium.launch(executable_path=find_chromium(), args=FLAGS) as browser,
+    ):
         yield browser
 
 

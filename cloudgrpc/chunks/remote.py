@@ -63,7 +63,7 @@ class RemoteStore:
 
     `node_id`: "" accepts any node at this address.
     `timeout_s`: the limit for a call. Copying and verifying may take several times as long.
-    `papers`: returns our key and certificate and the trusted authorities. None means plaintext.
+    `current_tls`: returns our key and certificate and the trusted authorities. None means plaintext.
     `expected`: the name in the node's certificate.
     `watch`: is called after each call, with None or with the node's failure.
     """
@@ -76,7 +76,7 @@ class RemoteStore:
         secret: AnySecret,
         timeout_s: float,
         *,
-        papers: Callable[[], rpc.Tls] | None = None,
+        current_tls: Callable[[], rpc.Tls] | None = None,
         expected: str = "",
         watch: Watch = lambda _: None,
     ) -> None:
@@ -85,7 +85,7 @@ class RemoteStore:
         self._watch = watch
         self._secret = secret
         self._node_id = node_id
-        self._channel = ClusterChannel(host, port, _Calls, papers=papers, expected=expected)
+        self._channel = ClusterChannel(host, port, _Calls, current_tls=current_tls, expected=expected)
         self._closed = False
         self._batcher = PutBatcher(self._put_batch)
 

@@ -35,7 +35,8 @@ class ClusterChannel(Generic[Calls]):
 
     `calls(channel)` returns the object whose methods are the gRPC calls, such as a stub.
 
-    `papers` returns this machine's key, certificate and trusted authorities, and is called repeatedly. None: plaintext.
+    `current_tls` returns this machine's key, certificate and trusted authorities, and is called repeatedly.
+    None means plaintext.
 
     `expected`: the name that the other machine's certificate must contain.
     """
@@ -46,21 +47,21 @@ class ClusterChannel(Generic[Calls]):
         port: int,
         calls: Callable[[Channel], Calls],
         *,
-        papers: Callable[[], Tls] | None = None,
+        current_tls: Callable[[], Tls] | None = None,
         expected: str = "",
         options: Sequence[tuple[str, Any]] = rpc.CHANNEL_OPTIONS,
     ) -> None:
         self._host, self._port = host, port
         self.address = rpc.address(host, port)
         self._make_calls = calls
-        self._papers = papers
+        self._current_tls = current_tls
         self._expected = expected
         self._options = options
         self._closing: set[asyncio.Task[None]] = set()
         self._diagnosis: asyncio.Future[CloudError | None] | None = None  # result of the newest TLS diagnosis
         self._diagnosed_at = -REMEMBERED_S
         self._next_check_at = time.monotonic() + LOOK_S
-        self._tls = papers() if papers else None
+        self._tls = current_tls() if current_tls else None
         self._channel = self._open_channel()
         self._calls = calls(self._channel)
 
@@ -70,9 +71,9 @@ class ClusterChannel(Generic[Calls]):
 
         Use it at once, without an await in between, because the channel may be replaced.
         """
-        if self._papers and time.monotonic() >= self._next_check_at:
+        if self._current_tls and time.monotonic() >= self._next_check_at:
             self._next_check_at = time.monotonic() + LOOK_S
-            if (tls := self._papers()) != self._tls:
+            if (tls := self._current_tls()) != self._tls:
                 self._retire_channel()
                 self._tls = tls
                 self._channel = self._open_channel()

@@ -80,7 +80,7 @@ def by_gateway(credentials: Credentials, host: str, port: int, secret: AnySecret
             node_id=credentials.identity.name, csr=await asyncio.to_thread(credentials.request)
         )
         channel: ClusterChannel[Any] = ClusterChannel(
-            host, port, NodeServiceStub, papers=lambda: credentials.tls, expected=THE_GATEWAY.host
+            host, port, NodeServiceStub, current_tls=lambda: credentials.tls, expected=THE_GATEWAY.host
         )
         try:
             metadata = ((rpc.SECRET_KEY, secret.current),)

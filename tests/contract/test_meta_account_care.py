@@ -103,7 +103,7 @@ def test_sessions_are_listed_newest_first_and_only_those_in_force(database: Meta
         database.age("session", "created_at", age, f"digest = '{one.digest}'")
     database.age("session", "created_at", HOUR, f"session_id = '{alice.session_id}'")
     database.age("session", "expires_at", 2 * HOUR, f"digest = '{over.digest}'")
-    found = database.read(sessions.standing, alice.account_id)
+    found = database.read(sessions.list_active, alice.account_id)
     ids = [database.read(accounts.find_caller, one.digest).session_id for one in (newer, older)]
     assert [one.session_id for one in found] == [*ids, alice.session_id]
     assert {(one.host, one.client) for one in found} == {("192.0.2.7", "a test")}
@@ -114,8 +114,8 @@ def test_a_session_of_somebody_else_cannot_be_ended(database: Meta, alice: Calle
     with pytest.raises(Missing):
         database.run(sessions.end, alice, bob.session_id, visitor())
     database.run(sessions.end, bob, bob.session_id, visitor())
-    assert [one.session_id for one in database.read(sessions.standing, alice.account_id)] == [alice.session_id]
-    assert database.read(sessions.standing, bob.account_id) == []
+    assert [one.session_id for one in database.read(sessions.list_active, alice.account_id)] == [alice.session_id]
+    assert database.read(sessions.list_active, bob.account_id) == []
 
 
 def test_all_other_sessions_end_and_nobody_elses(database: Meta, alice: Caller) -> None:
@@ -125,7 +125,7 @@ def test_all_other_sessions_end_and_nobody_elses(database: Meta, alice: Caller) 
     assert database.run(sessions.end_others, alice, visitor()) == 2
     assert database.run(sessions.end_others, alice, visitor()) == 0
     for who in (alice, bob):
-        assert [one.session_id for one in database.read(sessions.standing, who.account_id)] == [who.session_id]
+        assert [one.session_id for one in database.read(sessions.list_active, who.account_id)] == [who.session_id]
     assert database.events("session.ended") == 1
 
 
@@ -155,7 +155,7 @@ def test_closing_ends_the_other_sessions_and_can_be_taken_back(database: Meta, a
     assert database.read(accounts.find_caller, _digest(database, alice)).closes_at == closes_at
     again = database.run(closed_accounts.close, alice, proven(database, alice), 9 * HOUR, visitor())
     assert again == closes_at, "closing again does not move it"
-    assert len(database.read(sessions.standing, alice.account_id)) == 1
+    assert len(database.read(sessions.list_active, alice.account_id)) == 1
     assert database.run(closed_accounts.reopen, alice, visitor())
     assert not database.run(closed_accounts.reopen, alice, visitor())
     assert database.read(accounts.find_caller, _digest(database, alice)).closes_at is None

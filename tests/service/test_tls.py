@@ -107,7 +107,7 @@ def asked(
 
     async def ask() -> Any:
         link: ClusterChannel[Any] = ClusterChannel(
-            HOST, port, NodeServiceStub, papers=(lambda: shown) if shown else None, expected=expected.host
+            HOST, port, NodeServiceStub, current_tls=(lambda: shown) if shown else None, expected=expected.host
         )
         metadata = ((rpc.SECRET_KEY, secret or secret_of(tls).current),)
         try:
@@ -273,7 +273,7 @@ def test_a_call_to_a_node_that_shows_the_certificate_of_another_is_told_so(tls: 
             tls.node_port("node2"),
             secret_of(tls),
             CALL_S,
-            papers=tls.papers,
+            current_tls=tls.papers,
             expected=node_identity("node1").host,
         )
         try:
@@ -394,7 +394,7 @@ def test_a_connection_is_made_anew_after_a_while_and_no_call_is_lost(tls: TlsClu
         port = rpc.listen(server, HOST, 0, "", rpc.server_credentials(lambda: shown, demand=True))
         await server.start()
         link = ClusterChannel(
-            HOST, port, lambda channel: channel.unary_unary("/a/b"), papers=lambda: shown, expected=EXPECTED
+            HOST, port, lambda channel: channel.unary_unary("/a/b"), current_tls=lambda: shown, expected=EXPECTED
         )
         deadline = time.monotonic() + 2 * PATIENCE_S
         while len(set(peers)) < 3:

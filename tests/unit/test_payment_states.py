@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from cloudgrpc.core.payments.offers import STANDING, charged_xaf, standing
+from cloudgrpc.core.payments.offers import DESCRIPTIONS, charged_xaf, describe_state
 from cloudgrpc.core.payments.payment_states import (
     CREDITABLE,
     GIVE_UP_US,
@@ -95,8 +95,8 @@ def test_the_demo_charges_little_and_production_the_price(mode: str, charged: in
 @pytest.mark.parametrize("is_unclear", [False, True])
 @pytest.mark.parametrize("state", State)
 def test_every_state_has_words(state: State, is_unclear: bool) -> None:
-    if is_unclear and f"unclear {state}" not in STANDING:
+    if is_unclear and f"unclear {state}" not in DESCRIPTIONS:
         return
-    words = standing(state, is_unclear=is_unclear, reason="no", storage_bytes=1 << 20, ussd_code="*126#")
+    words = describe_state(state, is_unclear=is_unclear, reason="no", storage_bytes=1 << 20, ussd_code="*126#")
     assert words.endswith(".")
     assert "{" not in words

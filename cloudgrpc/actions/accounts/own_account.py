@@ -31,7 +31,7 @@ class OwnAccount:
         self._grace_us = int(closed_account_s * 1_000_000)
 
     async def sessions(self, caller: Caller) -> list[ActiveSession]:
-        return await self._db.read(sessions.standing, caller.account_id)
+        return await self._db.read(sessions.list_active, caller.account_id)
 
     async def end_session(self, caller: Caller, session_id: str, *, others: bool) -> int:
         """End one session, or all except the caller's own. Return how many ended.

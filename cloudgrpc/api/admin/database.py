@@ -34,7 +34,7 @@ class AdminCare(AdminServiceServicer):
     _admins: AdminKeys
     _backups: Backups
     _checking: ConsistencyCheck
-    _standing: RestoreMode
+    _restore_mode: RestoreMode
 
     async def CheckCluster(
         self, request: pb.CheckClusterRequest, _context: Context
@@ -69,7 +69,7 @@ class AdminCare(AdminServiceServicer):
         self, request: pb.ReconcileClusterRequest, _context: Context
     ) -> pb.ReconcileClusterResponse:
         operator = await self._admins.check(request.admin_key, Role.OPERATE if request.open else Role.VIEW)
-        found = await self._standing.reconcile(operator, is_opening=request.open, force=request.force)
+        found = await self._restore_mode.reconcile(operator, is_opening=request.open, force=request.force)
         return pb.ReconcileClusterResponse(
             success=True,
             message=_state_message(found, is_open=request.open),

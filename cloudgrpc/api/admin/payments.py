@@ -26,7 +26,7 @@ ENDED = (State.COMPLETED, State.FAILED, State.CANCELLED)
 
 class AdminPayments(AdminServiceServicer):
     _admins: AdminKeys
-    _desk: PaymentAdmin
+    _payment_admin: PaymentAdmin
     _mode: str  # of the Campay account, as in config.Campay.mode
 
     async def ListPayments(self, request: pb.ListPaymentsRequest, _context: Context) -> pb.ListPaymentsResponse:
@@ -39,14 +39,14 @@ class AdminPayments(AdminServiceServicer):
             only_attention=request.only_attention,
             id_begins=request.payment_id,
         )
-        found, token = await self._desk.list(wanted, request.page_size, request.page_token)
+        found, token = await self._payment_admin.list(wanted, request.page_size, request.page_token)
         return pb.ListPaymentsResponse(success=True, payments=map(views.full_record, found), next_page_token=token)
 
     async def GetPaymentTotals(self, request: pb.PaymentTotalsRequest, _context: Context) -> pb.PaymentTotalsResponse:
         await self._admins.check(request.admin_key, Role.VIEW)
         wanted = filter_of("", request.user, request.since, request.until)
-        reply = _totals(await self._desk.totals(wanted), self._mode)
-        balance = await self._desk.balance()
+        reply = _totals(await self._payment_admin.totals(wanted), self._mode)
+        balance = await self._payment_admin.balance()
         if balance is not None:
             reply.balance_xaf = balance
         return reply
@@ -55,7 +55,7 @@ class AdminPayments(AdminServiceServicer):
         self, request: pb.ReconcilePaymentRequest, _context: Context
     ) -> pb.ReconcilePaymentResponse:
         operator = await self._admins.check(request.admin_key)
-        payment = await self._desk.reconcile(operator, views.payment_id(request.payment_id))
+        payment = await self._payment_admin.reconcile(operator, views.payment_id(request.payment_id))
         return pb.ReconcilePaymentResponse(
             success=True, message=views.words(payment), payment=views.full_record(payment)
         )
@@ -64,7 +64,7 @@ class AdminPayments(AdminServiceServicer):
         self, request: pb.SetPaymentReferenceRequest, _context: Context
     ) -> pb.SetPaymentReferenceResponse:
         operator = await self._admins.check(request.admin_key)
-        payment = await self._desk.set_reference(
+        payment = await self._payment_admin.set_reference(
             operator, views.payment_id(request.payment_id), request.transaction_ref
         )
         return pb.SetPaymentReferenceResponse(
@@ -73,7 +73,9 @@ class AdminPayments(AdminServiceServicer):
 
     async def RefundPayment(self, request: pb.RefundPaymentRequest, _context: Context) -> pb.RefundPaymentResponse:
         operator = await self._admins.check(request.admin_key)
-        payment, quota, used = await self._desk.refund(operator, views.payment_id(request.payment_id), request.reason)
+        payment, quota, used = await self._payment_admin.refund(
+            operator, views.payment_id(request.payment_id), request.reason
+        )
         return pb.RefundPaymentResponse(
             success=True,
             message=f"Marked as refunded. {format_size(payment.storage_bytes)} were removed from the quota.",
@@ -84,7 +86,7 @@ class AdminPayments(AdminServiceServicer):
 
     async def ClosePayment(self, request: pb.ClosePaymentRequest, _context: Context) -> pb.ClosePaymentResponse:
         operator = await self._admins.check(request.admin_key)
-        payment = await self._desk.close(operator, views.payment_id(request.payment_id), request.reason)
+        payment = await self._payment_admin.close(operator, views.payment_id(request.payment_id), request.reason)
         return pb.ClosePaymentResponse(success=True, message=views.words(payment), payment=views.full_record(payment))
 
 

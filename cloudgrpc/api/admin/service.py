@@ -47,7 +47,7 @@ class AdminService(
     def __init__(
         self,
         admins: AdminKeys,
-        desk: PaymentAdmin,
+        payment_admin: PaymentAdmin,
         mode: str,
         *,
         overviews: Overviews,
@@ -57,14 +57,14 @@ class AdminService(
         node_care: NodeAdmin,
         backups: Backups,
         checking: ConsistencyCheck,
-        standing: RestoreMode,
+        restore_mode: RestoreMode,
         master_keys: MasterKeys,
         joining: Joining,
         clock: ClockWatch,
         reclaiming: Reclaiming,
     ) -> None:
         self._admins = admins
-        self._desk = desk
+        self._payment_admin = payment_admin
         self._mode = mode
         self._overviews = overviews
         self._people = people
@@ -73,7 +73,7 @@ class AdminService(
         self._node_care = node_care
         self._backups = backups
         self._checking = checking
-        self._standing = standing
+        self._restore_mode = restore_mode
         self._joining = joining
         self._clock = clock
         self._reclaiming = reclaiming

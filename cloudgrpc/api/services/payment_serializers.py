@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.payments.offers import standing
+from cloudgrpc.core.payments.offers import describe_state
 from cloudgrpc.core.payments.payment_states import State
 from cloudgrpc.core.payments.phone import USSD
 from cloudgrpc.core.units import rfc3339
@@ -26,7 +26,7 @@ def payment_id(text: str) -> str:
 
 
 def words(payment: Payment) -> str:
-    return standing(
+    return describe_state(
         payment.state,
         is_unclear=is_unclear(payment),
         reason=payment.reason,

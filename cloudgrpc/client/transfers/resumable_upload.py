@@ -67,11 +67,11 @@ class ResumableUpload:
         source: Source,
         request: pb.BeginUploadRequest,
         meter: Meter,
-        standing: pb.UploadStatus | None,
+        unfinished: pb.UploadStatus | None,
     ) -> None:
         """Prepare an upload; this sends nothing yet.
 
-        `standing`: an unfinished upload of the same file to resume, or None.
+        `unfinished`: an unfinished upload of the same file to resume, or None.
         """
         self._sender = sender
         self._session = sender.session
@@ -79,9 +79,9 @@ class ResumableUpload:
         self._source = source
         self._request = request
         self._meter = meter
-        self._status = standing or pb.UploadStatus()
-        self._is_begun = standing is not None
-        self._is_stale = standing is not None  # whether `_status` may be out of date
+        self._status = unfinished or pb.UploadStatus()
+        self._is_begun = unfinished is not None
+        self._is_stale = unfinished is not None  # whether `_status` may be out of date
         self._kept_bytes = self._status.stored_bytes
         self._reported_bytes = 0  # bytes that were reported to the meter
 

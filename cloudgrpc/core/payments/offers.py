@@ -28,16 +28,16 @@ def charged_xaf(price_xaf: int, mode: str, demo_max_xaf: int) -> int:
     return min(price_xaf, demo_max_xaf) if mode in ("demo", "sandbox") else price_xaf
 
 
-def standing(state: str, *, is_unclear: bool, reason: str, storage_bytes: int, ussd_code: str) -> str:
+def describe_state(state: str, *, is_unclear: bool, reason: str, storage_bytes: int, ussd_code: str) -> str:
     """Return a message to the buyer about the state of a payment."""
     kind = f"unclear {state}" if is_unclear else state
-    return STANDING[kind].format(
+    return DESCRIPTIONS[kind].format(
         size=format_size(storage_bytes), reason=reason, dial=f": dial {ussd_code}" if ussd_code else ""
     )
 
 
 LATE = "If you are charged anyway, {size} are added."
-STANDING = {
+DESCRIPTIONS = {
     State.PENDING: "It will be sent to Campay shortly.",
     State.PROCESSING: "Confirm it on your phone{dial}. {size} are added when Campay reports the payment.",
     f"unclear {State.PROCESSING}": "It is not clear yet whether you were charged. Do not pay again.",

@@ -31,7 +31,7 @@ class ActiveSession:
     client: str
 
 
-def standing(account_id: str) -> list[ActiveSession]:
+def list_active(account_id: str) -> list[ActiveSession]:
     """Return the active sessions of an account, newest first."""
     query = (
         Session.select(

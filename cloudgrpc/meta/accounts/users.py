@@ -99,7 +99,7 @@ def details(user: str, most_files: int, most_payments: int, most_events: int) ->
     return Details(
         user=_users([account])[0],
         files=_newest_files(account, most_files),
-        sessions=sessions.standing(account_id),
+        sessions=sessions.list_active(account_id),
         payments=list(payments.order_by(Payment.created_at.desc(), Payment.payment_id.desc()).limit(most_payments)),
         events=event_lists.newest_about(account_id, most_events),
         usage=files.usage(_Owner(account_id, account.email, account.root_id)),

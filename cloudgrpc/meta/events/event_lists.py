@@ -61,7 +61,7 @@ def last_number() -> int:
 
 
 def before(moment: int) -> int:
-    """Return an event number, so that all events since `moment` have higher numbers and few earlier ones do."""
+    """Return the event number after which to read, to get all events since `moment` and a few earlier ones."""
     earlier = Event.select(Event.number).where((Event.at < moment - DISORDER_US) & Event.number.is_null(False))
     found: int | None = earlier.order_by(Event.at.desc()).limit(1).scalar()
     return found or 0

@@ -22,7 +22,7 @@ class Target:
     """The file that an upload creates or replaces."""
 
     folder: Reached | None  # None when the client named the file itself
-    standing: str | None  # ID of the existing file that gets a new version; None if a new file is created
+    existing_id: str | None  # ID of the existing file that gets a new version; None if a new file is created
     name: str
     owner_id: str
     owner_path: str  # path of the file in its owner's drive
@@ -37,7 +37,7 @@ class Target:
 
         0 means that no file may exist, and None allows any version.
         """
-        version = versions.newest_number(self.standing) if expected is not None and self.standing else 0
+        version = versions.newest_number(self.existing_id) if expected is not None and self.existing_id else 0
         if expected is not None and version != expected:
             raise VersionMoved(name=self.name, version=version, expected=expected)
 
@@ -46,7 +46,7 @@ class Target:
 
         Raises: TooDeep, PathTooLong.
         """
-        if self.folder is not None and self.standing is None:
+        if self.folder is not None and self.existing_id is None:
             tree.check_place(self.folder, self.name, limits)
 
 

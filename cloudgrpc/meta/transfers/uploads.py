@@ -216,7 +216,7 @@ def make(
         is_resumable=is_resumable,
         fingerprint=fingerprint,
         credit_bytes=credit,
-        entry_id=target.standing if credit else None,
+        entry_id=target.existing_id if credit else None,
         wrapped_key=wrapped_key,
     )
     return Opened(seal)
@@ -369,15 +369,15 @@ def lock_drive(upload_id: str) -> None:
 
 
 def _freed(target: Target, email: str, keep: int) -> int:
-    return versions.freed_by_next(target.owner_id, target.standing, email, keep) if target.standing else 0
+    return versions.freed_by_next(target.owner_id, target.existing_id, email, keep) if target.existing_id else 0
 
 
 def _credit(target: Target, request: UploadRequest, keep: int) -> int:
     """Return how much of an upload is paid for by the versions that it will push out. Each of them counts only once."""
     freed = _freed(target, request.person.email, keep)
-    if not freed or target.standing is None:
+    if not freed or target.existing_id is None:
         return 0
-    return max(0, min(request.size_bytes, freed - quota.credited(target.standing)))
+    return max(0, min(request.size_bytes, freed - quota.credited(target.existing_id)))
 
 
 def _check_credit(upload: _OpenUpload, target: Target, keep: int) -> None:
@@ -425,7 +425,7 @@ def _check_complete(upload_id: str, size_bytes: int, quorum: int) -> tuple[int, 
 def _add_version(upload: _OpenUpload, target: Target, digest: str, moment: int) -> tuple[str, int, int]:
     """Add the uploaded version. Return the file's ID, the version's number, and the number of copies of its chunks."""
     version_id = new_id()
-    if target.standing is None:
+    if target.existing_id is None:
         entry_id, number = new_id(), 1
         queries.NEW_FILE.run(
             entry_id=entry_id,
@@ -437,7 +437,7 @@ def _add_version(upload: _OpenUpload, target: Target, digest: str, moment: int) 
             now=moment,
         )
     else:
-        entry_id = target.standing
+        entry_id = target.existing_id
         (number,) = queries.NEXT_NUMBER.one(entry_id=entry_id)
         queries.NEWEST.run(entry_id=entry_id, version_id=version_id, now=moment)
     queries.NEW_VERSION.run(

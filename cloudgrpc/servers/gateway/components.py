@@ -132,23 +132,23 @@ class GatewayComponents:
     small_uploads: SmallUploads
     sessions: UploadSessions
     downloads: Downloads
-    settling: PaymentReconciler
+    reconciler: PaymentReconciler
     payments: Payments
-    desk: PaymentAdmin
+    payment_admin: PaymentAdmin
     feed: EventFeed
     nodes: Nodes
     node_care: NodeAdmin
     upkeep: Upkeep
     meters: Meters
     readiness: Readiness
-    pulse: HealthReporter
+    health: HealthReporter
     speeds: Speeds
     census: Census
     overviews: Overviews
     people: UserAdmin
     backups: Backups
     checking: ConsistencyCheck
-    standing: RestoreMode
+    restore_mode: RestoreMode
     master_keys: MasterKeys
     joining: Joining
     clock: ClockWatch
@@ -156,7 +156,7 @@ class GatewayComponents:
 
     async def close(self) -> None:
         await self.payments.close()
-        await self.settling.close()
+        await self.reconciler.close()
         await self.accounts.close()
         await self.readiness.close()
         await self.census.close()
@@ -187,7 +187,7 @@ def build_components(
             node.port,
             secret,
             timeout_s,
-            papers=tls,
+            current_tls=tls,
             expected=node_identity(node.node_id).host,
             watch=partial(watch.note, node.node_id),
         ),
@@ -261,9 +261,9 @@ def build_components(
         small_uploads=SmallUploads(parts, config.drive, partial(audit.refused, UPLOAD_FILES)),
         sessions=UploadSessions(parts, downloads, config.drive),
         downloads=downloads,
-        settling=reconciler,
+        reconciler=reconciler,
         payments=Payments(database, external.campay, reconciler, config, overcommit, digest_key=digest_key),
-        desk=PaymentAdmin(database, external.campay, reconciler),
+        payment_admin=PaymentAdmin(database, external.campay, reconciler),
         feed=feed,
         nodes=nodes,
         node_care=NodeAdmin(database, nodes),
@@ -279,14 +279,14 @@ def build_components(
         ),
         meters=meters,
         readiness=readiness,
-        pulse=HealthReporter(readiness.look, _served(hears_nodes=trust is None)),
+        health=HealthReporter(readiness.look, _served(hears_nodes=trust is None)),
         speeds=Speeds(meters),
         census=census,
         overviews=overviews,
         people=UserAdmin(database),
         backups=Backups(database, config.data_folder, nodes, restore_mode),
         checking=ConsistencyCheck(database, nodes),
-        standing=restore_mode,
+        restore_mode=restore_mode,
         joining=joining,
         clock=clock,
         reclaiming=reclaiming,
@@ -339,7 +339,7 @@ def build_services(components: GatewayComponents, config: Config) -> dict[str, A
 
 def build_calls(components: GatewayComponents) -> Calls:
     """Build what runs calls by HTTP. Both protocols count calls in the same places."""
-    return Calls(components.meters, components.limiter, components.standing, components.audit.refused)
+    return Calls(components.meters, components.limiter, components.restore_mode, components.audit.refused)
 
 
 def build_server(
@@ -361,7 +361,7 @@ def build_server(
         ErrorsToStatuses(components.audit.refused),
         Visitors(components.limiter, behind_proxy=config.gateway.behind_proxy),
         ClusterSecret(secret),
-        ReadOnly(components.standing),
+        ReadOnly(components.restore_mode),
     ]
     server = grpc.aio.server(interceptors=interceptors, options=rpc.SERVER_OPTIONS)
     services.add_AuthServiceServicer_to_server(people["AuthService"], server)
@@ -376,7 +376,7 @@ def build_server(
     services.add_JoinServiceServicer_to_server(JoinService(components.joining), server)
     admin = AdminService(
         components.admins,
-        components.desk,
+        components.payment_admin,
         components.payments.mode,
         overviews=components.overviews,
         people=components.people,
@@ -385,14 +385,14 @@ def build_server(
         node_care=components.node_care,
         backups=components.backups,
         checking=components.checking,
-        standing=components.standing,
+        restore_mode=components.restore_mode,
         joining=components.joining,
         clock=components.clock,
         reclaiming=components.reclaiming,
         master_keys=components.master_keys,
     )
     services.add_AdminServiceServicer_to_server(admin, server)
-    components.pulse.add_to(server)
+    components.health.add_to(server)
     return server
 
 

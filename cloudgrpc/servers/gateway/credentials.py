@@ -31,8 +31,8 @@ class GatewayTrust:
     None, clients get the certificate that nodes get. `authority`: None if it is on another machine.
     """
 
-    def __init__(self, papers: Credentials, own: Callable[[], Tls] | None, authority: Authority | None) -> None:
-        self.papers = papers
+    def __init__(self, credentials: Credentials, own: Callable[[], Tls] | None, authority: Authority | None) -> None:
+        self.credentials = credentials
         self._own = own
         self._authority = authority
 
@@ -55,16 +55,16 @@ class GatewayTrust:
 
     def tls(self) -> Tls:
         """Return the certificate and key that the gateway presents to nodes."""
-        return self.papers.tls
+        return self.credentials.tls
 
     def people(self) -> Tls:
         """Return the certificate and key that the gateway presents to clients."""
-        return self._own() if self._own else self.papers.tls
+        return self._own() if self._own else self.credentials.tls
 
     def endings(self) -> list[Ending]:
         """Return those of this gateway's certificates that expire soon."""
         moment = int(time.time() * MICROS)
-        validities = [(Whose.GATEWAY, "", *_validity(self.papers.tls))]
+        validities = [(Whose.GATEWAY, "", *_validity(self.credentials.tls))]
         if self._own:
             validities.append((Whose.PEOPLE, "", *_validity(self._own())))
         known = self._authority.known if self._authority else []

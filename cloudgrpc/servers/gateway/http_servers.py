@@ -83,7 +83,7 @@ def page_address(config: Config, trust: GatewayTrust | None) -> str:
         return config.web.public_url
     host = config.web_host
     if host in EVERYWHERE:
-        host = reached_at(config, trust.papers) if trust else socket.gethostname()
+        host = reached_at(config, trust.credentials) if trust else socket.gethostname()
     return f"{'https' if _has_tls(config, trust) else 'http'}://{rpc.address(host, config.web.port)}"
 
 
@@ -100,7 +100,7 @@ def _inner_listener(config: Config, components: GatewayComponents, metrics: Gate
     from cloudgrpc.servers.http_listener import HttpListener
 
     app = build_app(
-        components.settling,
+        components.reconciler,
         config.campay.webhook_key,
         config.limits.webhooks_per_minute,
         behind_proxy=config.gateway.behind_proxy,

@@ -105,7 +105,7 @@ async def serve(config: Config, *, exit_with_parent: bool = False) -> None:
             rpc.listen(cluster_server, *config.cluster_place, "[cluster] listen", cluster_credentials)
         http = HttpServers()
         await http.start(config, components, database, people, trust)
-        await components.pulse.beat()
+        await components.health.beat()
         await server.start()
         if cluster_server:
             await cluster_server.start()
@@ -117,8 +117,12 @@ async def serve(config: Config, *, exit_with_parent: bool = False) -> None:
             components.clock.run(),
             probing,
             components.speeds.run(),
-            components.pulse.run(),
-            *([keep_renewed(trust.papers, by_authority(authority_of(config), trust.papers))] if trust else []),
+            components.health.run(),
+            *(
+                [keep_renewed(trust.credentials, by_authority(authority_of(config), trust.credentials))]
+                if trust
+                else []
+            ),
             *([parent_gone(stop)] if exit_with_parent else []),
         ]
         try:
@@ -126,7 +130,7 @@ async def serve(config: Config, *, exit_with_parent: bool = False) -> None:
         finally:
             if mailer is not None:
                 mailer.close()  # first, so that the shutdown does not wait for a mail that hangs
-            await components.pulse.stop()
+            await components.health.stop()
             await http.stop()
             await components.feed.close()  # end event streams properly before the server stops and cuts them off
             await asyncio.gather(*(one.stop(GRACE_S) for one in (server, cluster_server) if one))

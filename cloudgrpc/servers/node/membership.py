@@ -66,12 +66,12 @@ class NodeProfile:
 class Trust:
     """The node's own credentials, the calls that it refused, and the certificates that it must refuse as revoked."""
 
-    papers: Credentials
+    credentials: Credentials
     refusals: Refusals
     revoked: frozenset[str] = frozenset()  # serial numbers, as last reported by the gateway
 
     def tls(self) -> rpc.Tls:
-        return self.papers.tls
+        return self.credentials.tls
 
     async def refusal(self, presented: PresentedCertificate) -> CloudError | None:
         """Return the reason to refuse a certificate that has not expired, or None to accept it."""
@@ -115,7 +115,7 @@ class Membership:
         host, _, port = self._gateway.rpartition(":")
         tls = self._trust.tls if self._trust else None
         channel: GatewayChannel = ClusterChannel(
-            host, int(port), NodeServiceStub, papers=tls, expected=THE_GATEWAY.host
+            host, int(port), NodeServiceStub, current_tls=tls, expected=THE_GATEWAY.host
         )
         try:
             while True:
@@ -177,13 +177,13 @@ class Membership:
             for one in refused
         )
         if self._trust:
-            request.authorities_digest = bundle_digest(self._trust.papers.bundle)
+            request.authorities_digest = bundle_digest(self._trust.credentials.bundle)
         response = await self._call(channel, "Heartbeat", request)
         self._set_revoked(response.revoked_serials)
         if self._trust:
             self._trust.refusals.told(refused)
             if response.authorities:
-                self._trust.papers.learn(response.authorities)
+                self._trust.credentials.learn(response.authorities)
 
     def _set_revoked(self, serials: Iterable[str]) -> None:
         if self._trust:

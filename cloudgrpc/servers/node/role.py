@@ -197,7 +197,7 @@ def _build_server(
 
     def reach(node_id: str, host: str, port: int) -> RemoteStore:
         tls, expected = (trust.tls, node_identity(node_id).host) if trust else (None, "")
-        return RemoteStore(node_id, host, port, secret, timeout_s, papers=tls, expected=expected)
+        return RemoteStore(node_id, host, port, secret, timeout_s, current_tls=tls, expected=expected)
 
     add_node_disk(NodeDisk(store, reach), server, meters)
     return server
