@@ -63,7 +63,7 @@ PLAN = Prepared(
         chunk_id=blank("chunk_id"), upload=blank("upload_id"), position=blank("position"), length=None, checksum=""
     )
 )
-STANDING = Prepared(
+CHUNKS_BETWEEN = Prepared(
     lambda: UploadChunk.select(UploadChunk.chunk_id).where(
         (UploadChunk.upload == blank("upload_id"))
         & (UploadChunk.position >= blank("first"))

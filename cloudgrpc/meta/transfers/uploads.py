@@ -241,7 +241,7 @@ def receive(upload_id: str, stored: Sequence[Stored], planned: Sequence[Planned]
 
 def drop(upload_id: str, first: int, last: int) -> None:
     """Remove the chunks from position `first` to `last` (included) from an open upload. They become orphans."""
-    for (chunk_id,) in queries.STANDING.all(upload_id=upload_id, first=first, last=last):
+    for (chunk_id,) in queries.CHUNKS_BETWEEN.all(upload_id=upload_id, first=first, last=last):
         queries.ADOPT_CHUNK.run(chunk_id=chunk_id, now=now(), unreferenced_at=now())
         queries.ADOPT_COPIES_OF_CHUNK.run(chunk_id=chunk_id, now=now())
         queries.FORGET_CHUNK.run(chunk_id=chunk_id)

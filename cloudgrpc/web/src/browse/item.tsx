@@ -130,6 +130,7 @@ function NameInput({ entry }: { entry: Entry }): JSX.Element {
   const end = () => {
     if (renaming.value === entry.id) renaming.value = "";
   };
+  useLayoutEffect(() => end, []); // the row may vanish while its name is edited
   const save = async () => {
     const name = input.current?.value.trim();
     if (renaming.value !== entry.id || !name || name === tried.current || name === entry.name) return end();

@@ -58,7 +58,7 @@ function Versions({ entry, viewed, back, changed }: Props): JSX.Element {
     work.run(async () => {
       toast(await call(`HistoryService/${method}`, { fileId, version }).then(() => words, errorText));
       if (address.value.parts[0] === fileId) view();
-      await Promise.all([refresh(), changed(), loaded.reload(), refreshStorage()]);
+      Promise.allSettled([refresh(), changed(), loaded.reload(), refreshStorage()]);
     });
   const restore = (n: number) => change("RestoreVersion", n, t("Version {n} is the current one again.", { n }));
   const remove = async (n: number) => {
