@@ -14,16 +14,15 @@ if TYPE_CHECKING:
 
     from cloudgrpc.meta.database.sqlite_source import Heading, Row, Source
 
-BATCH = 10_000  # how many rows of each table are in memory at once
-
 
 def compare(source: Source, heading: Heading) -> Iterator[int]:
     """Compare a table batch by batch, and yield the number of equal rows in each. Raises: RowDiffers."""
+    batch = copy_target.batch_rows(heading)
     with copy_target.told(), DATABASE.obj.atomic():
-        copied = copy_target.in_order(heading, BATCH)
+        copied = copy_target.in_order(heading, batch)
         sqlite_rows: list[Row]
         postgres_rows: list[Row]
-        for sqlite_rows, postgres_rows in zip_longest(source.in_order(heading, BATCH), copied, fillvalue=[]):
+        for sqlite_rows, postgres_rows in zip_longest(source.in_order(heading, batch), copied, fillvalue=[]):
             # In Python, PostgreSQL's True equals SQLite's 1, but a text never equals a number.
             if sqlite_rows != postgres_rows:
                 raise _difference(heading, sqlite_rows, postgres_rows)

@@ -28,6 +28,7 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.database.sqlite_source import Heading, Row, Source
 
 BATCH = 10_000  # how many rows are in memory at once
+THUMBNAIL_BATCH = 200  # each has up to 44 kB
 TURN_WAIT = "15s"  # how long to wait for the lock, which the connection of a killed command may still hold
 SOURCE, TABLE, LATER = "source", "table", "later"  # the kinds of rows in `database_copy`
 # All tables and views in the database, except those of PostgreSQL itself and of extensions.
@@ -103,11 +104,16 @@ def begin(source: Source, database: str, *, anew: bool) -> Begun:
         return Begun(is_new=True, rows=_done())
 
 
+def batch_rows(heading: Heading) -> int:
+    """Return how many rows of a table to hold in memory at once."""
+    return THUMBNAIL_BATCH if heading.table == "thumbnail" else BATCH
+
+
 def fill(source: Source, heading: Heading) -> int:
     """Copy the next rows of a table, and return how many there were, 0 at the end. Raises: RowNotCopied."""
     with told(), DATABASE.obj.atomic():
         ((rowid,),) = _ask(f"SELECT rowid FROM {schema.COPYING} WHERE kind = %s AND words = %s", TABLE, heading.table)  # noqa: S608 - our own tables
-        rows, last = source.after(heading, rowid, BATCH)
+        rows, last = source.after(heading, rowid, batch_rows(heading))
         if rows:
             _copy_in(heading, rows)
             _do(
