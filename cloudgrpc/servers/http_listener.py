@@ -21,6 +21,7 @@ from cloudgrpc.core.nodes.peers import visitor_of
 from cloudgrpc.errors import CloudError, PortInUse
 from cloudgrpc.network import rpc
 from cloudgrpc.network.tls_contexts import server_context
+from cloudgrpc.servers.large_reads import LargeReads
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
@@ -31,7 +32,7 @@ if TYPE_CHECKING:
 
 CONNECTIONS = 500  # at the same time; a further connection gets status 503
 BACKLOG = 128
-PIECES_AHEAD = 8  # of a body, up to 256 kB each
+PIECES_AHEAD = 2  # of a body, up to 1 MiB each
 HEADERS_S = 15.0  # for the headers of a request to arrive
 STALLED_S = 120.0  # how long a client may read nothing of a response; transfers of files have their own limit
 
@@ -57,7 +58,7 @@ class HttpListener:
         self._host, self._port, self._flag = host, port, flag
         config = uvicorn.Config(
             app,
-            http=partial(_Connection, per_address),  # type: ignore[arg-type]  # uvicorn calls it like a class
+            http=partial(_connect, per_address),  # type: ignore[arg-type]  # uvicorn calls it like a class
             lifespan="off",
             ws="none",
             access_log=False,
@@ -151,14 +152,17 @@ class _Connection(H11Protocol):
             super().data_received(data)
             self._watch_headers()
 
+    def awaited_bytes(self) -> int:
+        """Return how much is missing of a body with a Content-Length, or 0."""
+        return getattr(self.conn._reader, "_remaining", 0)  # noqa: SLF001 - h11 does not publish it
+
     def _pass_on(self, data: bytes) -> bool:
         """Hand a piece from the middle of a body straight to the app, and return whether it was one.
 
-        h11 and uvicorn would copy it five times, and stop reading after each piece. Only a body with a Content-Length
-        has a reader with `_remaining`.
+        h11 and uvicorn would copy it five times, and stop reading after each piece.
         """
         reader: Any = self.conn._reader  # noqa: SLF001 - h11 has no public way to skip bytes
-        if len(data) >= getattr(reader, "_remaining", 0):
+        if len(data) >= self.awaited_bytes():
             return False
         if self.cycle.body or self.cycle.response_started or self.conn.trailing_data[0]:
             return False
@@ -202,6 +206,11 @@ class _Connection(H11Protocol):
         if self._stalled_timer is not None:
             self._stalled_timer.cancel()
             self._stalled_timer = None
+
+
+def _connect(per_address: int, **common: Any) -> LargeReads:
+    connection = _Connection(per_address, **common)
+    return LargeReads(connection, connection.awaited_bytes)
 
 
 def _pieces_of(scope: Any) -> deque[Message]:

@@ -14,6 +14,7 @@ import requests
 from cryptography import x509
 from starlette.responses import PlainTextResponse
 
+from browser import Browser
 from cloudgrpc.config import Web
 from cloudgrpc.errors import Exit
 from cloudgrpc.servers import http_listener
@@ -24,6 +25,7 @@ from cloudgrpc.trust.identity import THE_GATEWAY
 from cluster_harness import CALM, Cluster
 from program import HOST, PATIENCE_S, free_port
 from sandbox import serving
+from service.files_fixture import MIB, content, someone
 from tls_cluster import TlsCluster
 from web_client import CALL_S, WebClient
 
@@ -178,6 +180,17 @@ def test_other_machines_get_tls_and_a_renewed_certificate_without_a_restart(tmp_
         assert "Secure" in cookie["Set-Cookie"]
     finally:
         cluster.close()
+
+
+def test_bodies_of_every_length_follow_each_other_on_one_tls_connection(tmp_path: Path) -> None:
+    cluster = TlsCluster(tmp_path, nodes=1, **{**CALM, "web_port": free_port(), "web_host": "0.0.0.0"})
+    with closing(cluster), Browser(user := someone(cluster.start())) as browser:
+        browser.address = browser.address.replace("http:", "https:")
+        browser.verify = str(cluster.ca)
+        browser.cookies.set("__Host-cloudgrpc", user.token)
+        for size in (1, 16_000, 16_385, MIB, 8 * MIB, 0, 3 * MIB + 1):
+            file_id = browser.upload("a", content(size))["fileId"]
+            assert browser.get(f"/files/{file_id}/a").content == content(size)
 
 
 def serial_at(port: int) -> int:
