@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import inspect
 import contextlib
 import os
 import secrets
@@ -79,7 +80,7 @@ class Driven:
 
     def __getattr__(self, name: str) -> Any:
         found = getattr(self.inner, name)
-        if not asyncio.iscoroutinefunction(found):
+        if not inspect.iscoroutinefunction(found):
             return found
         return lambda *args, **named: self._runner.run(found(*args, **named))
 

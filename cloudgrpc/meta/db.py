@@ -214,7 +214,8 @@ def rows(query: Any) -> list[Any]:
 async def _wait_until_done(future: Future[T]) -> T:
     answer = asyncio.wrap_future(future)
     try:
-        return await asyncio.shield(answer)
+        await asyncio.wait([answer])  # not `shield`: since Python 3.14 it logs the errors of callers that have left
+        return answer.result()
     except asyncio.CancelledError:
         await asyncio.wait([answer])
         if not answer.cancelled():

@@ -75,7 +75,7 @@ def _diagnose_tls(host: str, port: int, tls: Tls, wanted: str, way_out: str) -> 
         if error.reason in PLAINTEXT:
             return PlaintextExpected(address=address, way_out=way_out)
         return CertificateRefused(address=address, reason=error.reason or "it ended the handshake")
-    except ConnectionResetError:
+    except (ConnectionResetError, BrokenPipeError):
         answer = b""
     return None if answer else CertificateRefused(address=address, reason=_certificate_fault(tls))
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import fcntl
+import stat
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import FolderInUse, LocalFile
@@ -39,7 +40,9 @@ def held(folder: Path) -> Iterator[None]:
 def check_database(path: Path, without: str) -> None:
     """Check that the SQLite file exists. `without`: the reason to report if it does not. Raises: LocalFile."""
     try:
-        is_there = path.is_file()
+        is_there = stat.S_ISREG(path.stat().st_mode)  # since Python 3.14, `is_file` hides every error
+    except (FileNotFoundError, NotADirectoryError):
+        is_there = False
     except OSError as error:  # for example, the folder belongs to another account
         raise LocalFile(path=path, reason=error.strerror or error) from error
     if not is_there:
