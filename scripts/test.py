@@ -62,7 +62,8 @@ def checks(against: Path) -> dict[str, list[str]]:
         "ruff format": [str(BIN / "ruff"), "format", "--check"],
         "ruff check": [str(BIN / "ruff"), "check"],
         "mypy cloudgrpc": [str(BIN / "mypy"), "-p", "cloudgrpc"],
-        "mypy scripts": [str(BIN / "mypy"), "scripts"],
+        # With a cache of its own, because both run at the same time.
+        "mypy scripts": [str(BIN / "mypy"), "--cache-dir", ".mypy_cache/scripts", "scripts"],
         "import laws": [str(BIN / "lint-imports"), "--no-logo"],
         "generated code": [str(environment.PYTHON), "scripts/generate.py", "--check"],
         "page bundle": [str(environment.PYTHON), "scripts/page.py", "--check"],
