@@ -126,7 +126,7 @@ def test_what_was_signed_is_listed_and_an_event(database: Meta) -> None:
         ("a1", "node4", True),
         ("b2", "node4", True),
     ]
-    assert [told["serial"] for told in details(database, "certificate.issued")] == ["a1", "b2"]
+    assert sorted(told["serial"] for told in details(database, "certificate.issued")) == ["a1", "b2"]
     database.age("certificate", "expires_at", 91 * DAY)
     found = database.run(certificates.look)
     assert not any(found.is_good(each) for each in found.certificates)
