@@ -145,8 +145,8 @@ def _deleted_files_of(account_ids: Sequence[str]) -> dict[str, int]:
     """Count the files of each account that are in the trash, or were permanently deleted but still have a row."""
     is_top = Entry.trashed_at.is_null(False) | Entry.purged_at.is_null(False)
     found = tree.below(Entry.account.in_(account_ids) & is_top)
-    counts = Entry.select(Entry.account, fn.COUNT(Entry.entry_id)).join(found, on=(found.c.entry_id == Entry.entry_id))
-    return dict(rows(counts.where(found.c.kind == "file").group_by(Entry.account).with_cte(found)))
+    counts = tree.entries_of(found, Entry.account, fn.COUNT(Entry.entry_id))
+    return dict(rows(counts.where(found.c.kind == "file").group_by(Entry.account)))
 
 
 def _newest_files(account: Account, most: int) -> list[File]:

@@ -181,20 +181,18 @@ def _descendants(source: Reached) -> list[_Descendant]:
     """Return everything below a folder, parents before their children. Raises: CopyTooLarge."""
     found = tree.below(Entry.entry_id == source.entry_id)
     query = (
-        Entry.select(
+        tree.entries_of(
+            found,
             Entry.entry_id,
             Entry.parent,
             Entry.version_id,
             fn.COALESCE(Version.size_bytes, 0),
             fn.COALESCE(Version.wrapped_key, ""),
         )
-        .join(found, on=(found.c.entry_id == Entry.entry_id))
-        .switch(Entry)
         .join(Version, JOIN.LEFT_OUTER, on=(Version.version_id == Entry.version_id))
         .where(found.c.step > 0)
         .order_by(found.c.step)
         .limit(ENTRIES_MOST + 1)
-        .with_cte(found)
     )
     descendants = [_Descendant(*row) for row in rows(query)]
     if len(descendants) > ENTRIES_MOST:

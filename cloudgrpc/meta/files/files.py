@@ -249,14 +249,17 @@ def usage(person: Person) -> Usage:
     is_live = Case(None, [(found.c.top_id == person.root_id, 1)], 0)
     is_newest = Case(None, [(Version.version_id == Entry.version_id, 1)], 0)
     query = (
-        Entry.select(
-            is_live, Entry.kind, is_newest, Version.mime_type, fn.COUNT(Entry.entry_id), fn.SUM(Version.size_bytes)
+        tree.entries_of(
+            found,
+            is_live,
+            Entry.kind,
+            is_newest,
+            Version.mime_type,
+            fn.COUNT(Entry.entry_id),
+            fn.SUM(Version.size_bytes),
         )
-        .join(found, on=(Entry.entry_id == found.c.entry_id))
-        .switch(Entry)
         .join(Version, JOIN.LEFT_OUTER, on=(Version.entry == Entry.entry_id))
         .group_by(is_live, Entry.kind, is_newest, Version.mime_type)
-        .with_cte(found)
     )
     by_type: dict[str, int] = {}
     counts = {"live": 0, "versions": 0, "trash": 0, "files": 0, "folders": 0}

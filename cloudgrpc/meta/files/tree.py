@@ -12,7 +12,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Protocol
 
-from peewee import JOIN, Value, fn
+from peewee import JOIN, Join, Value, fn
 
 from cloudgrpc.core.files import paths
 from cloudgrpc.errors import InvalidField, Missing, NameTaken, OwnerOnly, PathTooLong, ReadOnlyShare, TooDeep
@@ -131,6 +131,13 @@ class Child:
     version_id: str | None
 
 
+def entries_of(found: Any, *columns: Any, by: Any = Entry.entry_id) -> Any:
+    """Return a query for `columns` of the entries whose column `by` has an `entry_id` of the recursive CTE `found`."""
+    # CROSS JOIN makes SQLite begin with the CTE. SQLite 3.54 would otherwise read the whole table of entries.
+    joined = Join(found, Entry, JOIN.CROSS)
+    return Entry.select(*columns).from_(joined).where(by == found.c.entry_id).with_cte(found)
+
+
 def _chain() -> Any:
     """Return a recursive SQL expression (CTE) with the entry and all folders above it. `step` is 0 for the entry."""
     first = Entry.select(Entry.entry_id, Entry.parent, Value(0)).where(Entry.entry_id == blank("entry_id"))
@@ -152,7 +159,8 @@ def _reach() -> Any:
         & (Share.until_at.is_null() | (Share.until_at > blank("now")))
     )
     return (
-        Entry.select(
+        entries_of(
+            chain,
             Entry.entry_id,
             Entry.kind,
             Entry.name,
@@ -167,21 +175,17 @@ def _reach() -> Any:
             Share.share_id,
             Share.permission,
         )
-        .join(chain, on=(chain.c.entry_id == Entry.entry_id))
-        .switch(Entry)
         .join(Account)
         .switch(Entry)
         .join(Share, JOIN.LEFT_OUTER, on=shared)
         .order_by(chain.c.step)
-        .with_cte(chain)
     )
 
 
 def _purged() -> Any:
     """Return a query for the time when the topmost entry above this one was permanently deleted."""
     chain = _chain()
-    tops = Entry.select(Entry.purged_at).join(chain, on=(chain.c.entry_id == Entry.entry_id))
-    return tops.order_by(chain.c.step.desc()).limit(1).with_cte(chain)
+    return entries_of(chain, Entry.purged_at).order_by(chain.c.step.desc()).limit(1)
 
 
 _REACH = Prepared(_reach)
@@ -346,11 +350,8 @@ def count_below(folder_ids: Sequence[str], most: int) -> int:
 def extent_below(entry_id: str) -> tuple[int, int]:
     """Return the number of levels below an entry, and the bytes of the longest path below it."""
     folders = _folders_below(Entry.entry_id == entry_id)
-    query = (
-        Entry.select(fn.MAX(folders.c.step + 1), fn.MAX(folders.c.length + _name_bytes(Entry.name) + 1))
-        .join(folders, on=(Entry.parent == folders.c.entry_id))
-        .with_cte(folders)
-    )
+    length = folders.c.length + _name_bytes(Entry.name) + 1
+    query = entries_of(folders, fn.MAX(folders.c.step + 1), fn.MAX(length), by=Entry.parent)
     ((height, longest),) = rows(query)
     return int(height or 0), int(longest or 0)
 
@@ -364,12 +365,10 @@ def bytes_below(tops: Any) -> dict[str, int]:
     themselves = Version.select(Version.entry, size).join(Entry).where(tops).group_by(Version.entry)
     folders = _folders_below(tops)
     held = (
-        Version.select(folders.c.top_id, size)
-        .join(Entry)
-        .join(folders, on=(Entry.parent == folders.c.entry_id))
+        entries_of(folders, folders.c.top_id, size, by=Entry.parent)
+        .join(Version, on=(Version.entry == Entry.entry_id))
         .where(Entry.kind == "file")
         .group_by(folders.c.top_id)
-        .with_cte(folders)
     )
     return {top_id: int(total) for top_id, total in [*rows(themselves), *rows(held)]}
 

@@ -116,7 +116,7 @@ def _history_bytes() -> int:
     """Return the size of the stored chunks that only older versions and deleted entries use."""
     found = tree.below(Entry.trashed_at.is_null(False) | Entry.purged_at.is_null(False))
     older = Version.select(Version.version_id) - Entry.select(Entry.version_id)
-    deleted = Entry.select(Entry.version_id).join(found, on=(found.c.entry_id == Entry.entry_id))
+    deleted = Entry.select(Entry.version_id).where(Entry.entry_id.in_(found.select(found.c.entry_id)))
     every = Extent.alias()
     uses = every.select(fn.COUNT(SQL("*"))).where(every.chunk == Extent.chunk)
     # These are look-ups for each chunk. As joins, PostgreSQL expects one row of them and takes quadratic time.
@@ -147,8 +147,8 @@ def _files() -> int:
 
 def _files_below(tops: Any) -> int:
     found = tree.below(tops)
-    query = Entry.select(fn.COUNT(SQL("*"))).join(found, on=(found.c.entry_id == Entry.entry_id))
-    return int(query.where(found.c.kind == "file").with_cte(found).scalar())
+    query = tree.entries_of(found, fn.COUNT(SQL("*")))
+    return int(query.where(found.c.kind == "file").scalar())
 
 
 def _payments() -> tuple[dict[str, int], int]:

@@ -17,7 +17,7 @@ from cloudgrpc.errors import KeyDamaged, Missing
 from cloudgrpc.meta.db import rows
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.files.ancestry import Ancestry
-from cloudgrpc.meta.files.tree import batches, below, visible_path
+from cloudgrpc.meta.files.tree import batches, below, entries_of, visible_path
 from cloudgrpc.meta.models import (
     Account,
     Chunk,
@@ -268,11 +268,9 @@ def _used(account_ids: Sequence[str]) -> dict[str, int]:
     """Recount the bytes of all versions for each account, including the trash."""
     kept = below(Entry.account.in_(account_ids) & Entry.parent.is_null() & Entry.purged_at.is_null())
     query = (
-        Version.select(Entry.account, fn.SUM(Version.size_bytes))
-        .join(Entry)
-        .join(kept, on=(kept.c.entry_id == Entry.entry_id))
+        entries_of(kept, Entry.account, fn.SUM(Version.size_bytes))
+        .join(Version, on=(Version.entry == Entry.entry_id))
         .group_by(Entry.account)
-        .with_cte(kept)
     )
     return {account_id: int(total) for account_id, total in rows(query)}
 
@@ -291,12 +289,7 @@ def _detached(account_ids: Sequence[str]) -> dict[str, str]:
     )
     tops = Entry.select(Entry.entry_id).join(Account).where(mine & is_top)
     reachable = below(Entry.entry_id.in_(tops))
-    query = (
-        Entry.select(Entry.account, fn.COUNT(Entry.entry_id))
-        .join(reachable, on=(reachable.c.entry_id == Entry.entry_id))
-        .group_by(Entry.account)
-        .with_cte(reachable)
-    )
+    query = entries_of(reachable, Entry.account, fn.COUNT(Entry.entry_id)).group_by(Entry.account)
     reachable_counts = dict(rows(query))
     everything = rows(Entry.select(Entry.account, fn.COUNT(Entry.entry_id)).where(mine).group_by(Entry.account))
     return {
