@@ -309,6 +309,11 @@ RPCS: dict[str, Rpc] = {
     "FileService/RenameFile": _ones_own(
         lambda p: pb.RenameFileRequest(session_token=p.token, file_id=p.file_id, new_name="renamed", expected_version=2)
     ),
+    "FileService/SetAttributes": _ones_own(
+        lambda p: pb.SetAttributesRequest(
+            session_token=p.token, file_id=p.file_id, attributes=pb.FileAttributes(modified_ns=1, mode=0o600)
+        )
+    ),
     "FileService/CopyFile": _ones_own(
         lambda p: pb.CopyFileRequest(session_token=p.token, file_id=p.folder_id, new_name="copy")
     ),

@@ -36,7 +36,7 @@ REFUSED = frozenset(
             f"FileService/{name}"
             for name in ("UploadFile", "UploadFiles", "CreateFolder", "MoveFile", "RenameFile", "CopyFile")
         ),
-        *(f"FileService/{name}" for name in ("DeleteFile", "DeleteFolder", "ShareFile")),
+        *(f"FileService/{name}" for name in ("DeleteFile", "DeleteFolder", "ShareFile", "SetAttributes")),
         *(f"HistoryService/{name}" for name in ("RestoreFile", "EmptyTrash", "RestoreVersion", "DeleteVersion")),
         "SharingService/UnshareFile",
         *(f"UploadService/{name}" for name in ("BeginUpload", "PutChunks", "FinishUpload", "CancelUpload")),

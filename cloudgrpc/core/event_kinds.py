@@ -51,6 +51,7 @@ KINDS = {
     "copies.given_up": "surplus copies are deleted from a node",
     "copy.bad": "a copy of a chunk is missing or damaged and will be restored",
     "copy.made": "a copy of a chunk was created",
+    "entry.changed": "the time or mode of a file or folder was changed",
     "entry.copied": "a file or folder was copied",
     "entry.moved": "a file or folder was moved or renamed",
     "entry.purged": "a file or folder was permanently deleted",

@@ -217,6 +217,8 @@ class Entry(Table):
     trashed_from_id = TextField(null=True)  # the folder that it was deleted from, which may no longer exist
     trashed_path = TextField(default="")  # path of that folder at the time of deletion
     purged_at = BigIntegerField(null=True)  # when it was permanently deleted; not set for its contents
+    modified_ns = BigIntegerField(null=True)  # this and mode are as in Version, but set only for folders
+    mode = IntegerField(null=True)
 
     class Meta:
         table_name = "entry"
@@ -239,6 +241,9 @@ class Version(Table):
     made_by = TextField(default="")  # e-mail address of the author; "" in old versions
     # The data key that encrypts the chunks and the digest, wrapped with the owner's account key. "" if not encrypted.
     wrapped_key = TextField(default="")
+    modified_ns = BigIntegerField(null=True)  # the time of change by the client's clock; null if it sent none
+    mode = IntegerField(null=True)  # permission bits, at most 0o777; null if unknown
+    link_target = TextField(default="")  # equals the content of a symbolic link; "" for other files
 
     class Meta:
         table_name = "version"
@@ -456,6 +461,9 @@ class Upload(Table):
     wrapped_key = TextField(default="")  # the wrapped data key; the commit copies it to Version.wrapped_key
     # The size of the old versions that its commit is expected to delete. If it is not 0, entry_id is their file.
     credit_bytes = BigIntegerField(default=0)
+    modified_ns = BigIntegerField(null=True)  # the commit copies this column and the next two to Version
+    mode = IntegerField(null=True)
+    link_target = TextField(default="")
 
     class Meta:
         table_name = "upload"

@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 70a5c56d3f43cd3cdf70134c6ca0476e1cb60d67114acc8a6f3770a750d95519
+# sha256 of the proto: 570980c4105898f81bba7e53d0f139f68d92fa27cb2e60a2fc6791595e2b5465

@@ -639,6 +639,102 @@ class ReopenAccountResponse(_message.Message):
 Global___ReopenAccountResponse: _TypeAlias = ReopenAccountResponse  # noqa: Y015
 
 @_typing.final
+class FileAttributes(_message.Message):
+    """What a client reported about a file or folder. Each version of a file has its own."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    MODIFIED_NS_FIELD_NUMBER: _builtins.int
+    MODE_FIELD_NUMBER: _builtins.int
+    LINK_TARGET_FIELD_NUMBER: _builtins.int
+    modified_ns: _builtins.int
+    """the time of change, in nanoseconds since 1970; negative before"""
+    mode: _builtins.int
+    """permission bits, 0 to 0777; an upload without them keeps those of the previous version"""
+    link_target: _builtins.str
+    """Makes the file a symbolic link. Its content must be the same text, of at most 1,024 bytes. The gateway never
+    follows a link. A client must check where the target leads before it creates one.
+    """
+    def __init__(
+        self,
+        *,
+        modified_ns: _builtins.int | None = ...,
+        mode: _builtins.int | None = ...,
+        link_target: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_mode", b"_mode", "_modified_ns", b"_modified_ns", "mode", b"mode", "modified_ns", b"modified_ns"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_mode", b"_mode", "_modified_ns", b"_modified_ns", "link_target", b"link_target", "mode", b"mode", "modified_ns", b"modified_ns"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__mode: _TypeAlias = _typing.Literal["mode"]  # noqa: Y015
+    _WhichOneofArgType__mode: _TypeAlias = _typing.Literal["_mode", b"_mode"]  # noqa: Y015
+    _WhichOneofReturnType__modified_ns: _TypeAlias = _typing.Literal["modified_ns"]  # noqa: Y015
+    _WhichOneofArgType__modified_ns: _TypeAlias = _typing.Literal["_modified_ns", b"_modified_ns"]  # noqa: Y015
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__mode) -> _WhichOneofReturnType__mode | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__modified_ns) -> _WhichOneofReturnType__modified_ns | None: ...
+
+Global___FileAttributes: _TypeAlias = FileAttributes  # noqa: Y015
+
+@_typing.final
+class SetAttributesRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SESSION_TOKEN_FIELD_NUMBER: _builtins.int
+    FILE_ID_FIELD_NUMBER: _builtins.int
+    ATTRIBUTES_FIELD_NUMBER: _builtins.int
+    EXPECTED_VERSION_FIELD_NUMBER: _builtins.int
+    session_token: _builtins.str
+    file_id: _builtins.str
+    """or a folder's ID"""
+    expected_version: _builtins.int
+    """only for files; as in FileMetadata"""
+    @_builtins.property
+    def attributes(self) -> Global___FileAttributes:
+        """absent fields keep their values; link_target must be empty"""
+
+    def __init__(
+        self,
+        *,
+        session_token: _builtins.str = ...,
+        file_id: _builtins.str = ...,
+        attributes: Global___FileAttributes | None = ...,
+        expected_version: _builtins.int | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_expected_version", b"_expected_version", "attributes", b"attributes", "expected_version", b"expected_version"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_expected_version", b"_expected_version", "attributes", b"attributes", "expected_version", b"expected_version", "file_id", b"file_id", "session_token", b"session_token"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__expected_version: _TypeAlias = _typing.Literal["expected_version"]  # noqa: Y015
+    _WhichOneofArgType__expected_version: _TypeAlias = _typing.Literal["_expected_version", b"_expected_version"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__expected_version) -> _WhichOneofReturnType__expected_version | None: ...
+
+Global___SetAttributesRequest: _TypeAlias = SetAttributesRequest  # noqa: Y015
+
+@_typing.final
+class SetAttributesResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    MESSAGE_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    message: _builtins.str
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+        message: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["message", b"message", "success", b"success"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___SetAttributesResponse: _TypeAlias = SetAttributesResponse  # noqa: Y015
+
+@_typing.final
 class UploadFilesRequest(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -790,6 +886,7 @@ class FileMetadata(_message.Message):
     PARENT_FOLDER_ID_FIELD_NUMBER: _builtins.int
     REQUEST_ID_FIELD_NUMBER: _builtins.int
     EXPECTED_VERSION_FIELD_NUMBER: _builtins.int
+    ATTRIBUTES_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     filename: _builtins.str
     file_size: _builtins.int
@@ -803,6 +900,8 @@ class FileMetadata(_message.Message):
     """The version that the file must have now (0: no file has this name). Otherwise the call fails with ABORTED,
     version_moved.
     """
+    @_builtins.property
+    def attributes(self) -> Global___FileAttributes: ...
     def __init__(
         self,
         *,
@@ -813,10 +912,11 @@ class FileMetadata(_message.Message):
         parent_folder_id: _builtins.str = ...,
         request_id: _builtins.str = ...,
         expected_version: _builtins.int | None = ...,
+        attributes: Global___FileAttributes | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["_expected_version", b"_expected_version", "expected_version", b"expected_version"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_expected_version", b"_expected_version", "attributes", b"attributes", "expected_version", b"expected_version"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_expected_version", b"_expected_version", "expected_version", b"expected_version", "file_size", b"file_size", "filename", b"filename", "mime_type", b"mime_type", "parent_folder_id", b"parent_folder_id", "request_id", b"request_id", "session_token", b"session_token"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_expected_version", b"_expected_version", "attributes", b"attributes", "expected_version", b"expected_version", "file_size", b"file_size", "filename", b"filename", "mime_type", b"mime_type", "parent_folder_id", b"parent_folder_id", "request_id", b"request_id", "session_token", b"session_token"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__expected_version: _TypeAlias = _typing.Literal["expected_version"]  # noqa: Y015
     _WhichOneofArgType__expected_version: _TypeAlias = _typing.Literal["_expected_version", b"_expected_version"]  # noqa: Y015
@@ -932,6 +1032,7 @@ class FileInfo(_message.Message):
     VERSION_FIELD_NUMBER: _builtins.int
     OFFSET_FIELD_NUMBER: _builtins.int
     LENGTH_FIELD_NUMBER: _builtins.int
+    ATTRIBUTES_FIELD_NUMBER: _builtins.int
     filename: _builtins.str
     file_size: _builtins.int
     mime_type: _builtins.str
@@ -943,6 +1044,8 @@ class FileInfo(_message.Message):
     """of the first byte that follows"""
     length: _builtins.int
     """of the content that follows"""
+    @_builtins.property
+    def attributes(self) -> Global___FileAttributes: ...
     def __init__(
         self,
         *,
@@ -954,10 +1057,11 @@ class FileInfo(_message.Message):
         version: _builtins.int = ...,
         offset: _builtins.int = ...,
         length: _builtins.int = ...,
+        attributes: Global___FileAttributes | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["attributes", b"attributes"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["checksum", b"checksum", "file_size", b"file_size", "filename", b"filename", "length", b"length", "mime_type", b"mime_type", "offset", b"offset", "total_chunks", b"total_chunks", "version", b"version"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["attributes", b"attributes", "checksum", b"checksum", "file_size", b"file_size", "filename", b"filename", "length", b"length", "mime_type", b"mime_type", "offset", b"offset", "total_chunks", b"total_chunks", "version", b"version"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -1017,7 +1121,7 @@ class ListFilesResponse(_message.Message):
     next_page_token: _builtins.str
     """empty on the last page"""
     stamp: _builtins.str
-    """Changes with the folder's path, the caller's permission, and the names and versions directly in the folder."""
+    """Changes with the folder's path, the caller's permission, and the names, versions and times in the folder."""
     @_builtins.property
     def files(self) -> _containers.RepeatedCompositeFieldContainer[Global___FileEntry]: ...
     @_builtins.property
@@ -1054,12 +1158,14 @@ class FileEntry(_message.Message):
     VERSION_FIELD_NUMBER: _builtins.int
     CHECKSUM_FIELD_NUMBER: _builtins.int
     PARENT_FOLDER_ID_FIELD_NUMBER: _builtins.int
+    ATTRIBUTES_FIELD_NUMBER: _builtins.int
     file_id: _builtins.str
     filename: _builtins.str
     file_size: _builtins.int
     mime_type: _builtins.str
     created_at: _builtins.str
     modified_at: _builtins.str
+    """when the newest version was stored"""
     is_shared: _builtins.bool
     is_deleted: _builtins.bool
     """in the trash"""
@@ -1069,6 +1175,10 @@ class FileEntry(_message.Message):
     """"blake3:<hex>" of the newest version"""
     parent_folder_id: _builtins.str
     """"" if the caller has no access to that folder"""
+    @_builtins.property
+    def attributes(self) -> Global___FileAttributes:
+        """of the newest version"""
+
     def __init__(
         self,
         *,
@@ -1083,10 +1193,11 @@ class FileEntry(_message.Message):
         version: _builtins.int = ...,
         checksum: _builtins.str = ...,
         parent_folder_id: _builtins.str = ...,
+        attributes: Global___FileAttributes | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["attributes", b"attributes"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["checksum", b"checksum", "created_at", b"created_at", "file_id", b"file_id", "file_size", b"file_size", "filename", b"filename", "is_deleted", b"is_deleted", "is_shared", b"is_shared", "mime_type", b"mime_type", "modified_at", b"modified_at", "parent_folder_id", b"parent_folder_id", "version", b"version"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["attributes", b"attributes", "checksum", b"checksum", "created_at", b"created_at", "file_id", b"file_id", "file_size", b"file_size", "filename", b"filename", "is_deleted", b"is_deleted", "is_shared", b"is_shared", "mime_type", b"mime_type", "modified_at", b"modified_at", "parent_folder_id", b"parent_folder_id", "version", b"version"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -1104,6 +1215,7 @@ class FolderEntry(_message.Message):
     MODIFIED_AT_FIELD_NUMBER: _builtins.int
     IS_SHARED_FIELD_NUMBER: _builtins.int
     PARENT_FOLDER_ID_FIELD_NUMBER: _builtins.int
+    ATTRIBUTES_FIELD_NUMBER: _builtins.int
     folder_id: _builtins.str
     folder_name: _builtins.str
     created_at: _builtins.str
@@ -1115,6 +1227,8 @@ class FolderEntry(_message.Message):
     is_shared: _builtins.bool
     parent_folder_id: _builtins.str
     """"" for the root folder, or if the caller has no access to the parent"""
+    @_builtins.property
+    def attributes(self) -> Global___FileAttributes: ...
     def __init__(
         self,
         *,
@@ -1126,10 +1240,11 @@ class FolderEntry(_message.Message):
         modified_at: _builtins.str = ...,
         is_shared: _builtins.bool = ...,
         parent_folder_id: _builtins.str = ...,
+        attributes: Global___FileAttributes | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["attributes", b"attributes"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["created_at", b"created_at", "file_count", b"file_count", "folder_id", b"folder_id", "folder_name", b"folder_name", "is_deleted", b"is_deleted", "is_shared", b"is_shared", "modified_at", b"modified_at", "parent_folder_id", b"parent_folder_id"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["attributes", b"attributes", "created_at", b"created_at", "file_count", b"file_count", "folder_id", b"folder_id", "folder_name", b"folder_name", "is_deleted", b"is_deleted", "is_shared", b"is_shared", "modified_at", b"modified_at", "parent_folder_id", b"parent_folder_id"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -1247,19 +1362,25 @@ class CreateFolderRequest(_message.Message):
     SESSION_TOKEN_FIELD_NUMBER: _builtins.int
     FOLDER_NAME_FIELD_NUMBER: _builtins.int
     PARENT_FOLDER_ID_FIELD_NUMBER: _builtins.int
+    ATTRIBUTES_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     folder_name: _builtins.str
     parent_folder_id: _builtins.str
+    @_builtins.property
+    def attributes(self) -> Global___FileAttributes:
+        """link_target must be empty"""
+
     def __init__(
         self,
         *,
         session_token: _builtins.str = ...,
         folder_name: _builtins.str = ...,
         parent_folder_id: _builtins.str = ...,
+        attributes: Global___FileAttributes | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["attributes", b"attributes"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["folder_name", b"folder_name", "parent_folder_id", b"parent_folder_id", "session_token", b"session_token"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["attributes", b"attributes", "folder_name", b"folder_name", "parent_folder_id", b"parent_folder_id", "session_token", b"session_token"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -1783,7 +1904,7 @@ class SearchFilesRequest(_message.Message):
     larger_than: _builtins.int
     """only files with more bytes"""
     newer_than: _builtins.str
-    """only what was changed after this time"""
+    """only what was changed after this time: by modified_ns, or else by modified_at"""
     page_size: _builtins.int
     """at most 1,000; 0: 100"""
     page_token: _builtins.str
@@ -2136,6 +2257,7 @@ class VersionEntry(_message.Message):
     CREATED_AT_FIELD_NUMBER: _builtins.int
     MADE_BY_EMAIL_FIELD_NUMBER: _builtins.int
     IS_NEWEST_FIELD_NUMBER: _builtins.int
+    ATTRIBUTES_FIELD_NUMBER: _builtins.int
     version: _builtins.int
     file_size: _builtins.int
     mime_type: _builtins.str
@@ -2143,6 +2265,8 @@ class VersionEntry(_message.Message):
     created_at: _builtins.str
     made_by_email: _builtins.str
     is_newest: _builtins.bool
+    @_builtins.property
+    def attributes(self) -> Global___FileAttributes: ...
     def __init__(
         self,
         *,
@@ -2153,10 +2277,11 @@ class VersionEntry(_message.Message):
         created_at: _builtins.str = ...,
         made_by_email: _builtins.str = ...,
         is_newest: _builtins.bool = ...,
+        attributes: Global___FileAttributes | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["attributes", b"attributes"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["checksum", b"checksum", "created_at", b"created_at", "file_size", b"file_size", "is_newest", b"is_newest", "made_by_email", b"made_by_email", "mime_type", b"mime_type", "version", b"version"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["attributes", b"attributes", "checksum", b"checksum", "created_at", b"created_at", "file_size", b"file_size", "is_newest", b"is_newest", "made_by_email", b"made_by_email", "mime_type", b"mime_type", "version", b"version"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -2852,12 +2977,17 @@ class FinishUploadRequest(_message.Message):
     UPLOAD_ID_FIELD_NUMBER: _builtins.int
     CHECKSUM_FIELD_NUMBER: _builtins.int
     EXPECTED_VERSION_FIELD_NUMBER: _builtins.int
+    ATTRIBUTES_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     upload_id: _builtins.str
     checksum: _builtins.str
     """"blake3:<hex>" of the content; "" if unknown"""
     expected_version: _builtins.int
     """replaces the value from BeginUpload; as in FileMetadata"""
+    @_builtins.property
+    def attributes(self) -> Global___FileAttributes:
+        """a time or mode replaces that from BeginUpload; link_target is ignored"""
+
     def __init__(
         self,
         *,
@@ -2865,10 +2995,11 @@ class FinishUploadRequest(_message.Message):
         upload_id: _builtins.str = ...,
         checksum: _builtins.str = ...,
         expected_version: _builtins.int | None = ...,
+        attributes: Global___FileAttributes | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["_expected_version", b"_expected_version", "expected_version", b"expected_version"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_expected_version", b"_expected_version", "attributes", b"attributes", "expected_version", b"expected_version"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_expected_version", b"_expected_version", "checksum", b"checksum", "expected_version", b"expected_version", "session_token", b"session_token", "upload_id", b"upload_id"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_expected_version", b"_expected_version", "attributes", b"attributes", "checksum", b"checksum", "expected_version", b"expected_version", "session_token", b"session_token", "upload_id", b"upload_id"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__expected_version: _TypeAlias = _typing.Literal["expected_version"]  # noqa: Y015
     _WhichOneofArgType__expected_version: _TypeAlias = _typing.Literal["_expected_version", b"_expected_version"]  # noqa: Y015

@@ -661,6 +661,11 @@ class FileServiceStub:
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.UploadFilesRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.UploadFilesResponse.FromString,
                 _registered_method=True)
+        self.SetAttributes = channel.unary_unary(
+                '/cloudstorage.FileService/SetAttributes',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetAttributesRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetAttributesResponse.FromString,
+                _registered_method=True)
 
 
 class FileServiceServicer:
@@ -764,6 +769,13 @@ class FileServiceServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def SetAttributes(self, request, context):
+        """Added: change the time or mode of a folder, or of a file's newest version. This adds no version.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
 
 def add_FileServiceServicer_to_server(servicer, server):
     rpc_method_handlers = {
@@ -841,6 +853,11 @@ def add_FileServiceServicer_to_server(servicer, server):
                     servicer.UploadFiles,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.UploadFilesRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.UploadFilesResponse.SerializeToString,
+            ),
+            'SetAttributes': grpc.unary_unary_rpc_method_handler(
+                    servicer.SetAttributes,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetAttributesRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetAttributesResponse.SerializeToString,
             ),
     }
     generic_handler = grpc.method_handlers_generic_handler(
@@ -1248,6 +1265,33 @@ class FileService:
             '/cloudstorage.FileService/UploadFiles',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.UploadFilesRequest.SerializeToString,
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.UploadFilesResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def SetAttributes(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.FileService/SetAttributes',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetAttributesRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetAttributesResponse.FromString,
             options,
             channel_credentials,
             insecure,

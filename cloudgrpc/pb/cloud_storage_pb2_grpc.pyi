@@ -206,6 +206,8 @@ class FileServiceStub:
     """Added: find files and folders at any depth below a folder. The trash is not searched."""
     UploadFiles: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.UploadFilesRequest, _cloud_storage_pb2.UploadFilesResponse]
     """Added: upload many small files in one call. Each file succeeds or fails separately."""
+    SetAttributes: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetAttributesRequest, _cloud_storage_pb2.SetAttributesResponse]
+    """Added: change the time or mode of a folder, or of a file's newest version. This adds no version."""
 
 @_typing.type_check_only
 class FileServiceAsyncStub(FileServiceStub):
@@ -234,6 +236,8 @@ class FileServiceAsyncStub(FileServiceStub):
     """Added: find files and folders at any depth below a folder. The trash is not searched."""
     UploadFiles: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.UploadFilesRequest, _cloud_storage_pb2.UploadFilesResponse]  # type: ignore[assignment]
     """Added: upload many small files in one call. Each file succeeds or fails separately."""
+    SetAttributes: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetAttributesRequest, _cloud_storage_pb2.SetAttributesResponse]  # type: ignore[assignment]
+    """Added: change the time or mode of a folder, or of a file's newest version. This adds no version."""
 
 class FileServiceServicer(metaclass=_abc_1.ABCMeta):
     @_abc_1.abstractmethod
@@ -349,6 +353,14 @@ class FileServiceServicer(metaclass=_abc_1.ABCMeta):
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.UploadFilesResponse, _abc.Awaitable[_cloud_storage_pb2.UploadFilesResponse]]:
         """Added: upload many small files in one call. Each file succeeds or fails separately."""
+
+    @_abc_1.abstractmethod
+    def SetAttributes(
+        self,
+        request: _cloud_storage_pb2.SetAttributesRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.SetAttributesResponse, _abc.Awaitable[_cloud_storage_pb2.SetAttributesResponse]]:
+        """Added: change the time or mode of a folder, or of a file's newest version. This adds no version."""
 
 def add_FileServiceServicer_to_server(servicer: FileServiceServicer, server: _typing.Union[_grpc.Server, _aio.Server]) -> None: ...
 

@@ -197,6 +197,7 @@ def written(person: Person, user: User) -> list[tuple[str, Sequence[Message]]]:
             [pb.CopyFileRequest(file_id=person.inner_id, target_folder_id=person.folder_id, new_name="copy")],
         ),
         ("FileService/CopyFile", [pb.CopyFileRequest(file_id=person.inner_id)]),
+        ("FileService/SetAttributes", [pb.SetAttributesRequest(file_id=person.inner_id, attributes={"mode": 0o600})]),
         ("FileService/RenameFile", [pb.RenameFileRequest(file_id=person.inner_id, new_name="renamed")]),
         (
             "FileService/MoveFile",

@@ -6,8 +6,10 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.page_tokens import read_token, write_token
 from cloudgrpc.core.files import paths
+from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, Attributes
 from cloudgrpc.errors import InvalidField, ListTooLong
 from cloudgrpc.meta.files import changes, copying, files
+from cloudgrpc.meta.files.attributes import set_attributes
 from cloudgrpc.meta.files.tree import Limits
 
 if TYPE_CHECKING:
@@ -29,9 +31,11 @@ class Files:
         self._limits = limits_of(settings)
         self._keep = settings.keep_versions
 
-    async def make_folder(self, person: Person, parent_id: str, name: str) -> Folder:
+    async def make_folder(
+        self, person: Person, parent_id: str, name: str, attributes: Attributes = NO_ATTRIBUTES
+    ) -> Folder:
         paths.check_name(name, "folder_name")
-        return await self._db.run(changes.make_folder, person, parent_id, name, self._limits)
+        return await self._db.run(changes.make_folder, person, parent_id, name, self._limits, _without_link(attributes))
 
     async def list(
         self, person: Person, folder_id: str, page_size: int, page_token: str, *, with_trash: bool, prefix: str = ""
@@ -75,6 +79,12 @@ class Files:
             paths.check_name(to.name, "new_name")
         return await self._db.run(changes.move, person, entry_id, to, self._limits)
 
+    async def set_attributes(
+        self, person: Person, entry_id: str, attributes: Attributes, expected_version: int | None
+    ) -> None:
+        """Change the time or mode of a file or folder. Raises: InvalidField, Missing, ReadOnlyShare, VersionMoved."""
+        await self._db.run(set_attributes, person, entry_id, _without_link(attributes), expected_version)
+
     async def copy(self, person: Person, entry_id: str, to: CopyTo) -> Copied:
         """Copy a file or folder. Raises: see `copying.copy`."""
         if to.name:
@@ -90,6 +100,12 @@ class Files:
 
     async def usage(self, person: Person) -> Usage:
         return await self._db.read(files.usage, person)
+
+
+def _without_link(attributes: Attributes) -> Attributes:
+    if attributes.link_target:
+        raise InvalidField(field="link_target", reason="can be set only by an upload")
+    return attributes
 
 
 def _read_place(page_token: str) -> tuple[str, str, str] | None:

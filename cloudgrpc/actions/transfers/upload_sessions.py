@@ -20,6 +20,7 @@ from cloudgrpc.actions.page_tokens import read_token, write_token
 from cloudgrpc.actions.transfers.contents import Contents
 from cloudgrpc.actions.transfers.downloads import Chunks
 from cloudgrpc.actions.transfers.intake import ChunkRange, Intake
+from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, Attributes
 from cloudgrpc.core.paging import check_page_size, how_many_fit
 from cloudgrpc.core.transfers.content import Content
 from cloudgrpc.errors import (
@@ -110,7 +111,12 @@ class UploadSessions:
         return found[:fitting], write_token(found[fitting - 1].upload_id) if len(found) > fitting else ""
 
     async def finish(
-        self, person: Person, upload_id: str, checksum: str, expected_version: int | None = None
+        self,
+        person: Person,
+        upload_id: str,
+        checksum: str,
+        expected_version: int | None = None,
+        attributes: Attributes = NO_ATTRIBUTES,
     ) -> Answer:
         """Make the upload the file's newest version. If an earlier call did so, return its result again.
 
@@ -122,13 +128,13 @@ class UploadSessions:
         known = self._contents.furthest(upload_id)
         is_fresh = known.position == 0
         try:
-            return await self._finish(person, upload_id, checksum, expected_version, known)
+            return await self._finish(person, upload_id, checksum, expected_version, known, attributes=attributes)
         except UploadBusy:
             self._contents.forget(upload_id)
             if is_fresh:
                 raise
         # The chunks changed after the digest in memory was computed, so read all of them back.
-        return await self._finish(person, upload_id, checksum, expected_version, Content())
+        return await self._finish(person, upload_id, checksum, expected_version, Content(), attributes=attributes)
 
     async def cancel(self, person: Person, upload_id: str) -> None:
         """Abandon an unfinished upload. Raises: Missing, UploadEnded."""
@@ -136,7 +142,14 @@ class UploadSessions:
         self._contents.forget(upload_id)
 
     async def _finish(
-        self, person: Person, upload_id: str, checksum: str, expected_version: int | None, content: Content
+        self,
+        person: Person,
+        upload_id: str,
+        checksum: str,
+        expected_version: int | None,
+        content: Content,
+        *,
+        attributes: Attributes,
     ) -> Answer:
         quorum = await self._quorum()
         session = await self._db.read(sessions.check_finishable, person, upload_id, quorum, expected_version)
@@ -152,8 +165,9 @@ class UploadSessions:
                 expected_version,
                 quorum=quorum,
                 keep=self._keep,
+                attributes=attributes,
             )
-        except UploadDiffers:
+        except (UploadDiffers, InvalidField):
             await self._db.run(uploads.abandon, upload_id)
             self._contents.forget(upload_id)
             raise

@@ -2,11 +2,16 @@
 
 from __future__ import annotations
 
+import re
 from typing import TYPE_CHECKING
 
+from cloudgrpc.core.files.attributes import TIME_RANGE_NS
 from cloudgrpc.errors import InvalidField
+from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
+    from collections.abc import Mapping
+
     from starlette.requests import Request
 
 MOST = (1 << 31) - 1
@@ -27,3 +32,17 @@ def to_number(text: str, name: str) -> int:
 
 def is_set(request: Request, name: str) -> bool:
     return request.query_params.get(name, "") not in {"", "0"}
+
+
+def attributes(values: Mapping[str, str]) -> pb.FileAttributes:
+    """Return the parameters `modified_ns`, `mode` and `link_target` of an upload. Raises: InvalidField."""
+    time, mode = values.get("modified_ns", ""), values.get("mode", "")
+    if time and not (re.fullmatch("-?[0-9]{1,19}", time) and int(time) in TIME_RANGE_NS):
+        raise InvalidField(field="modified_ns", reason="must be nanoseconds since 1970, in the years 1678 to 2261")
+    if not re.fullmatch("[0-7]{0,4}", mode):
+        raise InvalidField(field="mode", reason="must be octal, such as 644")
+    return pb.FileAttributes(
+        modified_ns=int(time) if time else None,
+        mode=int(mode, 8) if mode else None,
+        link_target=values.get("link_target", ""),
+    )

@@ -130,6 +130,7 @@ class TusUploads:
             file_size=_bytes(request, "Upload-Length"),
             mime_type=about.get("mime") or about.get("filetype", ""),  # most clients call it filetype
             expected_version=expected_version,
+            attributes=parameters.attributes(about),
         )
         fingerprint = valid_fingerprint(about.get("fingerprint", ""))
         session = await self._sessions.begin(upload_stream.wish(caller, metadata), fingerprint, is_resumed=True)

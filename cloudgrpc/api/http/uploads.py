@@ -49,6 +49,7 @@ class FileUpload:
             mime_type=request.headers.get("content-type", ""),
             request_id=request.query_params.get("request_id", ""),
             expected_version=parameters.number(request, "expected_version"),
+            attributes=parameters.attributes(request.query_params),
         )
         answer = await self._uploads.upload(upload_stream.wish(caller, metadata), RequestBody(request).read)
         return JSONResponse(

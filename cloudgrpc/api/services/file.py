@@ -116,7 +116,10 @@ class FileService(FileServiceServicer):
     async def CreateFolder(self, request: pb.CreateFolderRequest, _context: Context) -> pb.CreateFolderResponse:
         caller = await self._accounts.caller(request.session_token)
         folder = await self._files.make_folder(
-            caller, serializers.folder_id(request.parent_folder_id), request.folder_name
+            caller,
+            serializers.folder_id(request.parent_folder_id),
+            request.folder_name,
+            serializers.attributes(request),
         )
         return pb.CreateFolderResponse(success=True, message=f"{folder.name} was created.", folder_id=folder.folder_id)
 
@@ -146,6 +149,12 @@ class FileService(FileServiceServicer):
         to = Move(None, request.new_name, serializers.expected_version(request))
         path = await self._files.move(caller, serializers.file_id(request.file_id), to)
         return pb.RenameFileResponse(success=True, message=f"Renamed to {path}.")
+
+    async def SetAttributes(self, request: pb.SetAttributesRequest, _context: Context) -> pb.SetAttributesResponse:
+        caller = await self._accounts.caller(request.session_token)
+        entry_id, attributes = serializers.file_id(request.file_id), serializers.attributes(request)
+        await self._files.set_attributes(caller, entry_id, attributes, serializers.expected_version(request))
+        return pb.SetAttributesResponse(success=True, message="The attributes are stored.")
 
     async def CopyFile(self, request: pb.CopyFileRequest, _context: Context) -> pb.CopyFileResponse:
         caller = await self._accounts.caller(request.session_token)

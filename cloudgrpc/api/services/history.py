@@ -101,6 +101,7 @@ def _version_entry(content: Content) -> pb.VersionEntry:
         created_at=rfc3339(content.created_at),
         made_by_email=content.made_by,
         is_newest=content.is_newest,
+        attributes=serializers.file_attributes(content.attributes),
     )
 
 

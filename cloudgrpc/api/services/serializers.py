@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING, Any
 
+from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, Attributes
 from cloudgrpc.core.units import rfc3339
 from cloudgrpc.errors import Missing, ShareUnknown
 from cloudgrpc.meta.files.files import File, Folder
@@ -44,6 +45,22 @@ def expected_version(request: Any) -> int | None:
     return request.expected_version if request.HasField("expected_version") else None
 
 
+def attributes(request: Any) -> Attributes:
+    """Return the attributes that the client sent. Raises: InvalidField."""
+    sent = request.attributes
+    return Attributes(
+        sent.modified_ns if sent.HasField("modified_ns") else None,
+        sent.mode if sent.HasField("mode") else None,
+        sent.link_target,
+    ).check()
+
+
+def file_attributes(kept: Attributes) -> pb.FileAttributes | None:
+    if kept == NO_ATTRIBUTES:
+        return None
+    return pb.FileAttributes(modified_ns=kept.modified_ns, mode=kept.mode, link_target=kept.link_target)
+
+
 def file_entry(file: File) -> pb.FileEntry:
     return pb.FileEntry(
         file_id=file.file_id,
@@ -57,6 +74,7 @@ def file_entry(file: File) -> pb.FileEntry:
         version=file.version,
         checksum=file.digest,
         parent_folder_id=file.parent_id,
+        attributes=file_attributes(file.attributes),
     )
 
 
@@ -70,6 +88,7 @@ def folder_entry(folder: Folder) -> pb.FolderEntry:
         modified_at=rfc3339(folder.modified_at),
         is_shared=folder.is_shared,
         parent_folder_id=folder.parent_id,
+        attributes=file_attributes(folder.attributes),
     )
 
 
@@ -89,6 +108,7 @@ def info(file: File, offset: int, length: int) -> pb.FileInfo:
         version=file.version,
         offset=offset,
         length=length,
+        attributes=file_attributes(file.attributes),
     )
 
 

@@ -60,7 +60,8 @@ class UploadService(UploadServiceServicer):
     async def FinishUpload(self, request: pb.FinishUploadRequest, _context: Context) -> pb.FinishUploadResponse:
         caller = await self._accounts.caller(request.session_token)
         upload_id, checksum = valid_upload_id(request.upload_id), _checksum(request.checksum)
-        answer = await self._sessions.finish(caller, upload_id, checksum, serializers.expected_version(request))
+        expected_version, attributes = serializers.expected_version(request), serializers.attributes(request)
+        answer = await self._sessions.finish(caller, upload_id, checksum, expected_version, attributes)
         return pb.FinishUploadResponse(
             success=True,
             message="The file is stored.",

@@ -95,6 +95,8 @@ def wish(caller: Caller, metadata: pb.FileMetadata) -> UploadRequest:
         raise InvalidField(field="request_id", reason=f"must be at most {REQUEST_ID_BYTES} bytes, without NUL")
     if len(metadata.mime_type.encode()) > MIME_BYTES or not metadata.mime_type.isprintable():
         raise InvalidField(field="mime_type", reason=f"must be at most {MIME_BYTES} printable bytes")
+    attributes = serializers.attributes(metadata)
+    attributes.check_content(metadata.file_size)
     return UploadRequest(
         person=caller,
         parent_id=serializers.folder_id(metadata.parent_folder_id),
@@ -103,4 +105,5 @@ def wish(caller: Caller, metadata: pb.FileMetadata) -> UploadRequest:
         mime_type=metadata.mime_type or DEFAULT_MIME,
         request_id=metadata.request_id,
         expected_version=serializers.expected_version(metadata),
+        attributes=attributes,
     )

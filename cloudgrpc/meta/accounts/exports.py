@@ -67,6 +67,8 @@ def entries(person: Person, after: After, limit: int) -> Page:
             "version_id": entry.version_id,
             "created_at": rfc3339(entry.created_at),
             "modified_at": rfc3339(entry.modified_at),
+            "modified_ns": entry.modified_ns,
+            "mode": entry.mode,
             "trashed_at": rfc3339(entry.trashed_at),
             "trashed_from_id": entry.trashed_from_id,
             "trashed_from": entry.trashed_path,
@@ -98,6 +100,9 @@ def versions(person: Person, after: After, limit: int) -> Page:
             "checksum": sealing.listed_digest(owners_key, version.wrapped_key, version.digest),
             "created_at": rfc3339(version.created_at),
             "made_by": version.made_by,
+            "modified_ns": version.modified_ns,
+            "mode": version.mode,
+            "link_target": version.link_target,
         }
         for version in found
         if not ancestry.is_purged(version.entry_id)

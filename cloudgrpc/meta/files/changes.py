@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.core.files import paths
+from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, Attributes
 from cloudgrpc.errors import FolderCycle, FolderNotEmpty, Missing, NameTaken, OtherDrive, VersionMoved
 from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.db import now
@@ -45,7 +46,9 @@ class Removal:
 ANY = Removal()
 
 
-def make_folder(person: Person, parent_id: str, name: str, limits: Limits) -> Folder:
+def make_folder(
+    person: Person, parent_id: str, name: str, limits: Limits, attributes: Attributes = NO_ATTRIBUTES
+) -> Folder:
     """Create a folder. Raises: Missing (the parent), ReadOnlyShare, NameTaken, TooDeep, PathTooLong."""
     parent = reach_to_change(person, parent_id, "Folder").check_writable()
     if not parent.is_folder:
@@ -62,6 +65,8 @@ def make_folder(person: Person, parent_id: str, name: str, limits: Limits) -> Fo
         name_key=paths.name_key(name),
         created_at=moment,
         modified_at=moment,
+        modified_ns=attributes.modified_ns,
+        mode=attributes.mode,
     )
     record(
         "folder.made",

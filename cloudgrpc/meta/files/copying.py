@@ -215,7 +215,7 @@ def _twins(source_id: str, top_id: str, descendants: Sequence[_Descendant], rewr
 
 def _make_top(source: Reached, target: Reached, name: str) -> str:
     """Create the row of the copied file, or of the top folder, still without contents. Return its ID."""
-    moment = now()
+    moment, original = now(), Entry.get_by_id(source.entry_id)
     entry = Entry.create(
         entry_id=new_id(),
         account=target.owner_id,
@@ -225,6 +225,8 @@ def _make_top(source: Reached, target: Reached, name: str) -> str:
         name_key=paths.name_key(name),
         created_at=moment,
         modified_at=moment,
+        modified_ns=original.modified_ns,
+        mode=original.mode,
     )
     return str(entry.entry_id)
 
@@ -255,6 +257,8 @@ def _entries() -> Any:
         twin.c.version_id,
         blank("now"),
         blank("now"),
+        Entry.modified_ns,
+        Entry.mode,
     )
     return Entry.insert_from(
         copies.join(twin, on=(twin.c.like_id == Entry.entry_id)).with_cte(twin),
@@ -268,6 +272,8 @@ def _entries() -> Any:
             Entry.version_id,
             Entry.created_at,
             Entry.modified_at,
+            Entry.modified_ns,
+            Entry.mode,
         ],
     )
 
@@ -284,6 +290,9 @@ def _versions() -> Any:
         blank("now"),
         blank("made_by"),
         twin.c.wrapped_key,
+        Version.modified_ns,
+        Version.mode,
+        Version.link_target,
     )
     return Version.insert_from(
         copies.join(twin, on=(twin.c.like_version_id == Version.version_id)).with_cte(twin),
@@ -297,6 +306,9 @@ def _versions() -> Any:
             Version.created_at,
             Version.made_by,
             Version.wrapped_key,
+            Version.modified_ns,
+            Version.mode,
+            Version.link_target,
         ],
     )
 

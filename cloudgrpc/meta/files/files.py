@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 from peewee import JOIN, Case, fn
 
 from cloudgrpc.core.files import paths
+from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, Attributes
 from cloudgrpc.errors import Missing, VersionUnknown
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.encryption import sealing
@@ -27,6 +28,7 @@ if TYPE_CHECKING:
 
 
 KINDS = ("folder", "file")  # lists show all folders first
+MODIFIED_NS = fn.COALESCE(Version.modified_ns, Entry.modified_ns)  # of a file or a folder
 
 
 @dataclass(frozen=True)
@@ -47,6 +49,7 @@ class File:
     version_id: str
     chunk_count: int = 0
     seal: Seal | None = field(default=None, repr=False, compare=False)  # None if not encrypted or not needed
+    attributes: Attributes = NO_ATTRIBUTES
 
 
 @dataclass(frozen=True)
@@ -59,6 +62,7 @@ class Folder:
     file_count: int = 0
     is_trashed: bool = False
     is_shared: bool = False
+    attributes: Attributes = NO_ATTRIBUTES
 
 
 @dataclass(frozen=True)
@@ -198,7 +202,8 @@ def page(
 def stamp(person: Person, folder_id: str) -> str:
     """Return a digest of a folder's path, permission and entries. Raises: Missing."""
     folder = tree.reach_folder(person, folder_id)
-    entries = Entry.select(Entry.entry_id, Entry.name, Entry.version_id).where(Entry.parent == folder.entry_id)
+    entries = Entry.select(Entry.entry_id, Entry.name, Entry.version_id, MODIFIED_NS)
+    entries = entries.join(Version, JOIN.LEFT_OUTER, on=_IS_NEWEST).where(Entry.parent == folder.entry_id)
     return hashlib.sha256(repr((folder.path, folder.permission, sorted(rows(entries)))).encode()).hexdigest()[:32]
 
 
@@ -353,6 +358,9 @@ def _files(version: peewee.Expression, join: str = JOIN.INNER) -> Any:
             Version.size_bytes,
             Version.mime_type,
             Version.digest,
+            MODIFIED_NS.alias("modified_ns"),
+            fn.COALESCE(Version.mode, Entry.mode).alias("mode"),
+            Version.link_target,
             Version.wrapped_key,
             sealing.owners_key(Entry.account).alias("owners_key"),
         )
@@ -386,6 +394,7 @@ def _file_to_list(row: dict[str, Any], shared: set[str], *, is_top: bool = False
         version_id=row["version_id"],
         chunk_count=chunk_count,
         seal=None,
+        attributes=Attributes(row["modified_ns"], row["mode"], row["link_target"]),
     )
 
 
@@ -397,6 +406,7 @@ def _folder(row: dict[str, Any], counts: dict[str, int], shared: set[str], *, is
         created_at=row["created_at"],
         modified_at=row["modified_at"],
         file_count=counts.get(row["entry_id"], 0),
+        attributes=Attributes(row["modified_ns"], row["mode"]),
         is_trashed=row["trashed_at"] is not None,
         is_shared=row["entry_id"] in shared,
     )

@@ -115,7 +115,7 @@ def _condition(wanted: SearchFilter) -> Any:
     if wanted.larger_than is not None:
         condition &= Version.size_bytes > wanted.larger_than
     if wanted.newer_than is not None:
-        condition &= Entry.modified_at > wanted.newer_than
+        condition &= fn.COALESCE(files.MODIFIED_NS / 1000, Entry.modified_at) > wanted.newer_than
     return condition
 
 

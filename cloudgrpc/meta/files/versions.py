@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from peewee import fn
 
+from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, Attributes
 from cloudgrpc.errors import Missing, VersionNewest, VersionUnknown
 from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.db import now, rows
@@ -34,6 +35,7 @@ class Content:
     created_at: int
     made_by: str  # e-mail address; "" for old versions, for which it was not recorded
     is_newest: bool
+    attributes: Attributes = NO_ATTRIBUTES
 
 
 _NEWEST_NUMBER = Prepared(
@@ -81,6 +83,7 @@ def page(person: Person, file_id: str, before: int | None, limit: int) -> tuple[
             created_at=one.created_at,
             made_by=one.made_by,
             is_newest=one.version_id == file.version_id,
+            attributes=_attributes(one),
         )
         for one in found[:limit]
     ]
@@ -154,6 +157,9 @@ def add(file_id: str, like_id: str, made_by: str, wrapped_key: str) -> int:
         size_bytes=source.size_bytes,
         digest=source.digest,
         mime_type=source.mime_type,
+        modified_ns=source.modified_ns,
+        mode=source.mode,
+        link_target=source.link_target,
         created_at=moment,
         made_by=made_by,
         wrapped_key=wrapped_key,
@@ -267,14 +273,18 @@ def _reach_to_change(person: Person, file_id: str) -> Reached:
 
 
 def _has_same_content(one: Version, other: Version, owners_key: str) -> bool:
-    """Return whether two versions of the same owner have equal contents.
+    """Return whether two versions of the same owner have equal contents and attributes.
 
     The digests are decrypted first, because encrypted digests of equal contents differ.
     """
-    if one.mime_type != other.mime_type:
+    if one.mime_type != other.mime_type or _attributes(one) != _attributes(other):
         return False
     first, second = (sealing.listed_digest(owners_key, version.wrapped_key, version.digest) for version in (one, other))
     return first == second != ""  # a version with a damaged key equals no other, so that a good one can replace it
+
+
+def _attributes(version: Version) -> Attributes:
+    return Attributes(version.modified_ns, version.mode, version.link_target)
 
 
 def _version(file: Reached, number: int) -> Version:

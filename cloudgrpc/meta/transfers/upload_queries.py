@@ -54,6 +54,9 @@ OPEN = Prepared(
         is_resumable=blank("is_resumable"),
         fingerprint=blank("fingerprint"),
         credit_bytes=blank("credit_bytes"),
+        modified_ns=blank("modified_ns"),
+        mode=blank("mode"),
+        link_target=blank("link_target"),
         entry_id=blank("entry_id"),
         wrapped_key=blank("wrapped_key"),
     )
@@ -102,6 +105,9 @@ TO_COMMIT = Prepared(
             Upload.size_bytes,
             Upload.expected_version,
             Upload.credit_bytes,
+            Upload.modified_ns,
+            Upload.mode,
+            Upload.link_target,
             Upload.wrapped_key,
             owners_key(Upload.account),
             Account.account_id,
@@ -147,6 +153,13 @@ NEW_FILE = Prepared(
 NEXT_NUMBER = Prepared(
     lambda: Version.select(fn.COALESCE(fn.MAX(Version.number), 0) + 1).where(Version.entry == blank("entry_id"))
 )
+NEWEST_MODE = Prepared(
+    lambda: (
+        Version.select(Version.mode, Version.link_target)
+        .join(Entry, on=(Entry.version_id == Version.version_id))
+        .where(Entry.entry_id == blank("entry_id"))
+    )
+)
 NEWEST = Prepared(
     lambda: Entry.update(version_id=blank("version_id"), modified_at=blank("now")).where(
         Entry.entry_id == blank("entry_id")
@@ -162,6 +175,9 @@ NEW_VERSION = Prepared(
         mime_type=blank("mime_type"),
         created_at=blank("now"),
         made_by=blank("made_by"),
+        modified_ns=blank("modified_ns"),
+        mode=blank("mode"),
+        link_target=blank("link_target"),
         wrapped_key=blank("wrapped_key"),
     )
 )

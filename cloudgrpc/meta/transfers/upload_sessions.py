@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 from peewee import SQL, fn
 
+from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, Attributes
 from cloudgrpc.core.transfers.chunking import chunk_count
 from cloudgrpc.errors import RequestIdReused, UploadBusy, UploadDiffers, UploadEnded, UploadUnfinished, UploadUnknown
 from cloudgrpc.meta.db import locked, now
@@ -89,6 +90,7 @@ def begin(
             return find(request.person, earlier.upload_id, quorum)
         uploads.abandon(earlier.upload_id)
     if is_resumed and fingerprint and (same := _find_same(request, fingerprint)):
+        _set_attributes(same, request.attributes)
         return find(request.person, same, quorum)
     uploads.make(upload_id, request, lease_us, limits, is_resumable=True, fingerprint=fingerprint)
     return find(request.person, upload_id, quorum)
@@ -158,12 +160,13 @@ def finish(
     *,
     quorum: int,
     keep: int,
+    attributes: Attributes = NO_ATTRIBUTES,
 ) -> Answer:
     """Make the upload the file's newest version if its chunks are those of `content`.
 
     If the upload was already finished, return the first reply again. `checksum` is the client's digest of the content,
     or "". `expected_version` replaces the value from the beginning of the upload, unless it is None. `keep` is the
-    number of versions that the file may have.
+    number of versions that the file may have. A time or mode in `attributes` replaces that from the beginning.
 
     Raises: the same errors as `check_finishable`, UploadBusy if the chunks have changed since `content` was read,
     UploadDiffers if `checksum` is wrong, UploadEnded.
@@ -175,6 +178,7 @@ def finish(
         _check_target(person, session, expected_version)
         if not content.is_of(chunk_id for (chunk_id,) in _IDS.all(upload_id=upload_id)):
             raise UploadBusy
+        _set_attributes(upload_id, attributes)
     digest = session.answer.digest if session.answer else content.digest
     if checksum not in {"", digest}:
         raise UploadDiffers(name=session.name)
@@ -188,6 +192,12 @@ def cancel(person: Person, upload_id: str) -> None:
     if session.answer is not None:
         raise UploadEnded
     uploads.abandon(upload_id)
+
+
+def _set_attributes(upload_id: str, attributes: Attributes) -> None:
+    columns = {"modified_ns": attributes.modified_ns, "mode": attributes.mode}
+    if given := {column: value for column, value in columns.items() if value is not None}:
+        Upload.update(**given).where(Upload.upload_id == upload_id).execute()
 
 
 def _find_same(request: UploadRequest, fingerprint: str) -> str | None:

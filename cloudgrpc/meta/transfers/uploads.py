@@ -13,6 +13,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.core.files import paths
+from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, Attributes
 from cloudgrpc.errors import Missing, RequestIdReused, UploadEnded
 from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.accounts.accounts import check_enabled
@@ -45,6 +46,7 @@ class UploadRequest:
     mime_type: str
     request_id: str  # "" for none
     expected_version: int | None = None  # required newest version, now and at the commit; 0: no file may exist
+    attributes: Attributes = NO_ATTRIBUTES
 
 
 @dataclass(frozen=True)
@@ -84,6 +86,9 @@ class _OpenUpload:
     size_bytes: int
     expected_version: int | None
     credit_bytes: int
+    modified_ns: int | None
+    mode: int | None
+    link_target: str
     wrapped_key: str
     owners_key: str
     account_id: str  # of the person who uploads, like the next two fields
@@ -216,6 +221,9 @@ def make(
         is_resumable=is_resumable,
         fingerprint=fingerprint,
         credit_bytes=credit,
+        modified_ns=request.attributes.modified_ns,
+        mode=request.attributes.mode,
+        link_target=request.attributes.link_target,
         entry_id=target.existing_id if credit else None,
         wrapped_key=wrapped_key,
     )
@@ -264,7 +272,7 @@ def commit(
     beginning of the upload, unless it is None.
 
     Raises: UploadEnded (the lease expired, another attempt replaced the upload, or its folder was deleted),
-    ReadOnlyShare, NameTaken (a folder took the name), VersionMoved, AccountDisabled, QuotaExceeded.
+    ReadOnlyShare, NameTaken (a folder took the name), VersionMoved, AccountDisabled, QuotaExceeded, InvalidField.
     """
     lock_drive(upload_id)
     return commit_locked(upload_id, stored, digest, quorum, keep, expected_version=expected_version)
@@ -288,6 +296,7 @@ def commit_locked(
     *columns, disabled_at, disabled_reason = row
     check_enabled(disabled_at, disabled_reason)
     upload = _OpenUpload(*columns)
+    Attributes(link_target=upload.link_target).check_content(upload.size_bytes, digest)
     _write_receipts(upload_id, stored)
     try:
         target = find_target(upload, upload.parent_id, upload.name, reaching)
@@ -422,9 +431,17 @@ def _check_complete(upload_id: str, size_bytes: int, quorum: int) -> tuple[int, 
     return int(count), int(receipts)
 
 
+def _mode(upload: _OpenUpload, target: Target) -> int | None:
+    """Return the new version's mode. A private file stays private when a client without modes replaces it."""
+    if upload.mode is not None or upload.link_target or target.existing_id is None:
+        return upload.mode
+    mode, link_target = queries.NEWEST_MODE.one(entry_id=target.existing_id)
+    return None if link_target else mode
+
+
 def _add_version(upload: _OpenUpload, target: Target, digest: str, moment: int) -> tuple[str, int, int]:
     """Add the uploaded version. Return the file's ID, the version's number, and the number of copies of its chunks."""
-    version_id = new_id()
+    version_id, mode = new_id(), _mode(upload, target)
     if target.existing_id is None:
         entry_id, number = new_id(), 1
         queries.NEW_FILE.run(
@@ -449,6 +466,9 @@ def _add_version(upload: _OpenUpload, target: Target, digest: str, moment: int) 
         mime_type=upload.mime_type,
         now=moment,
         made_by=upload.email,
+        modified_ns=upload.modified_ns,
+        mode=mode,
+        link_target=upload.link_target,
         wrapped_key=upload.wrapped_key,
     )
     queries.ADOPT_CHUNKS.run(upload_id=upload.upload_id, now=moment, unreferenced_at=None)

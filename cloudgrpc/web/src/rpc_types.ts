@@ -149,6 +149,13 @@ export interface FileEntry {
   version?: number;
   checksum?: string;
   parentFolderId?: string;
+  attributes?: FileAttributes;
+}
+
+export interface FileAttributes {
+  modifiedNs?: string;
+  mode?: number;
+  linkTarget?: string;
 }
 
 export interface FolderEntry {
@@ -160,6 +167,7 @@ export interface FolderEntry {
   modifiedAt?: string;
   isShared?: boolean;
   parentFolderId?: string;
+  attributes?: FileAttributes;
 }
 
 export interface DeleteFileRequest {
@@ -187,6 +195,7 @@ export interface FileMetadataResponse {
 export interface CreateFolderRequest {
   folderName?: string;
   parentFolderId?: string;
+  attributes?: FileAttributes;
 }
 
 export interface CreateFolderResponse {
@@ -336,6 +345,7 @@ export interface FileMetadata {
   parentFolderId?: string;
   requestId?: string;
   expectedVersion?: number;
+  attributes?: FileAttributes;
 }
 
 export interface UploadFilesResponse {
@@ -351,6 +361,17 @@ export interface UploadOutcome {
   chunksStored?: number;
   checksum?: string;
   version?: number;
+}
+
+export interface SetAttributesRequest {
+  fileId?: string;
+  attributes?: FileAttributes;
+  expectedVersion?: number;
+}
+
+export interface SetAttributesResponse {
+  success?: boolean;
+  message?: string;
 }
 
 export interface ListTrashRequest {
@@ -416,6 +437,7 @@ export interface VersionEntry {
   createdAt?: string;
   madeByEmail?: string;
   isNewest?: boolean;
+  attributes?: FileAttributes;
 }
 
 export interface RestoreVersionRequest {
@@ -680,6 +702,7 @@ export interface FinishUploadRequest {
   uploadId?: string;
   checksum?: string;
   expectedVersion?: number;
+  attributes?: FileAttributes;
 }
 
 export interface FinishUploadResponse {
@@ -725,6 +748,7 @@ export interface Requests {
   "FileService/DeleteFolder": DeleteFolderRequest;
   "FileService/SearchFiles": SearchFilesRequest;
   "FileService/UploadFiles": UploadFilesRequest;
+  "FileService/SetAttributes": SetAttributesRequest;
   "HistoryService/ListTrash": ListTrashRequest;
   "HistoryService/RestoreFile": RestoreFileRequest;
   "HistoryService/EmptyTrash": EmptyTrashRequest;
@@ -774,6 +798,7 @@ export interface Answers {
   "FileService/DeleteFolder": DeleteFolderResponse;
   "FileService/SearchFiles": SearchFilesResponse;
   "FileService/UploadFiles": UploadFilesResponse;
+  "FileService/SetAttributes": SetAttributesResponse;
   "HistoryService/ListTrash": ListTrashResponse;
   "HistoryService/RestoreFile": RestoreFileResponse;
   "HistoryService/EmptyTrash": EmptyTrashResponse;

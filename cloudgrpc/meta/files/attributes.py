@@ -1,0 +1,35 @@
+"""Change the time and mode of a folder, or of a file's newest version."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from cloudgrpc.core.files.attributes import Attributes
+from cloudgrpc.meta.files.changes import check_version, reach_to_change, record
+from cloudgrpc.meta.models import Entry, Version
+
+if TYPE_CHECKING:
+    from cloudgrpc.meta.files.tree import Person
+
+
+def set_attributes(person: Person, entry_id: str, wanted: Attributes, expected_version: int | None) -> None:
+    """Store the given time and mode without adding a version. Raises: Missing, ReadOnlyShare, VersionMoved."""
+    entry = reach_to_change(person, entry_id).check_writable()
+    check_version(entry.version_id, entry.name, expected_version)
+    row = Entry.get_by_id(entry.entry_id) if entry.is_folder else Version.get_by_id(entry.version_id)
+    before = Attributes(row.modified_ns, row.mode)
+    after = wanted.over(before)
+    if after == before:
+        return
+    row.modified_ns, row.mode = after.modified_ns, after.mode
+    row.save(only=row.dirty_fields)
+    if entry.is_folder and after.mode == before.mode:
+        return  # the time of a folder follows its contents, which have their own events
+    record(
+        "entry.changed",
+        f"the time or mode of {entry.owner_path} was changed",
+        person,
+        entry.owner_id,
+        seen=f"the time or mode of {entry.seen_path} was changed",
+        entry_id=entry.entry_id,
+    )
