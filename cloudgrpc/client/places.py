@@ -137,7 +137,7 @@ class Places:
     def expand(self, words: Sequence[str]) -> list[RemotePlace]:
         """Return everything that the words name, without duplicates. Any part of a path may have wildcards.
 
-        If something exists at exactly the path that was typed, wildcards included, only that is returned for the word.
+        A part is a pattern only if nothing has exactly that name, wildcards included.
         Raises: Missing, also if a pattern matches nothing; InvalidField.
         """
         found = {place.path: place for word in words for place in self._expand(word)}
@@ -236,20 +236,23 @@ class Places:
     def _expand(self, word: str) -> list[RemotePlace]:
         _check_word(word)
         address = self.address(word)
-        if ID.fullmatch(word) or not any(map(is_pattern, address.names)):
+        # The names of the current folder are never patterns, even if it no longer exists.
+        typed = set(word.removeprefix(SHARED).split("/"))
+        patterns = [index for index, name in enumerate(address.names) if name in typed and is_pattern(name)]
+        if not patterns:
             return [self.find(word)]
         try:
             return [self.at(address)]
         except (Missing, InvalidField):
             # Nothing has exactly this name, or the pattern is not a valid name.
-            found = self._matching(address)
+            found = self._matching(address, patterns[0])
         if not found:
             raise Missing.told(f"Nothing matches {word}.")
         return found
 
-    def _matching(self, address: Address) -> list[RemotePlace]:
+    def _matching(self, address: Address, first: int) -> list[RemotePlace]:
+        """Return what matches an address. `first`: the index of its first name that may be a pattern."""
         names = list(address.names)
-        first = next(index for index, name in enumerate(names) if is_pattern(name))
         try:
             found = [self.at(Address(tuple(names[:first]), address.is_shared))]
         except Missing:
@@ -259,16 +262,13 @@ class Places:
         return found
 
     def _match_in(self, folder: RemotePlace, name: str) -> list[RemotePlace]:
-        """Return what a folder contains under a name, which may be a pattern."""
-        if is_pattern(name):
-            fits = matcher(name)
-            found = [place for place in self.children(folder, literal_start(name)) if fits(place.name)]
-            if found:
-                return found
-        try:
+        """Return what a folder contains under exactly this name, or else what matches it as a pattern."""
+        with suppress(Missing, InvalidField):
             return [self.at(address_of(folder.path).child(name))]
-        except (Missing, InvalidField):
+        if not is_pattern(name):
             return []
+        fits = matcher(name)
+        return [place for place in self.children(folder, literal_start(name)) if fits(place.name)]
 
     def _shared_list(self, address: Address) -> RemotePlace:
         """Return the place of `shared:` or `shared:OWNER`. Raises: Missing if that person shares nothing with me."""

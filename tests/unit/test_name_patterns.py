@@ -34,7 +34,8 @@ def test_a_pattern_means_what_the_shell_means_by_it_and_anything_else_a_part_of_
     if WILD.isdisjoint(pattern):
         assert matches(pattern, name) == (pattern.lower() in name.lower())
     else:
-        assert matches(pattern, name) == fnmatch.fnmatchcase(name.lower(), pattern.lower())
+        is_exact = name.lower() == pattern.lower()
+        assert matches(pattern, name) == (is_exact or fnmatch.fnmatchcase(name.lower(), pattern.lower()))
 
 
 def test_a_pattern_takes_no_more_time_the_more_stars_it_has() -> None:

@@ -27,6 +27,8 @@ def name_matcher(pattern: str, field: str) -> Callable[[str], bool]:
     wanted = _alike(pattern)
     if WILD.isdisjoint(wanted):
         return lambda name: wanted in _alike(name)
+    if "[" in wanted:  # brackets are usual in names, as in "Photos [2024]"
+        return lambda name: wanted == _alike(name) or fnmatch.fnmatchcase(_alike(name), wanted)
     return lambda name: fnmatch.fnmatchcase(_alike(name), wanted)
 
 
