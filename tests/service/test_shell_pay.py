@@ -149,6 +149,29 @@ def test_what_is_refused_or_declined_adds_nothing_and_fails(alice: Person) -> No
     assert [payment["status"] for payment in history(alice)] == ["failed", "failed"]
 
 
+def test_another_phone_replaces_an_open_payment_only_after_a_question(alice: Person) -> None:
+    buy(alice, "basic", NEVER, "--no-wait")
+    assert "pay cancel --payment-id" in buy(alice, "basic", AT_ONCE, "--no-wait")
+    assert len(history(alice)) == 1
+    terminal = alice.terminal("pay", "buy", "--tier", "basic", "--phone", AT_ONCE)
+    answer(terminal, "Cancel it and pay with another number?", "y")
+    answer(terminal, "Continue?", "y")
+    assert terminal.left() == Exit.OK
+    assert [payment["status"] for payment in history(alice)] == ["completed", "cancelled"]
+
+
+def test_a_payment_that_completes_during_that_question_is_the_only_one(alice: Person, campay: SandboxServer) -> None:
+    buy(alice, "basic", NEVER, "--no-wait")
+    terminal = alice.terminal("pay", "buy", "--tier", "basic", "--phone", AT_ONCE)
+    assert terminal.expect(["Cancel it", "already started"]) == 0
+    campay.sandbox.settle(str(history(alice)[0]["transaction_ref"]), "SUCCESSFUL")
+    alice.cluster.wait(lambda: "completed" in alice.here("pay", "status", "--json").partition('"message"')[0])
+    terminal.sendline("y")
+    terminal.expect_exact("Paid.")
+    assert terminal.left() == Exit.OK
+    assert len(history(alice)) == 1
+
+
 def test_what_nobody_confirms_stays_open_is_never_charged_twice_and_can_be_given_up(
     alice: Person, campay: SandboxServer
 ) -> None:

@@ -7,9 +7,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.console import render
+from cloudgrpc.console import render, terminal
 from cloudgrpc.core.payments.payment_states import OPEN, State
+from cloudgrpc.core.payments.phone import masked, normalised
 from cloudgrpc.core.units import format_size
+from cloudgrpc.errors import PaymentEnded
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.shell.files import storage_bar
 from cloudgrpc.shell.payments import offers, receipt
@@ -59,6 +61,8 @@ class Purchase:
         buying = Buying(self._session, self._user)
         tier = buying.choose(offer, options)
         known = self._under_way(tier.open_payment_id)
+        if known and _may_replace(known, options):
+            known = self._offer_cancel(known)
         if known:
             self._tell_repeat(known)
             return known
@@ -66,6 +70,20 @@ class Purchase:
         if reply.is_repeat:
             self._tell_repeat(reply.payment)
         return reply.payment
+
+    def _offer_cancel(self, payment: pb.PaymentRecord) -> pb.PaymentRecord | None:
+        """Offer to cancel an open payment. Return None if a new one may start, or else the payment to continue."""
+        self._user.tell(f"Payment {short(payment)} for {payment.tier_name} is still open on {payment.phone_number}.")
+        self._user.tell("If you have confirmed it there, keep it: you would pay and get the storage twice.")
+        if not terminal.confirm("Cancel it and pay with another number?"):
+            return payment
+        try:
+            self._payments.cancel(payment.payment_id)
+        except PaymentEnded:  # while the user thought about it
+            ended = self._payments.check(payment.payment_id).payment
+            return None if ended.status == State.FAILED else ended
+        self._user.tell(f"Payment {short(payment)} is cancelled. Do not confirm it on your phone.")
+        return None
 
     def _under_way(self, payment_id: str) -> pb.PaymentRecord | None:
         """Return the payment if it has not ended. Return None if it has, and for the ID ""."""
@@ -75,6 +93,11 @@ class Purchase:
     def _tell_repeat(self, payment: pb.PaymentRecord) -> None:
         words = f"Payment {short(payment)} for {payment.tier_name} was already started. You are not charged again."
         self._user.tell(words)
+        if payment.status in OPEN:
+            self._user.tell(
+                f"It waits for {payment.phone_number}. To use another number, first run:"
+                f" pay cancel --payment-id {short(payment)}"
+            )
 
     def _show_paid(self, payment: pb.PaymentRecord) -> None:
         print(f"\nPaid. {format_size(payment.storage_added)} of storage was added.\n")
@@ -84,3 +107,10 @@ class Purchase:
         info = self._session.call(storage.GetStorageInfo, pb.StorageInfoRequest(session_token=token))
         usage = self._session.call(storage.GetStorageUsage, pb.StorageUsageRequest(session_token=token))
         storage_bar.show_bar(info, usage)
+
+
+def _may_replace(payment: pb.PaymentRecord, options: PurchaseOptions) -> bool:
+    """Return whether to ask about cancelling an open payment. --yes agrees to one charge, never to a second."""
+    if options.is_sure or not terminal.can_ask():
+        return False
+    return options.phone is None or masked(normalised(options.phone)) != payment.phone_number
