@@ -307,6 +307,23 @@ def test_a_check_is_clean_until_a_copy_goes_and_its_exit_code_says_so(site: Clus
         path.write_bytes(content)
 
 
+def test_a_check_counts_unused_files_and_lists_them_on_request(site: Cluster, alice: User) -> None:
+    (chunk,) = site.chunks_of(alice.upload("known.bin", b"x").file_id)
+    known = site.chunk_files(site.holders(chunk)[0])[chunk]
+    unused = [known.with_name(f"{chunk[:-8]}{number:08x}") for number in range(30)]
+    for path in unused:
+        path.write_bytes(known.read_bytes())
+    try:
+        told = admin(site, "check")
+        assert "no row names" not in told
+        assert "after the grace period: 30" in told
+        assert admin(site, "check", "--verbose").count("no row names") == 30
+        assert len(admin_json(site, "check")["findings"]) == 30
+    finally:
+        for path in unused:
+            path.unlink()
+
+
 def test_metadata_that_contradicts_itself_is_told_of(site: Cluster, alice: User) -> None:
     site.change(f"UPDATE account SET used_bytes = used_bytes + 1 WHERE email = '{alice.email}'")
     found = admin_json(site, "check", exit_code=Exit.FAILED)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+from collections import Counter
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -21,6 +22,8 @@ if TYPE_CHECKING:
 
 CHECK, BACKUP, RESTORE, RECONCILE = "check", "backup", "restore", "reconcile"
 PROGRESS = "progress"
+# How many chunks `check` lists of each level that the cluster settles automatically. The summary counts them all.
+LISTED = {"note": 0, "missing": 10}
 LABEL_LETTERS = 14
 APART = """The backup contains no secrets. Back these up separately, and keep them private:
   secrets/ in the gateway's data folder, with: cloudgrpc secrets backup FILE
@@ -50,6 +53,7 @@ def _check_parser() -> Parser:
     """
     parser = Parser(prog, words, f"{prog}\n{prog} --json")
     parser.set_defaults(act=_check)
+    parser.add_argument("-v", "--verbose", action="store_true", help="list every unused file and missing copy")
     common.add_json(parser)
     return parser
 
@@ -98,6 +102,7 @@ def _check(client: AdminClient, args: argparse.Namespace) -> int:
     line = terminal.ProgressLine()
     findings: list[dict[str, str]] = []
     summary = None
+    routine = Counter[str]()
     try:
         for reply in client.check():
             if reply.HasField("summary"):
@@ -107,7 +112,9 @@ def _check(client: AdminClient, args: argparse.Namespace) -> int:
             elif reply.level:
                 line.end()
                 findings.append({"level": reply.level, "subject": reply.subject, "message": reply.message})
-                if not args.json:
+                is_routine = reply.level in LISTED and reply.subject.startswith("chunk ") and not args.verbose
+                routine[reply.level] += is_routine
+                if not args.json and (not is_routine or routine[reply.level] <= LISTED[reply.level]):
                     common.print_status(f"{reply.level:<8} {reply.subject}: {reply.message}")
     finally:
         line.end()
@@ -117,6 +124,8 @@ def _check(client: AdminClient, args: argparse.Namespace) -> int:
         render.print_json({"findings": findings, "summary": _summary_facts(summary)})
     else:
         _show_summary(summary)
+        if routine - Counter(LISTED):
+            print("List every chunk with: cloudgrpc admin check --verbose")
     return check_code(summary)
 
 
