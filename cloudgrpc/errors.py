@@ -224,6 +224,12 @@ class SessionUnknown(Missing):
     hint = "List your sessions with: cloudgrpc shell sessions"
 
 
+class GatewayUnknown(Missing):
+    code = "gateway_unknown"
+    words = "This computer remembers no gateway {address}."
+    hint = "List the gateways with: cloudgrpc shell gateways"
+
+
 class TierUnknown(Missing):
     code = "tier_unknown"
     words = "Tier {tier_id} does not exist. Available tiers: {tiers}."
@@ -928,6 +934,17 @@ class SessionEnded(NotSignedIn):
     code = "session_ended"
     words = "You are not signed in, or your session has ended."
     hint = "Sign in with: cloudgrpc shell login"
+    # Only the message differs, because clients rely on this code for every session that has ended.
+    DISABLED = "An operator disabled this account, so your session has ended."
+
+    @property
+    def is_disabled(self) -> bool:
+        """Whether the account is disabled, so that a new sign-in would not help."""
+        return str(self) == self.DISABLED
+
+    @property
+    def advice(self) -> str:
+        return AccountDisabled.hint if self.is_disabled else super().advice
 
 
 class ProofMissing(NotSignedIn):
@@ -1205,6 +1222,28 @@ class SeveralInTrash(CloudError):
     exit_code = Exit.USAGE
     words = "{count} items in the trash are called {name}, the newest first: {which}."
     hint = "Use the ID of the one you mean."
+
+
+class OperatorUnsupported(UsageWrong):
+    code = "operator_unsupported"
+    words = "This shell does not support {operator}, so the line was not run."
+    hint = "Type one command per line, and use your system's shell for pipes. If it is part of a name, add quotes."
+
+
+class LocalCommandFailed(CloudError):
+    code = "local_command_failed"
+    status = Status.ABORTED
+    exit_code = Exit.FAILED
+    words = "The local command ended with exit code {exit_code}."
+    hint = "Correct the command after the ! and try again."
+
+
+class OutputFailed(CloudError):
+    code = "output_failed"
+    status = Status.FAILED_PRECONDITION
+    exit_code = Exit.FAILED
+    words = "The output could not be written: {reason}."
+    hint = "Send the output somewhere else. Changes that the command has made remain."
 
 
 class CommandUnknown(CloudError):

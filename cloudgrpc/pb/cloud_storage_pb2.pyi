@@ -52,17 +52,21 @@ class SendOTPResponse(_message.Message):
 
     SUCCESS_FIELD_NUMBER: _builtins.int
     MESSAGE_FIELD_NUMBER: _builtins.int
+    IS_PRINTED_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     message: _builtins.str
+    is_printed: _builtins.bool
+    """the gateway sends no mail, and has printed the code in its own output"""
     def __init__(
         self,
         *,
         success: _builtins.bool = ...,
         message: _builtins.str = ...,
+        is_printed: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["message", b"message", "success", b"success"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["is_printed", b"is_printed", "message", b"message", "success", b"success"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -1216,6 +1220,7 @@ class FolderEntry(_message.Message):
     IS_SHARED_FIELD_NUMBER: _builtins.int
     PARENT_FOLDER_ID_FIELD_NUMBER: _builtins.int
     ATTRIBUTES_FIELD_NUMBER: _builtins.int
+    FOLDER_COUNT_FIELD_NUMBER: _builtins.int
     folder_id: _builtins.str
     folder_name: _builtins.str
     created_at: _builtins.str
@@ -1227,6 +1232,8 @@ class FolderEntry(_message.Message):
     is_shared: _builtins.bool
     parent_folder_id: _builtins.str
     """"" for the root folder, or if the caller has no access to the parent"""
+    folder_count: _builtins.int
+    """like file_count, only what lies directly in the folder"""
     @_builtins.property
     def attributes(self) -> Global___FileAttributes: ...
     def __init__(
@@ -1241,10 +1248,11 @@ class FolderEntry(_message.Message):
         is_shared: _builtins.bool = ...,
         parent_folder_id: _builtins.str = ...,
         attributes: Global___FileAttributes | None = ...,
+        folder_count: _builtins.int = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["attributes", b"attributes"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["attributes", b"attributes", "created_at", b"created_at", "file_count", b"file_count", "folder_id", b"folder_id", "folder_name", b"folder_name", "is_deleted", b"is_deleted", "is_shared", b"is_shared", "modified_at", b"modified_at", "parent_folder_id", b"parent_folder_id"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["attributes", b"attributes", "created_at", b"created_at", "file_count", b"file_count", "folder_count", b"folder_count", "folder_id", b"folder_id", "folder_name", b"folder_name", "is_deleted", b"is_deleted", "is_shared", b"is_shared", "modified_at", b"modified_at", "parent_folder_id", b"parent_folder_id"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

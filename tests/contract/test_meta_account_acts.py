@@ -119,6 +119,17 @@ def test_a_disabled_account_is_signed_out_everywhere_and_stays_out(database: Met
     assert newest(database, "user.disabled")["sessions_ended"] == 3  # including the one begun by the enrolment
 
 
+def test_an_ended_session_tells_of_the_disabling_and_never_works_again(database: Meta, alice: Caller) -> None:
+    digest = log_in(database, alice)
+    disable(database, alice)
+    database.run(accounts.sweep)
+    with pytest.raises(SessionEnded, match="operator disabled this account"):
+        database.read(accounts.find_caller, digest)
+    enable(database, alice)
+    with pytest.raises(SessionEnded, match="not signed in"):
+        database.read(accounts.find_caller, digest)
+
+
 def test_a_session_that_came_to_be_all_the_same_lets_nobody_in(database: Meta, alice: Caller) -> None:
     digest = log_in(database, alice)
     database.sql("UPDATE account SET disabled_at = 1")  # as if both had happened at the same time

@@ -79,6 +79,10 @@ class Accounts:
         self._touched: dict[str, float] = {}  # session digest -> when its last use was recorded
         self._touching: set[asyncio.Task[None]] = set()
 
+    @property
+    def mails_codes(self) -> bool:
+        return self._budget is not None
+
     async def send_code(self, email: str) -> str:
         """Create a code, store its digest and deliver the code. Return the address in its stored form.
 

@@ -27,6 +27,9 @@ class AuthService(AuthServiceServicer):
 
     async def SendOTP(self, request: pb.SendOTPRequest, _context: Context) -> pb.SendOTPResponse:
         email = await self._accounts.send_code(request.email)
+        if not self._accounts.mails_codes:
+            message = f"The code for {email} is printed in the gateway's output; it is valid for 5 minutes."
+            return pb.SendOTPResponse(success=True, message=message, is_printed=True)
         return pb.SendOTPResponse(success=True, message=f"A code was sent to {email}; it is valid for 5 minutes.")
 
     async def VerifyOTP(self, request: pb.VerifyOTPRequest, _context: Context) -> pb.VerifyOTPResponse:

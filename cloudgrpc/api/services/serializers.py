@@ -84,6 +84,7 @@ def folder_entry(folder: Folder) -> pb.FolderEntry:
         folder_name=folder.name,
         created_at=rfc3339(folder.created_at),
         file_count=folder.file_count,
+        folder_count=folder.folder_count,
         is_deleted=folder.is_trashed,
         modified_at=rfc3339(folder.modified_at),
         is_shared=folder.is_shared,

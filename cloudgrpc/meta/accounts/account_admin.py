@@ -56,7 +56,9 @@ def disable(user: str, reason: str, operator: str, visitor: Visitor) -> str:
     Account.update(disabled_at=account.disabled_at or now(), disabled_reason=reason).where(
         Account.account_id == account.account_id
     ).execute()
-    ended = Session.delete().where(Session.account == account.account_id).execute()
+    # The sessions stay as tombstones until the account is enabled, so that their holders can learn why they ended.
+    is_open = (Session.account == account.account_id) & (Session.expires_at > 0)
+    ended = Session.update(expires_at=0, renewal_us=0, peer="", client="").where(is_open).execute()
     events.record(
         "user.disabled",
         f"the account of {account.email} was disabled{f': {reason}' if reason else ''}",
@@ -74,6 +76,7 @@ def enable(user: str, operator: str, visitor: Visitor) -> str:
     """Allow sign-in to a disabled account again. Return the account's ID. Raises: UserUnknown."""
     account = _locked(user)
     if account.disabled_at is not None:
+        Session.delete().where(Session.account == account.account_id).execute()
         Account.update(disabled_at=None, disabled_reason="").where(Account.account_id == account.account_id).execute()
         events.record(
             "user.enabled",

@@ -218,11 +218,16 @@ def find_caller(digest: str) -> Caller:
     moment = now()
     row = _CALLER.one(digest=digest, now=moment)
     if row is None:
-        raise SessionEnded
+        raise SessionEnded.told(SessionEnded.DISABLED) if _of_disabled_account(digest) else SessionEnded
     *columns, disabled_at, disabled_reason = row
     check_enabled(disabled_at, disabled_reason)
     columns.append(moment)
     return Caller(*columns)
+
+
+def _of_disabled_account(digest: str) -> bool:
+    sessions = Session.select().join(Account)
+    return bool(sessions.where((Session.digest == digest) & Account.disabled_at.is_null(False)).exists())
 
 
 def check_still_enabled(account_id: str) -> None:
@@ -243,7 +248,8 @@ def sweep() -> None:
     moment = confirmed_now()
     OtpChallenge.delete().where(OtpChallenge.expires_at < moment).execute()
     Proof.delete().where(Proof.expires_at < moment).execute()
-    for session in locked(Session.select(Session, Account).join(Account).where(Session.expires_at < moment)):
+    is_over = (Session.expires_at < moment) & Account.disabled_at.is_null()  # see account_admin.disable
+    for session in locked(Session.select(Session, Account).join(Account).where(is_over)):
         Session.delete().where(Session.digest == session.digest).execute()
         events.record(
             "session.expired",

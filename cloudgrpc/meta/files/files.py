@@ -60,6 +60,7 @@ class Folder:
     created_at: int
     modified_at: int
     file_count: int = 0
+    folder_count: int = 0
     is_trashed: bool = False
     is_shared: bool = False
     attributes: Attributes = NO_ATTRIBUTES
@@ -213,7 +214,7 @@ def views(found: Sequence[dict[str, Any]], *, is_own: bool) -> tuple[list[Folder
     `is_own` says that the person owns them. Only the owner may see whether they are shared.
     """
     folder_ids = [row["entry_id"] for row in found if row["kind"] == "folder"]
-    counts, shared = _file_counts(folder_ids), _shared_ids([row["entry_id"] for row in found]) if is_own else set()
+    counts, shared = _child_counts(folder_ids), _shared_ids([row["entry_id"] for row in found]) if is_own else set()
     return (
         [_folder(row, counts, shared) for row in found if row["kind"] == "folder"],
         [_file_to_list(row, shared) for row in found if row["kind"] == "file"],
@@ -320,7 +321,7 @@ def _locate(reached: Reached) -> LocatedEntry:
     row = listed().where(Entry.entry_id == reached.entry_id).get()
     shared = _shared_ids([reached.entry_id]) if reached.is_own else set()
     if reached.is_folder:
-        counts = _file_counts([reached.entry_id])
+        counts = _child_counts([reached.entry_id])
         return LocatedEntry(_folder(row, counts, shared, is_top=reached.is_top), reached)
     count = _chunk_count(row["version_id"])
     return LocatedEntry(_file_to_list(row, shared, is_top=reached.is_top, chunk_count=count), reached)
@@ -398,15 +399,18 @@ def _file_to_list(row: dict[str, Any], shared: set[str], *, is_top: bool = False
     )
 
 
-def _folder(row: dict[str, Any], counts: dict[str, int], shared: set[str], *, is_top: bool = False) -> Folder:
+def _folder(
+    row: dict[str, Any], counts: dict[tuple[str, str], int], shared: set[str], *, is_top: bool = False
+) -> Folder:
     return Folder(
         folder_id=row["entry_id"],
         parent_id=_parent(row, is_top=is_top),
         name=row["name"],
         created_at=row["created_at"],
         modified_at=row["modified_at"],
-        file_count=counts.get(row["entry_id"], 0),
         attributes=Attributes(row["modified_ns"], row["mode"]),
+        file_count=counts.get((row["entry_id"], "file"), 0),
+        folder_count=counts.get((row["entry_id"], "folder"), 0),
         is_trashed=row["trashed_at"] is not None,
         is_shared=row["entry_id"] in shared,
     )
@@ -430,6 +434,8 @@ def _shared_ids(entry_ids: Sequence[str]) -> set[str]:
     }
 
 
-def _file_counts(folder_ids: Sequence[str]) -> dict[str, int]:
-    counts = Entry.select(Entry.parent, fn.COUNT(Entry.entry_id)).where(Entry.kind == "file").group_by(Entry.parent)
-    return dict(pair for batch in tree.batches(folder_ids) for pair in rows(counts.where(Entry.parent.in_(batch))))
+def _child_counts(folder_ids: Sequence[str]) -> dict[tuple[str, str], int]:
+    """Count what lies directly in folders, by the folder's ID and the kind of entry."""
+    counts = Entry.select(Entry.parent, Entry.kind, fn.COUNT(Entry.entry_id)).group_by(Entry.parent, Entry.kind)
+    found = (row for batch in tree.batches(folder_ids) for row in rows(counts.where(Entry.parent.in_(batch))))
+    return {(parent_id, kind): count for parent_id, kind, count in found}

@@ -49,10 +49,13 @@ def facts(place: RemotePlace) -> dict[str, object]:
 
 
 def size_cell(place: RemotePlace) -> str:
-    """Return the size of a file, or the number of files directly in a folder."""
+    """Return the size of a file, or the number of files and folders directly in a folder."""
     if place.file:
         return format_size(place.file.file_size)
     files = file_count(place)
+    if place.folder and place.folder.folder_count:
+        folders = render.count(place.folder.folder_count, "folder")
+        return f"{folders}, {render.count(files, 'file')}" if files else folders
     return "" if files is None else render.count(files, "file")
 
 

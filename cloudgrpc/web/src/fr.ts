@@ -8,6 +8,8 @@ export const french = {
   "No password. New here? The same code opens your account, with {free} free.":
     "Pas de mot de passe. Nouveau ? Le même code ouvre votre compte, avec {free} gratuit.",
   "Enter the code": "Saisir le code",
+  "This server sends no mail. The code for {mail} is in its terminal or log.":
+    "Ce serveur n’envoie pas d’e-mail. Le code pour {mail} est dans son terminal ou son journal.",
   "We sent six digits to {mail}.": "Nous avons envoyé six chiffres à {mail}.",
   "Change": "Modifier",
   "Code": "Code",

@@ -7,6 +7,7 @@ export interface SendOTPRequest {
 export interface SendOTPResponse {
   success?: boolean;
   message?: string;
+  isPrinted?: boolean;
 }
 
 export interface VerifyOTPRequest {
@@ -168,6 +169,7 @@ export interface FolderEntry {
   isShared?: boolean;
   parentFolderId?: string;
   attributes?: FileAttributes;
+  folderCount?: number;
 }
 
 export interface DeleteFileRequest {

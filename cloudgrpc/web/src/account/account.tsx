@@ -3,7 +3,7 @@ import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { Shown, useLoaded } from "../answers.tsx";
 import { type Answers, call } from "../api.ts";
-import { CodeField, NewCode, sendCode } from "./code_form.tsx";
+import { CodeField, codeLabel, NewCode, sendCode } from "./code_form.tsx";
 import { deviceName, isPhone } from "./devices.ts";
 import { openDialog, toast } from "../dialogs.tsx";
 import { day, when } from "../format.ts";
@@ -195,7 +195,7 @@ function CloseDialog({ close }: { close: () => void }): JSX.Element {
       </header>
       <div class="body">
         <p>{t("You can open it again for some time, usually 30 days. Then your files are deleted.")}</p>
-        <CodeField label={t("Code sent to {mail}", { mail: email })} error={work.error} />
+        <CodeField label={codeLabel(email)} error={work.error} />
         {nextAt > 0 && <NewCode email={email} from={nextAt} />}
       </div>
       <footer>

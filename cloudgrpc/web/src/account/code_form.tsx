@@ -1,4 +1,5 @@
 /** The field for a mailed code, and asking for a new one. Used to sign in and to close an account. */
+import { signal } from "@preact/signals";
 import type { JSX, TargetedClipboardEvent } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { ApiError, call } from "../api.ts";
@@ -9,10 +10,19 @@ import { errorText, t } from "../words.ts";
 /** The gateway sends the next code after this time, unless it says otherwise. */
 const RESEND_S = 30;
 
+/** Whether the gateway sends no mail, and prints codes in its own output. */
+export const isCodePrinted = signal(false);
+
+export function codeLabel(mail: string): string {
+  return isCodePrinted.value
+    ? t("This server sends no mail. The code for {mail} is in its terminal or log.", { mail })
+    : t("Code sent to {mail}", { mail });
+}
+
 /** Send a code, and return when the next one can be sent. A code that was sent just now still counts. */
 export async function sendCode(email: string): Promise<number> {
   try {
-    await call("AuthService/SendOTP", { email });
+    isCodePrinted.value = (await call("AuthService/SendOTP", { email })).isPrinted ?? false;
     return Date.now() + RESEND_S * 1000;
   } catch (error) {
     if (!(error instanceof ApiError) || error.code !== "too_many_codes" || error.retryAfterS > RESEND_S) throw error;

@@ -2,7 +2,7 @@
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { ApiError, call } from "../api.ts";
-import { CodeField, FieldError, NewCode, sendCode } from "./code_form.tsx";
+import { CodeField, codeLabel, FieldError, isCodePrinted, NewCode, sendCode } from "./code_form.tsx";
 import { openDialog } from "../dialogs.tsx";
 import { size } from "../format.ts";
 import { submitted, useWork } from "../forms.ts";
@@ -89,11 +89,14 @@ function CodeStep({ email, nextAt, back }: { email: string; nextAt: number; back
     })
   );
   const { error } = work;
+  const where = isCodePrinted.value
+    ? t("This server sends no mail. The code for {mail} is in its terminal or log.")
+    : t("We sent six digits to {mail}.");
   return (
     <form onSubmit={submit}>
       <h1>{t("Enter the code")}</h1>
       <p>
-        <Filled sentence={t("We sent six digits to {mail}.")} place="{mail}">
+        <Filled sentence={where} place="{mail}">
           <b>{email}</b>
         </Filled>{" "}
         <button type="button" class="text-button" onClick={back}>{t("Change")}</button>
@@ -168,7 +171,7 @@ function AgainDialog({ email, close }: { email: string; close: (isDone: boolean)
       </header>
       <div class="body">
         <p>{t("Your session has ended. Nothing is lost: your uploads resume afterwards.")}</p>
-        <CodeField label={t("Code sent to {mail}", { mail: email })} error={work.error} />
+        <CodeField label={codeLabel(email)} error={work.error} />
         {nextAt > 0 && <NewCode email={email} from={nextAt} />}
       </div>
       <footer>
