@@ -12,6 +12,7 @@ import importlib
 import logging
 import os
 import sys
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, NoReturn
@@ -19,8 +20,10 @@ from typing import TYPE_CHECKING, NoReturn
 from cloudgrpc import __version__, executable
 from cloudgrpc.about.flags import add_about
 from cloudgrpc.admin.flags import add_admin, add_certs, add_secrets, on_database_parser
+from cloudgrpc.console import streams
 from cloudgrpc.console.flags import add_trust_flags, flags_among
-from cloudgrpc.errors import CloudError, Exit, Unexpected
+from cloudgrpc.console.home_paths import expand_joined, setting_path
+from cloudgrpc.errors import CloudError, Exit, OutputFailed, Unexpected
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -46,6 +49,8 @@ ABOUT = {
     "man": "cloudgrpc.about.manual.role",
     "config": "cloudgrpc.about.settings",
 }
+SERVERS = (("gateway",), ("node",), ("demo-cluster",), ("pay", "sandbox"))
+VIEWS = ("status", "users", "nodes", "payments", "events", "monitor")  # `admin status` means `admin --status`
 SANDBOX = "cloudgrpc.servers.demo.campay_sandbox"
 # Subcommands of `admin` that open the database directly, without a gateway, and their modules.
 ON_DATABASE = {
@@ -56,7 +61,9 @@ DESCRIPTION = """A self-hosted cloud drive on its own self-healing storage nodes
 
 Try it all on this machine:   cloudgrpc demo-cluster
 then, in another terminal:    cloudgrpc shell
+or one command of the shell:  cloudgrpc ls
 """
+GATEWAY_HELP = "gateway to connect to (default: that of the settings, else of the last sign-in, else 127.0.0.1:50051)"
 EXIT_CODES = """exit codes:
   0 done   1 failed   2 wrong usage or settings   3 copies are missing   4 data is lost (3 and 4: health reports)
   10 unavailable   11 not signed in   12 not found   13 already exists
@@ -70,11 +77,27 @@ def main(argv: Sequence[str] | None = None) -> NoReturn:
     gc.disable()
     try:
         executable.settle_in()
-        sys.exit(run(sys.argv[1:] if argv is None else argv))
+        sys.exit(_run_with_streams(sys.argv[1:] if argv is None else argv))
     except KeyboardInterrupt:  # Ctrl-C before the role started
         sys.exit(Exit.INTERRUPTED)
     finally:
         gc.enable()
+
+
+def _run_with_streams(argv: Sequence[str]) -> int:
+    """Do as `run`, and also report a failure to write the end of the output, or that of --help."""
+    streams.prepare(is_server=any(tuple(argv[: len(words)]) == words for words in SERVERS))
+    exit_code = Exit.OK
+    try:
+        try:
+            exit_code = run(argv)
+        finally:
+            with suppress(OSError):  # the reader has ended, or this is a server's log
+                sys.stdout.flush()
+    except OutputFailed as error:
+        _print_error(error)
+        return exit_code or error.exit_code
+    return exit_code
 
 
 def run(argv: Sequence[str]) -> int:
@@ -121,6 +144,7 @@ def parsed(argv: Sequence[str]) -> argparse.Namespace:
     The process ends after --help and after wrong arguments.
     """
     parser = build_parser()
+    argv = _with_role(parser, argv if "--" in argv else [expand_joined(word) for word in argv])
     args = parser.parse_args(argv)
     args.module = {**MODULES, **ABOUT}[args.role]
     if args.role in ABOUT:
@@ -136,10 +160,39 @@ def parsed(argv: Sequence[str]) -> argparse.Namespace:
     flags, others = flags_among(words)
     if flags and "--" not in argv:
         return parsed([*argv[: -len(words)], *flags, *others])
+    if args.role == "admin" and _names_view(words) and "--" not in argv:
+        return parsed([*argv[: -len(words)], f"--{words[0]}", *words[1:]])
     if args.role == "pay":
         # Without a subcommand, `pay` prints its help.
         args.words = ["pay", *args.words] if args.words else _help(parser, "pay")
     return args
+
+
+def _with_role(parser: argparse.ArgumentParser, argv: Sequence[str]) -> Sequence[str]:
+    """Put `shell` before a command of the shell. For a word that is nearly right, suggest one and end the process."""
+    _, words = flags_among(argv)
+    if not words or words[0] in MODULES or words[0] in ABOUT or words[0].startswith("-"):
+        return argv
+    import difflib
+
+    from cloudgrpc.shell.command_table import NAMES
+
+    if words[0] == "help" and all(word in MODULES or word in ABOUT for word in words[1:]):
+        return [*words[1:], "--help"]
+    commands = [name for names in NAMES.values() for name in names]
+    if words[0] in commands:
+        return ["shell", *argv]
+    for close in difflib.get_close_matches(words[0], [*MODULES, *ABOUT, *commands, *VIEWS], n=1):
+        meant = f"admin {close}" if close in VIEWS else close
+        parser.error(f"there is no command {words[0]!r}; did you mean: cloudgrpc {meant}")
+    return argv
+
+
+def _names_view(words: Sequence[str]) -> bool:
+    """Return whether the words after `admin` are a view without its dashes."""
+    if len(words) > 1 and words[0] == "user":
+        return not words[1].startswith("-") and all(word == "--json" for word in words[2:]) and "@" in words[1]
+    return bool(words) and words[0] in VIEWS
 
 
 def _subcommand_parsers() -> dict[tuple[str, str], argparse.ArgumentParser]:
@@ -253,7 +306,7 @@ def _add_shell(roles: argparse._SubParsersAction[argparse.ArgumentParser], commo
         description="Work with your files. Without COMMAND, open a prompt. With COMMAND, run it and exit.",
         epilog="example: cloudgrpc shell upload holiday.jpg   list all commands: cloudgrpc shell help",
     )
-    shell.add_argument("--gateway", metavar="HOST:PORT", help="gateway to connect to (default: 127.0.0.1:50051)")
+    shell.add_argument("--gateway", metavar="HOST:PORT", help=GATEWAY_HELP)
     add_trust_flags(shell)
     shell.add_argument("words", metavar="COMMAND …", nargs=argparse.REMAINDER)
 
@@ -280,7 +333,7 @@ def _add_pay(roles: argparse._SubParsersAction[argparse.ArgumentParser], common:
 """,
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
-    pay.add_argument("--gateway", metavar="HOST:PORT", help="gateway to connect to (default: 127.0.0.1:50051)")
+    pay.add_argument("--gateway", metavar="HOST:PORT", help=GATEWAY_HELP)
     add_trust_flags(pay)
     pay.add_argument("words", metavar="COMMAND …", nargs=argparse.REMAINDER)
 
@@ -334,18 +387,21 @@ def _load_config(args: argparse.Namespace, tolerated: list[str] | None = None) -
     flags: dict[Key, object] = {}
     given = vars(args)
     if args.data_dir:
-        flags["data", "folder"] = args.data_dir
+        flags["data", "folder"] = setting_path(args.data_dir)
     if args.log_level:
         flags["logging", "level"] = args.log_level
     if given.get("ca"):
-        flags["tls", "ca_file"] = args.ca
+        flags["tls", "ca_file"] = setting_path(args.ca)
     if args.role == "gateway":
         flags |= {("gateway", key): given[key] for key in ("host", "port") if given[key] is not None}
     if args.role == "node" and args.gateway:
         host, _, port = args.gateway.rpartition(":")
         flags |= {("gateway", "host"): host or port, ("gateway", "port"): port}
     path = args.config or (Path(os.environ["CLOUDGRPC_CONFIG"]) if os.environ.get("CLOUDGRPC_CONFIG") else None)
-    return config.load(path, flags=flags, tolerated=tolerated)
+    keys: set[Key] = set()
+    loaded = config.load(path, flags=flags, tolerated=tolerated, given=keys)
+    args.is_gateway_set = bool(keys & {("gateway", "host"), ("gateway", "port")})
+    return loaded
 
 
 def _set_up_grpc(args: argparse.Namespace, config: Config) -> None:

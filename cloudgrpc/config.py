@@ -366,6 +366,8 @@ def load(
     flags: Mapping[Key, object] | None = None,
     folder: Path | None = None,
     tolerated: list[str] | None = None,
+    *,
+    given: set[Key] | None = None,
 ) -> Config:
     """Read all sources and return the effective settings.
 
@@ -376,6 +378,8 @@ def load(
     `folder`: contains `config.toml` and `.env`; None for the working folder.
 
     `tolerated`: a list to which faults are added instead of raising them. A faulty setting then has its default.
+
+    `given`: a set to which every key is added that a source sets, even to its default.
 
     Raises: SettingsWrong with all faults, one per line.
     """
@@ -392,6 +396,8 @@ def load(
     raw |= _from_environment(dotenv, ".env", faults)
     raw |= _from_environment(variables, "environment", faults)
     raw |= {key: (f"command line: [{key[0]}] {key[1]}", value) for key, value in (flags or {}).items()}
+    if given is not None:
+        given.update(raw)
     config = _build(_resolve_files(raw, faults), faults)
     faults += _broken_rules(config)
     if faults and tolerated is None:

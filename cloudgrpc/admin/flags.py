@@ -19,7 +19,8 @@ def add_admin(roles: argparse._SubParsersAction[argparse.ArgumentParser], common
 [admin] key or key_file, or secrets/admin.key in the data folder. Otherwise you
 are asked for it.
 
-Without arguments, open a live dashboard. These options print a view instead:
+Without arguments, open a live dashboard. These options print a view instead, and
+also work without the dashes:
   --status      status of the cluster; exit code 3 if copies are missing,
                 4 if data is lost
   --users       all accounts

@@ -2,6 +2,7 @@
 
 <config folder>/cloudgrpc/          0700; $XDG_CONFIG_HOME or ~/.config
     sessions.json                   0600; gateway address -> e-mail address and session token
+    last-gateway                    the address of the last sign-in
     sessions.lock                   locked while the file is changed, so that two shells do not overwrite each other
 """
 
@@ -211,8 +212,9 @@ class SessionStore:
     """
 
     def __init__(self, folder: Path) -> None:
-        self._folder = folder
+        self.folder = folder
         self._file = folder / "sessions.json"
+        self._last = folder / "last-gateway"
 
     def signed_in(self, address: str) -> SignIn:
         """Return who is signed in at a gateway. Raises: SessionEnded if nobody is; LocalFile."""
@@ -235,6 +237,32 @@ class SessionStore:
         with self._changing() as entries:
             entries.pop(_key(address), None)
 
+    def addresses(self) -> list[str]:
+        """Return the gateways at which somebody is signed in. Raises: LocalFile."""
+        return list(self._read())
+
+    def last_address(self) -> str:
+        """Return the gateway of the last sign-in, or "" if it is not known. Raises: LocalFile."""
+        try:
+            address = self._last.read_text(encoding="utf-8").strip()
+        except (FileNotFoundError, UnicodeDecodeError):
+            return ""
+        except OSError as error:
+            raise _local_file(error, self._last) from error
+        return address if address.isprintable() and address.rpartition(":")[2].isdecimal() else ""
+
+    def remember_last(self, address: str) -> None:
+        """Save the gateway of the last sign-in. Raises: LocalFile."""
+        with self._changing():
+            write_private(self._last, [f"{_key(address)}\n".encode()])
+
+    def forget_gateway(self, address: str) -> None:
+        """Do as `forget`, and also forget that the last sign-in was there. Raises: LocalFile."""
+        with self._changing() as entries:
+            entries.pop(_key(address), None)
+            if self.last_address() == _key(address):
+                self._last.unlink()
+
     def _read(self) -> dict[str, SignIn]:
         try:
             return msgspec.json.decode(self._file.read_bytes(), type=dict[str, SignIn])
@@ -250,15 +278,15 @@ class SessionStore:
     @contextmanager
     def _changing(self) -> Iterator[dict[str, SignIn]]:
         try:
-            self._folder.mkdir(parents=True, exist_ok=True)
-            self._folder.chmod(0o700)
-            with (self._folder / "sessions.lock").open("a") as lock:
+            self.folder.mkdir(parents=True, exist_ok=True)
+            self.folder.chmod(0o700)
+            with (self.folder / "sessions.lock").open("a") as lock:
                 fcntl.flock(lock, fcntl.LOCK_EX)
                 entries = self._read()
                 yield entries
                 write_private(self._file, [msgspec.json.format(msgspec.json.encode(entries))])
         except OSError as error:
-            raise _local_file(error, self._folder) from error
+            raise _local_file(error, self.folder) from error
 
 
 def write_private(path: Path, pieces: Iterable[bytes]) -> None:

@@ -10,6 +10,7 @@ from cloudgrpc.errors import (
     AlreadyEnrolled,
     CodeSpent,
     CodeWrong,
+    InvalidField,
     SignInLeft,
     TooManyCodes,
     TooManyTries,
@@ -51,7 +52,10 @@ class SignInFlow:
 
         Raises: SignInLeft if the user cancelled, AlreadyEnrolled, and other errors of the gateway.
         """
-        request = pb.EnrollRequest(email=email, full_name=full_name, verification_token=self.prove(email))
+        return self._enroll(email, full_name, self.prove(email))
+
+    def _enroll(self, email: str, full_name: str, verification_token: str) -> SignIn:
+        request = pb.EnrollRequest(email=email, full_name=full_name, verification_token=verification_token)
         try:
             reply = self._gateway.call(self._gateway.auth.Enroll, request)
         except AlreadyEnrolled as error:
@@ -59,8 +63,8 @@ class SignInFlow:
             raise AlreadyEnrolled(email=email) from error
         return self._store_session(email, reply.session_token)
 
-    def login(self, email: str) -> SignIn:
-        """Sign in to an existing account.
+    def login(self, email: str, *, may_enroll: bool = False) -> SignIn:
+        """Sign in to an account. `may_enroll`: if there is none, offer a user at a terminal to create it.
 
         Raises: SignInLeft if the user cancelled, AccountUnknown, and other errors of the gateway.
         """
@@ -68,8 +72,24 @@ class SignInFlow:
         try:
             reply = self._gateway.call(self._gateway.auth.Login, request)
         except AccountUnknown as error:
+            if may_enroll and self._user.is_there and (new := self._offer_account(email, request.verification_token)):
+                return new
             raise AccountUnknown(email=email) from error
         return self._store_session(email, reply.session_token)
+
+    def _offer_account(self, email: str, verification_token: str) -> SignIn | None:
+        """Enroll with the token that a refused login has left unused. Return None if the user declines."""
+        self._user.tell(f"{email} has no account yet. Enter your name to create one, or press Enter to cancel.")
+        while True:
+            try:
+                full_name = self._user.ask("Your name: ")
+                if not full_name or full_name in LEAVING_WORDS:
+                    return None
+                return self._enroll(email, full_name, verification_token)
+            except EOFError:
+                return None
+            except InvalidField as error:
+                self._user.tell(str(error).replace("full_name:", "The name"))
 
     def prove(self, email: str) -> str:
         """Send a code to `email`, let the user type it, and return a verification token for this address.
@@ -98,9 +118,13 @@ class SignInFlow:
     def _send_code(self, email: str, meanwhile: str) -> None:
         """Send a code. `meanwhile`: what to tell the user if the gateway refuses to send another code so soon."""
         try:
-            self._gateway.call(self._gateway.auth.SendOTP, pb.SendOTPRequest(email=email), MAIL_TIMEOUT_S)
+            reply = self._gateway.call(self._gateway.auth.SendOTP, pb.SendOTPRequest(email=email), MAIL_TIMEOUT_S)
         except TooManyCodes as error:
             self._user.tell(f"{error} {meanwhile}")
+            return
+        if reply.is_printed:
+            self._user.tell(f"This gateway sends no mail. The {CODE_DIGITS}-digit code is in its terminal or log.")
+            self._user.tell("Look there, or ask its operator. Press Enter to get a new one.")
         else:
             self._user.tell(f"A {CODE_DIGITS}-digit code was sent to {email}. Press Enter to get a new one.")
 
@@ -124,4 +148,5 @@ class SignInFlow:
     def _store_session(self, email: str, session_token: str) -> SignIn:
         sign_in = SignIn(email=email, session_token=session_token)
         self._store.remember(self._gateway.address, sign_in)
+        self._store.remember_last(self._gateway.address)
         return sign_in

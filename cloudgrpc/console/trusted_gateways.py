@@ -40,6 +40,15 @@ class KnownGateways:
         return self._read().get(_key(address))
 
     def remember(self, address: str, roots: str) -> None:
+        self._set(address, roots)
+
+    def forget(self, address: str) -> None:
+        self._set(address, None)
+
+    def addresses(self) -> list[str]:
+        return list(self._read())
+
+    def _set(self, address: str, roots: str | None) -> None:
         if self._read().get(_key(address)) == roots:
             return
         try:
@@ -47,6 +56,8 @@ class KnownGateways:
             with (self._folder / "gateways.lock").open("a") as lock:
                 fcntl.flock(lock, fcntl.LOCK_EX)
                 known = self._read() | {_key(address): roots}
+                if roots is None:
+                    del known[_key(address)]
                 write_private(self.file, [msgspec.json.format(msgspec.json.encode(known))])
         except OSError as error:
             raise LocalFile(path=error.filename or self._folder, reason=error.strerror or error) from error
@@ -78,6 +89,7 @@ def connect(config: Config, address: str, *, wants_system: bool = False, remembe
     roots = _chosen_authorities(config, wants_system=wants_system)
     if roots is None and address == config.gateway_address:
         roots = _local_authorities(config, address)  # prefer them to remembered authorities, which may be outdated
+    is_remembered = roots is None
     if roots is None:
         roots = known.roots(address)
     if roots is None:
@@ -86,7 +98,7 @@ def connect(config: Config, address: str, *, wants_system: bool = False, remembe
             rpc.check_call(address, config.cluster.allow_plaintext)
         return Gateway(address) if own is None else Gateway(address, Tls(b"", b"", own.encode()))
     used = roots
-    way_out = f"remove {address} from {known.file}"
+    way_out = f"run: cloudgrpc gateways forget {address}" if is_remembered else "leave out --tls and --ca."
 
     def remember_gateway() -> None:
         try:

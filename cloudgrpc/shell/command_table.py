@@ -14,6 +14,23 @@ if TYPE_CHECKING:
 
     from cloudgrpc.console.parser import Command
 
+# The commands that are loaded together. They stand here so that `cloudgrpc ls` is recognized without loading the shell.
+NAMES = {
+    "session": ("enroll", "login", "logout", "sessions"),
+    "account": ("whoami", "account"),
+    "look": ("cd", "pwd", "ls", "list", "tree", "stat", "cat"),
+    "find": ("find", "du"),
+    "overview": ("storage", "history"),
+    "transfer": ("upload", "download", "uploads", "sync"),
+    "change": ("mkdir", "mv", "cp", "rm", "delete"),
+    "history": ("trash", "restore", "versions"),
+    "sharing": ("share", "unshare", "shares", "shared"),
+    "pay": ("pay",),
+    "local": ("lcd", "lpwd"),
+    "gateway": ("gateways",),
+    "own": ("help", "exit", "quit"),
+}
+
 
 @dataclass(frozen=True)
 class CommandGroup:

@@ -1,38 +1,52 @@
 """Run the shell: a single command from the command line, a script from stdin, or an interactive prompt.
 
-Every command runs through `Shell.run`, the only place that reports failures and sets the exit code.
+Every command runs through `Shell._reporting`, the only place that reports failures and sets the exit code.
 """
 
 from __future__ import annotations
 
 import logging
 import os
-import shlex
 import signal
 import sys
+from contextlib import suppress
+from functools import partial
 from typing import TYPE_CHECKING
 
-from cloudgrpc.client.session import Session, SessionStore, config_folder
+from cloudgrpc.client.session import Gateway, Session, SessionStore, config_folder
 from cloudgrpc.console import render
 from cloudgrpc.console.completion_hints import COMMAND
 from cloudgrpc.console.parser import Command, Parser
 from cloudgrpc.console.sign_in import SignInFlow
 from cloudgrpc.console.terminal import AtStdin
 from cloudgrpc.console.trusted_gateways import connect
-from cloudgrpc.errors import CloudError, CommandUnknown, Exit, SessionEnded, Unexpected, UsageWrong
+from cloudgrpc.errors import (
+    CallTooSlow,
+    CloudError,
+    CommandUnknown,
+    Exit,
+    GatewayUnreachable,
+    InvalidField,
+    LocalFile,
+    SessionEnded,
+    Unexpected,
+    UsageWrong,
+)
 from cloudgrpc.executable import once
-from cloudgrpc.shell.command_table import CommandGroup, CommandTable
+from cloudgrpc.shell.command_table import NAMES, CommandGroup, CommandTable
+from cloudgrpc.shell.lines import LOCAL, split_line
 
 if TYPE_CHECKING:
     import argparse
-    from collections.abc import Iterable
+    from collections.abc import Callable, Iterable
 
     from cloudgrpc.client.places import Places, WorkingFolder
-    from cloudgrpc.client.session import Gateway, SignIn
+    from cloudgrpc.client.session import SignIn
     from cloudgrpc.config import Config
 
 log = logging.getLogger(__name__)
 
+PROBE_TIMEOUT_S = 5.0
 PROMPT_LETTERS = 40  # the prompt shortens longer paths of the current folder
 
 
@@ -40,9 +54,14 @@ def run(config: Config, args: argparse.Namespace) -> int:
     """Run `args.words` as one command. Without words, run a script from stdin or the prompt. Return the exit code."""
     for number in (signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, once(_end_on_signal))
+    store = SessionStore(config_folder().absolute())
     address = gateway_address(args.gateway) if args.gateway else config.gateway_address
-    with connect(config, address, wants_system=args.tls) as gateway:
-        shell = Shell(gateway, SessionStore(config_folder()))
+    if not args.gateway and not args.is_gateway_set:
+        address = usual_address(store, address, is_terminal=sys.stdin.isatty())
+    # `gateways` makes no call, and must also work for a gateway to which no connection is allowed.
+    is_offline = args.words[:1] == ["gateways"]
+    with Gateway(address) if is_offline else connect(config, address, wants_system=args.tls) as gateway:
+        shell = Shell(gateway, store)
         if args.words:
             shell.run(args.words)
             return shell.exit_code
@@ -55,6 +74,22 @@ def run(config: Config, args: argparse.Namespace) -> int:
         shell.is_prompting = True
         Prompt(shell, PastLines(config_folder())).cmdloop()
         return Exit.OK
+
+
+def usual_address(store: SessionStore, default: str, *, is_terminal: bool) -> str:
+    """Return the gateway to use if neither a flag nor a setting names one: that of the last sign-in.
+
+    A script that is signed in at the default gateway stays there. A sign-in elsewhere must not redirect a nightly
+    `sync --delete` to another drive.
+    """
+    try:
+        last = store.last_address() or default
+        if last == default or is_terminal or not store.known(default):
+            return last
+    except LocalFile:  # commands that need a session report this
+        return default
+    print(f"Using {default}. For the gateway of your last sign-in, add --gateway {last}", file=sys.stderr)
+    return default
 
 
 def gateway_address(address: str) -> str:
@@ -114,9 +149,26 @@ class Shell:
 
     def run(self, words: list[str]) -> bool:
         """Run a command, report any failure, and set the exit code. Return True if the shell should end."""
+        return self._reporting(partial(self._run_signed_in, words))
+
+    def run_line(self, line: str) -> bool:
+        """Do as `run` for a line of the prompt or of a script."""
+        return self._reporting(partial(self._run_line, line))
+
+    def _run_line(self, line: str) -> None:
+        if "\0" in line:
+            raise UsageWrong(reason="the line contains a NUL character; save scripts as UTF-8")
+        if line.lstrip().startswith(LOCAL):
+            from cloudgrpc.shell.commands.local import run_local
+
+            run_local(line.strip().removeprefix(LOCAL), is_prompting=self.is_prompting)
+        elif words := split_line(line):
+            self._run_signed_in(words)
+
+    def _reporting(self, command: Callable[[], None]) -> bool:
         self.exit_code = Exit.OK
         try:
-            self._run_signed_in(words)
+            command()
             sys.stdout.flush()
         except CloudError as error:
             self.fail(error)
@@ -129,6 +181,9 @@ class Shell:
             # The program that reads the output has ended, as in `| head`. Redirect stdout, or Python would report an
             # error on exit.
             os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
+        except UnicodeEncodeError as error:
+            reason = f"cannot be written as {error.encoding}; use UTF-8 text and a UTF-8 locale, such as LC_ALL=C.UTF-8"
+            self.fail(InvalidField(field=error.object, reason=reason))
         except Exception as error:
             # After a bug, show no traceback, and keep the shell running.
             log.debug("a command failed unexpectedly", exc_info=True)
@@ -141,14 +196,10 @@ class Shell:
         A failure is reported with its line number. Lines that start with # are comments.
         """
         for self._line, line in enumerate(lines, 1):
-            if line.lstrip().startswith("#"):
+            text = line.removeprefix("\N{BYTE ORDER MARK}")
+            if text.lstrip().startswith("#"):
                 continue
-            try:
-                words = shlex.split(line)
-            except ValueError as error:
-                self.fail(UsageWrong(reason=f"{line.strip()}: {error}"))
-                break
-            if words and (self.run(words) or self.exit_code != Exit.OK):
+            if self.run_line(text) or self.exit_code != Exit.OK:
                 break
         return self.exit_code
 
@@ -164,13 +215,22 @@ class Shell:
         """
         try:
             self._run(words)
-        except SessionEnded:
+        except SessionEnded as error:
             known = self._store.known(self.gateway.address)
-            if known is None or not self._user.is_there:
+            if known is None:
+                self._check_gateway()
+            if known is None or error.is_disabled or not self._user.is_there:
                 raise
             self._user.tell("Your session has ended. Sign in again to continue.")
             self._sign_in.login(known.email)
             self._run(words)
+
+    def _check_gateway(self) -> None:
+        """Check that a gateway answers, before the user is advised to sign in there. Raises: as `Gateway.call`."""
+        with suppress(CallTooSlow):
+            if self.gateway.is_serving(PROBE_TIMEOUT_S) is not None:
+                return
+        raise GatewayUnreachable(address=self.gateway.address)
 
     def _run(self, words: list[str]) -> None:
         command = self._command(words[0])
@@ -195,17 +255,19 @@ class Shell:
 
     def _parts(self) -> list[CommandGroup]:
         return [
-            CommandGroup("Your account", ("enroll", "login", "logout", "sessions"), self._session_commands),
-            CommandGroup("Your account", ("whoami", "account"), self._account_commands),
-            CommandGroup("Browse", ("cd", "pwd", "ls", "list", "tree", "stat", "cat"), self._look_commands),
-            CommandGroup("Browse", ("find", "du"), self._find_commands),
-            CommandGroup("Browse", ("storage", "history"), self._overview_commands),
-            CommandGroup("Upload and download", ("upload", "download", "uploads", "sync"), self._transfer_commands),
-            CommandGroup("Change", ("mkdir", "mv", "cp", "rm", "delete"), self._change_commands),
-            CommandGroup("Restore", ("trash", "restore", "versions"), self._history_commands),
-            CommandGroup("Share", ("share", "unshare", "shares", "shared"), self._sharing_commands),
-            CommandGroup("Buy storage", ("pay",), self._pay_commands),
-            CommandGroup("This shell", ("help", "exit", "quit"), self._own_commands),
+            CommandGroup("Your account", NAMES["session"], self._session_commands),
+            CommandGroup("Your account", NAMES["account"], self._account_commands),
+            CommandGroup("Browse", NAMES["look"], self._look_commands),
+            CommandGroup("Browse", NAMES["find"], self._find_commands),
+            CommandGroup("Browse", NAMES["overview"], self._overview_commands),
+            CommandGroup("Upload and download", NAMES["transfer"], self._transfer_commands),
+            CommandGroup("Change", NAMES["change"], self._change_commands),
+            CommandGroup("Restore", NAMES["history"], self._history_commands),
+            CommandGroup("Share", NAMES["sharing"], self._sharing_commands),
+            CommandGroup("Buy storage", NAMES["pay"], self._pay_commands),
+            CommandGroup("This computer", NAMES["local"], self._local_commands),
+            CommandGroup("This computer", NAMES["gateway"], self._gateway_commands),
+            CommandGroup("This shell", NAMES["own"], self._own_commands),
         ]
 
     def _session_commands(self) -> list[Command]:
@@ -258,6 +320,16 @@ class Shell:
 
         return PayCommands(self.gateway, self._store, self._sign_in, self._user).commands()
 
+    def _local_commands(self) -> list[Command]:
+        from cloudgrpc.shell.commands.local import LocalCommands
+
+        return LocalCommands().commands()
+
+    def _gateway_commands(self) -> list[Command]:
+        from cloudgrpc.shell.commands.gateways import GatewayCommands
+
+        return GatewayCommands(self._store, self.gateway.address).commands()
+
     def _own_commands(self) -> list[Command]:
         return [
             Command("List all commands.", _help_parser(), self._help),
@@ -274,6 +346,7 @@ class Shell:
             for command in group:
                 print(f"  {command.name:<10}{command.summary}")
             print()
+        print("To run a command of this computer, begin the line with !, as in: !ls")
         print("For details and examples of a command, type: COMMAND --help")
 
     def _exit(self, _: argparse.Namespace) -> None:

@@ -87,15 +87,15 @@ def test_enter_and_resend_send_another_code_and_a_spent_one_is_replaced_at_once(
     email = "many-codes@example.org"
     terminal = person.terminal("enroll", email, "Many Codes")
     answer(terminal, "")
-    terminal.expect_exact("A 6-digit code was sent")
+    terminal.expect_exact("The 6-digit code is in its terminal or log")
     answer(terminal, "resend")
-    terminal.expect_exact("A 6-digit code was sent")
+    terminal.expect_exact("The 6-digit code is in its terminal or log")
     for attempt in range(5):
         answer(terminal, other_than(person.codes(email)[-1]))
         terminal.expect_exact(f"Attempts left: {4 - attempt}.")
     answer(terminal, person.codes(email)[-1])
     terminal.expect_exact("There is no valid code")
-    terminal.expect_exact("A 6-digit code was sent")
+    terminal.expect_exact("The 6-digit code is in its terminal or log")
     assert len(person.codes(email)) == 4
     answer(terminal, person.codes(email)[-1])
     terminal.expect_exact("Welcome, Many Codes")

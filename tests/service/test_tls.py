@@ -310,7 +310,7 @@ def test_who_was_spoken_to_with_tls_never_hears_plaintext_again(tls: TlsCluster)
         left = tls.run("admin", "--gateway", f"{HOST}:{port}", "--status", **key)
         assert (left.returncode, heard) == (Exit.NOT_NOW, [])
     assert f"{HOST}:{port} does not speak TLS. Nothing was sent to it." in left.stderr
-    assert str(known) in left.stderr
+    assert f"cloudgrpc gateways forget {HOST}:{port}" in left.stderr
 
 
 def test_nobody_begins_with_plaintext_to_another_machine(tmp_path: Path) -> None:

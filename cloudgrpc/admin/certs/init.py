@@ -98,8 +98,7 @@ def _ask_and_back_up(config: Config) -> None:
     _print_line(LATER)
 
 
-def _back_up(config: Config, path: Path) -> None:
-    file = path.expanduser()
+def _back_up(config: Config, file: Path) -> None:
     _print_line(f"Saved to {file}: {', '.join(secrets_backup.back_up(config, file))}.")
     _print_line("Anyone with this file has full access. Without it, you cannot recover from a lost disk.")
 

@@ -27,7 +27,7 @@ TITLES = ["Node", "Certificate", "Authority", "Given", "Expires", "State"]
 
 
 def invite(config: Config, args: argparse.Namespace, role_args: argparse.Namespace) -> None:
-    if args.to and args.to.expanduser().exists():
+    if args.to and args.to.exists():
         raise NameTaken.told(TAKEN.format(path=args.to))
     key = admin_key(config)
     with gateway_of(config, role_args) as gateway:
@@ -46,7 +46,7 @@ def invite(config: Config, args: argparse.Namespace, role_args: argparse.Namespa
     ]:
         print(render.printable(line), file=sys.stderr)
     if args.to:
-        _save(args.to.expanduser(), reply.code)
+        _save(args.to, reply.code)
     else:
         print(reply.code)
 

@@ -18,7 +18,7 @@ ELSEWHERE = "Move the file off this machine to a private place. Anyone who has i
 
 
 def backup(config: Config, args: argparse.Namespace, _role_args: argparse.Namespace) -> None:
-    file = args.file.expanduser()
+    file = args.file
     names = secrets_backup.back_up(config, file)
     _print_line(f"Saved to {file}: {', '.join(names)}.")
     for key in NAMES:
@@ -33,9 +33,9 @@ def backup(config: Config, args: argparse.Namespace, _role_args: argparse.Namesp
 
 
 def restore(config: Config, args: argparse.Namespace, _role_args: argparse.Namespace) -> None:
-    names = secrets_backup.restore(config, args.file.expanduser())
+    names = secrets_backup.restore(config, args.file)
     _print_line(f"Restored to {config.data_folder}: {', '.join(names)}.")
-    if args.file.expanduser().stat().st_mode & OTHERS:
+    if args.file.stat().st_mode & OTHERS:
         _print_line(f"Other users can read {args.file}. Restrict access with: chmod 600 {args.file}")
     _print_line("If the database is lost too, start the gateway, then run: cloudgrpc admin restore FILE")
 

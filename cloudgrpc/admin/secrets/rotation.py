@@ -127,7 +127,7 @@ def _read_secret(source: str) -> str:
         text = getpass.getpass("Secret (hidden): ") if is_person else sys.stdin.read()
     else:
         try:
-            text = Path(source).expanduser().read_text(encoding="utf-8", errors="replace")
+            text = Path(source).read_text(encoding="utf-8", errors="replace")
         except OSError as error:
             raise LocalFile(path=source, reason=error.strerror or error) from error
     lines = rotation.lines_of(text)

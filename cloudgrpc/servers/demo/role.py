@@ -22,7 +22,7 @@ from typing import TYPE_CHECKING, NoReturn
 
 from cloudgrpc import __version__
 from cloudgrpc.config import Gateway
-from cloudgrpc.errors import CallTooSlow, ChildFailed, Exit, NodeRemoved
+from cloudgrpc.errors import CallTooSlow, ChildFailed, CloudError, Exit, NodeRemoved
 from cloudgrpc.executable import once
 from cloudgrpc.servers.demo.child_process import Child, typed_command
 from cloudgrpc.servers.demo.credentials import DemoTrust
@@ -246,8 +246,20 @@ def _common_words(args: argparse.Namespace, folder: Path) -> list[str]:
     return words
 
 
+def _shell_goes_elsewhere(plan: Plan) -> bool:
+    """Return whether a shell without --gateway would use another gateway, that of the last sign-in."""
+    from cloudgrpc.client.session import SessionStore, config_folder
+
+    try:
+        return SessionStore(config_folder()).last_address() not in {"", plan.gateway}
+    except (CloudError, RuntimeError):  # RuntimeError: this user has no home folder
+        return False
+
+
 def _start_message(plan: Plan, trust: DemoTrust | None, cluster: DemoCluster) -> str:
-    gateway_flag = f" --gateway {plan.gateway}" if plan.gateway_port != Gateway().port else ""
+    gateway_flag = (
+        f" --gateway {plan.gateway}" if plan.gateway_port != Gateway().port or _shell_goes_elsewhere(plan) else ""
+    )
     shell, pay = f"{typed_command()} shell{gateway_flag}", f"{typed_command()} pay{gateway_flag}"
     # Only the first command needs --ca: the shell remembers the authority after a successful connection.
     first = f"{shell} --ca {plan.folder / 'certs' / 'ca.crt'}" if trust else shell

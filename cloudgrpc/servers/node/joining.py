@@ -59,7 +59,7 @@ def read_code(source: str) -> str:
     """
     if source != "-":
         try:
-            with Path(source).expanduser().open("rb") as file:
+            with Path(source).open("rb") as file:
                 return file.read(MOST_BYTES).decode(errors="replace")
         except OSError as error:
             raise LocalFile(path=source, reason=error.strerror or error) from error

@@ -99,7 +99,7 @@ class AccountCommands:
         if args.file is None:
             _print_export(self._exported())
             return
-        path = Path(args.file).expanduser()
+        path = Path(args.file)
         _check_target(path, may_replace=args.force)
         try:
             write_private(path, self._exported())

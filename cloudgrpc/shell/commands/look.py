@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+import re
 import sys
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.client.address import address_of
-from cloudgrpc.console import render
+from cloudgrpc.console import render, streams
 from cloudgrpc.console.completion_hints import REMOTE, REMOTE_FOLDER
 from cloudgrpc.console.parser import Command, Parser, whole_number
 from cloudgrpc.errors import UsageWrong
@@ -14,13 +15,14 @@ from cloudgrpc.shell.files.attempts import Attempts
 
 if TYPE_CHECKING:
     import argparse
-    from collections.abc import Callable, Iterator
+    from collections.abc import Callable, Iterator, Sequence
 
     from cloudgrpc.client.places import Places, RemotePlace
     from cloudgrpc.client.session import Session
     from cloudgrpc.shell.files.folder_tree import Branch, Tree
 
 BACK = "-"
+ASCII_LINES = str.maketrans("├└│─", "|`|-")
 AS_JSON = "print as JSON"
 
 
@@ -47,8 +49,18 @@ def _pwd_parser() -> Parser:
     return Parser("pwd", "Show the current folder.", "pwd")
 
 
+class ListParser(Parser):
+    """Accepts the habit `ls -lh`. Sizes are always readable, and -h alone still asks for help."""
+
+    def parse_args(self, args: Sequence[str] | None = None, namespace: Any = None) -> Any:  # type: ignore[override]  # as in Parser
+        words = list(args or ())
+        end = words.index("--") if "--" in words else len(words)
+        words[:end] = [word.replace("h", "a") if re.fullmatch("-[laARh]{2,}", word) else word for word in words[:end]]
+        return super().parse_args(words, namespace)
+
+
 def _list_parser(name: str) -> Parser:
-    parser = Parser(
+    parser = ListParser(
         name,
         """
         List folders in your drive, or in what others share with you. IDs are left out if
@@ -71,6 +83,7 @@ def _list_parser(name: str) -> Parser:
         action="store_true",
         help="also show versions, and what is shared directly; stat also shows shares of the folders above",
     )
+    parser.add_argument("-a", "-A", "--all", action="store_true", help="no effect: names with a dot are always shown")
     parser.add_argument("-R", "--recursive", action="store_true", help="also list all folders below")
     parser.add_argument("--deleted", action="store_true", help="also show what is in the trash")
     parser.add_argument("--json", action="store_true", help=AS_JSON)
@@ -202,7 +215,8 @@ def _draw(tree: Tree, top: RemotePlace) -> None:
     for branch in tree.branches(top):
         place = branch.place
         name = render.path_words(place.name, place.is_folder)
-        print(branch.lines + render.styled(name, render.FOLDER if place.is_folder else ""))
+        lines = branch.lines if streams.can_show(branch.lines) else branch.lines.translate(ASCII_LINES)
+        print(lines + render.styled(name, render.FOLDER if place.is_folder else ""))
     counts = [render.count(tree.folders, "folder")]
     if not tree.are_files_left_out:
         counts.append(render.count(tree.files, "file"))

@@ -37,7 +37,8 @@ def _enroll_parser() -> Parser:
 def _login_parser() -> Parser:
     parser = Parser(
         "login",
-        "Sign in with a code that is sent to your e-mail address. A session lasts 24 hours.",
+        "Sign in with a code that is sent to your e-mail address. A session lasts 24 hours."
+        " If the address has no account, you can create one with the same code.",
         """
         login alice@example.org
         login                      with the last address that was used here
@@ -95,7 +96,7 @@ class SessionCommands:
         )
 
     def _login(self, args: argparse.Namespace) -> None:
-        sign_in = self._sign_in.login(args.email or self._usual_email())
+        sign_in = self._sign_in.login(args.email or self._usual_email(), may_enroll=True)
         print(f"You are signed in as {render.printable(sign_in.email)}.")
 
     def _logout(self, _: argparse.Namespace) -> None:

@@ -7,7 +7,7 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
 from cloudgrpc.console import render
-from cloudgrpc.errors import BadInput, CloudError, Missing, NotSignedIn, Unavailable, UsageWrong
+from cloudgrpc.errors import BadInput, CloudError, Missing, NotSignedIn, OutputFailed, Unavailable, UsageWrong
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -29,7 +29,7 @@ class Attempts:
         self._made += 1
         try:
             yield
-        except (NotSignedIn, Unavailable):
+        except (NotSignedIn, Unavailable, OutputFailed):
             raise
         except CloudError as error:
             self._failures.append(error)

@@ -11,12 +11,12 @@ import os
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import partial
-from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.address import SHARED
 from cloudgrpc.console import render
 from cloudgrpc.console.completion_hints import Completes, mark_of
+from cloudgrpc.console.home_paths import expand_home
 from cloudgrpc.core.files.paths import name_key
 from cloudgrpc.errors import CloudError
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -197,7 +197,7 @@ def _local(word: str, *, is_folder_wanted: bool = False) -> Iterator[Candidate]:
     if word == "~":
         yield Candidate("/", "~/", is_whole=False)
         return
-    with os.scandir(Path(head + slash or ".").expanduser()) as entries:
+    with os.scandir(expand_home(head + slash or ".")) as entries:
         found = sorted(
             (entry.name, entry.is_dir())
             for entry in entries

@@ -1,4 +1,4 @@
-"""The shell's interactive prompt. cmd2 edits, stores and completes the lines, and `Shell.run` runs them."""
+"""The shell's interactive prompt. cmd2 edits, stores and completes the lines, and `Shell.run_line` runs them."""
 
 from __future__ import annotations
 
@@ -13,6 +13,7 @@ from cmd2.parsing import StatementParser
 
 from cloudgrpc import __version__
 from cloudgrpc.executable import once
+from cloudgrpc.shell.lines import LOCAL
 from cloudgrpc.shell.prompt.completer import Completer
 
 if TYPE_CHECKING:
@@ -35,11 +36,13 @@ class Words(cmd2.Statement):
 
     @property
     def argv(self) -> list[str]:
-        return shlex.split(self.raw)
+        return [LOCAL] if self.command == LOCAL else shlex.split(self.raw)
 
 
 class WordParser(StatementParser):
     def parse(self, line: str) -> Words:
+        if line.lstrip().startswith(LOCAL):
+            return Words("", raw=line, command=LOCAL)
         try:
             words = shlex.split(line)
         except ValueError as error:
@@ -90,7 +93,7 @@ class Prompt(cmd2.Cmd):
         """Run a line. cmd2 calls this method for every line except Ctrl-D, even if the command does not exist."""
         if statement.command in self._shell.commands:
             self._past.add(statement.raw.rstrip())
-        is_over = self._shell.run(statement.argv)
+        is_over = self._shell.run_line(statement.raw)
         self._show_where()
         return is_over
 

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 
 SPACES = " \t\r\n"  # characters that separate words; like shlex, treat other Unicode spaces as letters
 QUOTES = "'\""
-ESCAPED = SPACES + QUOTES + "\\"  # characters that need a backslash in an unquoted word
+ESCAPED = SPACES + QUOTES + "\\&;|<>"  # characters that need a backslash in an unquoted word
 
 
 @dataclass(frozen=True)

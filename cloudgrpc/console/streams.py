@@ -1,0 +1,96 @@
+"""Prepare the standard streams for a narrow locale, a full disk, and a caller that has closed them."""
+
+from __future__ import annotations
+
+import codecs
+import errno
+import functools
+import io
+import os
+import sys
+from typing import Any
+
+from cloudgrpc.errors import OutputFailed
+
+ESCAPE = "cloudgrpc-escape"
+
+
+class Output(io.FileIO):
+    """Standard output, which reports its first failure and discards everything after it.
+
+    Otherwise Python would write its buffer again on exit, and report the failure a second time.
+    """
+
+    _has_failed = False
+
+    def write(self, data: Any, /) -> int:
+        """Write bytes. Raises: BrokenPipeError if the reader has ended, as `head` does; OutputFailed."""
+        if self._has_failed:
+            return len(data)
+        try:
+            return super().write(data)
+        except OSError as error:
+            self._has_failed = True
+            if isinstance(error, BrokenPipeError):
+                raise
+            reason = "standard output is closed" if error.errno == errno.EBADF else error.strerror
+            raise OutputFailed(reason=reason) from error
+
+
+def prepare(*, is_server: bool) -> None:
+    """Replace closed streams, and make failures of standard output raise OutputFailed.
+
+    `is_server`: the output is only a log, and the process must go on without it.
+    """
+    if sys.stdout is not sys.__stdout__:  # a program that calls this one has its own streams
+        return
+    # In this order each gets its usual descriptor, which a socket or a user's file would get otherwise.
+    for name, mode, access in (
+        ("stdin", "r", os.O_RDONLY),
+        ("stdout", "w", os.O_WRONLY if is_server else os.O_RDONLY),  # read-only, so that writing still fails
+        ("stderr", "w", os.O_WRONLY),
+    ):
+        if getattr(sys, name) is None:
+            setattr(sys, name, os.fdopen(os.open(os.devnull, access), mode, errors="backslashreplace", closefd=False))
+    if isinstance(sys.stdin, io.TextIOWrapper):
+        sys.stdin.reconfigure(errors="surrogateescape")  # as for arguments, so that the command can name the fault
+    old = sys.stdout
+    if not isinstance(old, io.TextIOWrapper):
+        return
+    codecs.register_error(ESCAPE, _escape)
+    old.reconfigure(errors=ESCAPE)
+    if not is_server:
+        output = io.BufferedWriter(Output(old.fileno(), "w", closefd=False))
+        is_by_line = bool(old.line_buffering or old.write_through)
+        sys.stdout = io.TextIOWrapper(output, old.encoding, ESCAPE, line_buffering=is_by_line)
+
+
+def can_show(text: str) -> bool:
+    """Return whether the encoding of standard output has all characters of `text`."""
+    try:
+        text.encode(sys.stdout.encoding or "utf-8")
+    except UnicodeEncodeError:
+        return False
+    return True
+
+
+def _escape(error: UnicodeError) -> tuple[str | bytes, int]:
+    """Escape a character as JSON does, so that the output of --json keeps its meaning."""
+    import json
+
+    if not isinstance(error, UnicodeEncodeError):
+        raise error
+    letter = error.object[error.start]
+    if "\udc80" <= letter <= "\udcff":  # a byte of an argument or a local name that Python could not decode
+        return os.fsencode(letter), error.start + 1
+    _explain_escapes()
+    return json.dumps(letter)[1:-1], error.start + 1
+
+
+@functools.cache  # once is enough
+def _explain_escapes() -> None:
+    print(
+        f"The output's encoding, {sys.stdout.encoding}, lacks some characters, so they appear as \\uXXXX."
+        " To see them, use a UTF-8 locale, such as LC_ALL=C.UTF-8.",
+        file=sys.stderr,
+    )

@@ -1,0 +1,75 @@
+"""The shell's command `gateways`, which shows and deletes what this computer remembers. It calls no gateway."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from cloudgrpc.console import render
+from cloudgrpc.console.parser import Command, Parser
+from cloudgrpc.console.subcommands import Actions, run_action
+from cloudgrpc.console.trusted_gateways import KnownGateways
+from cloudgrpc.errors import GatewayUnknown
+
+if TYPE_CHECKING:
+    import argparse
+
+    from cloudgrpc.client.session import SessionStore
+
+
+class GatewayCommands:
+    def __init__(self, store: SessionStore, connected: str) -> None:
+        """`connected`: the address of the gateway that this shell uses."""
+        self._store = store
+        self._trusted = KnownGateways(store.folder)
+        self._connected = connected
+
+    def commands(self) -> list[Command]:
+        parser = Parser(
+            "gateways",
+            "List the gateways that this computer remembers, or forget one.",
+            "gateways\ngateways forget 127.0.0.1:50051",
+        )
+        parser.add_argument("--json", action="store_true", help="print as JSON")
+        forget = Actions(parser, self._list).add(
+            "forget",
+            self._forget,
+            "Forget that a gateway uses TLS, and your sign-in there.",
+            "gateways forget\ngateways forget 127.0.0.1:50051",
+        )
+        forget.add_argument("address", metavar="HOST:PORT", nargs="?", help="default: the gateway of this shell")
+        return [Command("List or forget the gateways that this computer remembers.", parser, run_action)]
+
+    def _addresses(self) -> list[str]:
+        return sorted({*self._store.addresses(), *self._trusted.addresses(), self._store.last_address()} - {""})
+
+    def _facts(self, address: str) -> dict[str, object]:
+        sign_in, roots = self._store.known(address), self._trusted.roots(address)
+        return {
+            "address": address,
+            "tls": None if roots is None else "ca" if roots else "system",
+            "email": sign_in.email if sign_in else None,
+            "is_last": address == self._store.last_address(),
+        }
+
+    def _list(self, args: argparse.Namespace) -> None:
+        gateways = [self._facts(address) for address in self._addresses()]
+        if args.json:
+            render.print_json(gateways)
+        elif gateways:
+            render.print_table(["Gateway", "TLS", "Signed in"], [_row(each) for each in gateways])
+        else:
+            print("This computer remembers no gateway.")
+
+    def _forget(self, args: argparse.Namespace) -> None:
+        address = (self._connected if args.address is None else args.address).strip().lower()
+        if address not in self._addresses():
+            raise GatewayUnknown(address=address)
+        # The session goes first: a token that TLS has protected must never be sent in plaintext.
+        self._store.forget_gateway(address)
+        self._trusted.forget(address)
+        print(f"Forgot {render.printable(address)}. To use it again, start a new shell and sign in.")
+
+
+def _row(facts: dict[str, object]) -> list[str]:
+    who = f"{facts['email'] or 'no'}{'  (last sign-in)' if facts['is_last'] else ''}"
+    return [render.printable(str(cell)) for cell in (facts["address"], facts["tls"] or "no", who)]

@@ -1,0 +1,92 @@
+"""The shell's commands for this computer: lcd, lpwd, and !COMMAND."""
+
+from __future__ import annotations
+
+import os
+import subprocess
+import sys
+from contextlib import suppress
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from cloudgrpc.console import render
+from cloudgrpc.console.completion_hints import LOCAL_FOLDER
+from cloudgrpc.console.home_paths import expand_home
+from cloudgrpc.console.parser import Command, Parser
+from cloudgrpc.errors import LocalCommandFailed, LocalFile, UsageWrong
+
+if TYPE_CHECKING:
+    import argparse
+
+
+def _lcd_parser() -> Parser:
+    parser = Parser(
+        "lcd",
+        "Change the folder on this computer in which upload, download, sync and !COMMAND work.",
+        """
+        lcd ~/photos
+        lcd -            back to where you were
+        lcd              to your home folder
+        """,
+    )
+    LOCAL_FOLDER.on(parser.add_argument("path", metavar="FOLDER", nargs="?", help="default: your home folder"))
+    return parser
+
+
+class LocalCommands:
+    def __init__(self) -> None:
+        self._previous = "."
+
+    def commands(self) -> list[Command]:
+        shows = "Show the current folder on this computer."
+        return [
+            Command("Change the current folder on this computer.", _lcd_parser(), self._lcd),
+            Command(shows, Parser("lpwd", f"{shows} !ls lists it.", "lpwd"), self._lpwd),
+        ]
+
+    def _lcd(self, args: argparse.Namespace) -> None:
+        target = {None: expand_home("~"), "-": self._previous}.get(args.path, args.path)
+        before = self._previous
+        with suppress(LocalFile):  # the user must be able to leave a deleted folder
+            before = _current_folder()
+        try:
+            os.chdir(target)
+        except OSError as error:
+            raise LocalFile(path=target, reason=error.strerror) from error
+        self._previous = before
+        print(f"The local folder is now {render.printable(_current_folder())}")
+
+    def _lpwd(self, _: argparse.Namespace) -> None:
+        print(render.printable(_current_folder()))
+
+
+def run_local(command: str, *, is_prompting: bool) -> None:
+    """Run a command in the system's shell. At the prompt, "" opens that shell.
+
+    Raises: UsageWrong, LocalFile; LocalCommandFailed in a script, so that it stops.
+    """
+    words = command.split()
+    if words[:1] == ["cd"] and set(command).isdisjoint(";&|"):
+        raise UsageWrong(reason="!cd has no lasting effect; change the local folder with lcd")
+    if not words and not is_prompting:
+        raise UsageWrong(reason="! needs a command")
+    # A script must mean the same for every user, and the command must not read the script's next lines.
+    program = (is_prompting and os.environ.get("SHELL")) or "/bin/sh"
+    stdin = None if is_prompting else subprocess.DEVNULL
+    sys.stdout.flush()
+    try:
+        process = subprocess.Popen([program, "-c", command] if words else [program], stdin=stdin)  # noqa: S603 - the user typed it
+    except OSError as error:
+        raise LocalFile(path=program, reason=error.strerror) from error
+    while is_prompting and process.returncode is None:
+        with suppress(KeyboardInterrupt):  # Ctrl-C is for the command, which may go on, as an editor does
+            process.wait()
+    if process.wait() and not is_prompting:
+        raise LocalCommandFailed(exit_code=process.returncode)
+
+
+def _current_folder() -> str:
+    try:
+        return str(Path.cwd())
+    except OSError as error:
+        raise LocalFile(path="The local folder", reason=error.strerror) from error
