@@ -7,6 +7,7 @@ users, and a test checks that both agree. All faults are reported at once, each 
 from __future__ import annotations
 
 import functools
+import io
 import ipaddress
 import os
 import re
@@ -17,7 +18,9 @@ from urllib.parse import urlsplit
 import msgspec
 from msgspec import Meta, Struct
 
+from cloudgrpc import text_files
 from cloudgrpc.errors import SettingsWrong
+from cloudgrpc.letters import is_one_line
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -385,15 +388,10 @@ def load(
     """
     folder = folder or Path.cwd()
     variables = os.environ if environment is None else environment
-    dotenv: dict[str, str | None] = {}
-    if (folder / ".env").exists():
-        from dotenv import dotenv_values
-
-        dotenv = dotenv_values(folder / ".env")
     faults: list[str] = [] if tolerated is None else tolerated
     raw: Raw = {}
     raw |= _from_file(path or folder / "config.toml", path is not None, faults)
-    raw |= _from_environment(dotenv, ".env", faults)
+    raw |= _from_dotenv(folder / ".env", faults)
     raw |= _from_environment(variables, "environment", faults)
     raw |= {key: (f"command line: [{key[0]}] {key[1]}", value) for key, value in (flags or {}).items()}
     if given is not None:
@@ -423,7 +421,7 @@ def _is_known(section: str, key: str) -> bool:
 
 def _from_file(path: Path, required: bool, faults: list[str]) -> Raw:
     try:
-        text = path.read_text(encoding="utf-8")
+        text = text_files.read(path)
         import tomllib
 
         tables = tomllib.loads(text)
@@ -445,6 +443,19 @@ def _from_file(path: Path, required: bool, faults: list[str]) -> Raw:
             else:
                 faults.append(f"{path}: [{section}] {key}: unknown key; choose from {', '.join(_keys(section))}")
     return raw
+
+
+def _from_dotenv(path: Path, faults: list[str]) -> Raw:
+    try:
+        text = text_files.read(path)
+    except (FileNotFoundError, IsADirectoryError):  # some people call their virtual environment .env
+        return {}
+    except (OSError, ValueError) as error:
+        faults.append(f"{path}: {error}")
+        return {}
+    from dotenv import dotenv_values
+
+    return _from_environment(dotenv_values(stream=io.StringIO(text)), ".env", faults)
 
 
 def _from_environment(variables: Mapping[str, str | None], source: str, faults: list[str]) -> Raw:
@@ -475,8 +486,9 @@ def _resolve_files(raw: Raw, faults: list[str]) -> Raw:
         elif (section, plain) in raw:
             faults.append(f"{source}: {plain} is set, too; set only one of them")
         else:
+            decode = text_files.decode_digest_key if plain == "digest_key" else text_files.decode
             try:
-                content = Path(str(value)).expanduser().read_text(encoding="utf-8").strip()
+                content = decode(Path(str(value)).expanduser().read_bytes()).strip()
             except (OSError, ValueError) as error:
                 faults.append(f"{source}: {error}")
                 continue
@@ -529,7 +541,7 @@ def _broken_rules(config: Config) -> list[str]:
         (cluster.offline_after_s > cluster.heartbeat_s, "[cluster] offline_after_s: must be more than heartbeat_s"),
         (upkeep.grace_s > drive.upload_lease_s, "[upkeep] grace_s: must be more than [drive] upload_lease_s"),
         ("@" in (mail.sender or mail.user or "@"), "[mail] sender: must be set, because [mail] user is not an address"),
-        (mail.sender_name.isprintable(), "[mail] sender_name: must contain only printable characters"),
+        (is_one_line(mail.sender_name), "[mail] sender_name: must contain only printable characters"),
         (bool(mail.password) or not mail.user, "[mail] password: must be set, because [mail] user is set"),
         (
             bool(campay.password) or not campay.username,
@@ -548,7 +560,7 @@ def _broken_rules(config: Config) -> list[str]:
         ),
         (len({tier.tier_id for tier in tiers}) == len(tiers), "[payments] tiers: each needs its own tier_id"),
         (
-            all(map(str.isprintable, tier_words)),
+            all(map(is_one_line, tier_words)),
             "[payments] tiers: name and description must contain only printable characters",
         ),
         (_strong(config.admin.key), "[admin] key: needs at least 16 characters"),

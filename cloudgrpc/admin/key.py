@@ -6,6 +6,7 @@ import getpass
 import sys
 from typing import TYPE_CHECKING
 
+from cloudgrpc import text_files
 from cloudgrpc.errors import AdminKeyMissing
 from cloudgrpc.trust import private_files
 from cloudgrpc.trust.secrets import folder_of
@@ -18,7 +19,7 @@ def admin_key(config: Config) -> str:
     """Return the admin key. Raises: AdminKeyMissing, LocalFile; SettingsWrong if other users can read the file."""
     path = folder_of(config) / "admin.key"
     # The file exists only on the machine of the gateway.
-    key = config.admin.key or (private_files.read(path) or b"").decode(errors="replace").strip() or _ask_for_key()
+    key = config.admin.key or text_files.decode_leniently(private_files.read(path) or b"").strip() or _ask_for_key()
     if not key:
         raise AdminKeyMissing(place=path)
     return key

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
+from cloudgrpc import text_files
 from cloudgrpc.client.session import Gateway, config_folder, write_private
 from cloudgrpc.errors import LocalFile, SettingsWrong
 from cloudgrpc.network import rpc
@@ -130,8 +131,8 @@ def _local_authorities(config: Config, address: str) -> str | None:
 
 def _authorities(path: Path) -> str:
     try:
-        pem = path.read_text(encoding="ascii")
-    except UnicodeDecodeError as error:
+        pem = text_files.read(path).encode("ascii", "ignore").decode()  # comments may have other letters
+    except ValueError as error:
         raise SettingsWrong(faults=f"{path}: contains no PEM certificate") from error
     except OSError as error:
         raise LocalFile(path=path, reason=error.strerror or error) from error

@@ -13,6 +13,7 @@ from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING
 
+from cloudgrpc import text_files
 from cloudgrpc.client.session import Gateway, Session, SessionStore, config_folder
 from cloudgrpc.console import render
 from cloudgrpc.console.completion_hints import COMMAND
@@ -66,7 +67,7 @@ def run(config: Config, args: argparse.Namespace) -> int:
             shell.run(args.words)
             return shell.exit_code
         if not sys.stdin.isatty():
-            return shell.run_script(sys.stdin)
+            return shell.run_script(text_files.adapted(sys.stdin))
         # Import the prompt only here, because its library cmd2 takes 0.2 s to load.
         from cloudgrpc.shell.prompt.line_history import PastLines
         from cloudgrpc.shell.prompt.prompt import Prompt

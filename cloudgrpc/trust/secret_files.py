@@ -6,6 +6,7 @@ import time
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from cloudgrpc import text_files
 from cloudgrpc.core.encryption import rotation
 from cloudgrpc.errors import SecretsConfigured
 from cloudgrpc.trust import private_files
@@ -53,7 +54,7 @@ def kept(config: Config) -> list[SecretStatus]:
     found = []
     for key, name in NAMES.items():
         path = file_of(config, key)
-        text = (private_files.read(path) or b"").decode(errors="replace") if path else _configured(config, key)
+        text = text_files.decode_leniently(private_files.read(path) or b"") if path else _configured(config, key)
         lines = rotation.lines_of("\n".join([text, *_old(config, key)]))
         place = path or "[{}] {}".format(*key)
         prints = [rotation.print_of(line, is_key=key == MASTER, place=place) for line in lines]
@@ -124,7 +125,7 @@ class SecretFile:
         content = private_files.read(self.path)
         if content is None:
             return ()
-        return rotation.lines_of(content.decode(errors="replace"))
+        return rotation.lines_of(text_files.decode_leniently(content))
 
     def _write(self, lines: Lines) -> None:
         private_files.write(self.path, "".join(f"{line}\n" for line in lines).encode())

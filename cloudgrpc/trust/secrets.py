@@ -19,6 +19,7 @@ import time
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from cloudgrpc import text_files
 from cloudgrpc.core.encryption import rotation
 from cloudgrpc.core.encryption.rotation import MASTER_BYTES, Lines, MasterKeys
 from cloudgrpc.errors import LocalFile
@@ -149,8 +150,8 @@ def _text(config: Config, section_key: Key, make: Callable[[], str] | None) -> s
     if content is None:
         raise LocalFile(path=path, reason="no longer exists")
     try:
-        return content.decode()
-    except UnicodeDecodeError:
+        return text_files.decode_digest_key(content) if section_key == DIGEST else text_files.decode(content)
+    except ValueError:
         return ""  # the caller reports this as damaged
 
 

@@ -29,6 +29,7 @@ from cloudgrpc.errors import (
     MailBudgetSpent,
     SessionEnded,
 )
+from cloudgrpc.letters import is_one_line
 from cloudgrpc.meta.accounts import accounts, mail_budget, rate_limits, sessions
 
 if TYPE_CHECKING:
@@ -220,6 +221,6 @@ class Accounts:
 def check_full_name(full_name: str) -> str:
     """Return the name in its stored form. Raises: InvalidField."""
     name = full_name.strip()
-    if not name or len(name) > NAME_LETTERS or not name.isprintable():
+    if not name or len(name) > NAME_LETTERS or not is_one_line(name):
         raise InvalidField(field="full_name", reason=f"must be 1 to {NAME_LETTERS} printable characters")
     return name

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.actions.page_tokens import read_token, write_token
 from cloudgrpc.core.nodes.peers import VISITOR
 from cloudgrpc.errors import InvalidField, ListTooLong
+from cloudgrpc.letters import is_one_line
 from cloudgrpc.meta.accounts import account_admin, overcommit, users
 
 if TYPE_CHECKING:
@@ -73,7 +74,7 @@ class UserAdmin:
     async def disable(self, user: str, reason: str, operator: Operator) -> User:
         """End the account's sessions and let nobody sign in to it. Raises: InvalidField, UserUnknown."""
         text = reason.strip()
-        if len(text) > REASON_LETTERS or not text.isprintable():
+        if len(text) > REASON_LETTERS or not is_one_line(text):
             raise InvalidField(field="reason", reason=f"must be at most {REASON_LETTERS} printable characters")
         account_id = await self._db.run(account_admin.disable, user, text, operator.name, VISITOR.get())
         return await self._db.read(users.user_of, account_id)

@@ -12,6 +12,7 @@ from cloudgrpc.core.paging import check_page_size
 from cloudgrpc.core.payments.payment_states import State
 from cloudgrpc.core.units import micros_of
 from cloudgrpc.errors import CampayDown, InvalidField
+from cloudgrpc.letters import is_one_line
 from cloudgrpc.meta.payments import payment_admin, payment_lists, payments
 from cloudgrpc.meta.payments.payment_lists import Filter
 
@@ -113,6 +114,6 @@ def filter_of(
 
 def _reason(text: str) -> str:
     reason = text.strip()
-    if not reason or len(reason) > REASON_LETTERS or not reason.isprintable():
+    if not reason or len(reason) > REASON_LETTERS or not is_one_line(reason):
         raise InvalidField(field="reason", reason=f"must be 1 to {REASON_LETTERS} printable characters")
     return reason

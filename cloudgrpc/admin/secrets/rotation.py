@@ -9,6 +9,7 @@ import time
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from cloudgrpc import text_files
 from cloudgrpc.admin.client import AdminClient
 from cloudgrpc.admin.commands import common
 from cloudgrpc.admin.key import admin_key
@@ -127,7 +128,7 @@ def _read_secret(source: str) -> str:
         text = getpass.getpass("Secret (hidden): ") if is_person else sys.stdin.read()
     else:
         try:
-            text = Path(source).read_text(encoding="utf-8", errors="replace")
+            text = text_files.decode_leniently(Path(source).read_bytes())
         except OSError as error:
             raise LocalFile(path=source, reason=error.strerror or error) from error
     lines = rotation.lines_of(text)

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 
 import grpc
 
+from cloudgrpc import text_files
 from cloudgrpc.core.nodes import join_code
 from cloudgrpc.errors import (
     CertificateElsewhere,
@@ -60,7 +61,7 @@ def read_code(source: str) -> str:
     if source != "-":
         try:
             with Path(source).open("rb") as file:
-                return file.read(MOST_BYTES).decode(errors="replace")
+                return text_files.decode_leniently(file.read(MOST_BYTES))
         except OSError as error:
             raise LocalFile(path=source, reason=error.strerror or error) from error
     if not sys.stdin.isatty():  # input from a pipe: the first line is the code

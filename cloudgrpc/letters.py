@@ -1,0 +1,39 @@
+"""Classify the characters that people type or paste without seeing them."""
+
+from __future__ import annotations
+
+import unicodedata
+
+SPACES = "\u00a0\u2000\u2001\u2002\u2003\u2004\u2005\u2006\u2007\u2008\u2009\u200a\u202f\u205f\u3000"
+# Usual in Hebrew and Arabic. U+202E is not among them: it reverses letters, so that `gpj.exe` looks like `exe.jpg`.
+DIRECTION_MARKS = "\u061c\u200e\u200f\u202a\u202b\u202c\u202d\u2066\u2067\u2068\u2069"
+JOINERS = "\u200c\u200d"  # composed emoji and several scripts need them
+_AS_SEEN = str.maketrans(SPACES, " " * len(SPACES), DIRECTION_MARKS)
+
+
+def as_seen(text: str) -> str:
+    """Return the text as a reader would type it: with plain spaces, and without direction marks."""
+    return text if text.isascii() else text.translate(_AS_SEEN)
+
+
+def is_showable(letter: str) -> bool:
+    """Return whether a terminal may get the character. That includes emoji that this Python does not know yet."""
+    is_flag_tag = "\U000e0020" <= letter <= "\U000e007f"
+    return letter.isprintable() or letter in JOINERS or "\U0001f000" <= letter <= "\U0001faff" or is_flag_tag
+
+
+def is_one_line(text: str) -> bool:
+    """Return whether the text is fit for a name or label, because it has no control characters."""
+    return all(map(is_showable, as_seen(text)))
+
+
+def plain_number(text: str) -> str:
+    """Return a pasted number, date or size with plain spaces and hyphens, and without invisible characters."""
+    visible = (letter for letter in as_seen(text) if unicodedata.category(letter) != "Cf")
+    return "".join(map(_plain, visible)).strip()
+
+
+def _plain(letter: str) -> str:
+    if unicodedata.category(letter) == "Pd" or letter == "\N{MINUS SIGN}":
+        return "-"
+    return unicodedata.normalize("NFKC", letter) if unicodedata.east_asian_width(letter) == "F" else letter
