@@ -6,13 +6,26 @@ A user can type a day, a day with a time, or a span from now such as 7d. Times a
 from __future__ import annotations
 
 import re
-from datetime import UTC, datetime, time, timedelta
+from contextlib import suppress
+from datetime import UTC, date, datetime, time, timedelta
 
+from cloudgrpc.console.readings import one_of
 from cloudgrpc.errors import UsageWrong
+from cloudgrpc.letters import plain_number
 
-SPAN = re.compile(r"([0-9]{1,6})([mhdw])")
+SPAN = re.compile(r"([0-9]{1,6}) ?(m|min|minutes?|h|hours?|d|days?|w|weeks?)")
 UNITS = {"m": timedelta(minutes=1), "h": timedelta(hours=1), "d": timedelta(days=1), "w": timedelta(weeks=1)}
-DAY = re.compile(r"[0-9]{4}-[0-9]{2}-[0-9]{2}")
+DAYS_AHEAD = {"yesterday": -1, "today": 0, "tomorrow": 1, "hier": -1, "aujourd'hui": 0, "demain": 1}
+MONTHS = (
+    *(("january", "janvier"), ("february", "février", "fevrier"), ("march", "mars"), ("april", "avril")),
+    *(("may", "mai"), ("june", "juin"), ("july", "juillet"), ("august", "août", "aout"), ("september", "septembre")),
+    *(("october", "octobre"), ("november", "novembre"), ("december", "décembre", "decembre")),
+)
+YEAR_FIRST = re.compile(r"([0-9]{4})[-/.]([0-9]{1,2})[-/.]([0-9]{1,2})")
+YEAR_LAST = re.compile(r"([0-9]{1,2})([-/.])([0-9]{1,2})\2([0-9]{4})")
+_DAY, _MONTH, _YEAR = r"(?P<day>[0-9]{1,2})(?:st|nd|rd|th|er)?", r"(?P<month>\w{3,9})\.?", r"(?P<year>[0-9]{4})"
+NAMED = (re.compile(f"{_DAY}[ -]{_MONTH},?[ -]{_YEAR}"), re.compile(f"{_MONTH} {_DAY},? {_YEAR}"))
+WITH_TIME = re.compile(r"(.+?),? ([0-9]{1,2})(?:h|[:h]([0-9]{2})(?::([0-9]{2}))?)")
 
 
 def end(word: str, now: datetime) -> str:
@@ -20,7 +33,7 @@ def end(word: str, now: datetime) -> str:
 
     Raises: UsageWrong, also for a time in the past.
     """
-    moment, timestamp = _parse(word, now, 1)
+    moment, timestamp = _parse(word, now, 1, timedelta(days=1, seconds=-1))
     if moment <= now:
         raise UsageWrong(reason=f"{word} is in the past")
     return timestamp
@@ -31,23 +44,61 @@ def start(word: str, now: datetime) -> str:
 
     A day begins with its first second, and 7d means seven days ago. Raises: UsageWrong.
     """
-    return _parse(word, now, -1)[1]
+    return _parse(word, now, -1, timedelta())[1]
 
 
-def _parse(word: str, now: datetime, direction: int) -> tuple[datetime, str]:
+def period_end(word: str, now: datetime) -> str:
+    """Convert a word to the first moment after a period, which includes its last day. 7d means seven days ago.
+
+    Raises: UsageWrong.
+    """
+    return _parse(word, now, -1, timedelta(days=word != date.max.isoformat()))[1]
+
+
+def _parse(word: str, now: datetime, direction: int, into_day: timedelta) -> tuple[datetime, str]:
     try:
-        moment = _moment(word, now, direction)
+        moment = _moment(plain_number(word), now, direction, into_day)
         return moment, moment.astimezone(UTC).isoformat(timespec="seconds").replace("+00:00", "Z")
     except (ValueError, OverflowError) as error:
         reason = f"{word} is not a time; write it as 2026-12-31, '2026-12-31 18:00', 30m, 12h, 7d or 4w"
         raise UsageWrong(reason=reason) from error
 
 
-def _moment(word: str, now: datetime, direction: int) -> datetime:
+def _moment(word: str, now: datetime, direction: int, into_day: timedelta) -> datetime:
     if span := SPAN.fullmatch(word):
-        return now + direction * int(span[1]) * UNITS[span[2]]
-    if DAY.fullmatch(word):
-        edge = time(23, 59, 59) if direction > 0 else time()
-        return datetime.combine(datetime.fromisoformat(word), edge).astimezone()
+        return now + direction * int(span[1]) * UNITS[span[2][0]]
+    if day := _day(word, now):
+        return (datetime.combine(day, time()) + into_day).astimezone()
+    if (timed := WITH_TIME.fullmatch(word)) and (day := _day(timed[1], now)):
+        return datetime.combine(day, time(int(timed[2]), int(timed[3] or 0), int(timed[4] or 0))).astimezone()
     moment = datetime.fromisoformat(word)
     return moment if moment.tzinfo else moment.astimezone()
+
+
+def _day(word: str, now: datetime) -> date | None:
+    """Return the day that a word without a time names, or None. Raises: UsageWrong if it stays ambiguous."""
+    text = word.lower().replace("\N{RIGHT SINGLE QUOTATION MARK}", "'")
+    if text in DAYS_AHEAD:
+        return now.astimezone().date() + timedelta(days=DAYS_AHEAD[text])
+    with suppress(ValueError):
+        return date.fromisoformat(word)
+    readings = {}
+    for year, month, day in _readings(text):
+        with suppress(ValueError):
+            valid = date(year, month, day)
+            readings[f"{day} {MONTHS[month - 1][0].title()} {year}"] = valid
+    return one_of(word, readings) if readings else None
+
+
+def _readings(text: str) -> list[tuple[int, int, int]]:
+    """Return each year, month and day that the text can mean, whether that day exists or not."""
+    if found := YEAR_FIRST.fullmatch(text):
+        return [(int(found[1]), int(found[2]), int(found[3]))]
+    if found := YEAR_LAST.fullmatch(text):
+        first, second, year = int(found[1]), int(found[3]), int(found[4])
+        # Countries that write points put the day first.
+        return [(year, second, first)] if found[2] == "." else [(year, second, first), (year, first, second)]
+    if named := NAMED[0].fullmatch(text) or NAMED[1].fullmatch(text):
+        months = [number for number, names in enumerate(MONTHS, 1) for name in names if name.startswith(named["month"])]
+        return [(int(named["year"]), month, int(named["day"])) for month in months]
+    return []

@@ -12,6 +12,7 @@ import textwrap
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, NoReturn
 
+from cloudgrpc.console import sizes
 from cloudgrpc.errors import UsageWrong
 
 if TYPE_CHECKING:
@@ -35,6 +36,8 @@ class Parser(argparse.ArgumentParser):
 
     def parse_args(self, args: Sequence[str] | None = None, namespace: Any = None) -> Any:  # type: ignore[override]  # argparse declares overloads
         """Parse arguments. Options may stand between positional arguments, unless the command has subcommands."""
+        sized = {option for action in self._actions if action.type is sizes.size for option in action.option_strings}
+        args = args and sizes.with_units(args, sized)
         # parse_intermixed_args of Python 3.11 loses a "--" between arguments, so do not use it then.
         if self._subparsers is not None or "--" in (args or ()):
             return super().parse_args(args, namespace)

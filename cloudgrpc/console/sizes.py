@@ -1,19 +1,57 @@
-"""Convert sizes that users type, such as 10M."""
+"""Convert sizes that users type, such as 10M, 1,5 GB or 10 Mo."""
 
 from __future__ import annotations
 
 import argparse
 import re
+from typing import TYPE_CHECKING
 
-SIZE = re.compile(r"(\d+(?:\.\d+)?)\s*([kmgtp]?)(?:i?b)?", re.ASCII | re.IGNORECASE)
+from cloudgrpc.console.readings import one_of
+from cloudgrpc.errors import UsageWrong
+from cloudgrpc.letters import plain_number
+
+if TYPE_CHECKING:
+    from collections.abc import Container, Sequence
+
+SIZE = re.compile(r"([\d.,][\d., ']{0,40}?)\s*([kmgtp]?)(?:i?[bo]|bytes?|octets?)?", re.ASCII | re.IGNORECASE)
+UNIT = re.compile(r"[kKMGTP]i?[Bo]")  # as a word of its own; `go` and `M` may be names
+DECIMAL = re.compile(r"\d*[.,]?\d+")
+GROUPED = re.compile(r"(?P<whole>[1-9]\d{0,2}([., '])\d{3}(?:\2\d{3})*)(?:(?!\2)[.,](?P<fraction>\d+))?")
 FACTORS = {"": 1, "k": 1 << 10, "m": 1 << 20, "g": 1 << 30, "t": 1 << 40, "p": 1 << 50}
 MOST = (1 << 63) - 1  # the largest int64, because the gRPC API sends sizes as int64
 
 
 def size(word: str) -> int:
-    """Convert an argument to bytes. 10k, 10kb and 10KiB all mean 10 * 1024, as in the program's output."""
-    found = SIZE.fullmatch(word)
-    bytes_ = round(float(found[1]) * FACTORS[found[2].lower()]) if found else -1
+    """Convert an argument to bytes. 10k, 10kb, 10 ko and 10KiB all mean 10 * 1024, as in the program's output."""
+    found = SIZE.fullmatch(plain_number(word))
+    bytes_ = -1
+    if found and (numbers := _numbers(found[1], has_prefix=bool(found[2]))):
+        try:
+            number = one_of(word, {f"{number:g}{found[2].upper()}B": number for number in numbers})
+        except UsageWrong as error:
+            raise argparse.ArgumentTypeError(str(error).rstrip(".")) from error
+        bytes_ = round(number * FACTORS[found[2].lower()])
     if not 0 <= bytes_ <= MOST:
         raise argparse.ArgumentTypeError(f"{word} is not a size; write it as 500k, 10M or 1.5G")
     return bytes_
+
+
+def with_units(words: Sequence[str], options: Container[str]) -> list[str]:
+    """Join the two words of a size that was typed without quotes after one of the options, as in `--larger 10 MB`."""
+    joined: list[str] = []
+    for word in words:
+        if UNIT.fullmatch(word) and len(joined) > 1 and joined[-2] in options and DECIMAL.fullmatch(joined[-1]):
+            joined[-1] += f" {word}"
+        else:
+            joined.append(word)
+    return joined
+
+
+def _numbers(text: str, *, has_prefix: bool) -> list[float]:
+    """Return what a number can mean. A single point is always decimal, and there are no fractions of a byte."""
+    decimal = [float(text.replace(",", "."))] if DECIMAL.fullmatch(text) else []
+    grouped = GROUPED.fullmatch(text)
+    if not grouped or (decimal and "." in text):
+        return decimal
+    thousands = float(f"{grouped['whole'].replace(grouped[2], '')}.{grouped['fraction'] or 0}")
+    return [*decimal, thousands] if has_prefix else [thousands]

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from cloudgrpc.console.dates import end
+from cloudgrpc.console.dates import end, period_end
 from cloudgrpc.errors import UsageWrong
 
 if TYPE_CHECKING:
@@ -60,3 +60,33 @@ def test_what_is_no_moment_is_refused_with_words_that_would_be(word: str) -> Non
 def test_a_moment_that_has_passed_is_refused(word: str) -> None:
     with pytest.raises(UsageWrong):
         end(word, NOW)
+
+
+@pytest.mark.parametrize(
+    "word",
+    [
+        "20261231",
+        "31/12/2026",
+        "12/31/2026",
+        "31.12.2026",
+        "2026/12/31",
+        "2026-W53-4",
+        "31 déc. 2026",
+        "Dec 31st, 2026",
+        "\u200e2026\u201112\u201131 ",
+    ],
+)
+def test_a_day_ends_at_its_end_in_every_form(word: str) -> None:
+    assert end(word, NOW) == "2026-12-31T22:59:59Z"
+    assert period_end(word, NOW) == "2026-12-31T23:00:00Z"
+    assert end(f"{word.strip()} 18h30", NOW) == "2026-12-31T17:30:00Z"
+
+
+def test_tomorrow_follows_the_local_day() -> None:
+    assert end("Tomorrow", NOW.replace(hour=23, minute=30)) == "2026-07-03T22:59:59Z"
+
+
+def test_a_script_must_say_which_of_two_days_it_means() -> None:
+    with pytest.raises(UsageWrong, match="write '1 February 2027' or '2 January 2027'"):
+        end("01/02/2027", NOW)
+    assert end("1 February 2027", NOW) == end("01.02.2027", NOW) < end("02/02/2027", NOW)

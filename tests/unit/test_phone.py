@@ -27,6 +27,9 @@ DIGITS = st.from_regex(r"6[0-9]{8}", fullmatch=True, alphabet="0123456789")
         " 670 000 001 ",
         "237\u00a0670\u202f000\u202f001",
         "+237/670/000/001",
+        "\u202a+237 670\u2011000\u2011001\u202c",
+        "\u200e\uff0b237\u200b670\u2013000\u2212001\ufeff",
+        "tel:+237670000001",
     ],
 )
 def test_any_usual_way_of_writing_is_one_number(typed: str) -> None:

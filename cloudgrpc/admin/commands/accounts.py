@@ -14,6 +14,7 @@ from cloudgrpc.console.sizes import MOST, size
 from cloudgrpc.console.subcommands import Actions
 from cloudgrpc.console.terminal import shell_quoted
 from cloudgrpc.core.units import format_size
+from cloudgrpc.letters import plain_number
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -39,9 +40,9 @@ class QuotaChange:
 
 def room(word: str) -> QuotaChange:
     """Parse a quota, such as 500MB, or a change of the quota, such as +1GB. Raises: argparse.ArgumentTypeError."""
-    text = word.strip()
+    text = plain_number(word)
     sign, amount = (text[0], text[1:].strip()) if CHANGE.fullmatch(text) else ("", text)
-    if re.fullmatch(r"[0-9.]+", amount) and amount.strip("0."):
+    if re.fullmatch(r"[0-9., ']+", amount) and amount.strip("0.,"):
         raise argparse.ArgumentTypeError(f"{text} has no unit; write {text}MB or {text}GB")
     bytes_ = size(amount)
     return QuotaChange(-bytes_ if sign == "-" else bytes_, bool(sign))

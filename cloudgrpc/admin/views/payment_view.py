@@ -46,7 +46,7 @@ def wanted(args: argparse.Namespace, now: datetime | None = None) -> PaymentsOpt
     if args.lines is not None and args.lines < 0:
         raise UsageWrong(reason="-n must be a whole number; 0 means all")
     since = dates.start(args.since, now) if args.since else ""
-    until = _until(args.until, now) if args.until else ""
+    until = dates.period_end(args.until, now) if args.until else ""
     # `until` is exclusive, so the last included second is one second earlier.
     last = min(now, datetime.fromisoformat(until) - timedelta(seconds=1)) if until else now
     payment_filter = PaymentFilter(args.status or "", args.user or "", since, until, args.attention)
@@ -69,14 +69,6 @@ def show(client: AdminClient, view: PaymentsOptions) -> None:
         _show_waiting(client.payments(waiting))
     _show_totals(totals)
     _show_revenue(totals, view.last_day)
-
-
-def _until(word: str, now: datetime) -> str:
-    """Convert the value of --until to an exclusive end. A date includes the whole day. Raises: UsageWrong."""
-    moment = dates.start(word, now)
-    if dates.DAY.fullmatch(word) and word < date.max.isoformat():
-        return dates.start((date.fromisoformat(word) + timedelta(days=1)).isoformat(), now)
-    return moment
 
 
 def _show_payments(client: AdminClient, view: PaymentsOptions) -> None:

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import OperatorWrong, PhoneWrong
+from cloudgrpc.letters import plain_number
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -36,7 +37,7 @@ class Prefix:
 
 def normalised(typed: str) -> str:
     """Convert a phone number from any common notation to 237 and nine digits. Raises: PhoneWrong."""
-    digits = BETWEEN.sub("", typed.strip()) if len(typed) <= LONGEST else ""
+    digits = BETWEEN.sub("", plain_number(typed).removeprefix("tel:")) if len(typed) <= LONGEST else ""
     digits = re.sub(r"\A(\+|00)", "", digits)
     if digits.startswith(COUNTRY) and len(digits) > LOCAL_DIGITS:
         digits = digits.removeprefix(COUNTRY)
