@@ -294,3 +294,17 @@ def test_an_upload_survives_a_killed_gateway(make_cluster: Callable[..., Cluster
     cluster.start_gateway()
     assert upload.offset() == 2 * CHUNK
     upload.finish()
+
+
+def test_tus_keeps_the_attributes_of_the_last_beginning(user: User, browser: Browser) -> None:
+    first = Upload(browser, b"a", modified_ns=-5, mode="644")
+    assert Upload(browser, b"a", mode="600").path == first.path
+    first.finish()
+    kept = user.ls().files[0].attributes
+    assert (kept.modified_ns, kept.mode) == (-5, 0o600)
+
+
+@pytest.mark.parametrize("query", ["mode=9", "mode=4755", "modified_ns=1.5", f"modified_ns={1 << 63}", "link_target=b"])
+def test_wrong_attributes_store_nothing(user: User, browser: Browser, query: str) -> None:
+    assert browser.put(f"/files?name=a&{query}", data=b"a").status_code == 400
+    assert (user.names(), user.storage().used_bytes) == ([], 0)

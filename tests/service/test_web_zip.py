@@ -153,3 +153,21 @@ def test_an_archive_with_a_lost_file_breaks_off(make_cluster: Callable[..., Clus
     with pytest.raises(requests.exceptions.ChunkedEncodingError):
         browser.get("/zip?id=")
     assert "Traceback" not in cluster.gateway.err.read_text()
+
+
+def test_an_archive_has_times_modes_and_only_links_that_stay_inside(
+    user: User, browser: Browser, tmp_path: Path
+) -> None:
+    top = user.mkdir("top")
+    browser.upload("key", b"k", top, mode="600", modified_ns=10**18)
+    browser.upload("old", b"o", top, modified_ns=-(10**18))
+    browser.upload("late", b"l", top, modified_ns=9 * 10**18)
+    links = {"near": "key", "here": ".", "up": "../x", "around": "here/..", "far": str(tmp_path)}
+    for name, target in links.items():
+        browser.upload(name, target.encode(), top, link_target=target)
+    (tmp_path / "a.zip").write_bytes(browser.get("/zip", params={"id": top}).content)
+    subprocess.run(["unzip", "-q", "a.zip"], cwd=tmp_path, check=True)
+    key = (tmp_path / "top" / "near").stat()
+    assert (key.st_mode, key.st_mtime) == (0o100600, 10**9)
+    assert {path.name for path in (tmp_path / "top").iterdir() if path.is_symlink()} == {"near", "here"}
+    assert (tmp_path / "top" / "old").stat().st_mtime < 10**9 < (tmp_path / "top" / "late").stat().st_mtime

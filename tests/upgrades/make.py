@@ -46,7 +46,7 @@ if TYPE_CHECKING:
     from user import User
 
 # Features that `fill` uses, by the number of the migration that introduced them.
-SINCE = {"versions": 1, "closing": 2, "drive": 3, "payments": 4, "operators": 5, "sealing": 6}
+SINCE = {"versions": 1, "closing": 2, "drive": 3, "payments": 4, "operators": 5, "sealing": 6, "attributes": 10}
 CHUNK = 4 << 20
 YEARS_S = 50 * 365 * 86400
 # Keep uploads, trash and closed accounts for 50 years, so that they still exist in every later test run.
@@ -142,6 +142,12 @@ def fill(cluster: OldCluster, step: int) -> dict[str, Any]:
         truth["closed"] = carol.email
     if has["drive"]:
         truth |= _use_drive(cluster, alice, bob, folder)
+    if has["attributes"]:
+        truth["attributes"] = {"modified_ns": -1, "mode": 0o600}
+        letter = alice.resolve("/letter.txt").file.file_id
+        cluster.files.SetAttributes(
+            pb.SetAttributesRequest(session_token=alice.token, file_id=letter, attributes=truth["attributes"])
+        )
     if has["payments"]:
         truth["payments"] = _buy(cluster, alice)
     if has["operators"]:

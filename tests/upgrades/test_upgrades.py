@@ -62,6 +62,7 @@ def test_what_an_earlier_program_left_is_all_there(
     assert [entry.name for entry in trash.entries] == truth["trash"]
     notes = pb.ListVersionsRequest(session_token=alice.token, file_id=alice.resolve("/notes.txt").file.file_id)
     assert [version.file_size for version in cluster.history.ListVersions(notes).versions] == [700, 500]
+    assert alice.resolve("/letter.txt").file.attributes == pb.FileAttributes(**truth.get("attributes", {}))
     space = alice.storage()
     assert (space.used_bytes, space.allocated_bytes) == (truth["used_bytes"], truth["quota_bytes"])
     _check_sharing(alice, bob, truth)

@@ -6,6 +6,7 @@ files are compressed already.
 
 from __future__ import annotations
 
+import stat
 import struct
 import time
 from typing import TYPE_CHECKING
@@ -17,6 +18,7 @@ from cloudgrpc.api.http.http_calls import body_of
 from cloudgrpc.api.http.streamed_response import StreamedResponse
 from cloudgrpc.api.services import serializers
 from cloudgrpc.core.files import paths
+from cloudgrpc.core.files.attributes import stays_inside
 from cloudgrpc.errors import InvalidField, Missing
 from cloudgrpc.meta.files.files import File
 
@@ -41,12 +43,14 @@ SELECTED_MOST = 10_000
 ALL = "files"  # the name of an archive with several entries
 ENDING = ".zip"
 PACKET_BYTES = 64 << 10  # less is collected before it is sent
-FILE_MODE, FOLDER_MODE = 0o100644 << 16, 0o40755 << 16 | 0x10  # as on Unix; 0x10 marks folders on Windows
-FIRST_YEAR, LAST_YEAR = 1980, 2107  # that a zip archive can hold
+FILE_MODE, FOLDER_MODE = 0o644, 0o755  # if none is stored
+WINDOWS_FOLDER = 0x10
+FIRST_DATE, LAST_DATE = (1980, 1, 1, 0, 0, 0), (2107, 12, 31, 23, 59, 58)  # that a zip archive can hold
 # The date of change in UTC: type, length, which dates follow, seconds since 1970. The usual date of a zip archive is in
 # the time of an unknown zone.
 DATE = struct.Struct("<HHBI")
 DATE_TYPE, MODIFIED = 0x5455, 1
+DATE_RANGE_S = range(-(1 << 31), 1 << 32)  # the usual date tells readers whether the number has a sign
 
 
 def routes(calls: HttpCalls, archiving: Archiving, downloads: Downloads) -> list[Route]:
@@ -83,7 +87,7 @@ class ZipDownload:
                 if isinstance(member.entry, File):
                     await self._add_file(caller, archive, member, output)
                 else:
-                    archive.mkdir(_info(member, FOLDER_MODE))
+                    archive.mkdir(_info(member.path, member.entry))
                 await output.send()
         await output.send(is_end=True)
 
@@ -94,7 +98,7 @@ class ZipDownload:
             if await self._archiving.is_deleted(caller, member):
                 return
             raise
-        info = _info(member, FILE_MODE)
+        info = _info(member.path, opened.file)
         info.file_size = opened.length  # decides whether the file needs the format for more than 2 GiB
         with archive.open(info, "w") as file:
 
@@ -145,13 +149,21 @@ async def _form(request: Request) -> dict[str, list[str]]:
     return parse_qs(text, keep_blank_values=True)
 
 
-def _info(member: Member, mode: int) -> ZipInfo:
-    seconds = member.entry.modified_at // 1_000_000
-    date = time.gmtime(seconds)
-    info = ZipInfo(member.path)
-    if FIRST_YEAR <= date.tm_year <= LAST_YEAR:
-        info.date_time = date[:6]
-        info.extra = DATE.pack(DATE_TYPE, DATE.size - 4, MODIFIED, seconds)
-    info.external_attr = mode
+def _info(path: str, entry: File | Folder) -> ZipInfo:
+    modified_ns = entry.attributes.modified_ns
+    seconds = entry.modified_at // 1_000_000 if modified_ns is None else modified_ns // 1_000_000_000
+    info = ZipInfo(path, min(max(time.gmtime(seconds)[:6], FIRST_DATE), LAST_DATE))
+    if seconds in DATE_RANGE_S:
+        info.extra = DATE.pack(DATE_TYPE, DATE.size - 4, MODIFIED, seconds % (1 << 32))
+    info.external_attr = _mode(path, entry) << 16 | (0 if isinstance(entry, File) else WINDOWS_FOLDER)
     info.CRC = 0  # mkdir expects it
     return info
+
+
+def _mode(path: str, entry: File | Folder) -> int:
+    """Return the type and permissions as on Unix. A link that leads out of its top folder becomes a text file."""
+    mode, target = entry.attributes.mode, entry.attributes.link_target
+    if target:
+        return stat.S_IFLNK | 0o777 if stays_inside(target, max(0, path.count("/") - 1)) else stat.S_IFREG | FILE_MODE
+    kind, usual = (stat.S_IFREG, FILE_MODE) if isinstance(entry, File) else (stat.S_IFDIR, FOLDER_MODE)
+    return kind | (usual if mode is None else mode)

@@ -9,7 +9,7 @@ from cloudgrpc.client.shared_by_me import shared_by_me
 from cloudgrpc.console import render
 from cloudgrpc.core.files.paths import name_key
 from cloudgrpc.core.units import format_size
-from cloudgrpc.shell.files.entries import facts
+from cloudgrpc.shell.files.entries import facts, mode_cell, modified_cell
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -66,7 +66,11 @@ class Details:
         if entry is None:
             return
         yield "Created", render.local_time(entry.created_at)
-        yield "Modified", render.local_time(entry.modified_at or entry.created_at)
+        yield "Modified", modified_cell(place)
+        if place.file and entry.attributes.HasField("modified_ns"):
+            yield "Uploaded", render.local_time(entry.modified_at)
+        if mode := mode_cell(place):
+            yield "Mode", mode
         yield "Owner", place.owner_email
         yield "You may", MAY.get(place.permission, place.permission)
         for share, through in self._shares(place):
@@ -99,7 +103,7 @@ def _is_above(share: pb.ShareEntry, path: str) -> bool:
 
 
 def _of_file(file: pb.FileEntry) -> Iterator[tuple[str, str]]:
-    yield "Kind", "file"
+    yield "Kind", f"symbolic link to {file.attributes.link_target}" if file.attributes.link_target else "file"
     exact = f" ({file.file_size:,} bytes)" if file.file_size >= 1024 else ""
     yield "Size", f"{format_size(file.file_size)}{exact}"
     yield "Type", file.mime_type

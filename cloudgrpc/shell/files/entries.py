@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
+import stat
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.places import UNTOLD
 from cloudgrpc.console import render
-from cloudgrpc.core.units import format_size
+from cloudgrpc.core.units import format_size, rfc3339
 
 if TYPE_CHECKING:
     from cloudgrpc.client.places import RemotePlace
+    from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 
 def facts(place: RemotePlace) -> dict[str, object]:
@@ -23,7 +25,10 @@ def facts(place: RemotePlace) -> dict[str, object]:
     type        such as "image/png"; null for a folder
     version     number of the newest version; null for a folder
     checksum    of the newest version; null for a folder
-    created_at modified_at          null if unknown
+    created_at modified_at          when the first and the newest version were stored; null if unknown
+    modified_ns the time of change that came with it, in nanoseconds since 1970; null if none did
+    mode        in octal, such as "0644"; null if unknown
+    link_target null unless it is a symbolic link
     is_shared   whether it is shared with other users
     is_deleted  whether it is in the trash
     permission  what the user may do: "own", "write" or "read"
@@ -42,6 +47,9 @@ def facts(place: RemotePlace) -> dict[str, object]:
         "checksum": file.checksum or None if file else None,
         "created_at": entry.created_at or None if entry else None,
         "modified_at": entry.modified_at or None if entry else None,
+        "modified_ns": entry.attributes.modified_ns if entry and entry.attributes.HasField("modified_ns") else None,
+        "mode": f"{entry.attributes.mode:04o}" if entry and entry.attributes.HasField("mode") else None,
+        "link_target": link_target(place) or None,
         "is_shared": entry.is_shared if entry else False,
         "is_deleted": place.is_deleted,
         "permission": place.permission,
@@ -66,7 +74,28 @@ def file_count(place: RemotePlace) -> int | None:
 
 def modified_cell(place: RemotePlace) -> str:
     entry = place.file or place.folder
-    return render.local_time(entry.modified_at or entry.created_at) if entry else ""
+    return render.local_time(modified_at(entry)) if entry else ""
+
+
+def modified_at(entry: pb.FileEntry | pb.FolderEntry) -> str:
+    """Return the time of change that came with an entry, or else the time of upload, as RFC 3339 text."""
+    if entry.attributes.HasField("modified_ns"):
+        return rfc3339(entry.attributes.modified_ns // 1000)
+    return entry.modified_at or entry.created_at
+
+
+def mode_cell(place: RemotePlace) -> str:
+    """Return the mode as `ls -l` of Unix writes it, or "" if it is unknown."""
+    entry = place.file or place.folder
+    if link_target(place):
+        return stat.filemode(stat.S_IFLNK | 0o777)
+    if entry is None or not entry.attributes.HasField("mode"):
+        return ""
+    return stat.filemode((stat.S_IFDIR if place.is_folder else stat.S_IFREG) | entry.attributes.mode)
+
+
+def link_target(place: RemotePlace) -> str:
+    return place.file.attributes.link_target if place.file else ""
 
 
 def id_cell(place: RemotePlace) -> str:
@@ -90,7 +119,8 @@ def shared_cell(place: RemotePlace) -> str:
 
 def name_cell(place: RemotePlace, name: str) -> str:
     """Return the name to print in a table. `name`: how the table names the item, such as a path."""
-    return render.path_words(name, place.is_folder) + ("  (in the trash)" if place.is_deleted else "")
+    arrow = f" -> {render.printable(link_target(place))}" if link_target(place) else ""
+    return render.path_words(name, place.is_folder) + arrow + ("  (in the trash)" if place.is_deleted else "")
 
 
 def name_style(place: RemotePlace) -> str:
