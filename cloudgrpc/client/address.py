@@ -16,7 +16,7 @@ import re
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.files.paths import name_key
+from cloudgrpc.core.files.paths import loose_key
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -82,10 +82,10 @@ def is_pattern(name: str) -> bool:
 def matcher(pattern: str) -> Callable[[str], bool]:
     """Return a function that tells whether a name matches `pattern`, which may contain `*`, `?` and `[abc]`.
 
-    Upper and lower case differ. Different Unicode forms of the same letters do not.
+    Upper and lower case differ. Unicode forms of the same letters, kinds of spaces and direction marks do not.
     """
-    fits = re.compile(fnmatch.translate(name_key(pattern))).match
-    return lambda name: fits(name_key(name)) is not None
+    fits = re.compile(fnmatch.translate(loose_key(pattern))).match
+    return lambda name: fits(loose_key(name)) is not None
 
 
 def literal_start(pattern: str) -> str:

@@ -21,12 +21,12 @@ from cloudgrpc.client.address import (
     matcher,
 )
 from cloudgrpc.client.shared_with_me import Share, Shares, shared_with_me
-from cloudgrpc.core.files.paths import check_name, name_key
+from cloudgrpc.core.files.paths import check_name, loose_key, name_key
 from cloudgrpc.errors import InvalidField, Missing, UsageWrong
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Sequence
+    from collections.abc import Iterator, Sequence
 
     from cloudgrpc.client.session import Session
 
@@ -220,17 +220,17 @@ class Places:
             raise UsageWrong(reason=f"nothing can be created in {place.path}, which is not a folder")
         return place
 
-    def _resolve(self, address: Address, start_id: str, names: Iterable[str]) -> RemotePlace:
+    def _resolve(self, address: Address, start_id: str, names: Sequence[str]) -> RemotePlace:
         try:
             reply = self._resolved("/" + "/".join(names), start_id)
         except Missing as error:
             if not address.is_shared:
                 raise
             raise Missing(what=address) from error
-        return _place(reply, str(address))
+        return _place(reply, str(_as_stored(address, reply.path, len(names))))
 
     def _resolved(self, path: str, start_id: str) -> pb.ResolvePathResponse:
-        request = pb.ResolvePathRequest(session_token=self.session.token, path=path, folder_id=start_id)
+        request = pb.ResolvePathRequest(session_token=self.session.token, path=path, folder_id=start_id, loosely=True)
         return self.session.call(self.session.gateway.files.ResolvePath, request)
 
     def _expand(self, word: str) -> list[RemotePlace]:
@@ -268,7 +268,7 @@ class Places:
         if not is_pattern(name):
             return []
         fits = matcher(name)
-        return [place for place in self.children(folder, literal_start(name)) if fits(place.name)]
+        return [place for place in self.children(folder, _sure_start(name)) if fits(place.name)]
 
     def _shared_list(self, address: Address) -> RemotePlace:
         """Return the place of `shared:` or `shared:OWNER`. Raises: Missing if that person shares nothing with me."""
@@ -287,7 +287,9 @@ class Places:
 
     def _share(self, address: Address) -> Share:
         owner, top, *_ = address.names
-        share = self._shared().get(owner.lower(), {}).get(name_key(top))
+        shares = self._shared().get(owner.lower(), {})
+        alike = [share for name, share in shares.items() if loose_key(name) == loose_key(top)]
+        share = alike[0] if len(alike) == 1 else shares.get(name_key(top))
         if share is None:
             raise Missing(what=address)
         return share
@@ -306,6 +308,21 @@ def _check_word(word: str) -> None:
         word.encode()
     except UnicodeEncodeError as error:
         raise InvalidField(field="path", reason=f"{word} is not valid UTF-8") from error
+
+
+def _sure_start(pattern: str) -> str:
+    """Return a prefix to list by. It avoids spaces, of which there are many, and scripts with direction marks."""
+    start = literal_start(pattern).partition(" ")[0]
+    return start if start.isascii() else ""
+
+
+def _as_stored(address: Address, stored_path: str, count: int) -> Address:
+    """Return the address with the stored spelling for those of its last `count` names that were found loosely."""
+    names = list(address.names)
+    for back, stored in enumerate(address_of(stored_path).names[::-1][:count], 1):
+        if name_key(stored) != name_key(names[-back]) and loose_key(stored) == loose_key(names[-back]):
+            names[-back] = stored
+    return Address(tuple(names), address.is_shared)
 
 
 def _begins(name: str, prefix: str) -> bool:

@@ -14,6 +14,8 @@ from datetime import datetime
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.units import format_size
+from cloudgrpc.letters import JOINERS as JOINERS  # noqa: PLC0414 - a released name of this module
+from cloudgrpc.letters import as_seen, is_showable
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -22,20 +24,19 @@ if TYPE_CHECKING:
 
     from cloudgrpc.errors import CloudError
 
-# Zero-width joiners count as unprintable, but composed emoji and several scripts need them.
-JOINERS = "\u200c\u200d"
 PIPE_WIDTH = 100_000  # columns to assume in a pipe, so that no line wraps
 BOLD, DIM, FOLDER = "1", "2", "1;34"  # codes of ANSI styles
 NOT_ASCII = re.compile("[^\n -~]")
 
 
 def printable(text: str) -> str:
-    """Replace characters of an untrusted text that could control the terminal or change the order of the letters."""
+    """Replace characters of an untrusted text that could control the terminal or change the order of the letters.
+
+    Every kind of space becomes a plain one, and direction marks are left out, so that a user can type what is shown.
+    """
     if text.isprintable():
         return text
-    return "".join(
-        letter if letter.isprintable() or letter in JOINERS else "\N{REPLACEMENT CHARACTER}" for letter in text
-    )
+    return "".join(letter if is_showable(letter) else "\N{REPLACEMENT CHARACTER}" for letter in as_seen(text) or text)
 
 
 def local_time(rfc3339: str) -> str:

@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 25758bc97897b82bae5de75f14e292dce6371563053652601efd38d098c6d11f
+# sha256 of the proto: b3da61e0016cd783b462b5824e32603e7a44ace4e1b7908aafc2b42eb51926f4

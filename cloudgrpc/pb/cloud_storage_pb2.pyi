@@ -1540,21 +1540,25 @@ class ResolvePathRequest(_message.Message):
     SESSION_TOKEN_FIELD_NUMBER: _builtins.int
     PATH_FIELD_NUMBER: _builtins.int
     FOLDER_ID_FIELD_NUMBER: _builtins.int
+    LOOSELY_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     path: _builtins.str
     """begins with /; "/" or "" is the starting point itself"""
     folder_id: _builtins.str
     """the starting point: a folder, or a shared file; "" is the root folder"""
+    loosely: _builtins.bool
+    """Where no entry has exactly a name, accept one that differs only in the kind of spaces or in direction marks."""
     def __init__(
         self,
         *,
         session_token: _builtins.str = ...,
         path: _builtins.str = ...,
         folder_id: _builtins.str = ...,
+        loosely: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["folder_id", b"folder_id", "path", b"path", "session_token", b"session_token"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["folder_id", b"folder_id", "loosely", b"loosely", "path", b"path", "session_token", b"session_token"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

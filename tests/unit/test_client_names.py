@@ -75,7 +75,8 @@ def test_what_is_not_a_regular_file_is_never_replaced(folder: Path) -> None:
 def test_a_local_name_that_the_drive_cannot_hold_is_told_with_its_path(name: str) -> None:
     with pytest.raises(LocalFile, match=r"^/home/") as told:
         check_local_name(Path("/home") / name, name)
-    assert str(told.value).endswith(": cannot be uploaded under its name, which must not contain control characters.")
+    fault = "is not UTF-8" if name == "\udcff" else "must not contain control characters"
+    assert str(told.value).endswith(f": cannot be uploaded under its name, which {fault}.")
 
 
 @pytest.mark.parametrize(

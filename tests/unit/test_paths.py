@@ -10,7 +10,6 @@ from hypothesis import assume, example, given
 from hypothesis import strategies as st
 
 from cloudgrpc.core.files.paths import (
-    BIDI,
     NAME_BYTES,
     PATH_BYTES,
     check_name,
@@ -22,7 +21,7 @@ from cloudgrpc.core.files.paths import (
 from cloudgrpc.errors import InvalidField
 
 CONTROLS = [chr(point) for point in [*range(0x20), *range(0x7F, 0xA0)]]
-PLAIN = st.characters(exclude_categories=("Cc", "Cs"), exclude_characters="/" + "".join(BIDI))
+PLAIN = st.characters(exclude_categories=("Cc", "Cs"), exclude_characters="/\u202e")
 # At most 40 characters of 4 bytes fit into 255 bytes. The composed form can be longer, so the filter checks it.
 NAMES = st.text(PLAIN, min_size=1, max_size=40).filter(
     lambda name: name not in {".", ".."} and len(name_key(name).encode()) <= NAME_BYTES
@@ -43,13 +42,16 @@ def is_name(text: str) -> bool:
 @example("a\\b")
 @example("é" * 127)
 @example("👍" * 63)
+@example("\u061c\u200e\u200f\u202a\u202b\u202c\u202d\u2066\u2067\u2068\u2069a")
 def test_a_name_is_kept_as_it_was_given(name: str) -> None:
     assert check_name(name, "filename") == name
 
 
-@given(st.text(PLAIN, max_size=20), st.sampled_from([*CONTROLS, *BIDI, "/", "\ud800", "\udfff"]), st.text(max_size=5))
+@given(
+    st.text(PLAIN, max_size=20), st.sampled_from([*CONTROLS, "\u202e", "/", "\ud800", "\udfff"]), st.text(max_size=5)
+)
 @example("", "\0", "")
-def test_a_name_with_a_slash_a_control_or_a_direction_mark_is_refused(before: str, bad: str, after: str) -> None:
+def test_a_name_with_a_slash_a_control_or_an_override_is_refused(before: str, bad: str, after: str) -> None:
     assert not is_name(before + bad + after)
 
 

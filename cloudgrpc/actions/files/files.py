@@ -66,8 +66,8 @@ class Files:
         """Return a text that changes whenever the folder's list does. Raises: Missing."""
         return await self._db.read(files.stamp, person, folder_id)
 
-    async def resolve(self, person: Person, folder_id: str, path: str) -> LocatedEntry:
-        return await self._db.read(files.resolve, person, folder_id, paths.split_path(path or "/"))
+    async def resolve(self, person: Person, folder_id: str, path: str, *, loosely: bool = False) -> LocatedEntry:
+        return await self._db.read(files.resolve, person, folder_id, paths.split_path(path or "/"), loosely=loosely)
 
     async def find(self, person: Person, file_id: str) -> File:
         """Return a file, even one in the trash."""

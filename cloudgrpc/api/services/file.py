@@ -176,7 +176,9 @@ class FileService(FileServiceServicer):
 
     async def ResolvePath(self, request: pb.ResolvePathRequest, _context: Context) -> pb.ResolvePathResponse:
         caller = await self._accounts.caller(request.session_token)
-        found = await self._files.resolve(caller, serializers.folder_id(request.folder_id), request.path)
+        found = await self._files.resolve(
+            caller, serializers.folder_id(request.folder_id), request.path, loosely=request.loosely
+        )
         return pb.ResolvePathResponse(
             success=True,
             path=found.reached.path,

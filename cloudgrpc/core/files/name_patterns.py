@@ -6,7 +6,7 @@ import fnmatch
 import unicodedata
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.files.paths import NAME_BYTES
+from cloudgrpc.core.files.paths import NAME_BYTES, loose_key
 from cloudgrpc.errors import InvalidField
 
 if TYPE_CHECKING:
@@ -33,5 +33,5 @@ def name_matcher(pattern: str, field: str) -> Callable[[str], bool]:
 
 
 def _alike(name: str) -> str:
-    """Return one form for all names that differ only in case or in the encoding of accents."""
-    return unicodedata.normalize("NFC", unicodedata.normalize("NFC", name).casefold())
+    """Return one form for all names that differ only in case, spaces, direction marks or the encoding of accents."""
+    return unicodedata.normalize("NFC", loose_key(name).casefold())

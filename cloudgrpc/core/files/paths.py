@@ -10,6 +10,7 @@ import unicodedata
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import InvalidField
+from cloudgrpc.letters import as_seen
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -18,13 +19,16 @@ NAME_BYTES = 255
 PATH_BYTES = 8192
 ENDING_LETTERS = 16  # a longer part after the last dot is not a file extension
 TOO_LONG = f"must not be longer than {NAME_BYTES} bytes"
-# Names must not contain these characters, which change the direction of text: `gpj.exe` could look like `exe.jpg`.
-BIDI = frozenset("\u061c\u200e\u200f\u202a\u202b\u202c\u202d\u202e\u2066\u2067\u2068\u2069")
 
 
 def name_key(name: str) -> str:
     """Return the form of a name in which it is compared with others."""
     return unicodedata.normalize("NFC", name)
+
+
+def loose_key(name: str) -> str:
+    """Return one form for names that differ only in the kind of spaces or in direction marks, to find typed names."""
+    return name_key(as_seen(name))
 
 
 def check_name(name: str, field: str) -> str:
@@ -84,9 +88,10 @@ def _fault(name: str) -> str:
     # Check the length before normalizing the name, which takes minutes for a megabyte of accents.
     if len(name) > NAME_BYTES:
         return TOO_LONG
-    if any(unicodedata.category(letter) in {"Cc", "Cs"} or letter in BIDI for letter in name):
+    categories = set(map(unicodedata.category, name))
+    if "Cs" in categories:
+        return "is not UTF-8"
+    if "Cc" in categories or "\N{RIGHT-TO-LEFT OVERRIDE}" in name:  # it makes `gpj.exe` look like `exe.jpg`
         return "must not contain control characters"
     # The composed form must not be too long either, because the database stores it as well.
-    if max(len(name.encode()), len(name_key(name).encode())) > NAME_BYTES:
-        return TOO_LONG
-    return ""
+    return TOO_LONG if max(len(name.encode()), len(name_key(name).encode())) > NAME_BYTES else ""

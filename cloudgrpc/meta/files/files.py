@@ -11,7 +11,7 @@ from peewee import JOIN, Case, fn
 
 from cloudgrpc.core.files import paths
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, Attributes
-from cloudgrpc.errors import Missing, VersionUnknown
+from cloudgrpc.errors import InvalidField, Missing, VersionUnknown
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.files import tree
@@ -149,16 +149,19 @@ def find_with_trash(person: Person, file_id: str) -> File:
     return replace(_file_to_read(row, set()), is_trashed=True)
 
 
-def resolve(person: Person, folder_id: str, names: Iterable[str]) -> LocatedEntry:
+def resolve(person: Person, folder_id: str, names: Iterable[str], *, loosely: bool = False) -> LocatedEntry:
     """Return the entry at a path. The path starts at `folder_id`, which may be a file if `names` is empty.
 
-    Raises: Missing, with the path up to the first name that was not found.
+    `loosely`: where a name is missing, accept the entry that has the same `paths.loose_key`.
+    Raises: Missing, with the path up to the first name that was not found. InvalidField if several entries fit.
     """
     reached = tree.reach(person, folder_id, "Folder")
     entry_id, kind, walked = reached.entry_id, reached.kind, ""
     for name in names:
         walked += f"/{name}"
         found = tree.live_child(entry_id, name) if kind == "folder" else None
+        if found is None and loosely and kind == "folder":
+            found = _lookalike(entry_id, name)
         if found is None:
             raise Missing(what=walked)
         entry_id, kind = found.entry_id, found.kind
@@ -315,6 +318,20 @@ _KEYS = Prepared(
 def _holders(copies: Iterable[tuple[Any, ...]]) -> tuple[Holder, ...]:
     """Return the nodes with copies of a chunk. A chunk without copies has a single row, in which the node is None."""
     return tuple(Holder(node_id, state == "good") for *_, node_id, state in copies if node_id is not None)
+
+
+def _lookalike(folder_id: str, name: str) -> tree.Child | None:
+    key = paths.loose_key(name)
+    # The database leaves out most names of a large folder: those without the same letters in the same order.
+    pattern = "".join(f"%{letter}" for letter in key if letter.isalnum()) + "%"
+    query = Entry.select(Entry.entry_id, Entry.kind, Entry.name, Entry.version_id)
+    similar = (
+        tree.Child(*row) for row in rows(query.where((Entry.parent == folder_id) & Entry.name_key.ilike(pattern)))
+    )
+    found = [child for child in similar if paths.loose_key(child.name) == key]
+    if len(found) > 1:
+        raise InvalidField(field="path", reason=f"{len(found)} names look like {name}; use the ID of one")
+    return found[0] if found else None
 
 
 def _locate(reached: Reached) -> LocatedEntry:

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.client.address import ID
 from cloudgrpc.client.session import TREE_TIMEOUT_S
 from cloudgrpc.console import render
+from cloudgrpc.core.files.paths import name_key
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import Missing, NameTaken, UsageWrong
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -137,7 +138,9 @@ class Changes:
             return Target(self._places.folder(word), "")
         if self._places.address(found.path).parent.is_shared_list:
             raise UsageWrong(reason=f"{found.path} is shared without its folder, so it cannot be replaced")
-        return Target(*self._places.new(found.path))
+        # A name that only looks like the typed one is never replaced.
+        is_exact = ID.fullmatch(word) or name_key(self._places.address(word).name) == name_key(found.name)
+        return Target(*self._places.new(found.path if is_exact else word))
 
     def _make(self, word: str) -> None:
         folder, name = self._places.new(word)

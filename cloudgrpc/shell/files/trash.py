@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.client.session import TREE_TIMEOUT_S
 from cloudgrpc.console import render, terminal
 from cloudgrpc.console.stream_table import StreamTable
-from cloudgrpc.core.files.paths import name_key
+from cloudgrpc.core.files.paths import loose_key, name_key
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import NotInTrash, SeveralInTrash
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -126,12 +126,13 @@ class Trash:
 
     def _matching(self, word: str, entries: Sequence[pb.TrashEntry]) -> list[pb.TrashEntry]:
         """Find items by their former path, their name, their ID or the first digits of their ID."""
-        if "/" in word:
-            path = name_key(str(self._places.address(word)))
-            return [entry for entry in entries if name_key(entry.path) == path]
-        found = [entry for entry in entries if name_key(entry.name) == name_key(word)]
-        if found or not SOME_OF_ID.fullmatch(word):
-            return found
+        is_path = "/" in word
+        typed = str(self._places.address(word)) if is_path else word
+        for key in (name_key, loose_key):
+            if found := [entry for entry in entries if key(entry.path if is_path else entry.name) == key(typed)]:
+                return found
+        if not SOME_OF_ID.fullmatch(word):
+            return []
         return [entry for entry in entries if entry.file_id.startswith(word.lower())]
 
     def _missing(self, word: str, entries: Sequence[pb.TrashEntry]) -> CloudError:

@@ -19,6 +19,7 @@ from cloudgrpc.console.completion_hints import Completes, mark_of
 from cloudgrpc.console.home_paths import expand_home
 from cloudgrpc.core.files.paths import name_key
 from cloudgrpc.errors import CloudError
+from cloudgrpc.letters import is_one_line
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.shell.payments.money import tier_title
 from cloudgrpc.shell.prompt.expected import expected
@@ -213,7 +214,7 @@ def _local(word: str, *, is_folder_wanted: bool = False) -> Iterator[Candidate]:
 
 def _can_be_typed(name: str) -> bool:
     """Return whether the user can type this name: it must be UTF-8, without line breaks or control characters."""
-    return name.isprintable()
+    return is_one_line(name)
 
 
 def _options(options: Iterable[argparse.Action], word: str) -> Iterator[Candidate]:

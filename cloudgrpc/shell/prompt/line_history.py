@@ -13,6 +13,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.session import write_private
+from cloudgrpc.letters import is_one_line
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -39,7 +40,7 @@ class PastLines:
         return lines[-KEPT:]
 
     def add(self, line: str) -> None:
-        if line.startswith(" ") or not line.isprintable():
+        if line.startswith(" ") or not is_one_line(line):
             return
         with suppress(OSError):
             self._folder.mkdir(mode=0o700, parents=True, exist_ok=True)
