@@ -148,3 +148,16 @@ def test_uploads_wait_for_storage_and_go_on_when_the_trash_is_emptied(visit, use
     tab.press("Empty the trash")
     tab.sees("Done")
     assert user.names() == ["new"]
+
+
+def test_the_time_of_change_is_sent_in_every_way_and_shown(visit, user, tmp_path):
+    sizes = {"a.txt": 1, "\u202bb\u202c.txt": 2, "c.bin": MIB, "d.bin": 2 * CHUNK + 1}
+    modified_ns = -14_182_940_000_000_000
+    for name, size in sizes.items():
+        (tmp_path / name).write_bytes(FILM[:size])
+        os.utime(tmp_path / name, ns=(0, modified_ns))
+    tab = visit(user)
+    tab.give(*(tmp_path / name for name in sizes))
+    tab.lists("a.txt", "b.txt", "c.bin", "d.bin")
+    assert {file.filename: file.attributes.modified_ns for file in user.ls().files} == dict.fromkeys(sizes, modified_ns)
+    assert "Jul 1969" in tab.row("b.txt").inner_text()

@@ -23,7 +23,10 @@ export interface Entry {
   size: number;
   kind: Kind;
   mime: string;
+  /** The time of change that came with the file, or else the time of upload. */
   modifiedAt: Date;
+  /** "" unless it is a symbolic link. */
+  linkTarget: string;
   version: number;
   isShared: boolean;
   /** "" for a shared file or folder itself. */
@@ -36,6 +39,7 @@ export const OWN: Parent = { base: "/files", names: [], top: "", permission: "ow
 export function entryOf(found: FileEntry & FolderEntry, parent: Parent): Entry {
   const isFolder = !found.fileId;
   const name = found.filename ?? found.folderName ?? "";
+  const { modifiedNs, linkTarget = "" } = found.attributes ?? {};
   return {
     id: found.fileId ?? found.folderId ?? "",
     name,
@@ -43,7 +47,8 @@ export function entryOf(found: FileEntry & FolderEntry, parent: Parent): Entry {
     size: Number(found.fileSize ?? 0),
     kind: isFolder ? "folder" : kindOf(name, found.mimeType),
     mime: found.mimeType ?? "",
-    modifiedAt: new Date(found.modifiedAt ?? 0),
+    modifiedAt: new Date(modifiedNs ? Number(BigInt(modifiedNs) / 1_000_000n) : found.modifiedAt ?? 0),
+    linkTarget,
     version: found.version ?? 0,
     isShared: found.isShared ?? false,
     parentId: found.parentFolderId ?? "",

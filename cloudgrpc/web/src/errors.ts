@@ -2,6 +2,7 @@
 import { ApiError, type ErrorFacts } from "./api.ts";
 import { frenchErrors } from "./errors_fr.ts";
 import { duration } from "./format.ts";
+import { withoutMarks } from "./marks.ts";
 import { fill, language, type Sentence, t } from "./words.ts";
 
 /** Errors that the page says in simpler words than the server, which also speaks to programs. */
@@ -34,7 +35,7 @@ export function errorText(error: unknown): string {
   const ofField = code === "invalid_field" && FIELDS[String(facts.field)];
   if (ofField) return t(ofField(String(facts.reason)));
   if (SIMPLER[code] && Object.keys(facts).length) return SIMPLER[code](facts);
-  if (language.value === "en" && !code.startsWith("http_")) return message;
+  if (language.value === "en" && !code.startsWith("http_")) return withoutMarks(message);
   if (!frenchErrors[code]) return t("The server refused this ({code}).", { code });
   return fill(
     frenchErrors[code],

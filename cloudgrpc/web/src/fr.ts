@@ -35,6 +35,7 @@ export const french = {
   "Files in this folder": "Fichiers de ce dossier",
   "Select all": "Tout sélectionner",
   "Name": "Nom",
+  "Link to": "Lien vers",
   "Changed": "Modifié",
   "Size": "Taille",
   "More": "Plus",

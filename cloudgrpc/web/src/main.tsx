@@ -6,6 +6,7 @@ import { askForSignInBy, isOnline, watchConnection } from "./api.ts";
 import { refresh, watchListing } from "./browse/listing.ts";
 import { FolderPage } from "./browse/folder.tsx";
 import { Frame, PLACE_NAMES } from "./frame.tsx";
+import { withoutMarks } from "./marks.ts";
 import { PreviewPage } from "./preview/preview.tsx";
 import { address, followHistory, type Place } from "./router.tsx";
 import { SearchPage } from "./browse/search.tsx";
@@ -60,7 +61,7 @@ effect(() => {
 effect(() => {
   const { place, parts } = address.value;
   const name = place === "files" && parts.at(-1) || t(isSignedIn.value ? PLACE_NAMES[place] : "Sign in");
-  document.title = `${name} – CloudGrpc`;
+  document.title = `${withoutMarks(name)} – CloudGrpc`;
 });
 effect(() => {
   if (isOnline.value && account.peek()) untracked(refresh);

@@ -1,6 +1,7 @@
 /** Small parts that many views share. */
 import type { ComponentChildren, JSX } from "preact";
 import type { Kind } from "./kinds.ts";
+import { withoutMarks } from "./marks.ts";
 
 /** An icon of icons.svg. `class`: "s" for a small one, or a colour such as "bad-ink". */
 export function Icon({ name, class: extra = "" }: { name: string; class?: string }): JSX.Element {
@@ -28,7 +29,8 @@ export function KindIcon({ kind }: { kind: Kind }): JSX.Element {
 }
 
 /** A name whose middle is cut where it is narrow, never its ending. */
-export function FileName({ name, isFolder = false }: { name: string; isFolder?: boolean }): JSX.Element {
+export function FileName({ name: stored, isFolder = false }: { name: string; isFolder?: boolean }): JSX.Element {
+  const name = withoutMarks(stored);
   const dot = isFolder ? -1 : name.lastIndexOf(".");
   const cut = dot > 0 && name.length - dot <= 8 ? dot : name.length;
   return (

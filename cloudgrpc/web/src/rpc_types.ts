@@ -245,6 +245,7 @@ export interface SharedFileEntry {
 export interface ResolvePathRequest {
   path?: string;
   folderId?: string;
+  loosely?: boolean;
 }
 
 export interface ResolvePathResponse {

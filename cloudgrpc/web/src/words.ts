@@ -1,6 +1,7 @@
 /** What the page says, in the language of the person. */
 import { signal } from "@preact/signals";
 import { french, type Sentence, singular } from "./fr.ts";
+import { withoutMarks } from "./marks.ts";
 
 export type Language = "en" | "fr";
 export { errorText } from "./errors.ts";
@@ -39,6 +40,6 @@ export function fill(words: string, facts: Record<string, unknown>): string {
   return words.replace(/\{(\w+)\}/g, (place, name) => {
     const fact = facts[name];
     if (typeof fact === "number") return new Intl.NumberFormat(language.value).format(fact);
-    return fact === undefined ? place : String(fact);
+    return fact === undefined ? place : withoutMarks(String(fact));
   });
 }

@@ -3,6 +3,7 @@ import type { JSX } from "preact";
 import { newFolder } from "../actions/changes.ts";
 import { Empty } from "../answers.tsx";
 import { isError } from "../api.ts";
+import { withoutMarks } from "../marks.ts";
 import { Icon, IconButton } from "../parts.tsx";
 import { Link, pathTo } from "../router.tsx";
 import { chooseFiles } from "../uploads/choosing.ts";
@@ -48,18 +49,18 @@ function Crumbs(): JSX.Element {
           <li key={pathTo(folder.names, folder.base)}>
             <Link
               href={pathTo(folder.names, folder.base)}
-              title={nameOf(folder)}
+              title={withoutMarks(nameOf(folder))}
               {...folder.base === here.base && dropOnCrumb(folder)}
             >
               <Icon name="back" class="up turns" />
-              <bdi class="to">{nameOf(folder)}</bdi>
+              <bdi class="to">{withoutMarks(nameOf(folder))}</bdi>
             </Link>
             <Icon name="next" class="s turns" />
           </li>
         ))}
         <li>
           <h1>
-            <bdi>{nameOf(here)}</bdi>
+            <bdi>{withoutMarks(nameOf(here))}</bdi>
           </h1>
         </li>
       </ol>

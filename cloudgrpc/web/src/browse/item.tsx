@@ -6,6 +6,7 @@ import { toast } from "../dialogs.tsx";
 import { selectStem } from "../dialogs/name.tsx";
 import { addressOf, type Entry, isChangeable } from "../entries.ts";
 import { size, when } from "../format.ts";
+import { withoutMarks } from "../marks.ts";
 import { FileName, Icon, IconButton, KindIcon } from "../parts.tsx";
 import { address, Link } from "../router.tsx";
 import { made, makeMissing, thumbnailUrl } from "../thumbnails.ts";
@@ -28,7 +29,12 @@ const LINGER_MS = 120; // pictures that only fly by while scrolling are not load
 
 export function Item({ entry, number, isTile, isPicked, isCurrent, isRenamed }: Props): JSX.Element {
   const { id, name, kind, isFolder } = entry;
-  const link = { href: addressOf(entry, listing.peek().path), title: name, tabIndex: -1, draggable: false };
+  const link = {
+    href: addressOf(entry, listing.peek().path),
+    title: withoutMarks(name),
+    tabIndex: -1,
+    draggable: false,
+  };
   const label = <FileName name={name} isFolder={isFolder} />;
   const pick = (
     <div class="pick" role="gridcell">
@@ -76,7 +82,7 @@ export function Item({ entry, number, isTile, isPicked, isCurrent, isRenamed }: 
                   <span class="sr">{t("shared with people")}</span>
                 </>
               )}
-              {where && <bdi class="where">{where}</bdi>}
+              {where && <bdi class="where">{withoutMarks(where)}</bdi>}
             </Link>
             <span class="under">{[where, changed, bytes].filter(Boolean).join(" · ")}</span>
           </>

@@ -8,6 +8,7 @@ import { ask, toast } from "../dialogs.tsx";
 import { addressOf, type Entry } from "../entries.ts";
 import { moment, size } from "../format.ts";
 import { useWork } from "../forms.ts";
+import { withoutMarks } from "../marks.ts";
 import { IconButton } from "../parts.tsx";
 import { address, go, Link, pathTo } from "../router.tsx";
 import { refreshStorage } from "../session.ts";
@@ -22,7 +23,7 @@ interface Props {
 }
 
 export function Details(props: Props): JSX.Element {
-  const { size: bytes, modifiedAt, parent } = props.entry;
+  const { size: bytes, modifiedAt, linkTarget, parent } = props.entry;
   const aside = useRef<HTMLElement>(null);
   useEffect(() => void (address.value.query.has("details") && aside.current?.scrollIntoView()), []);
   return (
@@ -33,10 +34,18 @@ export function Details(props: Props): JSX.Element {
         <dd>{size(bytes)}</dd>
         <dt>{t("Changed")}</dt>
         <dd>{moment(modifiedAt)}</dd>
+        {linkTarget && (
+          <>
+            <dt>{t("Link to")}</dt>
+            <dd>
+              <bdi>{withoutMarks(linkTarget)}</bdi>
+            </dd>
+          </>
+        )}
         <dt>{t("Folder")}</dt>
         <dd>
           <Link href={pathTo(parent.names, parent.base)}>
-            <bdi>{nameOf(parent)}</bdi>
+            <bdi>{withoutMarks(nameOf(parent))}</bdi>
           </Link>
         </dd>
       </dl>

@@ -9,6 +9,7 @@ import { call } from "../api.ts";
 import { listing, shown } from "../browse/listing.ts";
 import { selection } from "../browse/selection.ts";
 import { addressOf, type Entry, entryOf, isChangeable, namesIn, OWN, type Permission } from "../entries.ts";
+import { withoutMarks } from "../marks.ts";
 import { FileName, Icon, IconButton } from "../parts.tsx";
 import { address, go, Link, pathTo } from "../router.tsx";
 import { t } from "../words.ts";
@@ -36,7 +37,7 @@ export function PreviewPage(): JSX.Element {
     last.current = { id, at };
     if (at >= 0) selection.value = { ...selection.value, current: id };
   }, [id, at]);
-  useEffect(() => void (entry && (document.title = `${entry.name} – CloudGrpc`)));
+  useEffect(() => void (entry && (document.title = `${withoutMarks(entry.name)} – CloudGrpc`)));
   useKeys({
     ArrowLeft: () => step(-1),
     ArrowRight: () => step(1),

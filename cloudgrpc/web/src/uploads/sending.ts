@@ -1,5 +1,6 @@
 /** Send one file, small or large, and remember how far it got. */
 import { account } from "../session.ts";
+import { modifiedNsOf } from "./file_time.ts";
 import { pace, speed, touch } from "./list.ts";
 import { alone, recallOne, remember, type Remembered, TAB } from "./memory.ts";
 import { folderOf } from "./names.ts";
@@ -52,7 +53,7 @@ export function rememberedOf(upload: Upload): Remembered {
 
 async function put(upload: Upload, parent: string, transmit: Transmit): Promise<Stored> {
   const { file, name, requestId, expectedVersion } = upload;
-  const query = new URLSearchParams({ parent, name, request_id: requestId });
+  const query = new URLSearchParams({ parent, name, request_id: requestId, modified_ns: modifiedNsOf(file) ?? "" });
   if (expectedVersion !== undefined) query.set("expected_version", String(expectedVersion));
   const answer = await transmit("PUT", `/files?${query}`, {
     headers: { "Content-Type": file.type || "application/octet-stream" },
@@ -64,7 +65,9 @@ async function put(upload: Upload, parent: string, transmit: Transmit): Promise<
 
 function sendLarge(upload: Upload, parentId: string, transmit: Transmit): Promise<Stored> {
   const { file: content, name, fingerprint, expectedVersion, url } = upload;
-  return sendByTus({ content, name, parentId, mime: content.type, fingerprint, expectedVersion, url }, transmit, {
+  const modifiedNs = modifiedNsOf(content);
+  const file = { content, name, parentId, mime: content.type, modifiedNs, fingerprint, expectedVersion, url };
+  return sendByTus(file, transmit, {
     begun: (url) => {
       upload.url = url;
       remember([rememberedOf(upload)]);

@@ -1,6 +1,7 @@
 /** Send many tiny files with one request: a thousand requests take a minute, and these take seconds. */
 import { type Answers, ApiError, bodyOf, send } from "../api.ts";
 import { FileChanged } from "./failures.ts";
+import { modifiedNsOf } from "./file_time.ts";
 import { pace, speed } from "./list.ts";
 import { folderOf } from "./names.ts";
 import { FILE_COST } from "./summary.ts";
@@ -62,6 +63,7 @@ async function packedOf({ batch, path, file, name, requestId, expectedVersion }:
     parentFolderId,
     requestId,
     expectedVersion,
+    attributes: { modifiedNs: modifiedNsOf(file) },
   };
   return { metadata, content: await base64(file) };
 }

@@ -20,6 +20,7 @@ export interface TusFile {
   name: string;
   parentId: string;
   mime: string;
+  modifiedNs?: string | undefined;
   fingerprint: string;
   /** 0 if no file may have the name yet. */
   expectedVersion?: number | undefined;
@@ -91,6 +92,7 @@ function begin(file: TusFile, transmit: Transmit): Promise<Response> {
     ["filename", file.name],
     ["parent", file.parentId],
     ["mime", file.mime],
+    ["modified_ns", file.modifiedNs ?? ""],
     ["fingerprint", file.fingerprint],
     ["expected_version", String(file.expectedVersion ?? "")],
   ];
