@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from cloudgrpc.core.database.backup_format import Packer, read
+from cloudgrpc.core.files.attributes import Attributes
 from cloudgrpc.core.payments.payment_states import State
 from cloudgrpc.errors import BackupUnreadable, GatewayNotEmpty
 from cloudgrpc.meta import schema
@@ -17,6 +18,7 @@ from cloudgrpc.meta.accounts.accounts import Caller
 from cloudgrpc.meta.database import backup, restore_mode, restoring
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import changes, copying, sharing
+from cloudgrpc.meta.files.attributes import set_attributes
 from cloudgrpc.meta.files.copying import CopyTo
 from cloudgrpc.meta.files.sharing import Terms
 from cloudgrpc.meta.models import AdminKey, Event, RemovedNode, new_id
@@ -44,6 +46,8 @@ def fill(meta: Meta) -> Caller:
     meta.run(events.record, "copy.made", "line\nline\r\nand\ttab\\n \u2028\U0001f600", by="")
     deep = meta.put(alice, "deep", 10, 20, on=("n1", "n2"), parent_id=inner)
     meta.put(alice, "deep", 7, parent_id=inner)  # a second version of the same file
+    for entry_id in (inner, deep):
+        meta.run(set_attributes, alice, entry_id, Attributes(1 - (1 << 63), 0o600), None)
     meta.put(alice, "empty", parent_id=outer)
     meta.run(copying.copy, alice, outer, CopyTo("", "twin"), LIMITS, KEEP)
     meta.run(changes.trash, alice, meta.put(alice, "trashed", 3))

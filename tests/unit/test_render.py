@@ -10,12 +10,13 @@ from hypothesis import strategies as st
 
 from cloudgrpc.console import render
 from cloudgrpc.errors import CATALOGUE, AccountUnknown, CloudError, QuotaExceeded
+from cloudgrpc.letters import DIRECTION_MARKS
 
 
 @given(st.text())
 def test_nothing_shown_can_steer_a_terminal(text: str) -> None:
     shown = render.printable(text)
-    assert len(shown) == len(text)
+    assert len(shown) == (sum(letter not in DIRECTION_MARKS for letter in text) or len(text))
     rest = re.sub("[\U0001f000-\U0001faff\U000e0020-\U000e007f]", "", shown)  # emoji, and the parts of flags
     assert all(letter.isprintable() or letter in render.JOINERS for letter in rest)
 
