@@ -39,6 +39,7 @@ analysis = Analysis(
         # The program loads database migrations as files, in the order of their numbers.
         ("cloudgrpc/meta/migrations/*.py", "cloudgrpc/meta/migrations"),
         ("cloudgrpc/web/static/*", "cloudgrpc/web/static"),
+        ("cloudgrpc/web/templates/*", "cloudgrpc/web/templates"),
         ("config.toml", "cloudgrpc/about"),  # printed by `cloudgrpc config`
         ("build/bundle.json", "cloudgrpc/about"),  # written by scripts/build.py
         *copy_metadata("cmd2"),  # cmd2 reads its own version from its metadata

@@ -268,6 +268,18 @@ class Web(Struct, frozen=True, forbid_unknown_fields=True):
     public_url: Annotated[str, Meta(pattern="^(https?://[^/?#@]+/?)?$")] = ""
 
 
+class Links(Struct, frozen=True, forbid_unknown_fields=True):
+    """Public links, and the mails about sharing."""
+
+    enabled: bool = True
+    default_days: Annotated[int, Meta(ge=0, le=100 * 365)] = 0
+    max_days: Annotated[int, Meta(ge=0, le=100 * 365)] = 0
+    upload_limit_mb: Rate = 500
+    abuse_email: str = ""
+    password_tries_per_hour: Annotated[int, Meta(ge=1, le=600)] = 20
+    digest_s: Pause = 900
+
+
 class Admin(Struct, frozen=True, forbid_unknown_fields=True):
     """The key that authenticates operators."""
 
@@ -329,6 +341,7 @@ class Config(Struct, frozen=True, forbid_unknown_fields=True):
     campay: Campay = Campay()
     http: Http = Http()
     web: Web = Web()
+    links: Links = Links()
     admin: Admin = Admin()
     limits: Limits = Limits()
     upkeep: Upkeep = Upkeep()

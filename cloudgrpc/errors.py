@@ -154,6 +154,12 @@ class CodeWrong(BadInput):
     hint = "Enter the newest code; older codes no longer work."
 
 
+class LinkTooLong(BadInput):
+    code = "link_too_long"
+    words = "A link must end within {days} days here."
+    hint = "Choose an earlier end."
+
+
 class BodyTooLarge(BadInput):
     code = "body_too_large"
     words = "The request has more than the {most} that are allowed here."
@@ -216,6 +222,24 @@ class ShareUnknown(Missing):
     code = "share_unknown"
     words = "{what} does not exist."
     hint = "List shares with: cloudgrpc shell shares (yours) or cloudgrpc shell shared (from others)"
+
+
+class LinkUnknown(Missing):
+    code = "link_unknown"
+    words = "There is no such link."
+    hint = "List links with: cloudgrpc shell links"
+
+
+class LinkEnded(Missing):
+    code = "link_ended"
+    words = "This link no longer works."
+    hint = "Ask the person who sent it for a new one."
+
+
+class LinkUsedUp(Missing):
+    code = "link_used_up"
+    words = "The downloads of this link are used up; it allowed {most}."
+    hint = "Ask the person who sent it to allow more."
 
 
 class SessionUnknown(Missing):
@@ -370,6 +394,18 @@ class ListTooLong(Limit):
     code = "list_too_long"
     words = "The list does not fit in one reply of 4 MiB."
     hint = "Request it in pages with page_size."
+
+
+class LinkFull(Limit):
+    code = "link_full"
+    words = "There is not enough storage left for this file."
+    hint = "Ask the link's owner to raise its limit or to free some storage."
+
+
+class TooManyLinks(Limit):
+    code = "too_many_links"
+    words = "You have {most} public links, which is the limit."
+    hint = "End some with: cloudgrpc shell links end LINK"
 
 
 class TooMany(Limit):
@@ -827,6 +863,24 @@ class ReadOnlyShare(NotAllowed):
     code = "read_only_share"
     words = "{name} is shared with you read-only."
     hint = "Ask the owner to share it with --write, or change a copy: cloudgrpc shell cp PATH /"
+
+
+class LinksOff(NotAllowed):
+    code = "links_off"
+    words = "Public links are turned off on this server."
+    hint = "Share with a person instead: cloudgrpc shell share WHO PATH"
+
+
+class LinkLocked(NotAllowed):
+    code = "link_locked"
+    words = "This link has a password."
+    hint = "Ask the person who sent you the link."
+
+
+class LinkPasswordWrong(NotAllowed):
+    code = "link_password_wrong"
+    words = "The password of the link is wrong."
+    hint = "Ask the person who sent you the link."
 
 
 class OwnerOnly(NotAllowed):

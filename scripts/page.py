@@ -21,7 +21,7 @@ SOURCES = WEB / "src"
 STATIC = WEB / "static"
 TYPES = SOURCES / "rpc_types.ts"
 STYLES = ("tokens.css", "components.css", "more.css")  # in the order in which they override each other
-BUNDLES = {"app.js": "src/main.tsx", "markdown.js": "src/preview/markdown.ts"}
+BUNDLES = {"app.js": "src/main.tsx", "markdown.js": "src/preview/markdown.ts", "drop.js": "src/sharing/drop_form.ts"}
 DENO = environment.VENV / "bin" / "deno"
 
 

@@ -45,6 +45,7 @@ UNLIMITED: dict[str, object] = {
     "limits_calls_per_second": 1_000_000,
     "limits_peer_calls_per_second": 1_000_000,
     "limits_admin_tries_per_hour": 1_000_000_000,
+    "web_public_url": "http://drive.example.org",  # without a page, no links can be created
 }
 
 FREE = "00000000000000000000000000000000"  # an ID that does not exist
@@ -88,6 +89,7 @@ class Person:
     share_token: str = ""  # shares `folder_id` with an address that has no account
     given_token: str = ""  # shares a folder of another user with this one
     given_id: str = ""
+    link_id: str = ""  # a public link to `folder_id`
     session_id: str = ""  # another session than the one that `user` uses
     payment_id: str = ""  # an open payment
     key_name: str = ""  # name of an admin key
@@ -123,6 +125,7 @@ class Person:
             "a share": self.share_token,
             "a share with them": self.given_token,
             "what is shared with them": self.given_id,
+            "a link": self.link_id,
             "a session": self.session_id,
             "a payment": self.payment_id,
             "the account": self.user.user_id,
@@ -158,6 +161,7 @@ def settle(cluster: Cluster, name: str, giver: User) -> Person:
     person.proof = cluster.prove(user.email)
     pay_again(person)
     give_key_again(person)
+    person.link_id = user.link(person.folder_id, label=f"{name}-link").link_id
     return person
 
 
@@ -345,6 +349,12 @@ RPCS: dict[str, Rpc] = {
     "SharingService/OpenShare": _ones_own(
         lambda p: pb.OpenShareRequest(session_token=p.token, share_token=p.given_token)
     ),
+    "SharingService/CreateLink": _ones_own(lambda p: pb.CreateLinkRequest(session_token=p.token, file_id=p.folder_id)),
+    "SharingService/ListLinks": _ones_own(lambda p: pb.ListLinksRequest(session_token=p.token, file_id=p.folder_id)),
+    "SharingService/ChangeLink": _ones_own(
+        lambda p: pb.ChangeLinkRequest(session_token=p.token, link_id=p.link_id, options=pb.LinkOptions(access="drop"))
+    ),
+    "SharingService/EndLink": _ones_own(lambda p: pb.EndLinkRequest(session_token=p.token, link_id=p.link_id)),
     "UploadService/BeginUpload": _ones_own(
         lambda p: pb.BeginUploadRequest(
             metadata=pb.FileMetadata(session_token=p.token, filename="begun", parent_folder_id=p.folder_id)
@@ -452,6 +462,8 @@ RPCS: dict[str, Rpc] = {
     "AdminService/ListCertificates": _admins(lambda p: pb.ListCertificatesRequest()),
     "AdminService/ListMasterKeys": _admins(lambda p: pb.ListMasterKeysRequest()),
     "AdminService/SetQuota": _admins(lambda p: pb.SetQuotaRequest(user=p.email, quota_bytes=1 << 30)),
+    "AdminService/ListAllLinks": _admins(lambda p: pb.ListAllLinksRequest(user=p.user.user_id)),
+    "AdminService/EndLinks": _admins(lambda p: pb.EndLinksRequest(user=p.user.user_id)),
     "AdminService/SetUserDisabled": _admins(
         # Enables the account, because `disabled` is not set.
         lambda p: pb.SetUserDisabledRequest(user=p.user.user_id, reason="no reason")

@@ -122,6 +122,20 @@ class User:
         request = pb.ListSharesRequest(session_token=self.token, file_id=file_id)
         return list(self.cluster.sharing.ListShares(request, timeout=CALL_S).shares)
 
+    def link(self, entry_id: str, **options: Any) -> pb.LinkInfo:
+        request = pb.CreateLinkRequest(session_token=self.token, file_id=entry_id, options=pb.LinkOptions(**options))
+        return self.cluster.sharing.CreateLink(request, timeout=CALL_S).link
+
+    def change_link(self, link_id: str, **options: Any) -> pb.LinkInfo:
+        request = pb.ChangeLinkRequest(session_token=self.token, link_id=link_id, options=pb.LinkOptions(**options))
+        return self.cluster.sharing.ChangeLink(request, timeout=CALL_S).link
+
+    def end_link(self, link_id: str) -> None:
+        self.cluster.sharing.EndLink(pb.EndLinkRequest(session_token=self.token, link_id=link_id), timeout=CALL_S)
+
+    def links(self) -> list[pb.LinkInfo]:
+        return list(self.cluster.sharing.ListLinks(pb.ListLinksRequest(session_token=self.token), timeout=CALL_S).links)
+
     def shared_with_me(self) -> list[pb.SharedFileEntry]:
         request = pb.GetSharedFilesRequest(session_token=self.token)
         return list(self.cluster.files.GetSharedFiles(request, timeout=CALL_S).shared_files)

@@ -286,3 +286,18 @@ class AdminClient:
     def revoke_key(self, name: str) -> None:
         request = pb.RevokeAdminKeyRequest(admin_key=self._key, name=name)
         self._gateway.call(self._admin.RevokeAdminKey, request)
+
+    # Public links
+
+    def links(self, user: str = "", link: str = "") -> Iterator[pb.LinkInfo]:
+        request = pb.ListAllLinksRequest(admin_key=self._key, user=user, link=link)
+        while True:
+            page = self._gateway.call(self._admin.ListAllLinks, request, VIEW_TIMEOUT_S)
+            yield from page.links
+            if not page.next_page_token:
+                return
+            request.page_token = page.next_page_token
+
+    def end_links(self, user: str, link: str) -> int:
+        request = pb.EndLinksRequest(admin_key=self._key, user=user, link=link)
+        return self._gateway.call(self._admin.EndLinks, request, COUNT_TIMEOUT_S).ended

@@ -36,6 +36,8 @@ confirmation, unless --yes is given:
   user disable|enable WHO [--reason TEXT]
                                    disable an account and keep its files, or
                                    enable it again
+  links [--user WHO]               list public links
+  links end LINK|--user WHO        end a link, or all links of an account
   node drain|undrain|remove ID     move all chunks off a node, or remove it
                                    (--lost: with the chunks on it)
   repair [--now]                   restore missing copies now

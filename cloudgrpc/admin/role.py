@@ -28,6 +28,7 @@ ACTS: dict[str, str] = {
     **dict.fromkeys(["check", "backup", "restore", "reconcile"], "cloudgrpc.admin.commands.database"),
     "clock": "cloudgrpc.admin.commands.clock",
     "reclaim": "cloudgrpc.admin.commands.reclaim",
+    "links": "cloudgrpc.admin.commands.links",
     "key": "cloudgrpc.admin.commands.keys",
     "payment": "cloudgrpc.admin.commands.payments",
 }

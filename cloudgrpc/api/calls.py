@@ -38,7 +38,7 @@ REFUSED = frozenset(
         ),
         *(f"FileService/{name}" for name in ("DeleteFile", "DeleteFolder", "ShareFile", "SetAttributes")),
         *(f"HistoryService/{name}" for name in ("RestoreFile", "EmptyTrash", "RestoreVersion", "DeleteVersion")),
-        "SharingService/UnshareFile",
+        *(f"SharingService/{name}" for name in ("UnshareFile", "CreateLink", "ChangeLink", "EndLink")),
         *(f"UploadService/{name}" for name in ("BeginUpload", "PutChunks", "FinishUpload", "CancelUpload")),
         *(f"PaymentService/{name}" for name in ("InitiatePayment", "CancelPayment")),
     }
@@ -51,7 +51,7 @@ OFFERED = frozenset(
         *(f"FileService/{name}" for name in ("DownloadFile", "ListFiles", "GetFileMetadata", "GetSharedFiles")),
         *(f"FileService/{name}" for name in ("ResolvePath", "SearchFiles")),
         *(f"HistoryService/{name}" for name in ("ListTrash", "ListVersions", "ListHistory")),
-        *(f"SharingService/{name}" for name in ("ListShares", "OpenShare")),
+        *(f"SharingService/{name}" for name in ("ListShares", "OpenShare", "ListLinks")),
         *(f"UploadService/{name}" for name in ("GetUpload", "ListUploads")),
         *(f"StorageService/{name}" for name in ("GetStorageInfo", "GetStorageUsage")),
         *(f"PaymentService/{name}" for name in ("GetStorageTiers", "CheckPaymentStatus", "GetPaymentHistory")),

@@ -1,4 +1,4 @@
-"""Send sign-in codes by mail over a few connections. The deadline of each mail includes its time in the queue."""
+"""Send mails over a few connections. The deadline of each mail includes its time in the queue."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from cloudgrpc.errors import MailBusy, MailFailed, SettingsWrong
 from cloudgrpc.integrations.mail_connections import FIRST_PAUSE_S, Connections, SignInPaused
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator
+    from collections.abc import AsyncIterator, Callable
 
     from cloudgrpc.config import Mail
 
@@ -42,7 +42,7 @@ NAMES = {
 
 
 class Mailer:
-    """Sends sign-in codes by mail. Raises: SettingsWrong if the trusted certificates cannot be read."""
+    """Sends sign-in codes and notices. Raises: SettingsWrong if the trusted certificates cannot be read."""
 
     def __init__(self, settings: Mail, share_s: float = SHARE_S) -> None:
         self._settings = settings
@@ -58,11 +58,18 @@ class Mailer:
 
         Raises: MailBusy, MailFailed; the log has the reason.
         """
-        delivery = Delivery(self._settings.timeout_s)
+        await self._deliver(email, lambda: compose(self._settings, email, code), code)
+
+    async def send_notice(self, email: str, subject: str, text: str) -> None:
+        """Send plain text, as `send_code` sends a code."""
+        await self._deliver(email, lambda: _plain(self._settings, email, subject, text))
+
+    async def _deliver(self, email: str, write: Callable[[], EmailMessage], code: str = "") -> None:
+        delivery, what = Delivery(self._settings.timeout_s), "code" if code else "notice"
         try:
-            await self._send(delivery, email, code)
+            await self._send(delivery, email, write())
         except (OSError, ValueError, SMTPException, _NotSent, SignInPaused) as error:
-            words = f"no code was mailed to {email}: {delivery.step}: {_reason(error, self._settings.timeout_s)}"
+            words = f"no {what} was mailed to {email}: {delivery.step}: {_reason(error, self._settings.timeout_s)}"
             log.warning("%s", _loggable(words, [*_secrets(self._settings), code]))
             # Not `from error`: the server's message may quote the code, and a traceback would show it.
             if isinstance(error, SignInPaused):
@@ -77,10 +84,9 @@ class Mailer:
             if not delivery.deadline.expired():
                 delivery.deadline.reschedule(0)
 
-    async def _send(self, delivery: Delivery, email: str, code: str) -> None:
+    async def _send(self, delivery: Delivery, email: str, message: EmailMessage) -> None:
         if len(self._under_way) >= AT_ONCE:
             raise _NotSent(f"{AT_ONCE} mails are under way already")
-        message = compose(self._settings, email, code)
         try:
             async with delivery.deadline:
                 self._under_way.add(delivery)
@@ -141,6 +147,16 @@ class _NotSent(Exception):
 
 def compose(mail: Mail, email: str, code: str) -> EmailMessage:
     """Build the mail with a sign-in code. Raises: ValueError for an address or name that a header cannot contain."""
+    name = mail.sender_name
+    subject = f"{code} is your {name} code"  # code first, as phones show the beginning
+    message = _plain(mail, email, subject, TEXT.format(name=name, code=code, minutes=VALID_MINUTES))
+    message.add_alternative(
+        HTML.format(name=html.escape(name), code=code, minutes=VALID_MINUTES), subtype="html", cte="quoted-printable"
+    )
+    return message
+
+
+def _plain(mail: Mail, email: str, subject: str, text: str) -> EmailMessage:
     if "=?" in email:
         # An address must not contain an encoded word. Python would decode it, even to a line end and a further header.
         raise ValueError("the address holds an encoded word")
@@ -148,14 +164,11 @@ def compose(mail: Mail, email: str, code: str) -> EmailMessage:
     message = EmailMessage(policy=SMTP_POLICY)
     message["From"] = Address(name, username=_sender(mail).rpartition("@")[0], domain=domain)
     message["To"] = email
-    message["Subject"] = f"{code} is your {name} code"  # code first, as phones show the beginning
+    message["Subject"] = subject
     message["Date"] = datetime.now(UTC)
     message["Message-ID"] = make_msgid(domain=domain)
     message["Auto-Submitted"] = "auto-generated"  # prevents out-of-office replies
-    message.set_content(TEXT.format(name=name, code=code, minutes=VALID_MINUTES))
-    message.add_alternative(
-        HTML.format(name=html.escape(name), code=code, minutes=VALID_MINUTES), subtype="html", cte="quoted-printable"
-    )
+    message.set_content(text, cte=None if text.isascii() else "quoted-printable")
     return message
 
 

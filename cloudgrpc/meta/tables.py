@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from cloudgrpc.meta.link_models import Link, LinkDownload, Notice
 from cloudgrpc.meta.models import (
     Account,
     AdminKey,
@@ -51,6 +52,9 @@ TABLES: list[type[Table]] = [
     Chunk,
     Extent,
     Share,
+    Link,
+    LinkDownload,
+    Notice,
     AdminKey,
     Certificate,
     Invite,

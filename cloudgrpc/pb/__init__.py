@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: b3da61e0016cd783b462b5824e32603e7a44ace4e1b7908aafc2b42eb51926f4
+# sha256 of the proto: 4522cd17e668dbbbd1ac73d4aada4f103b532142e509638dbbd818422ba44e39

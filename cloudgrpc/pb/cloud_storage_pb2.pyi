@@ -1428,6 +1428,7 @@ class ShareFileRequest(_message.Message):
     SHARE_WITH_EMAIL_FIELD_NUMBER: _builtins.int
     PERMISSION_FIELD_NUMBER: _builtins.int
     UNTIL_FIELD_NUMBER: _builtins.int
+    NOTIFY_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     file_id: _builtins.str
     """or a folder's ID, to share the folder with its contents"""
@@ -1437,6 +1438,8 @@ class ShareFileRequest(_message.Message):
     """"read" or "write"; "" means "read" """
     until: _builtins.str
     """when the share ends; "" for never"""
+    notify: _builtins.bool
+    """tell the person about a new share by mail; at most 50 times a day"""
     def __init__(
         self,
         *,
@@ -1445,10 +1448,11 @@ class ShareFileRequest(_message.Message):
         share_with_email: _builtins.str = ...,
         permission: _builtins.str = ...,
         until: _builtins.str = ...,
+        notify: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["file_id", b"file_id", "permission", b"permission", "session_token", b"session_token", "share_with_email", b"share_with_email", "until", b"until"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["file_id", b"file_id", "notify", b"notify", "permission", b"permission", "session_token", b"session_token", "share_with_email", b"share_with_email", "until", b"until"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -2680,6 +2684,366 @@ class OpenShareResponse(_message.Message):
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___OpenShareResponse: _TypeAlias = OpenShareResponse  # noqa: Y015
+
+@_typing.final
+class LinkOptions(_message.Message):
+    """A field that is not set keeps its value, or has the default in a new link."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    ACCESS_FIELD_NUMBER: _builtins.int
+    LABEL_FIELD_NUMBER: _builtins.int
+    UNTIL_FIELD_NUMBER: _builtins.int
+    PASSWORD_FIELD_NUMBER: _builtins.int
+    MAX_DOWNLOADS_FIELD_NUMBER: _builtins.int
+    MAX_UPLOAD_BYTES_FIELD_NUMBER: _builtins.int
+    NOTIFY_FIELD_NUMBER: _builtins.int
+    access: _builtins.str
+    """"read"; for folders also "upload" (read and upload) and "drop" (upload only)"""
+    label: _builtins.str
+    """a name that visitors do not see"""
+    until: _builtins.str
+    """"" for never"""
+    password: _builtins.str
+    """"" for none"""
+    max_downloads: _builtins.int
+    """0 for no limit"""
+    max_upload_bytes: _builtins.int
+    """for all visitors together"""
+    notify: _builtins.bool
+    """mail the owner when files arrive"""
+    def __init__(
+        self,
+        *,
+        access: _builtins.str | None = ...,
+        label: _builtins.str | None = ...,
+        until: _builtins.str | None = ...,
+        password: _builtins.str | None = ...,
+        max_downloads: _builtins.int | None = ...,
+        max_upload_bytes: _builtins.int | None = ...,
+        notify: _builtins.bool | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_access", b"_access", "_label", b"_label", "_max_downloads", b"_max_downloads", "_max_upload_bytes", b"_max_upload_bytes", "_notify", b"_notify", "_password", b"_password", "_until", b"_until", "access", b"access", "label", b"label", "max_downloads", b"max_downloads", "max_upload_bytes", b"max_upload_bytes", "notify", b"notify", "password", b"password", "until", b"until"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_access", b"_access", "_label", b"_label", "_max_downloads", b"_max_downloads", "_max_upload_bytes", b"_max_upload_bytes", "_notify", b"_notify", "_password", b"_password", "_until", b"_until", "access", b"access", "label", b"label", "max_downloads", b"max_downloads", "max_upload_bytes", b"max_upload_bytes", "notify", b"notify", "password", b"password", "until", b"until"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__access: _TypeAlias = _typing.Literal["access"]  # noqa: Y015
+    _WhichOneofArgType__access: _TypeAlias = _typing.Literal["_access", b"_access"]  # noqa: Y015
+    _WhichOneofReturnType__label: _TypeAlias = _typing.Literal["label"]  # noqa: Y015
+    _WhichOneofArgType__label: _TypeAlias = _typing.Literal["_label", b"_label"]  # noqa: Y015
+    _WhichOneofReturnType__max_downloads: _TypeAlias = _typing.Literal["max_downloads"]  # noqa: Y015
+    _WhichOneofArgType__max_downloads: _TypeAlias = _typing.Literal["_max_downloads", b"_max_downloads"]  # noqa: Y015
+    _WhichOneofReturnType__max_upload_bytes: _TypeAlias = _typing.Literal["max_upload_bytes"]  # noqa: Y015
+    _WhichOneofArgType__max_upload_bytes: _TypeAlias = _typing.Literal["_max_upload_bytes", b"_max_upload_bytes"]  # noqa: Y015
+    _WhichOneofReturnType__notify: _TypeAlias = _typing.Literal["notify"]  # noqa: Y015
+    _WhichOneofArgType__notify: _TypeAlias = _typing.Literal["_notify", b"_notify"]  # noqa: Y015
+    _WhichOneofReturnType__password: _TypeAlias = _typing.Literal["password"]  # noqa: Y015
+    _WhichOneofArgType__password: _TypeAlias = _typing.Literal["_password", b"_password"]  # noqa: Y015
+    _WhichOneofReturnType__until: _TypeAlias = _typing.Literal["until"]  # noqa: Y015
+    _WhichOneofArgType__until: _TypeAlias = _typing.Literal["_until", b"_until"]  # noqa: Y015
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__access) -> _WhichOneofReturnType__access | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__label) -> _WhichOneofReturnType__label | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__max_downloads) -> _WhichOneofReturnType__max_downloads | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__max_upload_bytes) -> _WhichOneofReturnType__max_upload_bytes | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__notify) -> _WhichOneofReturnType__notify | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__password) -> _WhichOneofReturnType__password | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__until) -> _WhichOneofReturnType__until | None: ...
+
+Global___LinkOptions: _TypeAlias = LinkOptions  # noqa: Y015
+
+@_typing.final
+class LinkInfo(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    LINK_ID_FIELD_NUMBER: _builtins.int
+    URL_FIELD_NUMBER: _builtins.int
+    FILE_ID_FIELD_NUMBER: _builtins.int
+    NAME_FIELD_NUMBER: _builtins.int
+    PATH_FIELD_NUMBER: _builtins.int
+    IS_FOLDER_FIELD_NUMBER: _builtins.int
+    OWNER_EMAIL_FIELD_NUMBER: _builtins.int
+    STATE_FIELD_NUMBER: _builtins.int
+    ACCESS_FIELD_NUMBER: _builtins.int
+    LABEL_FIELD_NUMBER: _builtins.int
+    UNTIL_FIELD_NUMBER: _builtins.int
+    HAS_PASSWORD_FIELD_NUMBER: _builtins.int
+    MAX_DOWNLOADS_FIELD_NUMBER: _builtins.int
+    MAX_UPLOAD_BYTES_FIELD_NUMBER: _builtins.int
+    NOTIFY_FIELD_NUMBER: _builtins.int
+    CREATED_AT_FIELD_NUMBER: _builtins.int
+    LAST_USED_AT_FIELD_NUMBER: _builtins.int
+    VISITS_FIELD_NUMBER: _builtins.int
+    DOWNLOADS_FIELD_NUMBER: _builtins.int
+    UPLOADS_FIELD_NUMBER: _builtins.int
+    UPLOADED_BYTES_FIELD_NUMBER: _builtins.int
+    link_id: _builtins.str
+    """gives no access"""
+    url: _builtins.str
+    """"" for operators, and after the gateway's digest key was replaced"""
+    file_id: _builtins.str
+    name: _builtins.str
+    path: _builtins.str
+    """"" while the file or folder is in the trash"""
+    is_folder: _builtins.bool
+    owner_email: _builtins.str
+    state: _builtins.str
+    """"active", "expired", "used_up", "trashed", or "blocked" for a closed or disabled account"""
+    access: _builtins.str
+    label: _builtins.str
+    until: _builtins.str
+    has_password: _builtins.bool
+    max_downloads: _builtins.int
+    max_upload_bytes: _builtins.int
+    notify: _builtins.bool
+    created_at: _builtins.str
+    last_used_at: _builtins.str
+    visits: _builtins.int
+    downloads: _builtins.int
+    uploads: _builtins.int
+    uploaded_bytes: _builtins.int
+    def __init__(
+        self,
+        *,
+        link_id: _builtins.str = ...,
+        url: _builtins.str = ...,
+        file_id: _builtins.str = ...,
+        name: _builtins.str = ...,
+        path: _builtins.str = ...,
+        is_folder: _builtins.bool = ...,
+        owner_email: _builtins.str = ...,
+        state: _builtins.str = ...,
+        access: _builtins.str = ...,
+        label: _builtins.str = ...,
+        until: _builtins.str = ...,
+        has_password: _builtins.bool = ...,
+        max_downloads: _builtins.int = ...,
+        max_upload_bytes: _builtins.int = ...,
+        notify: _builtins.bool = ...,
+        created_at: _builtins.str = ...,
+        last_used_at: _builtins.str = ...,
+        visits: _builtins.int = ...,
+        downloads: _builtins.int = ...,
+        uploads: _builtins.int = ...,
+        uploaded_bytes: _builtins.int = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["access", b"access", "created_at", b"created_at", "downloads", b"downloads", "file_id", b"file_id", "has_password", b"has_password", "is_folder", b"is_folder", "label", b"label", "last_used_at", b"last_used_at", "link_id", b"link_id", "max_downloads", b"max_downloads", "max_upload_bytes", b"max_upload_bytes", "name", b"name", "notify", b"notify", "owner_email", b"owner_email", "path", b"path", "state", b"state", "until", b"until", "uploaded_bytes", b"uploaded_bytes", "uploads", b"uploads", "url", b"url", "visits", b"visits"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___LinkInfo: _TypeAlias = LinkInfo  # noqa: Y015
+
+@_typing.final
+class CreateLinkRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SESSION_TOKEN_FIELD_NUMBER: _builtins.int
+    FILE_ID_FIELD_NUMBER: _builtins.int
+    OPTIONS_FIELD_NUMBER: _builtins.int
+    session_token: _builtins.str
+    file_id: _builtins.str
+    """or a folder's ID"""
+    @_builtins.property
+    def options(self) -> Global___LinkOptions: ...
+    def __init__(
+        self,
+        *,
+        session_token: _builtins.str = ...,
+        file_id: _builtins.str = ...,
+        options: Global___LinkOptions | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["options", b"options"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["file_id", b"file_id", "options", b"options", "session_token", b"session_token"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___CreateLinkRequest: _TypeAlias = CreateLinkRequest  # noqa: Y015
+
+@_typing.final
+class CreateLinkResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    LINK_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    @_builtins.property
+    def link(self) -> Global___LinkInfo: ...
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+        link: Global___LinkInfo | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["link", b"link"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["link", b"link", "success", b"success"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___CreateLinkResponse: _TypeAlias = CreateLinkResponse  # noqa: Y015
+
+@_typing.final
+class ListLinksRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SESSION_TOKEN_FIELD_NUMBER: _builtins.int
+    FILE_ID_FIELD_NUMBER: _builtins.int
+    PAGE_SIZE_FIELD_NUMBER: _builtins.int
+    PAGE_TOKEN_FIELD_NUMBER: _builtins.int
+    session_token: _builtins.str
+    file_id: _builtins.str
+    """only the links to this file or folder; "" for all"""
+    page_size: _builtins.int
+    """at most 500, which 0 means as well"""
+    page_token: _builtins.str
+    def __init__(
+        self,
+        *,
+        session_token: _builtins.str = ...,
+        file_id: _builtins.str = ...,
+        page_size: _builtins.int = ...,
+        page_token: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["file_id", b"file_id", "page_size", b"page_size", "page_token", b"page_token", "session_token", b"session_token"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ListLinksRequest: _TypeAlias = ListLinksRequest  # noqa: Y015
+
+@_typing.final
+class ListLinksResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    LINKS_FIELD_NUMBER: _builtins.int
+    NEXT_PAGE_TOKEN_FIELD_NUMBER: _builtins.int
+    ENABLED_FIELD_NUMBER: _builtins.int
+    MAX_DAYS_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    next_page_token: _builtins.str
+    enabled: _builtins.bool
+    """false if the operator has turned public links off"""
+    max_days: _builtins.int
+    """until the latest end that can be chosen; 0 for no limit"""
+    @_builtins.property
+    def links(self) -> _containers.RepeatedCompositeFieldContainer[Global___LinkInfo]: ...
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+        links: _abc.Iterable[Global___LinkInfo] | None = ...,
+        next_page_token: _builtins.str = ...,
+        enabled: _builtins.bool = ...,
+        max_days: _builtins.int = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["enabled", b"enabled", "links", b"links", "max_days", b"max_days", "next_page_token", b"next_page_token", "success", b"success"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ListLinksResponse: _TypeAlias = ListLinksResponse  # noqa: Y015
+
+@_typing.final
+class ChangeLinkRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SESSION_TOKEN_FIELD_NUMBER: _builtins.int
+    LINK_ID_FIELD_NUMBER: _builtins.int
+    OPTIONS_FIELD_NUMBER: _builtins.int
+    session_token: _builtins.str
+    link_id: _builtins.str
+    @_builtins.property
+    def options(self) -> Global___LinkOptions: ...
+    def __init__(
+        self,
+        *,
+        session_token: _builtins.str = ...,
+        link_id: _builtins.str = ...,
+        options: Global___LinkOptions | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["options", b"options"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["link_id", b"link_id", "options", b"options", "session_token", b"session_token"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ChangeLinkRequest: _TypeAlias = ChangeLinkRequest  # noqa: Y015
+
+@_typing.final
+class ChangeLinkResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    LINK_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    @_builtins.property
+    def link(self) -> Global___LinkInfo: ...
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+        link: Global___LinkInfo | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["link", b"link"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["link", b"link", "success", b"success"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ChangeLinkResponse: _TypeAlias = ChangeLinkResponse  # noqa: Y015
+
+@_typing.final
+class EndLinkRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SESSION_TOKEN_FIELD_NUMBER: _builtins.int
+    LINK_ID_FIELD_NUMBER: _builtins.int
+    session_token: _builtins.str
+    link_id: _builtins.str
+    def __init__(
+        self,
+        *,
+        session_token: _builtins.str = ...,
+        link_id: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["link_id", b"link_id", "session_token", b"session_token"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___EndLinkRequest: _TypeAlias = EndLinkRequest  # noqa: Y015
+
+@_typing.final
+class EndLinkResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["success", b"success"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___EndLinkResponse: _TypeAlias = EndLinkResponse  # noqa: Y015
 
 @_typing.final
 class BeginUploadRequest(_message.Message):
@@ -4848,6 +5212,115 @@ class SetQuotaResponse(_message.Message):
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___SetQuotaResponse: _TypeAlias = SetQuotaResponse  # noqa: Y015
+
+@_typing.final
+class ListAllLinksRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    ADMIN_KEY_FIELD_NUMBER: _builtins.int
+    USER_FIELD_NUMBER: _builtins.int
+    LINK_FIELD_NUMBER: _builtins.int
+    PAGE_SIZE_FIELD_NUMBER: _builtins.int
+    PAGE_TOKEN_FIELD_NUMBER: _builtins.int
+    admin_key: _builtins.str
+    user: _builtins.str
+    """an account's ID or e-mail address; "" for all"""
+    link: _builtins.str
+    """a link's ID or address; "" for all"""
+    page_size: _builtins.int
+    """at most 500, which 0 means as well"""
+    page_token: _builtins.str
+    def __init__(
+        self,
+        *,
+        admin_key: _builtins.str = ...,
+        user: _builtins.str = ...,
+        link: _builtins.str = ...,
+        page_size: _builtins.int = ...,
+        page_token: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key", "link", b"link", "page_size", b"page_size", "page_token", b"page_token", "user", b"user"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ListAllLinksRequest: _TypeAlias = ListAllLinksRequest  # noqa: Y015
+
+@_typing.final
+class ListAllLinksResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    LINKS_FIELD_NUMBER: _builtins.int
+    NEXT_PAGE_TOKEN_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    next_page_token: _builtins.str
+    @_builtins.property
+    def links(self) -> _containers.RepeatedCompositeFieldContainer[Global___LinkInfo]: ...
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+        links: _abc.Iterable[Global___LinkInfo] | None = ...,
+        next_page_token: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["links", b"links", "next_page_token", b"next_page_token", "success", b"success"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ListAllLinksResponse: _TypeAlias = ListAllLinksResponse  # noqa: Y015
+
+@_typing.final
+class EndLinksRequest(_message.Message):
+    """`user` and `link` select as in ListAllLinksRequest. One of them is required."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    ADMIN_KEY_FIELD_NUMBER: _builtins.int
+    USER_FIELD_NUMBER: _builtins.int
+    LINK_FIELD_NUMBER: _builtins.int
+    admin_key: _builtins.str
+    user: _builtins.str
+    link: _builtins.str
+    def __init__(
+        self,
+        *,
+        admin_key: _builtins.str = ...,
+        user: _builtins.str = ...,
+        link: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key", "link", b"link", "user", b"user"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___EndLinksRequest: _TypeAlias = EndLinksRequest  # noqa: Y015
+
+@_typing.final
+class EndLinksResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    ENDED_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    ended: _builtins.int
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+        ended: _builtins.int = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["ended", b"ended", "success", b"success"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___EndLinksResponse: _TypeAlias = EndLinksResponse  # noqa: Y015
 
 @_typing.final
 class SetUserDisabledRequest(_message.Message):

@@ -1668,6 +1668,26 @@ class SharingServiceStub:
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.OpenShareRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.OpenShareResponse.FromString,
                 _registered_method=True)
+        self.CreateLink = channel.unary_unary(
+                '/cloudstorage.SharingService/CreateLink',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.CreateLinkRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.CreateLinkResponse.FromString,
+                _registered_method=True)
+        self.ListLinks = channel.unary_unary(
+                '/cloudstorage.SharingService/ListLinks',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListLinksRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListLinksResponse.FromString,
+                _registered_method=True)
+        self.ChangeLink = channel.unary_unary(
+                '/cloudstorage.SharingService/ChangeLink',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ChangeLinkRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ChangeLinkResponse.FromString,
+                _registered_method=True)
+        self.EndLink = channel.unary_unary(
+                '/cloudstorage.SharingService/EndLink',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.EndLinkRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.EndLinkResponse.FromString,
+                _registered_method=True)
 
 
 class SharingServiceServicer:
@@ -1695,6 +1715,34 @@ class SharingServiceServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def CreateLink(self, request, context):
+        """Create a public link to a file or folder of the caller. Anyone who has its address can open it in a browser.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def ListLinks(self, request, context):
+        """List the caller's public links with their use, the newest first.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def ChangeLink(self, request, context):
+        """Change some options of a public link. Its address stays the same.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def EndLink(self, request, context):
+        """End a public link permanently.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
 
 def add_SharingServiceServicer_to_server(servicer, server):
     rpc_method_handlers = {
@@ -1712,6 +1760,26 @@ def add_SharingServiceServicer_to_server(servicer, server):
                     servicer.OpenShare,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.OpenShareRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.OpenShareResponse.SerializeToString,
+            ),
+            'CreateLink': grpc.unary_unary_rpc_method_handler(
+                    servicer.CreateLink,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.CreateLinkRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.CreateLinkResponse.SerializeToString,
+            ),
+            'ListLinks': grpc.unary_unary_rpc_method_handler(
+                    servicer.ListLinks,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListLinksRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListLinksResponse.SerializeToString,
+            ),
+            'ChangeLink': grpc.unary_unary_rpc_method_handler(
+                    servicer.ChangeLink,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ChangeLinkRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ChangeLinkResponse.SerializeToString,
+            ),
+            'EndLink': grpc.unary_unary_rpc_method_handler(
+                    servicer.EndLink,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.EndLinkRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.EndLinkResponse.SerializeToString,
             ),
     }
     generic_handler = grpc.method_handlers_generic_handler(
@@ -1796,6 +1864,114 @@ class SharingService:
             '/cloudstorage.SharingService/OpenShare',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.OpenShareRequest.SerializeToString,
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.OpenShareResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def CreateLink(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.SharingService/CreateLink',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.CreateLinkRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.CreateLinkResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ListLinks(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.SharingService/ListLinks',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListLinksRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListLinksResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ChangeLink(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.SharingService/ChangeLink',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ChangeLinkRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ChangeLinkResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def EndLink(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.SharingService/EndLink',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.EndLinkRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.EndLinkResponse.FromString,
             options,
             channel_credentials,
             insecure,
@@ -3121,6 +3297,16 @@ class AdminServiceStub:
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetUserDisabledRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetUserDisabledResponse.FromString,
                 _registered_method=True)
+        self.ListAllLinks = channel.unary_unary(
+                '/cloudstorage.AdminService/ListAllLinks',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListAllLinksRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListAllLinksResponse.FromString,
+                _registered_method=True)
+        self.EndLinks = channel.unary_unary(
+                '/cloudstorage.AdminService/EndLinks',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.EndLinksRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.EndLinksResponse.FromString,
+                _registered_method=True)
         self.DrainNode = channel.unary_unary(
                 '/cloudstorage.AdminService/DrainNode',
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.DrainNodeRequest.SerializeToString,
@@ -3292,6 +3478,20 @@ class AdminServiceServicer:
 
     def SetUserDisabled(self, request, context):
         """Disable an account, or enable it again. Its files are kept.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def ListAllLinks(self, request, context):
+        """List public links without their addresses, the newest first.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def EndLinks(self, request, context):
+        """End one public link, or all of an account, permanently.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -3480,6 +3680,16 @@ def add_AdminServiceServicer_to_server(servicer, server):
                     servicer.SetUserDisabled,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetUserDisabledRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetUserDisabledResponse.SerializeToString,
+            ),
+            'ListAllLinks': grpc.unary_unary_rpc_method_handler(
+                    servicer.ListAllLinks,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListAllLinksRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListAllLinksResponse.SerializeToString,
+            ),
+            'EndLinks': grpc.unary_unary_rpc_method_handler(
+                    servicer.EndLinks,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.EndLinksRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.EndLinksResponse.SerializeToString,
             ),
             'DrainNode': grpc.unary_unary_rpc_method_handler(
                     servicer.DrainNode,
@@ -3918,6 +4128,60 @@ class AdminService:
             '/cloudstorage.AdminService/SetUserDisabled',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetUserDisabledRequest.SerializeToString,
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetUserDisabledResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ListAllLinks(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.AdminService/ListAllLinks',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListAllLinksRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListAllLinksResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def EndLinks(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.AdminService/EndLinks',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.EndLinksRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.EndLinksResponse.FromString,
             options,
             channel_credentials,
             insecure,

@@ -480,6 +480,14 @@ class SharingServiceStub:
     """End a share that the caller gave or received."""
     OpenShare: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.OpenShareRequest, _cloud_storage_pb2.OpenShareResponse]
     """Return the file or folder of a share token. Only the person that it was shared with can use the token."""
+    CreateLink: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.CreateLinkRequest, _cloud_storage_pb2.CreateLinkResponse]
+    """Create a public link to a file or folder of the caller. Anyone who has its address can open it in a browser."""
+    ListLinks: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListLinksRequest, _cloud_storage_pb2.ListLinksResponse]
+    """List the caller's public links with their use, the newest first."""
+    ChangeLink: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ChangeLinkRequest, _cloud_storage_pb2.ChangeLinkResponse]
+    """Change some options of a public link. Its address stays the same."""
+    EndLink: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.EndLinkRequest, _cloud_storage_pb2.EndLinkResponse]
+    """End a public link permanently."""
 
 @_typing.type_check_only
 class SharingServiceAsyncStub(SharingServiceStub):
@@ -492,6 +500,14 @@ class SharingServiceAsyncStub(SharingServiceStub):
     """End a share that the caller gave or received."""
     OpenShare: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.OpenShareRequest, _cloud_storage_pb2.OpenShareResponse]  # type: ignore[assignment]
     """Return the file or folder of a share token. Only the person that it was shared with can use the token."""
+    CreateLink: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.CreateLinkRequest, _cloud_storage_pb2.CreateLinkResponse]  # type: ignore[assignment]
+    """Create a public link to a file or folder of the caller. Anyone who has its address can open it in a browser."""
+    ListLinks: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListLinksRequest, _cloud_storage_pb2.ListLinksResponse]  # type: ignore[assignment]
+    """List the caller's public links with their use, the newest first."""
+    ChangeLink: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ChangeLinkRequest, _cloud_storage_pb2.ChangeLinkResponse]  # type: ignore[assignment]
+    """Change some options of a public link. Its address stays the same."""
+    EndLink: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.EndLinkRequest, _cloud_storage_pb2.EndLinkResponse]  # type: ignore[assignment]
+    """End a public link permanently."""
 
 class SharingServiceServicer(metaclass=_abc_1.ABCMeta):
     """Added: manage shares. See also ShareFile and GetSharedFiles in FileService."""
@@ -519,6 +535,38 @@ class SharingServiceServicer(metaclass=_abc_1.ABCMeta):
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.OpenShareResponse, _abc.Awaitable[_cloud_storage_pb2.OpenShareResponse]]:
         """Return the file or folder of a share token. Only the person that it was shared with can use the token."""
+
+    @_abc_1.abstractmethod
+    def CreateLink(
+        self,
+        request: _cloud_storage_pb2.CreateLinkRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.CreateLinkResponse, _abc.Awaitable[_cloud_storage_pb2.CreateLinkResponse]]:
+        """Create a public link to a file or folder of the caller. Anyone who has its address can open it in a browser."""
+
+    @_abc_1.abstractmethod
+    def ListLinks(
+        self,
+        request: _cloud_storage_pb2.ListLinksRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.ListLinksResponse, _abc.Awaitable[_cloud_storage_pb2.ListLinksResponse]]:
+        """List the caller's public links with their use, the newest first."""
+
+    @_abc_1.abstractmethod
+    def ChangeLink(
+        self,
+        request: _cloud_storage_pb2.ChangeLinkRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.ChangeLinkResponse, _abc.Awaitable[_cloud_storage_pb2.ChangeLinkResponse]]:
+        """Change some options of a public link. Its address stays the same."""
+
+    @_abc_1.abstractmethod
+    def EndLink(
+        self,
+        request: _cloud_storage_pb2.EndLinkRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.EndLinkResponse, _abc.Awaitable[_cloud_storage_pb2.EndLinkResponse]]:
+        """End a public link permanently."""
 
 def add_SharingServiceServicer_to_server(servicer: SharingServiceServicer, server: _typing.Union[_grpc.Server, _aio.Server]) -> None: ...
 
@@ -892,6 +940,10 @@ class AdminServiceStub:
     """Change the quota of an account."""
     SetUserDisabled: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetUserDisabledRequest, _cloud_storage_pb2.SetUserDisabledResponse]
     """Disable an account, or enable it again. Its files are kept."""
+    ListAllLinks: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListAllLinksRequest, _cloud_storage_pb2.ListAllLinksResponse]
+    """List public links without their addresses, the newest first."""
+    EndLinks: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.EndLinksRequest, _cloud_storage_pb2.EndLinksResponse]
+    """End one public link, or all of an account, permanently."""
     DrainNode: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.DrainNodeRequest, _cloud_storage_pb2.DrainNodeResponse]
     """Drain a node: it gets no new chunks, and its copies move to other nodes. This can be undone."""
     RemoveNode: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RemoveNodeRequest, _cloud_storage_pb2.RemoveNodeResponse]
@@ -948,6 +1000,10 @@ class AdminServiceAsyncStub(AdminServiceStub):
     """Change the quota of an account."""
     SetUserDisabled: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetUserDisabledRequest, _cloud_storage_pb2.SetUserDisabledResponse]  # type: ignore[assignment]
     """Disable an account, or enable it again. Its files are kept."""
+    ListAllLinks: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListAllLinksRequest, _cloud_storage_pb2.ListAllLinksResponse]  # type: ignore[assignment]
+    """List public links without their addresses, the newest first."""
+    EndLinks: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.EndLinksRequest, _cloud_storage_pb2.EndLinksResponse]  # type: ignore[assignment]
+    """End one public link, or all of an account, permanently."""
     DrainNode: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.DrainNodeRequest, _cloud_storage_pb2.DrainNodeResponse]  # type: ignore[assignment]
     """Drain a node: it gets no new chunks, and its copies move to other nodes. This can be undone."""
     RemoveNode: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RemoveNodeRequest, _cloud_storage_pb2.RemoveNodeResponse]  # type: ignore[assignment]
@@ -1079,6 +1135,22 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.SetUserDisabledResponse, _abc.Awaitable[_cloud_storage_pb2.SetUserDisabledResponse]]:
         """Disable an account, or enable it again. Its files are kept."""
+
+    @_abc_1.abstractmethod
+    def ListAllLinks(
+        self,
+        request: _cloud_storage_pb2.ListAllLinksRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.ListAllLinksResponse, _abc.Awaitable[_cloud_storage_pb2.ListAllLinksResponse]]:
+        """List public links without their addresses, the newest first."""
+
+    @_abc_1.abstractmethod
+    def EndLinks(
+        self,
+        request: _cloud_storage_pb2.EndLinksRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.EndLinksResponse, _abc.Awaitable[_cloud_storage_pb2.EndLinksResponse]]:
+        """End one public link, or all of an account, permanently."""
 
     @_abc_1.abstractmethod
     def DrainNode(

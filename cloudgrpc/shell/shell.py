@@ -265,6 +265,7 @@ class Shell:
             CommandGroup("Change", NAMES["change"], self._change_commands),
             CommandGroup("Restore", NAMES["history"], self._history_commands),
             CommandGroup("Share", NAMES["sharing"], self._sharing_commands),
+            CommandGroup("Share", ("link", "links"), self._link_commands),
             CommandGroup("Buy storage", NAMES["pay"], self._pay_commands),
             CommandGroup("This computer", NAMES["local"], self._local_commands),
             CommandGroup("This computer", NAMES["gateway"], self._gateway_commands),
@@ -315,6 +316,11 @@ class Shell:
         from cloudgrpc.shell.commands.sharing import SharingCommands
 
         return SharingCommands(self._session, self.places).commands()
+
+    def _link_commands(self) -> list[Command]:
+        from cloudgrpc.shell.commands.links import LinkCommands
+
+        return LinkCommands(self._session, self.places).commands()
 
     def _pay_commands(self) -> list[Command]:
         from cloudgrpc.shell.commands.pay import PayCommands

@@ -23,6 +23,7 @@ LOOKING = {
     "GetSystemStatus",
     "StreamSystemEvents",
     "ListAllUsers",
+    "ListAllLinks",
     "ListAllNodes",
     "GetUserDetails",
     "ListPayments",

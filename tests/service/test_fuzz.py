@@ -188,7 +188,7 @@ REAL = [
         "session_id",
         "request_id",
     ),
-    *("upload_id", "whole_upload_id", "share_token", "given_token", "given_id", "payment_id"),
+    *("upload_id", "whole_upload_id", "share_token", "given_token", "given_id", "payment_id", "link_id"),
     *("token", "proof", "email", "name", "user_id", "other_token", "code"),
 ]
 EMAILS = st.one_of(
@@ -420,6 +420,8 @@ class World:
             self._is_worn = True
         elif name in {"AdminService/DrainNode", "AdminService/RemoveNode"}:
             call(self.gateway, "AdminService/DrainNode", RPCS["AdminService/DrainNode"].ask(person))
+        elif name in {"SharingService/EndLink", "AdminService/EndLinks"}:
+            person.link_id = person.user.link(person.folder_id).link_id
         elif name == "AdminService/RevokeAdminKey":
             give_key_again(person)
         elif name.startswith(("PaymentService/", "AdminService/")):

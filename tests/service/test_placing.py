@@ -103,7 +103,7 @@ async def town(meta: Meta, folder: Path) -> AsyncIterator[Town]:
     meta.sql("DELETE FROM node")
     async with contextlib.AsyncExitStack() as stack:
         house = build_components(
-            whole, meta.database, KNOWN, meta.run(schema.cluster_id), ExternalServices(_no_mail, None)
+            whole, meta.database, KNOWN, meta.run(schema.cluster_id), ExternalServices(_no_mail, None, _no_mail)
         )
         stack.push_async_callback(house.close)
         server = build_server(house, whole, KNOWN, build_services(house, whole))

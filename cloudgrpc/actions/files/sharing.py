@@ -29,7 +29,9 @@ class Sharing:
     def __init__(self, database: Database) -> None:
         self._db = database
 
-    async def share(self, person: Person, entry_id: str, email: str, permission: str, until: str) -> str:
+    async def share(
+        self, person: Person, entry_id: str, email: str, permission: str, until: str, *, notify: bool = False
+    ) -> str:
         """Share a file or folder, and return the share's ID.
 
         `permission`: "read", "write", or "" for "read"; `until`: when the share expires (RFC 3339), "" for never.
@@ -42,7 +44,7 @@ class Sharing:
         if permission not in {"", *sharing.ALLOWED}:
             raise InvalidField(field="permission", reason="must be read or write")
         terms = Terms(permission or "read", units.micros_of(until, "until") if until else None)
-        return await self._db.run(sharing.share, person, entry_id, address, terms)
+        return await self._db.run(sharing.share, person, entry_id, address, terms, notify=notify)
 
     async def unshare(self, person: Person, share_id: str, entry_id: str, email: str) -> None:
         """End a share. Identify it by its ID, or by the shared entry and the recipient's address.

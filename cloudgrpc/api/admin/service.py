@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.api.admin.certificates import AdminCertificates
 from cloudgrpc.api.admin.database import AdminCare
 from cloudgrpc.api.admin.events import AdminEvents
+from cloudgrpc.api.admin.links import AdminLinks
 from cloudgrpc.api.admin.nodes import AdminNodes
 from cloudgrpc.api.admin.payments import AdminPayments
 from cloudgrpc.api.admin.secrets import AdminSecrets
@@ -22,6 +23,7 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.database.restore_mode import RestoreMode
     from cloudgrpc.actions.encryption.master_keys import MasterKeys
     from cloudgrpc.actions.events.event_feed import EventFeed
+    from cloudgrpc.actions.links.links import Links
     from cloudgrpc.actions.monitoring.overview import Overviews
     from cloudgrpc.actions.monitoring.speeds import Speeds
     from cloudgrpc.actions.nodes.joining import Joining
@@ -41,6 +43,7 @@ class AdminService(
     AdminSecrets,
     AdminCertificates,
     AdminUpkeep,
+    AdminLinks,
 ):
     """Serve all RPCs for operators. `mode`: of the Campay account, as in config.Campay.mode."""
 
@@ -62,6 +65,7 @@ class AdminService(
         joining: Joining,
         clock: ClockWatch,
         reclaiming: Reclaiming,
+        links: Links,
     ) -> None:
         self._admins = admins
         self._payment_admin = payment_admin
@@ -78,3 +82,4 @@ class AdminService(
         self._clock = clock
         self._reclaiming = reclaiming
         self._master_keys = master_keys
+        self._links = links

@@ -27,6 +27,7 @@ if TYPE_CHECKING:
     from cloudgrpc.api.http.http_calls import HttpCalls
     from cloudgrpc.api.http.streamed_response import Write
     from cloudgrpc.meta.files.files import File
+    from cloudgrpc.meta.files.tree import Person
     from cloudgrpc.network.wire import Laid
 
 CACHED = "private, no-cache"  # browsers keep the content, and ask each time whether it may still be shown
@@ -52,7 +53,11 @@ class FileDownload:
     async def respond(self, request: Request) -> Response:
         caller = await self._calls.caller_of(request)
         version = parameters.number(request, "version") or 0
-        opened = await self._downloads.open(caller, request.path_params["file_id"], version)
+        return await self.content(request, caller, request.path_params["file_id"], version)
+
+    async def content(self, request: Request, person: Person, file_id: str, version: int = 0) -> Response:
+        """Return a file, or the part of it that the request asks for. Raises: Missing."""
+        opened = await self._downloads.open(person, file_id, version)
         file = opened.file
         headers = {
             **content_headers(file.name, file.mime_type, download=parameters.is_set(request, "download")),

@@ -15,7 +15,7 @@ from starlette.routing import Route
 
 from cloudgrpc.api.calls import PREFIX
 from cloudgrpc.core.nodes.peers import Visitor, visitor_of
-from cloudgrpc.errors import BodyTooLarge, CloudError, PeerSilent, Status, TooMany
+from cloudgrpc.errors import BodyTooLarge, CloudError, LinkFull, LinkUsedUp, PeerSilent, Status, TooMany
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Sequence
@@ -45,7 +45,7 @@ HTTP_STATUS = {
     Status.DEADLINE_EXCEEDED: 504,
 }
 # Errors for which HTTP has a better status than for the others of their kind.
-OWN_STATUS: dict[type[CloudError], int] = {BodyTooLarge: 413, PeerSilent: 408}
+OWN_STATUS: dict[type[CloudError], int] = {BodyTooLarge: 413, PeerSilent: 408, LinkFull: 413, LinkUsedUp: 410}
 
 # What most browsers report besides their name and system. Only the first letters of it all are kept.
 COMPATIBLE = re.compile(r"AppleWebKit/\S+ \(KHTML, like Gecko\) ")
@@ -75,8 +75,15 @@ class HttpCalls:
         """
         return Route(path, _Call(self, endpoint, method), methods=list(verbs))
 
-    async def run(self, request: Request, method: str, endpoint: Endpoint, send: Send) -> None:
-        """Run an endpoint as a call, and send its response or its error."""
+    async def run(
+        self,
+        request: Request,
+        method: str,
+        endpoint: Endpoint,
+        send: Send,
+        report: Callable[[CloudError], Response] | None = None,
+    ) -> None:
+        """Run an endpoint as a call, and send its response or its error. `report` writes that otherwise than JSON."""
         has_begun = False
 
         async def watched(message: Message) -> None:
@@ -91,7 +98,7 @@ class HttpCalls:
         except CloudError as error:
             if has_begun:
                 raise  # uvicorn then cuts the connection, so that the client notices
-            await error_response(error)(request.scope, request.receive, send)
+            await (report or error_response)(error)(request.scope, request.receive, send)
 
     def visitor(self, request: Request) -> Visitor:
         """Return who sends the request.

@@ -16,7 +16,7 @@ class SessionCookie:
     """The cookie of one gateway. `secure`: browsers reach it by HTTPS. `port`: of [web]."""
 
     def __init__(self, *, secure: bool, port: int) -> None:
-        self._secure = secure
+        self.is_secure = secure
         # Cookies are shared between the ports of a host, and a machine may run several clusters.
         self.name = "__Host-cloudgrpc" if secure else f"cloudgrpc-{port}"
 
@@ -39,5 +39,5 @@ class SessionCookie:
 
     def _set(self, response: Response, value: str, max_age: int | None) -> None:
         response.set_cookie(
-            self.name, value, max_age=max_age, path="/", secure=self._secure, httponly=True, samesite="lax"
+            self.name, value, max_age=max_age, path="/", secure=self.is_secure, httponly=True, samesite="lax"
         )

@@ -74,14 +74,15 @@ class StaticFiles:
         """Return the page. `facts`: what its script must know at once."""
         file = self._find(INDEX)
         text = file.content.decode() if file else MISSING
-        text = LINK.sub(self._address, text)
+        text = LINK.sub(lambda link: self.address(link[1]), text)
         packed = html.escape(json.dumps(facts))
         text = FACTS.sub(lambda found: found[1] + packed, text)
         return Response(text, media_type=KINDS[".html"], headers={"Cache-Control": "no-store"})
 
-    def _address(self, link: re.Match[str]) -> str:
-        file = self._find(link[1])
-        return f"{link[0]}?v={file.digest}" if file else link[0]
+    def address(self, name: str) -> str:
+        """Return the address of a file, which changes with its content."""
+        file = self._find(name)
+        return f"/static/{name}?v={file.digest}" if file else f"/static/{name}"
 
     def _find(self, name: str) -> StaticFile | None:
         path = self._folder / name

@@ -29,9 +29,12 @@ class StreamedResponse(Response):
         self.background = None
         self.init_headers(headers)
         self._write_body = write_body
+        self.check: Callable[[], Awaitable[None]] | None = None  # runs before each piece, and raises to end the body
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         async def write(data: Buffer) -> None:
+            if self.check:
+                await self.check()
             await send({"type": "http.response.body", "body": data, "more_body": True})
             # uvicorn waits for the client before it sends something, not afterwards.
             await send({"type": "http.response.body", "body": b"", "more_body": True})

@@ -13,6 +13,7 @@ from cloudgrpc import __version__
 from cloudgrpc.api.http import json_calls
 from cloudgrpc.api.http.http_calls import error_response
 from cloudgrpc.api.http.static_files import StaticFiles
+from cloudgrpc.core.files import link_secrets
 from cloudgrpc.errors import CrossSite, NotOffered
 
 if TYPE_CHECKING:
@@ -37,6 +38,12 @@ HEADERS = {
     "Referrer-Policy": "same-origin",
     "Cross-Origin-Opener-Policy": "same-origin",
     "Cross-Origin-Resource-Policy": "same-origin",
+}
+# For everything below the address of a public link, which is a secret.
+LINK_HEADERS = {
+    "Referrer-Policy": "no-referrer",
+    "X-Robots-Tag": "noindex, nofollow",
+    "Cache-Control": "private, no-store",
 }
 HSTS = "max-age=31536000"
 ROOT_FILES = ("manifest.webmanifest", "favicon.ico", "robots.txt")
@@ -100,14 +107,19 @@ class Guard:
         self._headers = {**HEADERS, **({"Strict-Transport-Security": HSTS} if has_tls else {})}
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
+        is_link = scope["path"].startswith(link_secrets.PATH)
+
         async def guarded(message: Message) -> None:
             if message["type"] == "http.response.start":
                 headers = MutableHeaders(scope=message)
                 for name, value in self._headers.items():
                     headers.setdefault(name, value)
+                if is_link:
+                    headers.update(LINK_HEADERS)
             await send(message)
 
-        if scope["method"] in {"GET", "HEAD"} or self._is_own(Headers(scope=scope)):
+        # Links use no session that another site could borrow, and their forms name no origin.
+        if is_link or scope["method"] in {"GET", "HEAD"} or self._is_own(Headers(scope=scope)):
             await self._app(scope, receive, guarded)
         else:
             await error_response(CrossSite())(scope, receive, guarded)

@@ -33,8 +33,8 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.transfers.downloads import Downloads
     from cloudgrpc.api.http.http_calls import HttpCalls
     from cloudgrpc.api.http.streamed_response import Buffer, Write
-    from cloudgrpc.meta.accounts.accounts import Caller
     from cloudgrpc.meta.files.files import Folder
+    from cloudgrpc.meta.files.tree import Person
     from cloudgrpc.network.wire import Laid
 
 FORM_BYTES = 1 << 20
@@ -70,8 +70,12 @@ class ZipDownload:
         entry_ids = list(dict.fromkeys(form.get("id", [])))
         if not 1 <= len(entry_ids) <= SELECTED_MOST:
             raise InvalidField(field="id", reason=f"must be there 1 to {SELECTED_MOST} times")
-        selected = await self._archiving.select(caller, [serializers.folder_id(one) for one in entry_ids])
-        name = form.get("name", [""])[0] or (len(selected) == 1 and selected[0].name) or ALL
+        return await self.archive(caller, [serializers.folder_id(one) for one in entry_ids], form.get("name", [""])[0])
+
+    async def archive(self, caller: Person, entry_ids: Sequence[str], name: str = "") -> Response:
+        """Return these files and folders as one archive. Raises: Missing, ArchiveTooLarge, InvalidField."""
+        selected = await self._archiving.select(caller, entry_ids)
+        name = name or (len(selected) == 1 and selected[0].name) or ALL
         name = paths.check_name(name.removesuffix(ENDING), "name")
 
         async def write_body(write: Write) -> None:
@@ -80,7 +84,7 @@ class ZipDownload:
         headers = content_headers(f"{name}{ENDING}", "application/zip", download=True)
         return StreamedResponse(write_body, {**headers, "Cache-Control": "no-store"})
 
-    async def _send(self, caller: Caller, selected: Sequence[File | Folder], write: Write) -> None:
+    async def _send(self, caller: Person, selected: Sequence[File | Folder], write: Write) -> None:
         output = _Output(write)
         with ZipFile(output, "w") as archive:  # type: ignore[call-overload]  # zipfile needs only what _Output has
             async for member in self._archiving.members(caller, selected):
@@ -91,7 +95,7 @@ class ZipDownload:
                 await output.send()
         await output.send(is_end=True)
 
-    async def _add_file(self, caller: Caller, archive: ZipFile, member: Member, output: _Output) -> None:
+    async def _add_file(self, caller: Person, archive: ZipFile, member: Member, output: _Output) -> None:
         try:
             opened = await self._downloads.open(caller, member.entry.file_id)  # type: ignore[union-attr]
         except Missing:

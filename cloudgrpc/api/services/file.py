@@ -204,6 +204,7 @@ class FileService(FileServiceServicer):
             request.share_with_email,
             request.permission,
             request.until,
+            notify=request.notify,
         )
         return pb.ShareFileResponse(success=True, message=f"Shared with {request.share_with_email}.", share_token=token)
 

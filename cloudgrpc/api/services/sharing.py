@@ -5,21 +5,23 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.api.services import serializers
+from cloudgrpc.api.services.links import LinkCalls
 from cloudgrpc.core.units import rfc3339
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.pb.cloud_storage_pb2_grpc import SharingServiceServicer
 
 if TYPE_CHECKING:
     import grpc
 
     from cloudgrpc.actions.accounts.accounts import Accounts
     from cloudgrpc.actions.files.sharing import Sharing
+    from cloudgrpc.actions.links.links import Links
 
     Context = grpc.aio.ServicerContext[Any, Any]
 
 
-class SharingService(SharingServiceServicer):
-    def __init__(self, accounts: Accounts, sharing: Sharing) -> None:
+class SharingService(LinkCalls):
+    def __init__(self, accounts: Accounts, sharing: Sharing, links: Links) -> None:
+        self._links = links
         self._accounts = accounts
         self._sharing = sharing
 

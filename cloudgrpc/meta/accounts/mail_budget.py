@@ -47,6 +47,14 @@ def take(budget: MailBudget, mail_id: str, email: str) -> int:
     return 0
 
 
+def take_spare(budget: MailBudget, mail_id: str) -> int:
+    """Do as `take` for a mail that can wait. Such mails leave half of anybody's part and all the reserve to codes."""
+    rate_limits.lock("mail budget")
+    if not (wait_us := _wait_us(budget.for_anybody // 2)):
+        MailedCode.create(mail_id=mail_id, sent_at=now(), reserve_for="")
+    return wait_us
+
+
 def give_back(mail_id: str) -> None:
     MailedCode.delete().where(MailedCode.mail_id == mail_id).execute()
 

@@ -48,6 +48,12 @@ def lock(name: str) -> None:
     Pace.insert(name=name, due_at=0).on_conflict(conflict_target=[Pace.name], update=unchanged).execute()
 
 
+def refund(rules: Sequence[RateLimit]) -> None:
+    """Take back one call that `take` has counted."""
+    for rule in sorted(rules, key=lambda rule: rule.name):
+        Pace.update(due_at=Pace.due_at - rule.every_us).where(Pace.name == rule.name).execute()
+
+
 def give_back(name: str) -> None:
     """Reset a limit, so that the next call is allowed at once."""
     Pace.delete().where(Pace.name == name).execute()

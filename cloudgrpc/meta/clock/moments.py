@@ -11,6 +11,8 @@ from typing import Any
 from peewee import SQL, Select, fn
 
 from cloudgrpc.core.accounts import otp
+from cloudgrpc.core.clock import DAY_US
+from cloudgrpc.meta.link_models import Link, LinkDownload, Notice
 from cloudgrpc.meta.models import (
     DATABASE,
     Account,
@@ -90,8 +92,9 @@ class Moments:
     def limit_promised(self, now: int) -> None:
         """Bring back the dates that people were told. Only a clock that was ahead justifies that, no new setting."""
         self._closing.enforce(now)
-        early = Share.created_at > now + SLACK_US
-        Share.update(until_at=Share.until_at - Share.created_at + now, created_at=now).where(early).execute()
+        for table in (Share, Link):
+            early = table.created_at > now + SLACK_US
+            table.update(until_at=table.until_at - table.created_at + now, created_at=now).where(early).execute()
 
     def postpone(self, first_at: int, last_at: int, by_us: int) -> None:
         """Move lifetimes that began while the clock ran behind. They would otherwise be over when it is corrected."""
@@ -112,6 +115,8 @@ def _waits(spans: Spans) -> list[Limit]:
         Limit(Node.scrub_began_at),
         Limit(Cluster.repair_asked_at),
         Limit(MailedCode.sent_at),
+        Limit(Notice.due_at, DAY_US, ends=True),
+        Limit(LinkDownload.began_at),
         Limit(OtpChallenge.expires_at, otp.VALID_US),
         Limit(Proof.expires_at, otp.PROOF_VALID_US),
         Limit(Proof.peer_expires_at, otp.PEER_PROOF_VALID_US),

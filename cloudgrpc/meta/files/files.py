@@ -15,6 +15,7 @@ from cloudgrpc.errors import InvalidField, Missing, VersionUnknown
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.files import tree
+from cloudgrpc.meta.link_models import Link
 from cloudgrpc.meta.models import Account, Chunk, Copy, Entry, Extent, Share, Version
 from cloudgrpc.meta.prepared import Prepared, blank
 
@@ -442,13 +443,18 @@ def _chunk_count(version_id: str) -> int:
 
 
 def _shared_ids(entry_ids: Sequence[str]) -> set[str]:
-    """Return the IDs of those entries that are shared with somebody now."""
-    lasting = Share.until_at.is_null() | (Share.until_at > now())
+    """Return the IDs of those entries that are shared now, with somebody or by a public link."""
+    moment = now()
     return {
         entry_id
         for batch in tree.batches(entry_ids)
-        for (entry_id,) in rows(Share.select(Share.entry).where(Share.entry.in_(batch) & lasting))
+        for (entry_id,) in rows(_lasting(Share, batch, moment) + _lasting(Link, batch, moment))
     }
+
+
+def _lasting(table: type[Share | Link], entry_ids: Sequence[str], moment: int) -> Any:
+    is_lasting = table.until_at.is_null() | (table.until_at > moment)
+    return table.select(table.entry).where(table.entry.in_(entry_ids) & is_lasting)
 
 
 def _child_counts(folder_ids: Sequence[str]) -> dict[tuple[str, str], int]:

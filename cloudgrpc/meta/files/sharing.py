@@ -7,9 +7,13 @@ from typing import TYPE_CHECKING, Any
 
 from peewee import JOIN
 
+from cloudgrpc.core.accounts.notices import SHARED
+from cloudgrpc.core.accounts.rate_limit import RateLimit
+from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.paging import how_many_fit
 from cloudgrpc.core.units import minute, rfc3339
 from cloudgrpc.errors import InvalidField, ShareUnknown
+from cloudgrpc.meta.accounts import notices, rate_limits
 from cloudgrpc.meta.clock.confirmed import confirmed_now
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.events import events
@@ -23,6 +27,7 @@ if TYPE_CHECKING:
 
 Place = tuple[int, str]  # creation time and ID of the last share on a page, after which the next page begins
 
+MAILS_PER_DAY = 50  # caused by one account, so that sharing is no way to send spam
 ALLOWED = {"read": "to read", "write": "to read and write"}
 
 
@@ -61,8 +66,10 @@ class Mine:
     created_at: int
 
 
-def share(person: Person, entry_id: str, email: str, terms: Terms) -> str:
+def share(person: Person, entry_id: str, email: str, terms: Terms, *, notify: bool = False) -> str:
     """Share an entry and everything below it with somebody, or change an existing share. Return the share's ID.
+
+    `notify`: tell them about a new share by mail.
 
     Raises: Missing, OwnerOnly, InvalidField for the root folder and for an end in the past.
     """
@@ -86,6 +93,9 @@ def share(person: Person, entry_id: str, email: str, terms: Terms) -> str:
             created_at=now(),
             until_at=terms.until_at,
         )
+        mails = RateLimit(f"share mails of {person.account_id}", DAY_US // MAILS_PER_DAY, MAILS_PER_DAY)
+        if notify and not rate_limits.take([mails]):
+            notices.add(email, SHARED, f"{person.email}: {entry.name}")
     elif Terms(existing.permission, existing.until_at) == terms:
         return share_id
     else:

@@ -426,7 +426,8 @@ def _best_permission(person: Person, owner_id: str, chain: list[tuple[Any, ...]]
     The level is the number of steps from the entry up to the shared entry, or to the person's own root folder.
     """
     if owner_id == person.account_id:
-        return "own", "", len(chain) - 1
+        # The root of a link's visitor is the linked entry, and they reach nothing outside it.
+        return next((("own", "", step) for step, row in enumerate(chain) if row[0] == person.root_id), ("", "", 0))
     shares = [(row[12] == "write", step, row[11]) for step, row in enumerate(chain) if row[11] is not None]
     if not shares:
         return "", "", 0

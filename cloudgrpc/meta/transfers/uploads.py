@@ -9,7 +9,7 @@ without one probably belongs to another database.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.core.files import paths
@@ -23,6 +23,7 @@ from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import tree, versions
 from cloudgrpc.meta.files.changes import record
+from cloudgrpc.meta.links import drops
 from cloudgrpc.meta.models import Account, Upload, new_id
 from cloudgrpc.meta.transfers import upload_queries as queries
 from cloudgrpc.meta.transfers.upload_targets import find_target, reach
@@ -47,6 +48,7 @@ class UploadRequest:
     request_id: str  # "" for none
     expected_version: int | None = None  # required newest version, now and at the commit; 0: no file may exist
     attributes: Attributes = NO_ATTRIBUTES
+    link_id: str = ""  # of the public link through which a visitor sends the file
 
 
 @dataclass(frozen=True)
@@ -86,6 +88,7 @@ class _OpenUpload:
     size_bytes: int
     expected_version: int | None
     credit_bytes: int
+    link_id: str
     modified_ns: int | None
     mode: int | None
     link_target: str
@@ -199,8 +202,10 @@ def make(
     Raises: Missing (the folder), ReadOnlyShare, NameTaken (by a folder), TooDeep, PathTooLong, VersionMoved,
     QuotaExceeded, MasterKeyMissing.
     """
-    person = request.person
-    target = find_target(person, request.parent_id, request.name, reaching)
+    person, name = request.person, request.name
+    if request.link_id:
+        name = drops.admit(request.link_id, upload_id, request.parent_id, name, request.size_bytes)
+    target = find_target(person, request.parent_id, name, reaching)
     target.check_place(limits)
     target.check_version(request.expected_version)
     credit = _credit(target, request, limits.keep_versions)
@@ -221,6 +226,7 @@ def make(
         is_resumable=is_resumable,
         fingerprint=fingerprint,
         credit_bytes=credit,
+        link_id=request.link_id,
         modified_ns=request.attributes.modified_ns,
         mode=request.attributes.mode,
         link_target=request.attributes.link_target,
@@ -296,6 +302,9 @@ def commit_locked(
     *columns, disabled_at, disabled_reason = row
     check_enabled(disabled_at, disabled_reason)
     upload = _OpenUpload(*columns)
+    if upload.link_id:
+        name = drops.admit(upload.link_id, upload_id, upload.parent_id, upload.name, upload.size_bytes)
+        upload = replace(upload, name=name, email="")  # the owner is not its author
     Attributes(link_target=upload.link_target).check_content(upload.size_bytes, digest)
     _write_receipts(upload_id, stored)
     try:
@@ -314,6 +323,9 @@ def commit_locked(
     queries.COMMITTED.run(
         upload_id=upload_id, entry_id=entry_id, chunks_stored=chunks, digest=stored_digest, version=number
     )
+    if upload.link_id:
+        drops.record(upload.link_id, entry_id, target.owner_path, upload.size_bytes)
+        return Answer(entry_id, chunks, digest, number)
     record(
         "file.uploaded",
         f"{target.owner_path} was uploaded",

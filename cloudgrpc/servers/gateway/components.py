@@ -10,6 +10,7 @@ import grpc
 
 from cloudgrpc.actions.accounts.accounts import Accounts
 from cloudgrpc.actions.accounts.admin_keys import AdminKeys
+from cloudgrpc.actions.accounts.notices import Notices
 from cloudgrpc.actions.accounts.own_account import OwnAccount
 from cloudgrpc.actions.accounts.rate_limiter import RateLimiter
 from cloudgrpc.actions.accounts.user_admin import UserAdmin
@@ -29,6 +30,9 @@ from cloudgrpc.actions.files.sharing import Sharing
 from cloudgrpc.actions.files.thumbnails import Thumbnails
 from cloudgrpc.actions.files.trash import Trash
 from cloudgrpc.actions.files.versions import Versions
+from cloudgrpc.actions.links.links import Links
+from cloudgrpc.actions.links.passwords import Passwords
+from cloudgrpc.actions.links.visits import Visits
 from cloudgrpc.actions.monitoring.census import Census
 from cloudgrpc.actions.monitoring.overview import Overviews
 from cloudgrpc.actions.monitoring.readiness import Readiness
@@ -74,6 +78,7 @@ from cloudgrpc.api.services.storage import StorageService
 from cloudgrpc.api.services.upload import UploadService, add_upload_service
 from cloudgrpc.chunks.remote import RemoteStore
 from cloudgrpc.config import MIB
+from cloudgrpc.core.files.link_secrets import LinkKey
 from cloudgrpc.machine_clocks import MachineClocks
 from cloudgrpc.meta.accounts.mail_budget import MailBudget
 from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
@@ -82,6 +87,7 @@ from cloudgrpc.meters import Meters
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2_grpc as services
 from cloudgrpc.servers.gateway.join_endpoint import build_joining
+from cloudgrpc.servers.gateway.page_address import page_address
 from cloudgrpc.trust.identity import node_identity
 from cloudgrpc.trust.secrets import ADMIN, DIGEST, shared_secret
 from cloudgrpc.trust.secrets_backup import watch_unsaved
@@ -89,6 +95,7 @@ from cloudgrpc.trust.secrets_backup import watch_unsaved
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Mapping
 
+    from cloudgrpc.actions.accounts.notices import Notify
     from cloudgrpc.actions.nodes.joining import Joining
     from cloudgrpc.config import Config
     from cloudgrpc.core.encryption.rotation import AnySecret
@@ -106,11 +113,12 @@ class ExternalServices:
     """The services outside the cluster that the gateway uses.
 
     `deliver(email, code)` sends a sign-in code to a user. `campay`: the payment provider, or None if it is not
-    configured.
+    configured. `notify(email, subject, text)` sends any other mail.
     """
 
     deliver: Callable[[str, str], Awaitable[None]]
     campay: Campay | None
+    notify: Notify
 
 
 @dataclass(frozen=True)
@@ -125,6 +133,8 @@ class GatewayComponents:
     versions: Versions
     history: History
     sharing: Sharing
+    links: Links
+    visits: Visits
     searching: Searching
     archiving: Archiving
     thumbnails: Thumbnails
@@ -209,7 +219,9 @@ def build_components(
     garbage_collector = GarbageCollector(database, nodes, config.upkeep)
     trash, versions = Trash(database, config.drive), Versions(database, config.drive)
     reclaiming = Reclaiming(database, nodes, garbage_collector, trash, config)
-    sharing = Sharing(database)
+    sharing, uploads = Sharing(database), Uploads(parts, config.drive)
+    page = page_address(config, trust).rstrip("/") if config.web.port or config.web.public_url else ""
+    link_key, passwords = LinkKey(digest_key), Passwords(database, config.links.password_tries_per_hour)
     reconciler = PaymentReconciler(database, external.campay, config.payments.look_s)
     restored_payments = RestoredPayments(database, external.campay, reconciler)
     restore_mode = RestoreMode(database, sells=external.campay is not None)
@@ -227,6 +239,7 @@ def build_components(
         versions.end_old,
         trash.sweep,
         sharing.end_expired,
+        Notices(database, external.notify, mails, page, config.links.digest_s).round,
         KeyRewrapping(database).round,
         Sealer(database, nodes, config, lambda: budget.busy).round,
     ]
@@ -254,10 +267,12 @@ def build_components(
         versions=versions,
         history=History(database),
         sharing=sharing,
+        links=Links(database, config.links, link_key, passwords, page),
+        visits=Visits(database, link_key, passwords, uploads, is_enabled=config.links.enabled),
         searching=Searching(database),
         archiving=Archiving(database),
         thumbnails=Thumbnails(database),
-        uploads=Uploads(parts, config.drive),
+        uploads=uploads,
         small_uploads=SmallUploads(parts, config.drive, partial(audit.refused, UPLOAD_FILES)),
         sessions=UploadSessions(parts, downloads, config.drive),
         downloads=downloads,
@@ -331,7 +346,7 @@ def build_services(components: GatewayComponents, config: Config) -> dict[str, A
         "FileService": files,
         "UploadService": UploadService(accounts, components.sessions, config.drive),
         "HistoryService": HistoryService(accounts, components.trash, components.versions, components.history),
-        "SharingService": SharingService(accounts, components.sharing),
+        "SharingService": SharingService(accounts, components.sharing, components.links),
         "StorageService": StorageService(accounts, components.files),
         "PaymentService": PaymentService(accounts, components.payments),
     }
@@ -389,6 +404,7 @@ def build_server(
         joining=components.joining,
         clock=components.clock,
         reclaiming=components.reclaiming,
+        links=components.links,
         master_keys=components.master_keys,
     )
     services.add_AdminServiceServicer_to_server(admin, server)

@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-import socket
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.config import MIB, Web
 from cloudgrpc.errors import PortInUse
 from cloudgrpc.network import rpc
 from cloudgrpc.servers.gateway.components import build_calls
-from cloudgrpc.trust.gateway_credentials import EVERYWHERE, reached_at
+from cloudgrpc.servers.gateway.page_address import has_tls, page_address
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -63,6 +62,7 @@ class HttpServers:
             except PortInUse:
                 if config.web.port != Web().port:
                     raise
+                components.links.is_enabled = False  # their tokens would go to that program
                 self.page = f"not served, because port {config.web.port} is in use; choose another with [web] port"
 
     async def _add(self, listener: HttpListener) -> int:
@@ -75,21 +75,6 @@ class HttpServers:
             await listener.stop()
         if self._metrics is not None:
             await self._metrics.close()
-
-
-def page_address(config: Config, trust: GatewayTrust | None) -> str:
-    """Return the address at which people open the page."""
-    if config.web.public_url:
-        return config.web.public_url
-    host = config.web_host
-    if host in EVERYWHERE:
-        host = reached_at(config, trust.credentials) if trust else socket.gethostname()
-    return f"{'https' if _has_tls(config, trust) else 'http'}://{rpc.address(host, config.web.port)}"
-
-
-def _has_tls(config: Config, trust: GatewayTrust | None) -> bool:
-    """Return whether the gateway serves the page with TLS. On this machine, it leaves that to a proxy."""
-    return trust is not None and not rpc.is_loopback(config.web_host)
 
 
 def _inner_listener(config: Config, components: GatewayComponents, metrics: GatewayFigures) -> HttpListener:
@@ -113,11 +98,14 @@ def _page_listener(
     config: Config, components: GatewayComponents, people: Mapping[str, Any], trust: GatewayTrust | None
 ) -> HttpListener:
     """Return the HTTP server with the page. Raises: PlaintextRefused."""
-    tls = trust.people if trust and _has_tls(config, trust) else None
+    tls = trust.people if trust and has_tls(config, trust) else None
     if tls is None:
         rpc.check_listen(config.web_host, config.cluster.allow_plaintext)
     from cloudgrpc.api.http import downloads, thumbnails, tus, uploads, zip_downloads
     from cloudgrpc.api.http.http_calls import HttpCalls
+    from cloudgrpc.api.http.links.door import LinkDoor
+    from cloudgrpc.api.http.links.forms import Receiver
+    from cloudgrpc.api.http.links.pages import LinkPages
     from cloudgrpc.api.http.session_cookie import SessionCookie
     from cloudgrpc.api.http.web_app import build_app
     from cloudgrpc.servers.http_listener import HttpListener
@@ -129,6 +117,15 @@ def _page_listener(
         SessionCookie(secure=is_secure, port=config.web.port),
         behind_proxy=config.gateway.behind_proxy,
     )
+    abuse_email = config.links.abuse_email or config.mail.sender or config.mail.user
+    links = LinkDoor(
+        calls,
+        components.visits,
+        pages=LinkPages(components.files, components.downloads, abuse_email),
+        receiver=Receiver(components.visits, config.data_folder, config.drive.silence_s),
+        files=downloads.FileDownload(calls, components.downloads),
+        archives=zip_downloads.ZipDownload(calls, components.archiving, components.downloads),
+    )
     app = build_app(
         calls,
         people,
@@ -136,6 +133,7 @@ def _page_listener(
         public_url=config.web.public_url,
         has_tls=is_secure,
         routes=[
+            *links.routes(),
             *downloads.routes(calls, components.downloads),
             *uploads.routes(calls, components.uploads),
             *thumbnails.routes(calls, components.thumbnails),

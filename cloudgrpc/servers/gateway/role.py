@@ -91,7 +91,9 @@ async def serve(config: Config, *, exit_with_parent: bool = False) -> None:
         secret = cluster_secret(config)
         mailer = _mailer(config)
         campay = _campay(config)
-        external = ExternalServices(mailer.send_code if mailer else _print_code, campay)
+        external = ExternalServices(
+            mailer.send_code if mailer else _print_code, campay, mailer.send_notice if mailer else _print_notice
+        )
         components = build_components(config, database, secret, cluster_id, external, trust=trust)
         await components.clock.check()
         cleanup.enter_context(heard(lambda failed: _note_handshake(components, config, failed)))
@@ -250,3 +252,7 @@ def _mail(config: Config) -> str:
 async def _print_code(email: str, code: str) -> None:
     """Print a sign-in code to standard output. Never log it, because other people can read the log."""
     await asyncio.to_thread(print, f"OTP code for {email}: {code} (valid 5 minutes)", flush=True)
+
+
+async def _print_notice(email: str, _subject: str, text: str) -> None:
+    await asyncio.to_thread(print, f"Mail for {email}, not sent because [mail] is not set: {text}", flush=True)

@@ -44,6 +44,7 @@ def _share_parser() -> Parser:
         metavar="DATE",
         help="when the share expires: 2026-12-31, '2026-12-31 18:00', 30m, 12h, 7d, 4w (default: never)",
     )
+    parser.add_argument("--notify", action="store_true", help="tell them by mail")
     return parser
 
 
@@ -122,7 +123,7 @@ class SharingCommands:
 
     def _share(self, args: argparse.Namespace) -> None:
         until = "" if args.until is None else dates.end(args.until, self._session().now())
-        self._sharing().share(args.who, args.path, "write" if args.write else "read", until)
+        self._sharing().share(args.who, args.path, "write" if args.write else "read", until, notify=args.notify)
 
     def _unshare(self, args: argparse.Namespace) -> None:
         if args.path is None:

@@ -29,7 +29,7 @@ class Sharing:
         self._sharing = session.gateway.sharing
         self._places = places
 
-    def share(self, who: str, word: str, permission: str, until: str) -> None:
+    def share(self, who: str, word: str, permission: str, until: str, *, notify: bool = False) -> None:
         """Share a file or folder.
 
         `permission`: "read" or "write". `until`: an RFC 3339 time in UTC, or "" for no end.
@@ -42,6 +42,7 @@ class Sharing:
             share_with_email=who,
             permission=permission,
             until=until,
+            notify=notify,
         )
         try:
             reply = self._session.call(self._session.gateway.files.ShareFile, request)

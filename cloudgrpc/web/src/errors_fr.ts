@@ -24,6 +24,12 @@ export const frenchErrors: Record<string, string> = {
   account_closed: "Ce compte est fermé. Ses fichiers seront supprimés le {closes_at}.",
   account_disabled: "L’exploitant a désactivé ce compte.",
 
+  // public links
+  links_off: "Les liens publics sont désactivés sur ce serveur.",
+  link_unknown: "Ce lien n’existe plus.",
+  link_too_long: "Ici, un lien doit se terminer d’ici {days} jours.",
+  too_many_links: "Vous avez {most} liens publics, ce qui est la limite.",
+
   // files and folders
   not_found: "Ce fichier ou ce dossier n’existe plus.",
   folder_unknown: "{path} n’existe pas.",

@@ -211,6 +211,7 @@ export interface ShareFileRequest {
   shareWithEmail?: string;
   permission?: string;
   until?: string;
+  notify?: boolean;
 }
 
 export interface ShareFileResponse {
@@ -527,6 +528,82 @@ export interface OpenShareResponse {
   sharedFile?: SharedFileEntry;
 }
 
+export interface CreateLinkRequest {
+  fileId?: string;
+  options?: LinkOptions;
+}
+
+export interface LinkOptions {
+  access?: string;
+  label?: string;
+  until?: string;
+  password?: string;
+  maxDownloads?: number;
+  maxUploadBytes?: string;
+  notify?: boolean;
+}
+
+export interface CreateLinkResponse {
+  success?: boolean;
+  link?: LinkInfo;
+}
+
+export interface LinkInfo {
+  linkId?: string;
+  url?: string;
+  fileId?: string;
+  name?: string;
+  path?: string;
+  isFolder?: boolean;
+  ownerEmail?: string;
+  state?: string;
+  access?: string;
+  label?: string;
+  until?: string;
+  hasPassword?: boolean;
+  maxDownloads?: number;
+  maxUploadBytes?: string;
+  notify?: boolean;
+  createdAt?: string;
+  lastUsedAt?: string;
+  visits?: string;
+  downloads?: string;
+  uploads?: string;
+  uploadedBytes?: string;
+}
+
+export interface ListLinksRequest {
+  fileId?: string;
+  pageSize?: number;
+  pageToken?: string;
+}
+
+export interface ListLinksResponse {
+  success?: boolean;
+  links?: LinkInfo[];
+  nextPageToken?: string;
+  enabled?: boolean;
+  maxDays?: number;
+}
+
+export interface ChangeLinkRequest {
+  linkId?: string;
+  options?: LinkOptions;
+}
+
+export interface ChangeLinkResponse {
+  success?: boolean;
+  link?: LinkInfo;
+}
+
+export interface EndLinkRequest {
+  linkId?: string;
+}
+
+export interface EndLinkResponse {
+  success?: boolean;
+}
+
 export type StorageInfoRequest = object;
 
 export interface StorageInfoResponse {
@@ -762,6 +839,10 @@ export interface Requests {
   "SharingService/ListShares": ListSharesRequest;
   "SharingService/UnshareFile": UnshareFileRequest;
   "SharingService/OpenShare": OpenShareRequest;
+  "SharingService/CreateLink": CreateLinkRequest;
+  "SharingService/ListLinks": ListLinksRequest;
+  "SharingService/ChangeLink": ChangeLinkRequest;
+  "SharingService/EndLink": EndLinkRequest;
   "StorageService/GetStorageInfo": StorageInfoRequest;
   "StorageService/GetStorageUsage": StorageUsageRequest;
   "PaymentService/GetStorageTiers": GetStorageTiersRequest;
@@ -812,6 +893,10 @@ export interface Answers {
   "SharingService/ListShares": ListSharesResponse;
   "SharingService/UnshareFile": UnshareFileResponse;
   "SharingService/OpenShare": OpenShareResponse;
+  "SharingService/CreateLink": CreateLinkResponse;
+  "SharingService/ListLinks": ListLinksResponse;
+  "SharingService/ChangeLink": ChangeLinkResponse;
+  "SharingService/EndLink": EndLinkResponse;
   "StorageService/GetStorageInfo": StorageInfoResponse;
   "StorageService/GetStorageUsage": StorageUsageResponse;
   "PaymentService/GetStorageTiers": GetStorageTiersResponse;

@@ -3,10 +3,15 @@ import type { JSX } from "preact";
 import { Empty, Shown, useLoaded } from "./answers.tsx";
 import { type Answers, call, pages } from "./api.ts";
 import { ask, toast } from "./dialogs.tsx";
+import { namesIn } from "./entries.ts";
 import { when } from "./format.ts";
 import { kindOf } from "./kinds.ts";
 import { FileName, Icon, KindIcon } from "./parts.tsx";
-import { address, Link } from "./router.tsx";
+import { address, Link, pathTo } from "./router.tsx";
+import type { LinkInfo } from "./rpc_types.ts";
+import { share } from "./sharing/dialog.tsx";
+import { copyLink, linksOf, type Shareable, summaryOf } from "./sharing/links.ts";
+import { sharesOf } from "./sharing/people.tsx";
 import { errorText, t } from "./words.ts";
 
 type Received = NonNullable<Answers["FileService/GetSharedFiles"]["sharedFiles"]>[number];
@@ -86,10 +91,8 @@ function ReceivedRow({ share, leave }: { share: Received; leave: () => void }): 
 
 function ByMe(): JSX.Element {
   const shares = useLoaded(async () => {
-    const rows: Given[] = [];
-    const listed = pages((pageToken) => call("SharingService/ListShares", { pageSize: 1000, pageToken }));
-    for await (const page of listed) rows.push(...page.shares ?? []);
-    return rows;
+    const [given, { links }] = await Promise.all([sharesOf(""), linksOf("")]);
+    return byFile(given, links);
   });
   const end = async (share: Given) => {
     const { shareToken, fileId, permission, until, sharedWithEmail: who = "" } = share;
@@ -110,7 +113,7 @@ function ByMe(): JSX.Element {
         rows.length
           ? (
             <ul class="items">
-              {[...byFile(rows)].map(([id, each]) => <GivenRow key={id} shares={each} end={end} />)}
+              {rows.map((file) => <GivenRow key={file.id} file={file} end={end} reload={shares.reload} />)}
             </ul>
           )
           : (
@@ -122,25 +125,65 @@ function ByMe(): JSX.Element {
   );
 }
 
-function byFile(shares: Given[]): Map<string, Given[]> {
-  const files = new Map<string, Given[]>();
-  for (const share of shares) files.set(share.fileId ?? "", [...files.get(share.fileId ?? "") ?? [], share]);
-  return files;
+interface SharedFile extends Shareable {
+  isTrashed: boolean;
+  shares: Given[];
+  links: LinkInfo[];
 }
 
-/** A shared file, then the people who can open it. */
-function GivenRow({ shares, end }: { shares: Given[]; end: (share: Given) => void }): JSX.Element {
-  const [first] = shares;
+function byFile(shares: Given[], links: LinkInfo[]): SharedFile[] {
+  const files = new Map<string, SharedFile>();
+  const fileOf = ({ fileId: id = "", isFolder = false, path }: Given, name: string) => {
+    const file = files.get(id) ?? { id, name, isFolder, isTrashed: !path, shares: [], links: [] };
+    files.set(id, file);
+    return file;
+  };
+  for (const link of links) fileOf(link, link.name ?? "").links.push(link);
+  for (const share of shares) fileOf(share, nameOf(share)).shares.push(share);
+  return [...files.values()];
+}
+
+/** A shared file, then its links and the people who can open it. */
+function GivenRow(
+  { file, end, reload }: { file: SharedFile; end: (share: Given) => void; reload: () => void },
+): JSX.Element {
+  const { id, name, isFolder, shares, links } = file;
+  const change = () => share(file).then(reload);
+  const label = (
+    <>
+      <b class="label-row">
+        <FileName name={name} isFolder={isFolder} />
+      </b>
+      {shares.length > 0 && <small>{t("with {n} people", { n: shares.length })}</small>}
+    </>
+  );
+  const href = isFolder
+    ? pathTo(namesIn((links[0] ?? shares[0]).path))
+    : `/preview/${id}?in=${encodeURIComponent(BY_ME)}`;
   return (
     <li class="shared-file">
-      <KindIcon kind={first.isFolder ? "folder" : kindOf(nameOf(first))} />
-      <div>
-        <b class="label-row">
-          <FileName name={nameOf(first)} isFolder={first.isFolder} />
-        </b>
-        <small>{t("with {n} people", { n: shares.length })}</small>
-      </div>
+      <KindIcon kind={isFolder ? "folder" : kindOf(name)} />
+      {file.isTrashed ? <div>{label}</div> : <Link href={href}>{label}</Link>}
+      <button type="button" class="button plain" aria-label={`${t("Change")}: ${name}`} onClick={change}>
+        {t("Change")}
+      </button>
       <ul>
+        {links.map((link) => (
+          <li key={link.linkId}>
+            <Icon name="link" />
+            <div>
+              <bdi>{link.label || t("Public link")}</bdi> <small>{summaryOf(link)}</small>
+            </div>
+            <button
+              type="button"
+              class="button plain"
+              aria-label={`${t("Copy")}: ${link.label || name}`}
+              onClick={async () => await copyLink(link) ? toast(t("The link is copied.")) : change()}
+            >
+              {t("Copy")}
+            </button>
+          </li>
+        ))}
         {shares.map((share) => (
           <li key={share.shareToken}>
             <Icon name="person" />

@@ -6,6 +6,8 @@ import { addressOf, type Entry, isChangeable } from "../entries.ts";
 import { type MenuItem, openMenu, type Point } from "../menu.tsx";
 import { FileName, KindIcon } from "../parts.tsx";
 import { address, go, pathTo } from "../router.tsx";
+import { copyLinkTo } from "../sharing/links.ts";
+import { share } from "../sharing/dialog.tsx";
 import { t } from "../words.ts";
 import { remove, rename } from "./changes.ts";
 import { download } from "./download.ts";
@@ -20,9 +22,12 @@ export function offeredFor(entries: Entry[]): Action[][] {
   const { place } = address.value;
   const one = entries.length === 1 && entries[0];
   const [mayChange, isInList] = [entries.every(isChangeable), place !== "preview"];
+  const own = one && one.parent.permission === "own" && one;
   const groups: (Action | false)[][] = [
     [
       { icon: "download", text: t("Download"), bar: "all", act: () => download(entries) },
+      own && { icon: "people", text: t("Share"), bar: "all", act: () => share(own) },
+      own && { icon: "link", text: t("Copy a public link"), act: () => copyLinkTo(own, () => share(own)) },
       one && place === "search" &&
       { icon: "folder", text: t("Open its folder"), act: () => go(pathTo(one.parent.names, one.parent.base)) },
     ],

@@ -79,7 +79,7 @@ export function Item({ entry, number, isTile, isPicked, isCurrent, isRenamed }: 
               {entry.isShared && (
                 <>
                   <Icon name="people" class="s" />
-                  <span class="sr">{t("shared with people")}</span>
+                  <span class="sr">{t("shared")}</span>
                 </>
               )}
               {where && <bdi class="where">{withoutMarks(where)}</bdi>}

@@ -1,0 +1,1 @@
+"""Public links, as their owners, their visitors and operators use them."""

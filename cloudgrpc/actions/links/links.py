@@ -1,0 +1,98 @@
+"""Manage public links, as their owner or as an operator."""
+
+from __future__ import annotations
+
+import secrets
+from typing import TYPE_CHECKING, Any
+
+from cloudgrpc.actions.page_tokens import read_token, write_token
+from cloudgrpc.config import MIB
+from cloudgrpc.core import units
+from cloudgrpc.core.files.link_secrets import PATH, TOKEN_BYTES, token_digest, token_in
+from cloudgrpc.core.files.link_terms import LinkPolicy
+from cloudgrpc.core.nodes.peers import VISITOR
+from cloudgrpc.core.paging import check_page_size
+from cloudgrpc.errors import InvalidField, LinksOff, LinkUnknown
+from cloudgrpc.meta.links import links
+from cloudgrpc.meta.links.links import LinkFilter
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from cloudgrpc.actions.links.passwords import Passwords
+    from cloudgrpc.config import Links as Settings
+    from cloudgrpc.core.files.link_secrets import LinkKey
+    from cloudgrpc.meta.db import Database
+    from cloudgrpc.meta.files.tree import Person
+    from cloudgrpc.meta.links.links import ListedLink
+
+    Options = Mapping[str, Any]  # the fields of the proto's LinkOptions that are set
+
+PAGE_MOST = 500
+
+
+class Links:
+    """`page`: the address of the drive's page, "" if there is none."""
+
+    def __init__(self, database: Database, settings: Settings, key: LinkKey, passwords: Passwords, page: str) -> None:
+        self.is_enabled = settings.enabled and bool(page)
+        self.policy = LinkPolicy(settings.default_days, settings.max_days, settings.upload_limit_mb * MIB)
+        self._db = database
+        self._key = key
+        self._passwords = passwords
+        self._page = page
+
+    def address(self, link: ListedLink) -> str:
+        """Return what visitors open, or "" if the digest key was replaced since the link was created."""
+        token = self._key.token(link.sealed_token)
+        return token and f"{self._page}{PATH}{token}"
+
+    async def create(self, person: Person, entry_id: str, options: Options) -> ListedLink:
+        """Create a link. Raises: LinksOff, and see `links.create`."""
+        if not self.is_enabled:
+            raise LinksOff
+        sealed = self._key.seal(secrets.token_bytes(TOKEN_BYTES))
+        chosen, digest = await self._chosen(person, options), token_digest(self._key.token(sealed))
+        return await self._db.run(
+            links.create, person, entry_id, chosen, self.policy, digest=digest, sealed_token=sealed
+        )
+
+    async def change(self, person: Person, link_id: str, options: Options) -> ListedLink:
+        return await self._db.run(links.change, person, link_id, await self._chosen(person, options), self.policy)
+
+    async def end(self, person: Person, link_id: str) -> None:
+        await self._db.run(links.end, person, link_id)
+
+    async def mine(self, person: Person, entry_id: str, size: int, token: str) -> tuple[list[ListedLink], str]:
+        """Return a page of the person's links, and the next page's token ("" after the last)."""
+        limit = check_page_size(size, PAGE_MOST, PAGE_MOST)
+        found, last = await self._db.read(links.mine, person, entry_id, read_token(token, int, str), limit)
+        return found, write_token(*last) if last else ""
+
+    async def everybodys(self, user: str, link: str, size: int, token: str) -> tuple[list[ListedLink], str]:
+        """Return a page for an operator. `link`: an ID or an address. Raises: UserUnknown, InvalidField."""
+        limit = check_page_size(size, PAGE_MOST, PAGE_MOST)
+        found, last = await self._db.read(links.everybodys, _filter(user, link), read_token(token, int, str), limit)
+        return found, write_token(*last) if last else ""
+
+    async def end_as_operator(self, user: str, link: str, operator: str) -> int:
+        """End one link or all of an account, and return their number. Raises: LinkUnknown, UserUnknown."""
+        if not user and not link:
+            raise InvalidField(field="link", reason="is required unless user is given")
+        count = await self._db.run(links.end_selected, _filter(user, link), operator, VISITOR.get())
+        if link and not count:
+            raise LinkUnknown
+        return count
+
+    async def _chosen(self, person: Person, options: Options) -> dict[str, Any]:
+        chosen = dict(options)
+        if (until := chosen.pop("until", None)) is not None:
+            chosen["until_at"] = units.micros_of(until, "until") if until else None
+        if (password := chosen.pop("password", None)) is not None:
+            chosen["password_hash"] = await self._passwords.hash(person.account_id, password)
+        return chosen
+
+
+def _filter(user: str, link: str) -> LinkFilter:
+    token = token_in(link)
+    return LinkFilter(user, digest=token_digest(token)) if token else LinkFilter(user, link)

@@ -1,0 +1,158 @@
+"""Decide what the visitor of a public link may do.
+
+Visitors name files by their path below the link, never by ID, and act as a `Guest` whose root is the linked entry.
+"""
+
+from __future__ import annotations
+
+import hmac
+import time
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from cloudgrpc.core.clock import DAY_US
+from cloudgrpc.core.files import paths
+from cloudgrpc.core.files.link_secrets import token_digest
+from cloudgrpc.core.files.link_terms import dropped_name
+from cloudgrpc.core.nodes.peers import VISITOR
+from cloudgrpc.errors import LinkEnded, LinkFull, LinkLocked, LinkUsedUp, Missing, QuotaExceeded
+from cloudgrpc.meta.files import files
+from cloudgrpc.meta.files.files import Folder
+from cloudgrpc.meta.links import visits
+from cloudgrpc.meta.links.visits import Downloader
+from cloudgrpc.meta.transfers.uploads import UploadRequest
+
+if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable
+
+    from cloudgrpc.actions.links.passwords import Passwords
+    from cloudgrpc.actions.transfers.intake import Read
+    from cloudgrpc.actions.transfers.uploads import Uploads
+    from cloudgrpc.core.files.link_secrets import LinkKey
+    from cloudgrpc.meta.db import Database
+    from cloudgrpc.meta.files.files import File
+    from cloudgrpc.meta.links.visits import OpenLink
+
+UNLOCKED_DAYS = 7
+RECHECK_S = 1.0
+
+
+@dataclass(frozen=True)
+class Visit:
+    """A request that was let in. `browser`: the visitor's cookie, "" without one."""
+
+    link: OpenLink
+    names: list[str]  # of the path below the link
+    entry: File | Folder
+    browser: str
+
+
+@dataclass(frozen=True)
+class DroppedFile:
+    """What a visitor says about a file. `request_id` makes a repeated request harmless; "" for none."""
+
+    sender: str
+    name: str
+    size_bytes: int
+    mime_type: str
+    request_id: str = ""
+
+
+class Visits:
+    def __init__(
+        self, database: Database, key: LinkKey, passwords: Passwords, uploads: Uploads, *, is_enabled: bool
+    ) -> None:
+        self._db = database
+        self._key = key
+        self._passwords = passwords
+        self._uploads = uploads
+        self._is_enabled = is_enabled
+
+    async def find(self, token: str) -> OpenLink:
+        """Return a link, which may still be locked. Raises: LinkEnded."""
+        if not self._is_enabled:
+            raise LinkEnded
+        return await self._db.read(visits.find, token_digest(token))
+
+    async def unlock(self, link: OpenLink, password: str) -> str:
+        """Check a password, and return the proof that `enter` takes. Raises: LinkPasswordWrong, TooManyTries."""
+        if link.terms.password_hash:
+            await self._passwords.check(link.link_id, password, link.terms.password_hash)
+        return self._proof(link, 0)
+
+    async def enter(self, link: OpenLink, path: str, proof: str, browser: str) -> Visit:
+        """Find what a visitor asks for. Raises: LinkLocked, Missing, InvalidField."""
+        valid = (self._proof(link, age_days).encode() for age_days in range(UNLOCKED_DAYS + 1))
+        if link.terms.password_hash and not any(hmac.compare_digest(proof.encode(), one) for one in valid):
+            raise LinkLocked
+        names = paths.split_path(f"/{path}")
+        if names and not link.terms.may_read:
+            raise Missing(what=path)
+        located = await self._db.read(files.resolve, link.guest, "", names)
+        return Visit(link, names, located.entry, browser)
+
+    async def count_visit(self, visit: Visit) -> None:
+        await self._db.run(visits.count_visit, visit.link.link_id, VISITOR.get().host)
+
+    async def check_not_used_up(self, visit: Visit, *, is_resuming: bool = False) -> None:
+        """Check that a download is left, or that one was this visitor's. Raises: LinkUsedUp."""
+        link, who = visit.link, self._downloader(visit, is_resuming=is_resuming)
+        if link.is_used_up and not await self._db.read(visits.has_download, link.link_id, who):
+            raise LinkUsedUp(most=link.terms.max_downloads)
+
+    async def begin_download(
+        self, visit: Visit, *, is_resuming: bool, is_preview: bool
+    ) -> Callable[[], Awaitable[None]]:
+        """Count a download, and return a check to call before each piece, which raises LinkEnded.
+
+        A preview counts only if downloads are limited. Raises: LinkEnded, LinkUsedUp.
+        """
+        link, checked_at = visit.link, time.monotonic()
+        if link.terms.max_downloads or not is_preview:
+            who = self._downloader(visit, is_resuming=is_resuming)
+            await self._db.run(visits.count_download, link.link_id, who, VISITOR.get().host)
+
+        async def check() -> None:
+            nonlocal checked_at
+            if time.monotonic() - checked_at >= RECHECK_S:
+                terms = (await self._db.read(visits.find_by_id, link.link_id)).terms
+                if not terms.may_read or terms.password_hash not in {"", link.terms.password_hash}:
+                    raise LinkEnded
+                checked_at = time.monotonic()
+
+        return check
+
+    async def upload_folder(self, visit: Visit) -> Folder:
+        """Return the folder that takes the visitor's files. Raises: LinkEnded, LinkUsedUp."""
+        if not visit.link.terms.may_upload or not isinstance(visit.entry, Folder):
+            raise LinkEnded
+        await self.check_not_used_up(visit)
+        return visit.entry
+
+    async def drop(self, visit: Visit, file: DroppedFile, read: Read) -> None:
+        """Store a visitor's file. Raises: LinkEnded, LinkFull, and see `Uploads.upload`."""
+        link = visit.link
+        request = UploadRequest(
+            person=link.guest,
+            parent_id=(await self.upload_folder(visit)).folder_id,
+            name=dropped_name(file.sender, file.name),
+            size_bytes=file.size_bytes,
+            mime_type=file.mime_type,
+            # Signed, so that it cannot name an upload of the owner or of another visitor.
+            request_id=file.request_id
+            and self._key.sign("upload", link.link_id, visit.browser or VISITOR.get().host, file.request_id),
+            link_id=link.link_id,
+        )
+        try:
+            await self._uploads.upload(request, read)
+        except QuotaExceeded as error:
+            raise LinkFull from error
+
+    def _proof(self, link: OpenLink, age_days: int) -> str:
+        day = link.asked_at // DAY_US - age_days
+        return self._key.sign("unlocked", link.link_id, link.terms.password_hash, str(day))
+
+    def _downloader(self, visit: Visit, *, is_resuming: bool) -> Downloader:
+        content = "" if isinstance(visit.entry, Folder) else visit.entry.version_id
+        who = ("browser", visit.browser) if visit.browser else ("address", VISITOR.get().host)
+        return Downloader(visit.browser and self._key.sign(*who), self._key.sign(*who, content), is_resuming)

@@ -1,0 +1,63 @@
+"""Hold a file of unknown size on the gateway's disk until it is complete, because an upload begins with its size.
+
+The temporary file has no name, and its key is only in memory. So a crash leaves nothing behind.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import secrets
+import shutil
+import tempfile
+from typing import IO, TYPE_CHECKING
+
+from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes
+
+from cloudgrpc.core.units import format_size
+from cloudgrpc.errors import BodyTooLarge
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from pathlib import Path
+
+PIECE_BYTES = 1 << 20
+RESERVE_BYTES = 1 << 30  # stays free on the disk, which may also hold the database
+
+
+class Spool:
+    """A file that is written once and then read once."""
+
+    def __init__(self, file: IO[bytes], folder: Path) -> None:
+        self.size_bytes = 0
+        self._file = file
+        self._folder = folder
+        self._read_bytes = 0
+        cipher = Cipher(algorithms.AES(secrets.token_bytes(32)), modes.CTR(bytes(16)))
+        self._encryptor, self._decryptor = cipher.encryptor(), cipher.decryptor()
+
+    async def write(self, data: bytes | bytearray | memoryview) -> None:
+        """Append bytes. Raises: BodyTooLarge if the disk is nearly full."""
+        await asyncio.to_thread(self._write, data)
+
+    async def read(self) -> memoryview:
+        """Return the next bytes, or none at the end."""
+        return memoryview(await asyncio.to_thread(self._read))
+
+    def _write(self, data: bytes | bytearray | memoryview) -> None:
+        if self.size_bytes >= PIECE_BYTES and shutil.disk_usage(self._folder).free < RESERVE_BYTES:
+            raise BodyTooLarge(most=format_size(self.size_bytes))
+        self.size_bytes += self._file.write(self._encryptor.update(data))
+
+    def _read(self) -> bytes:
+        self._file.seek(self._read_bytes)
+        data = self._decryptor.update(self._file.read(PIECE_BYTES))
+        self._read_bytes += len(data)
+        return data
+
+
+@contextlib.contextmanager
+def spooled(folder: Path) -> Iterator[Spool]:
+    folder.mkdir(mode=0o700, parents=True, exist_ok=True)
+    with tempfile.TemporaryFile(dir=folder) as file:
+        yield Spool(file, folder)

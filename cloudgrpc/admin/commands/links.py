@@ -1,0 +1,76 @@
+"""`admin links …`: list and end public links."""
+
+from __future__ import annotations
+
+import argparse
+from typing import TYPE_CHECKING
+
+from cloudgrpc.admin.commands import common
+from cloudgrpc.console import link_text, render, terminal
+from cloudgrpc.console.parser import Parser
+from cloudgrpc.console.subcommands import Actions
+from cloudgrpc.errors import LinkUnknown, UsageWrong
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from cloudgrpc.admin.client import AdminClient
+    from cloudgrpc.pb import cloud_storage_pb2 as pb
+
+PROG = "cloudgrpc admin links"
+LINK = "a link's ID, as in a visitor's report, or its address"
+SHOWN_MOST = 10  # before the question
+
+
+def parsed(words: Sequence[str]) -> argparse.Namespace:
+    """Parse the words of a subcommand. Raises: UsageWrong; SystemExit for --help."""
+    args: argparse.Namespace = parser_of(words[0]).parse_args(words[1:])
+    return args
+
+
+def parser_of(_subcommand: str) -> Parser:
+    parser = Parser(
+        PROG,
+        "List public links with their use, or end them. Their addresses are not shown.",
+        f"""
+        {PROG} --user alice@example.org
+        {PROG} end 8c0e5f2d4b1a49d3a1f0c2b3d4e5f607
+        """,
+    )
+    parser.set_defaults(act=_list)
+    parser.add_argument("--user", metavar="WHO", default="", help="only those of this account")
+    parser.add_argument("--link", metavar="LINK", default="", help=f"only this one: {LINK}")
+    common.add_json(parser)
+    words = "End one link, or all links of an account. This cannot be undone."
+    end = Actions(parser, lambda _: None).add("end", lambda _: None, words, f"{PROG} end --user alice@example.org")
+    end.set_defaults(act=_end)
+    end.add_argument("named", metavar="LINK", nargs="?", default="", help=LINK)
+    end.add_argument("--user", metavar="WHO", default=argparse.SUPPRESS, help="end all links of this account")
+    common.add_yes(end)
+    return parser
+
+
+def _list(client: AdminClient, args: argparse.Namespace) -> None:
+    links = client.links(args.user, args.link)
+    if args.json:
+        render.print_json_list(map(link_text.facts, links))
+        return
+    blocks = [f"{_line(link)}\n  {link_text.terms(link)}; {link_text.use(link)}" for link in links]
+    print("\n".join(blocks) or "There are no such links.")
+
+
+def _end(client: AdminClient, args: argparse.Namespace) -> None:
+    link = args.named or args.link
+    if not link and not args.user:
+        raise UsageWrong(reason="name a link, or an account with --user")
+    terminal.check_can_ask(args)
+    found = list(client.links(args.user, link))
+    if link and not found:
+        raise LinkUnknown
+    question = f"End {render.count(len(found), 'link')} permanently?"
+    if not found or common.confirm_unless_yes(args, [_line(one) for one in found[:SHOWN_MOST]], question):
+        print(f"Ended {render.count(client.end_links(args.user, link) if found else 0, 'link')}.")
+
+
+def _line(link: pb.LinkInfo) -> str:
+    return f"{link.link_id}  {render.printable(link.owner_email)}  {link_text.title(link)}"

@@ -1,0 +1,1 @@
+"""Serve public links below /s/ to people without an account."""

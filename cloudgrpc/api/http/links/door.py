@@ -1,0 +1,168 @@
+"""Answer every request below /s/TOKEN. A path after the token names a file or folder below the link.
+
+GET                 the page
+GET ?download=1     the file, or the folder as zip
+GET ?view=1         the file, to be shown within the page
+POST                the password, or a form with files
+PUT ?name=NAME      one file
+
+The session cookie plays no part here. A link has cookies of its own, which browsers send to no other address.
+"""
+
+from __future__ import annotations
+
+import base64
+import secrets
+from typing import TYPE_CHECKING
+from urllib.parse import parse_qs
+
+from starlette.requests import Request
+from starlette.responses import RedirectResponse, Response
+from starlette.routing import Route
+
+from cloudgrpc.actions.links.visits import UNLOCKED_DAYS
+from cloudgrpc.api.http import parameters
+from cloudgrpc.api.http.http_calls import body_of
+from cloudgrpc.api.http.links.pages import address_of
+from cloudgrpc.api.http.links.words import LANGUAGES
+from cloudgrpc.api.http.streamed_response import StreamedResponse
+from cloudgrpc.core.files.link_secrets import PATH
+from cloudgrpc.errors import InvalidField, LinkLocked, Missing
+from cloudgrpc.meta.files.files import Folder
+
+if TYPE_CHECKING:
+    from starlette.types import Receive, Scope, Send
+
+    from cloudgrpc.actions.links.visits import Visit, Visits
+    from cloudgrpc.api.http.downloads import FileDownload
+    from cloudgrpc.api.http.http_calls import Endpoint, HttpCalls
+    from cloudgrpc.api.http.links.forms import Receiver
+    from cloudgrpc.api.http.links.pages import LinkPages
+    from cloudgrpc.api.http.zip_downloads import ZipDownload
+    from cloudgrpc.meta.links.visits import OpenLink
+
+BROWSER, PROOF = "visitor", "unlocked"  # names of cookies
+PASSWORD_BYTES = 4 << 10
+PATIENCE_S = 30.0  # for the password to arrive
+
+
+class LinkDoor:
+    """An ASGI app for all addresses of links."""
+
+    def __init__(
+        self,
+        calls: HttpCalls,
+        visits: Visits,
+        *,
+        pages: LinkPages,
+        receiver: Receiver,
+        files: FileDownload,
+        archives: ZipDownload,
+    ) -> None:
+        self._calls = calls
+        self._visits = visits
+        self._pages = pages
+        self._receiver = receiver
+        self._files = files
+        self._archives = archives
+
+    def routes(self) -> list[Route]:
+        return [Route(PATH + path, self, methods=["GET", "POST", "PUT"]) for path in ("{token}", "{token}/{path:path}")]
+
+    async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
+        request = Request(scope, receive, send)
+        method, endpoint = self._choose(request)
+        await self._calls.run(request, method, endpoint, send, lambda error: self._pages.failure(request, error))
+
+    def _choose(self, request: Request) -> tuple[str, Endpoint]:
+        """Return the RPC that does the same for people with an account, and the function that answers."""
+        if request.method == "PUT":
+            return "FileService/UploadFile", self._put
+        if request.method == "POST":
+            has_files = request.headers.get("content-type", "").startswith("multipart/")
+            return ("FileService/UploadFile", self._post) if has_files else ("SharingService/OpenShare", self._unlock)
+        if parameters.is_set(request, "download") or parameters.is_set(request, "view"):
+            return "FileService/DownloadFile", self._content
+        return "SharingService/OpenShare", self._page
+
+    async def _page(self, request: Request) -> Response:
+        visit = await self._enter(request)
+        await self._visits.check_not_used_up(visit)
+        response = await self._pages.show(request, visit, parameters.number(request, "sent") or 0)
+        if not visit.browser and request.method == "GET":
+            await self._visits.count_visit(visit)
+        self._remember(request, response, BROWSER, visit.browser or secrets.token_hex(16))
+        if (language := request.query_params.get("lang", "")) in LANGUAGES:
+            self._remember(request, response, "lang", language)
+        return response
+
+    async def _content(self, request: Request) -> Response:
+        visit = await self._enter(request)
+        guest, entry = visit.link.guest, visit.entry
+        if not visit.link.terms.may_read:
+            raise Missing(what="The file")
+        await self._visits.check_not_used_up(visit, is_resuming=True)  # before anything about the file is told
+        if isinstance(entry, Folder):
+            response = await self._archives.archive(guest, [entry.folder_id])
+        else:
+            response = await self._files.content(request, guest, entry.file_id, entry.version)
+        if isinstance(response, StreamedResponse) and request.method == "GET":
+            # By the response, because a Range that is ignored gives the whole file.
+            is_resuming = not response.headers.get("content-range", "bytes 0-").startswith("bytes 0-")
+            is_preview = not parameters.is_set(request, "download")
+            response.check = await self._visits.begin_download(visit, is_resuming=is_resuming, is_preview=is_preview)
+        return response
+
+    async def _unlock(self, request: Request) -> Response:
+        link = await self._find(request)
+        form = parse_qs((await body_of(request, PASSWORD_BYTES, PATIENCE_S)).decode(errors="replace"))
+        proof = await self._visits.unlock(link, form.get("password", [""])[0])
+        names = [name for name in request.path_params.get("path", "").split("/") if name not in {"", ".", ".."}]
+        language = request.query_params.get("lang", "")
+        response = RedirectResponse(
+            address_of(request, names) + (f"?lang={language}" if language in LANGUAGES else ""), 303
+        )
+        self._remember(request, response, PROOF, proof)
+        return response
+
+    async def _put(self, request: Request) -> Response:
+        await self._receiver.body(request, await self._enter(request))
+        return Response(status_code=201)
+
+    async def _post(self, request: Request) -> Response:
+        visit = await self._enter(request)
+        request.state.arrived = []  # a failure lists them, so that they are not sent again
+        async for name in self._receiver.form(request, visit):
+            request.state.arrived.append(name)
+        if not request.state.arrived:
+            raise InvalidField(field="files", reason="is required")
+        return RedirectResponse(f"{address_of(request, visit.names)}?sent={len(request.state.arrived)}", 303)
+
+    async def _find(self, request: Request) -> OpenLink:
+        link = await self._visits.find(request.path_params["token"])
+        request.state.link_id = link.link_id
+        return link
+
+    async def _enter(self, request: Request) -> Visit:
+        link, path = await self._find(request), request.path_params.get("path", "")
+        browser = request.cookies.get(BROWSER, "")
+        browser = browser if browser.isascii() and browser.isalnum() else ""
+        try:
+            return await self._visits.enter(link, path, request.cookies.get(PROOF, ""), browser)
+        except LinkLocked:
+            if not (password := _basic_password(request)):
+                raise
+        return await self._visits.enter(link, path, await self._visits.unlock(link, password), browser)
+
+    def _remember(self, request: Request, response: Response, name: str, value: str) -> None:
+        path, is_secure = address_of(request), self._calls.cookie.is_secure
+        response.set_cookie(name, value, UNLOCKED_DAYS * 86400, path=path, secure=is_secure, httponly=True)
+
+
+def _basic_password(request: Request) -> str:
+    """Return the password that a program such as curl sends, or ""."""
+    scheme, _, packed = request.headers.get("authorization", "").partition(" ")
+    try:
+        return base64.b64decode(packed).decode().partition(":")[2] if scheme.lower() == "basic" else ""
+    except ValueError:
+        return ""

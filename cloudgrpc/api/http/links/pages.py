@@ -1,0 +1,152 @@
+"""Write the pages of a link from the templates in cloudgrpc/web/templates. They work without script."""
+
+from __future__ import annotations
+
+import codecs
+import functools
+import gzip
+from typing import TYPE_CHECKING, Any
+from urllib.parse import quote
+
+from starlette.responses import HTMLResponse, JSONResponse
+
+from cloudgrpc.api.http.content_headers import SHOWN, SHOWN_AS_TEXT
+from cloudgrpc.api.http.http_calls import error_response
+from cloudgrpc.api.http.links.words import Words
+from cloudgrpc.api.http.static_files import STATIC, StaticFiles
+from cloudgrpc.core.files import paths
+from cloudgrpc.core.files.link_secrets import PATH
+from cloudgrpc.errors import LinkEnded, LinkLocked, LinkPasswordWrong, LinkUsedUp, TooManyTries
+from cloudgrpc.meta.files.files import Folder
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from jinja2 import Environment
+    from starlette.requests import Request
+    from starlette.responses import Response
+
+    from cloudgrpc.actions.files.files import Files
+    from cloudgrpc.actions.links.visits import Visit
+    from cloudgrpc.actions.transfers.downloads import Downloads
+    from cloudgrpc.errors import CloudError
+    from cloudgrpc.meta.files.files import File
+    from cloudgrpc.network.wire import Laid
+
+ROWS = 200
+TEXT_BYTES = 64 << 10
+# The icon for the first of these that is part of a MIME type.
+ICONS = {
+    "image/": "picture",
+    "video/": "video",
+    "audio/": "audio",
+    "/pdf": "pdf",
+    **dict.fromkeys(["spreadsheet", "ms-excel", "csv"], "sheet"),
+    **dict.fromkeys(["text/", "document", "msword", "json"], "text"),
+    **dict.fromkeys(["zip", "compressed", "x-tar"], "archive"),
+}
+
+
+class LinkPages:
+    """`abuse_email`: where visitors report a link, "" if nowhere."""
+
+    def __init__(self, files: Files, downloads: Downloads, abuse_email: str) -> None:
+        self._files = files
+        self._downloads = downloads
+        self._abuse_email = abuse_email
+        self._static = StaticFiles()
+
+    async def show(self, request: Request, visit: Visit, sent: int) -> Response:
+        """Return the page of a file, a folder or a drop box. `sent`: how many files the visitor has just sent."""
+        link, entry = visit.link, visit.entry
+        facts = {"link": link, "entry": entry, "names": visit.names, "sent": sent}
+        if not link.terms.may_read:
+            return self._render(request, "drop", **facts)
+        if isinstance(entry, Folder):
+            after = request.query_params.get("after", "")
+            page, more = await self._files.list(link.guest, entry.folder_id, ROWS, after, with_trash=False)
+            return self._render(request, "folder", page=page, more=more, **facts)
+        # A preview would use up a download, also that of a messenger which only looks at the link.
+        view = "" if link.terms.max_downloads else _view(entry)
+        text = await self._beginning(visit, entry) if view == "text" else ""
+        return self._render(request, "file", view=view, text=text, is_cut=entry.size_bytes > TEXT_BYTES, **facts)
+
+    def failure(self, request: Request, error: CloudError) -> Response:
+        """Return an error as a page, or as JSON for a PUT."""
+        words, usual = Words(request).error(error), error_response(error)
+        if request.method == "PUT":
+            response: Response = JSONResponse({"error": error.code, "message": words})
+        elif isinstance(error, LinkLocked | LinkPasswordWrong | TooManyTries):
+            response = self._render(request, "locked", error="" if isinstance(error, LinkLocked) else words)
+        else:
+            is_over, arrived = isinstance(error, LinkEnded | LinkUsedUp), getattr(request.state, "arrived", [])
+            response = self._render(request, "failed", error=words, is_over=is_over, arrived=arrived)
+        response.status_code = usual.status_code
+        response.headers.update(
+            {name: usual.headers[name] for name in ("retry-after", "connection") if name in usual.headers}
+        )
+        return response
+
+    async def _beginning(self, visit: Visit, file: File) -> str:
+        content = bytearray()
+
+        async def add(piece: Laid) -> None:
+            content.extend(piece.data)
+
+        await self._downloads.send(await self._downloads.open(visit.link.guest, file.file_id, length=TEXT_BYTES), add)
+        return _decoded(bytes(content), is_whole=file.size_bytes <= TEXT_BYTES)
+
+    def _render(self, request: Request, template: str, **facts: Any) -> Response:
+        link_id = getattr(request.state, "link_id", "")
+        report = f"mailto:{quote(self._abuse_email, safe='@')}?subject=Link%20{link_id}"
+        text = self._templates.get_template(f"{template}.html").render(
+            t=Words(request),
+            address=functools.partial(address_of, request),
+            report=report if self._abuse_email and link_id else "",
+            **facts,
+        )
+        # Only a list is long. Its addresses contain the token, but nothing that a request could add to guess it.
+        if template == "folder" and "gzip" in request.headers.get("accept-encoding", ""):
+            return HTMLResponse(gzip.compress(text.encode(), 4), headers={"Content-Encoding": "gzip"})
+        return HTMLResponse(text)
+
+    @functools.cached_property
+    def _templates(self) -> Environment:
+        from jinja2 import Environment, FileSystemLoader, StrictUndefined  # takes time, and many gateways need none
+
+        loader = FileSystemLoader(STATIC.with_name("templates"))
+        templates = Environment(
+            loader=loader, autoescape=True, undefined=StrictUndefined, trim_blocks=True, lstrip_blocks=True
+        )
+        templates.globals["static"] = self._static.address
+        templates.filters |= {"icon": _icon, "shown": _shown}
+        return templates
+
+
+def address_of(request: Request, names: Sequence[str] = ()) -> str:
+    """Return the address of the link, or of an entry below it."""
+    return PATH + "/".join(quote(name, safe="") for name in [request.path_params["token"], *names])
+
+
+def _shown(name: str) -> str:
+    """Return a name without the marks by which `gpj.exe` could look like `exe.jpg`."""
+    return "".join(letter for letter in name if letter not in paths.BIDI)
+
+
+def _icon(file: File) -> str:
+    return next((icon for part, icon in ICONS.items() if part in file.mime_type), "other")
+
+
+def _view(file: File) -> str:
+    if file.mime_type.startswith(SHOWN_AS_TEXT):
+        return "text"
+    return _icon(file) if file.mime_type in SHOWN else ""
+
+
+def _decoded(content: bytes, *, is_whole: bool) -> str:
+    if content.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
+        return content.decode("utf-16", errors="replace")
+    try:
+        return codecs.getincrementaldecoder("utf-8-sig")().decode(content, final=is_whole)
+    except UnicodeDecodeError:
+        return content.decode("cp1252", errors="replace")

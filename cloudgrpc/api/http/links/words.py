@@ -1,0 +1,115 @@
+"""Say the sentences of a link's pages in English or French."""
+
+from __future__ import annotations
+
+import re
+import time
+from typing import TYPE_CHECKING
+
+from cloudgrpc import errors
+
+if TYPE_CHECKING:
+    from starlette.requests import Request
+
+LANGUAGES = ("en", "fr")
+ENDED = "It has ended, or the file was deleted. Ask the person who sent it for a new one."
+GONE = "This file or folder is not there."
+WRONG = "Wrong password. Ask the person who sent you the link."
+WAIT = "Too many attempts. Try again in {n} min."
+USED_UP = "The downloads of this link are used up."
+FULL = "There is not enough storage left for this file. Tell the person who sent you the link."
+TOO_MANY_FILES = "This folder has too many files for one download. Download the folders in it."
+REFUSED = "The server refuses this. Check the name of the file and try again."
+FAILED = "This did not work. Try again in a moment."
+LOCKED = "This link has a password"
+# Visitors get only these sentences, because the message of an error may name the owner's files or quota.
+ERRORS: dict[type[errors.CloudError], str] = {
+    errors.LinkEnded: ENDED,
+    errors.LinkUsedUp: USED_UP,
+    errors.LinkLocked: LOCKED,
+    errors.LinkPasswordWrong: WRONG,
+    errors.LinkFull: FULL,
+    errors.BodyTooLarge: FULL,
+    errors.ArchiveTooLarge: TOO_MANY_FILES,
+    errors.TooMany: WAIT,
+    errors.Missing: GONE,
+    errors.BadInput: REFUSED,
+    errors.CloudError: FAILED,
+}
+FRENCH = {
+    ENDED: "Il a expiré, ou le fichier a été supprimé. Demandez un nouveau lien à la personne qui vous l’a envoyé.",
+    GONE: "Ce fichier ou ce dossier n’est pas là.",
+    WRONG: "Mot de passe incorrect. Demandez à la personne qui vous a envoyé le lien.",
+    WAIT: "Trop d’essais. Réessayez dans {n} min.",
+    USED_UP: "Les téléchargements de ce lien sont épuisés.",
+    FULL: "Il ne reste pas assez d’espace pour ce fichier. Prévenez la personne qui vous a envoyé le lien.",
+    TOO_MANY_FILES: "Ce dossier a trop de fichiers pour un seul téléchargement. Téléchargez ses sous-dossiers.",
+    REFUSED: "Le serveur refuse cette demande. Vérifiez le nom du fichier et réessayez.",
+    FAILED: "Cela n’a pas fonctionné. Réessayez dans un instant.",
+    LOCKED: "Ce lien a un mot de passe",
+    "{who} shares a file with you": "{who} partage un fichier avec vous",
+    "{who} shares a folder with you": "{who} partage un dossier avec vous",
+    "the link ends on {day}": "lien valable jusqu’au {day}",
+    "This link allows a limited number of downloads.": "Ce lien permet un nombre limité de téléchargements.",
+    "Report this link": "Signaler ce lien",
+    "Get your own storage": "Avoir son propre espace",
+    "{n} file": "{n} fichier",
+    "{n} files": "{n} fichiers",
+    "Download": "Télécharger",
+    "Download all": "Tout télécharger",
+    "Open the PDF": "Ouvrir le PDF",
+    "Download the file to read all of it.": "Téléchargez le fichier pour le lire en entier.",
+    "This folder is empty": "Ce dossier est vide",
+    "More files": "Fichiers suivants",
+    "Back": "Retour",
+    "Send files to {who}": "Envoyer des fichiers à {who}",
+    "Your name": "Votre nom",
+    "Files": "Fichiers",
+    "Up to {size} in all.": "Jusqu’à {size} en tout.",
+    "Other visitors will not see them.": "Les autres visiteurs ne les verront pas.",
+    "Anyone with this link will see them.": "Toute personne qui a ce lien les verra.",
+    "Send": "Envoyer les fichiers",
+    "Sent": "Envoyé",
+    "{n} file was sent.": "{n} fichier a été envoyé.",
+    "{n} files were sent.": "{n} fichiers ont été envoyés.",
+    "Waiting for the connection": "En attente de la connexion",
+    "Password": "Mot de passe",
+    "Open": "Ouvrir",
+    "This link no longer works": "Ce lien ne fonctionne plus",
+    "This did not work": "Cela n’a pas fonctionné",
+}
+UNITS = {"en": "B KB MB GB TB PB EB", "fr": "o ko Mo Go To Po Eo"}
+MONTHS = {
+    "en": "Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec",
+    "fr": "janv. févr. mars avr. mai juin juil. août sept. oct. nov. déc.",
+}
+
+
+class Words:
+    """The language that a visitor chose, or else the first of their browser's that is known."""
+
+    def __init__(self, request: Request) -> None:
+        wishes = [request.query_params.get("lang"), request.cookies.get("lang")]
+        wishes += re.findall(r"(?:^|,)\s*([a-z]+)", request.headers.get("accept-language", "").lower())
+        self.language = next((str(wish) for wish in wishes if wish in LANGUAGES), "en")
+
+    def __call__(self, sentence: str, **facts: object) -> str:
+        return (FRENCH[sentence] if self.language == "fr" else sentence).format(**facts)
+
+    def error(self, error: errors.CloudError) -> str:
+        sentence = next(sentence for kind, sentence in ERRORS.items() if isinstance(error, kind))
+        seconds = error.facts.get("seconds")
+        return self(sentence, n=-(-seconds // 60) if isinstance(seconds, int) else 1)
+
+    def size(self, size_bytes: int) -> str:
+        power = max(0, size_bytes.bit_length() - 1) // 10
+        value = size_bytes / 1024**power
+        number = f"{round(value, 1 if power > 1 and value < 100 else 0):g}"
+        if self.language == "fr":
+            number = number.replace(".", ",")
+        return f"{number}\u00a0{UNITS[self.language].split()[power]}"
+
+    def moment(self, at: int) -> str:
+        date = time.gmtime(at // 1_000_000)
+        month = MONTHS[self.language].split()[date.tm_mon - 1]
+        return f"{date.tm_mday} {month} {date.tm_year}, {date.tm_hour:02}:{date.tm_min:02} UTC"

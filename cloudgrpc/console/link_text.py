@@ -1,0 +1,48 @@
+"""Describe public links, for their owners and for operators."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from cloudgrpc.console import render
+from cloudgrpc.core.files.link_terms import ACCESS
+from cloudgrpc.core.units import format_size
+
+if TYPE_CHECKING:
+    from cloudgrpc.pb import cloud_storage_pb2 as pb
+
+STATES = {
+    "expired": "expired",
+    "used_up": "used up",
+    "trashed": "in the trash",
+    "blocked": "the account is closed or disabled",
+}
+OPTIONAL = ("url", "path", "until", "last_used_at", "max_downloads")
+
+
+def facts(link: pb.LinkInfo) -> dict[str, object]:
+    """Return a link as JSON data. What it does not have is null."""
+    found = {name: getattr(link, name) for name in link.DESCRIPTOR.fields_by_name}
+    return found | {name: None for name in OPTIONAL if not found[name]}
+
+
+def title(link: pb.LinkInfo) -> str:
+    label = f' "{render.printable(link.label)}"' if link.label else ""
+    state = f" ({STATES[link.state]})" if link.state in STATES else ""
+    return f"{render.path_words(link.path or link.name, link.is_folder)}{label}{state}"
+
+
+def terms(link: pb.LinkInfo) -> str:
+    end = f"until {render.local_time(link.until)}" if link.until else "no end"
+    return ", ".join([ACCESS.get(link.access, link.access), end, *(["password"] if link.has_password else [])])
+
+
+def use(link: pb.LinkInfo) -> str:
+    parts = [render.count(link.visits, "visit")]
+    if link.access != "drop":
+        limited = f"{link.downloads} of {render.count(link.max_downloads, 'download')}"
+        parts.append(limited if link.max_downloads else render.count(link.downloads, "download"))
+    if link.access != "read":
+        sizes = f"{format_size(link.uploaded_bytes)} of {format_size(link.max_upload_bytes)}"
+        parts.append(f"{render.count(link.uploads, 'file')} received ({sizes})")
+    return ", ".join(parts)

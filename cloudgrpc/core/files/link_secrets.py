@@ -1,0 +1,55 @@
+"""Protect the tokens and passwords of public links, so that the database alone opens none."""
+
+from __future__ import annotations
+
+import base64
+import hashlib
+import hmac
+import unicodedata
+
+from cryptography.hazmat.primitives.keywrap import InvalidUnwrap, aes_key_unwrap, aes_key_wrap
+
+TOKEN_BYTES = 16
+PATH = "/s/"
+
+
+class LinkKey:
+    """Seals tokens and signs cookies, with keys that are derived from the gateway's digest key."""
+
+    def __init__(self, digest_key: str) -> None:
+        self._sealing = hmac.digest(digest_key.encode(), b"link tokens", "sha256")
+        self._signing = hmac.digest(digest_key.encode(), b"link visitors", "sha256")
+
+    def seal(self, fresh: bytes) -> str:
+        """Return the stored form of the token that consists of these random bytes."""
+        return aes_key_wrap(self._sealing, fresh).hex()
+
+    def token(self, sealed: str) -> str:
+        """Return the token, or "" if it was sealed with another key."""
+        try:
+            return base64.urlsafe_b64encode(aes_key_unwrap(self._sealing, bytes.fromhex(sealed))).decode().rstrip("=")
+        except (InvalidUnwrap, ValueError):
+            return ""
+
+    def sign(self, *parts: str) -> str:
+        return hmac.digest(self._signing, ascii(parts).encode(), "sha256").hex()
+
+
+def token_digest(token: str) -> str:
+    """Return what a link is looked up by. 128 random bits need no key, so links outlive a change of keys."""
+    return hashlib.sha256(token.encode(errors="replace")).hexdigest()
+
+
+def token_in(address: str) -> str:
+    """Return the token in an address of a link, also of a file below it. Return "" if it is no such address."""
+    return address.strip().partition(PATH)[2].partition("/")[0].partition("?")[0]
+
+
+def hash_password(password: str, salt: bytes) -> str:
+    """Return the stored form of a password. This takes 0.2 s and 16 MiB."""
+    typed = unicodedata.normalize("NFKC", password).strip().encode()  # keyboards of phones add spaces
+    return f"scrypt:{salt.hex()}:{hashlib.scrypt(typed, salt=salt, n=1 << 14, r=8, p=5, dklen=32).hex()}"
+
+
+def is_password(password: str, stored: str) -> bool:
+    return hmac.compare_digest(hash_password(password, bytes.fromhex(stored.split(":")[1])), stored)

@@ -1,0 +1,84 @@
+"""Decide what a public link allows, and how the files that its visitors send are named."""
+
+from __future__ import annotations
+
+import unicodedata
+from dataclasses import dataclass
+
+from cloudgrpc.core.clock import DAY_US
+from cloudgrpc.core.files import paths
+from cloudgrpc.errors import InvalidField, LinkTooLong
+
+ACCESS = {"read": "download", "upload": "download and upload", "drop": "upload only"}
+LABEL_LETTERS = 200
+SENDER_BYTES = 80
+
+
+@dataclass(frozen=True)
+class LinkTerms:
+    """What the owner chose. The fields are columns of the table `link`."""
+
+    access: str
+    label: str
+    password_hash: str
+    max_downloads: int
+    max_upload_bytes: int
+    notify: bool
+    until_at: int | None
+
+    @property
+    def may_read(self) -> bool:
+        return self.access != "drop"
+
+    @property
+    def may_upload(self) -> bool:
+        return self.access != "read"
+
+    def check(self, *, is_folder: bool) -> None:
+        """Check everything but the end. Raises: InvalidField."""
+        if self.access not in ACCESS:
+            raise InvalidField(field="access", reason="must be read, upload or drop")
+        if self.may_upload and not is_folder:
+            raise InvalidField(field="access", reason="only a link to a folder can receive files")
+        if len(self.label) > LABEL_LETTERS or any(unicodedata.category(letter) == "Cc" for letter in self.label):
+            raise InvalidField(field="label", reason=f"must be one line of at most {LABEL_LETTERS} characters")
+        if self.max_downloads < 0:
+            raise InvalidField(field="max_downloads", reason="must not be negative")
+        if self.max_upload_bytes <= 0:
+            raise InvalidField(field="max_upload_bytes", reason="must be more than 0")
+
+
+@dataclass(frozen=True)
+class LinkPolicy:
+    """What the operator chose. 0 days means no end."""
+
+    default_days: int
+    max_days: int
+    upload_bytes: int
+
+    def defaults(self, now: int) -> LinkTerms:
+        days = min(filter(None, [self.default_days, self.max_days]), default=0)
+        return LinkTerms("read", "", "", 0, self.upload_bytes, True, now + days * DAY_US if days else None)
+
+    def check_end(self, until_at: int | None, now: int) -> None:
+        """Check an end that the owner chooses. Raises: InvalidField, LinkTooLong."""
+        if until_at is not None and until_at <= now:
+            raise InvalidField(field="until", reason="must be in the future")
+        if self.max_days and (until_at is None or until_at > now + self.max_days * DAY_US):
+            raise LinkTooLong(days=self.max_days)
+
+
+def dropped_name(sender: str, name: str) -> str:
+    """Return the name of a file that a visitor sends, such as "Jean - bill.pdf". Raises: InvalidField."""
+    paths.check_name(name, "name")
+    who = " ".join("".join(letter if letter.isprintable() and letter != "/" else " " for letter in sender).split())
+    if not who:
+        return name
+    stem, dot, ending = unicodedata.normalize("NFC", name).rpartition(".")
+    tail = dot + ending if stem and len(ending) <= paths.ENDING_LETTERS else ""
+    whole = unicodedata.normalize("NFC", f"{_cut(who, SENDER_BYTES)} - {name}")
+    return paths.check_name(_cut(whole.removesuffix(tail), paths.NAME_BYTES - len(tail.encode())) + tail, "name")
+
+
+def _cut(text: str, most_bytes: int) -> str:
+    return text.encode()[:most_bytes].decode(errors="ignore")

@@ -1,0 +1,62 @@
+"""Define the tables of public links and of the mails about sharing. `models` explains the conventions."""
+
+from __future__ import annotations
+
+from peewee import BigIntegerField, BooleanField, Check, CompositeKey, ForeignKeyField, IntegerField, TextField
+
+from cloudgrpc.meta.models import Account, Entry, Table
+
+
+class Link(Table):
+    """Anybody's permission to use an entry and everything below it. An expired link stays, and can be extended."""
+
+    account_id: str
+    entry_id: str
+    link_id = TextField(primary_key=True)  # identifies the link in lists and events, but gives no access
+    entry = ForeignKeyField(Entry, on_delete="CASCADE")
+    account = ForeignKeyField(Account, on_delete="CASCADE")  # owner of the entry
+    digest = TextField(unique=True)  # of the token
+    sealed_token = TextField()  # lets the owner copy the link again; its key is not in the database
+    access = TextField(constraints=[Check("access IN ('read', 'upload', 'drop')")])
+    label = TextField()  # never shown to visitors
+    password_hash = TextField()  # "" without a password
+    max_downloads = IntegerField()  # 0 for no limit
+    max_upload_bytes = BigIntegerField()
+    notify = BooleanField()  # whether the owner gets mail about files that arrive
+    created_at = BigIntegerField()
+    until_at = BigIntegerField(null=True)  # null if the link does not expire
+    last_used_at = BigIntegerField(null=True)
+    visits = BigIntegerField(default=0)
+    downloads = BigIntegerField(default=0)
+    uploads = BigIntegerField(default=0)
+    uploaded_bytes = BigIntegerField(default=0)  # deleting the files does not lower it
+
+    class Meta:
+        table_name = "link"
+        indexes = ((("account", "created_at", "link_id"), False), (("created_at", "link_id"), False))
+
+
+class LinkDownload(Table):
+    """A counted download, by which its visitor is recognized when they resume it."""
+
+    link = ForeignKeyField(Link, on_delete="CASCADE")
+    visitor = TextField()  # keyed digest of the cookie, or of address and content for a program without cookies
+    began_at = BigIntegerField(index=True)
+
+    class Meta:
+        table_name = "link_download"
+        primary_key = CompositeKey("link", "visitor")
+
+
+class Notice(Table):
+    """A line that waits to be mailed. All lines of one kind for one address go into one mail."""
+
+    notice_id = TextField(primary_key=True)
+    email = TextField(index=True)
+    kind = TextField()  # one of core.accounts.notices
+    line = TextField()
+    created_at = BigIntegerField()
+    due_at = BigIntegerField(index=True)
+
+    class Meta:
+        table_name = "notice"

@@ -1,0 +1,63 @@
+"""Apply a link's rules to an upload, in the transactions that begin and commit it. These have locked the drive."""
+
+from __future__ import annotations
+
+from peewee import fn
+
+from cloudgrpc.core.accounts.notices import RECEIVED
+from cloudgrpc.core.files import paths
+from cloudgrpc.core.units import format_size
+from cloudgrpc.errors import LinkEnded, LinkFull, Missing
+from cloudgrpc.meta.accounts import notices
+from cloudgrpc.meta.db import now, rows
+from cloudgrpc.meta.events import events
+from cloudgrpc.meta.files import tree
+from cloudgrpc.meta.link_models import Link
+from cloudgrpc.meta.links import visits
+from cloudgrpc.meta.models import Upload
+
+FILES_MOST = 10_000  # through one link, because empty files count in no other limit
+
+
+def admit(link_id: str, upload_id: str, folder_id: str, name: str, size_bytes: int) -> str:
+    """Check that the link takes this file, and return a name for it that replaces nothing.
+
+    Raises: LinkEnded, LinkFull.
+    """
+    link = visits.find_by_id(link_id)
+    if not link.terms.may_upload:
+        raise LinkEnded
+    try:
+        tree.reach_folder(link.guest, folder_id)
+    except Missing as error:
+        raise LinkEnded from error
+    others = (Upload.state == "open") & (Upload.link_id == link_id) & (Upload.upload_id != upload_id)
+    ((count, reserved_bytes),) = rows(
+        Upload.select(fn.COUNT(Upload.upload_id), fn.SUM(Upload.size_bytes)).where(others)
+    )
+    if size_bytes + int(reserved_bytes or 0) > link.upload_left_bytes or link.uploads + count >= FILES_MOST:
+        raise LinkFull
+
+    def is_taken(candidate: str) -> bool:
+        return tree.live_child(folder_id, candidate) is not None
+
+    return paths.free_name(name, is_taken) if is_taken(name) else name
+
+
+def record(link_id: str, file_id: str, path: str, size_bytes: int) -> None:
+    """Count a file that arrived, and tell the owner."""
+    Link.update(uploads=Link.uploads + 1, uploaded_bytes=Link.uploaded_bytes + size_bytes, last_used_at=now()).where(
+        Link.link_id == link_id
+    ).execute()
+    link = Link.get_by_id(link_id)
+    events.record(
+        "link.received",
+        f"{path} arrived through a public link",
+        account_id=link.account_id,
+        link_id=link_id,
+        file_id=file_id,
+        bytes=size_bytes,
+        by="",
+    )
+    if link.notify:
+        notices.add(link.account.email, RECEIVED, f"{path} ({format_size(size_bytes)})")

@@ -1,0 +1,238 @@
+"""Create, change, list and end public links. Each change locks the owner's drive, as uploads through the link do."""
+
+from __future__ import annotations
+
+from dataclasses import asdict, dataclass, fields, replace
+from typing import TYPE_CHECKING, Any
+
+from cloudgrpc.core.files.link_terms import ACCESS, LinkTerms
+from cloudgrpc.core.paging import how_many_fit
+from cloudgrpc.core.units import minute, rfc3339
+from cloudgrpc.errors import InvalidField, LinkUnknown, TooManyLinks
+from cloudgrpc.meta.accounts import users
+from cloudgrpc.meta.db import now
+from cloudgrpc.meta.events import events
+from cloudgrpc.meta.files import tree
+from cloudgrpc.meta.files.ancestry import Ancestry
+from cloudgrpc.meta.files.changes import reach_to_change
+from cloudgrpc.meta.link_models import Link
+from cloudgrpc.meta.models import Account, Entry, new_id
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from cloudgrpc.core.files.link_terms import LinkPolicy
+    from cloudgrpc.core.nodes.peers import Visitor
+    from cloudgrpc.meta.files.sharing import Place
+    from cloudgrpc.meta.files.tree import Person
+
+    Chosen = Mapping[str, Any]  # some fields of LinkTerms
+
+LINKS_MOST = 5000  # of one account
+
+
+@dataclass(frozen=True)
+class ListedLink:
+    """A link with its use. `state`: "active", or why it does not work: "expired", "used_up", "trashed", "blocked"."""
+
+    link_id: str
+    sealed_token: str
+    entry_id: str
+    name: str
+    path: str  # "" while the entry is in the trash
+    is_folder: bool
+    owner_email: str
+    terms: LinkTerms
+    state: str
+    created_at: int
+    last_used_at: int | None
+    visits: int
+    downloads: int
+    uploads: int
+    uploaded_bytes: int
+
+
+@dataclass(frozen=True)
+class LinkFilter:
+    """Selects links for an operator. `user`: an account's ID or e-mail address. "" selects all."""
+
+    user: str = ""
+    link_id: str = ""
+    digest: str = ""
+
+
+def create(
+    person: Person, entry_id: str, chosen: Chosen, policy: LinkPolicy, *, digest: str, sealed_token: str
+) -> ListedLink:
+    """Create a link. Raises: Missing, OwnerOnly, InvalidField, LinkTooLong, TooManyLinks."""
+    entry = reach_to_change(person, entry_id).check_own()
+    if entry.is_top:
+        raise InvalidField(field="file_id", reason="is the root folder; share the files and folders in it")
+    terms = _checked(policy.defaults(now()), chosen, policy, is_folder=entry.is_folder)
+    if Link.select().where(Link.account == person.account_id).count() >= LINKS_MOST:
+        raise TooManyLinks(most=LINKS_MOST)
+    link = Link.create(
+        link_id=new_id(),
+        entry=entry.entry_id,
+        account=person.account_id,
+        digest=digest,
+        sealed_token=sealed_token,
+        created_at=now(),
+        **asdict(terms),
+    )
+    return _recorded("link.made", "was created", person, link.link_id)
+
+
+def change(person: Person, link_id: str, chosen: Chosen, policy: LinkPolicy) -> ListedLink:
+    """Change the chosen terms and keep the others. Raises: LinkUnknown, InvalidField, LinkTooLong."""
+    tree.lock([person.account_id])
+    link = _own(person, link_id)
+    terms = _checked(link.terms, chosen, policy, is_folder=link.is_folder)
+    if terms == link.terms:
+        return link
+    Link.update(**asdict(terms)).where(Link.link_id == link.link_id).execute()
+    return _recorded("link.changed", "was changed", person, link.link_id)
+
+
+def end(person: Person, link_id: str) -> None:
+    """End a link permanently. Raises: LinkUnknown."""
+    tree.lock([person.account_id])
+    _end(Link.get_by_id(_own(person, link_id).link_id))
+
+
+def end_selected(selected: LinkFilter, operator: str, visitor: Visitor) -> int:
+    """End links as an operator, and return their number. Raises: UserUnknown."""
+    wanted = _condition(selected)
+    tree.lock(link.account_id for link in Link.select(Link.account).where(wanted))
+    found = list(Link.select().where(wanted))
+    for link in found:
+        _end(link, visitor=visitor, by=events.OPERATOR, operator=operator)
+    return len(found)
+
+
+def mine(person: Person, entry_id: str, after: Place | None, limit: int) -> tuple[list[ListedLink], Place | None]:
+    """Return a page of the person's links, the newest first, and the `after` of the next page or None.
+
+    `entry_id` selects the links to one entry, and "" selects all. Raises: Missing, OwnerOnly.
+    """
+    wanted = Link.account == person.account_id
+    if entry_id:
+        if tree.trashed_top(person, entry_id) is None:
+            tree.reach(person, entry_id).check_own()
+        wanted &= Link.entry == entry_id
+    return _page(wanted, after, limit)
+
+
+def everybodys(selected: LinkFilter, after: Place | None, limit: int) -> tuple[list[ListedLink], Place | None]:
+    """Return a page as `mine` does, for an operator. Raises: UserUnknown."""
+    return _page(_condition(selected), after, limit)
+
+
+def with_owners() -> Any:
+    """Return a query for links with their `entry` and `account`."""
+    return Link.select(Link, Entry, Account).join(Entry).switch(Link).join(Account)
+
+
+def terms_of(link: Link) -> LinkTerms:
+    return LinkTerms(*(getattr(link, field.name) for field in fields(LinkTerms)))
+
+
+def state_of(link: Link, moment: int, *, is_live: bool) -> str:
+    if link.account.closes_at is not None or link.account.disabled_at is not None:
+        return "blocked"
+    if not is_live:
+        return "trashed"
+    if link.until_at is not None and link.until_at <= moment:
+        return "expired"
+    return "used_up" if link.access != "drop" and 0 < link.max_downloads <= link.downloads else "active"
+
+
+def _checked(before: LinkTerms, chosen: Chosen, policy: LinkPolicy, *, is_folder: bool) -> LinkTerms:
+    terms = replace(before, **chosen)
+    terms.check(is_folder=is_folder)
+    if terms.until_at != before.until_at:
+        policy.check_end(terms.until_at, now())
+    return terms
+
+
+def _own(person: Person, link_id: str) -> ListedLink:
+    found = _listed(with_owners().where((Link.link_id == tree.sound(link_id)) & (Link.account == person.account_id)))
+    if not found:
+        raise LinkUnknown
+    return found[0]
+
+
+def _condition(selected: LinkFilter) -> Any:
+    wanted = Link.account == users.find(selected.user).account_id if selected.user else Link.link_id.is_null(False)
+    if selected.link_id:
+        wanted &= Link.link_id == tree.sound(selected.link_id)
+    return wanted & (Link.digest == selected.digest) if selected.digest else wanted
+
+
+def _page(wanted: Any, after: Place | None, limit: int) -> tuple[list[ListedLink], Place | None]:
+    if after is not None:
+        wanted &= (Link.created_at <= after[0]) & ((Link.created_at < after[0]) | (Link.link_id < after[1]))
+    found = list(with_owners().where(wanted).order_by(Link.created_at.desc(), Link.link_id.desc()).limit(limit + 1))
+    listed = _listed(found[:limit])
+    count = how_many_fit(len((link.path + link.name + link.terms.label).encode()) for link in listed)
+    last = listed[count - 1] if count < len(listed) else found[limit - 1] if len(found) > limit else None
+    return listed[:count], (last.created_at, last.link_id) if last else None
+
+
+def _listed(found: Sequence[Link]) -> list[ListedLink]:
+    ancestry, moment = Ancestry(), now()
+    ancestry.learn(link.entry_id for link in found)
+    return [
+        _view(link, ancestry.names_below(link.entry_id, link.account.root_id), moment)
+        for link in found
+        if not ancestry.is_purged(link.entry_id)
+    ]
+
+
+def _view(link: Link, names: Sequence[str] | None, moment: int) -> ListedLink:
+    return ListedLink(
+        link_id=link.link_id,
+        sealed_token=link.sealed_token,
+        entry_id=link.entry_id,
+        name=link.entry.name,
+        path="" if names is None else f"/{'/'.join(names)}",
+        is_folder=link.entry.kind == "folder",
+        owner_email=link.account.email,
+        terms=terms_of(link),
+        state=state_of(link, moment, is_live=names is not None),
+        created_at=link.created_at,
+        last_used_at=link.last_used_at,
+        visits=link.visits,
+        downloads=link.downloads,
+        uploads=link.uploads,
+        uploaded_bytes=link.uploaded_bytes,
+    )
+
+
+def _recorded(kind: str, what: str, person: Person, link_id: str) -> ListedLink:
+    link = _own(person, link_id)
+    terms = link.terms
+    until = "" if terms.until_at is None else f" until {minute(terms.until_at)}"
+    events.record(
+        kind,
+        f"a public link to {link.path or link.name} {what}: {ACCESS[terms.access]}{until}",
+        account_id=person.account_id,
+        link_id=link_id,
+        entry_id=link.entry_id,
+        access=terms.access,
+        until=rfc3339(terms.until_at),
+        has_password=bool(terms.password_hash),
+    )
+    return link
+
+
+def _end(link: Link, **details: Any) -> None:
+    link.delete_instance()
+    events.record(
+        "link.ended",
+        f"a public link to {tree.visible_path(link.entry_id)} was ended",
+        account_id=link.account_id,
+        link_id=link.link_id,
+        entry_id=link.entry_id,
+        **details,
+    )

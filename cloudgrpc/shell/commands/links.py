@@ -1,0 +1,137 @@
+"""The shell's commands for public links: link, links."""
+
+from __future__ import annotations
+
+import argparse
+import getpass
+import sys
+from typing import TYPE_CHECKING
+
+from cloudgrpc.console import dates, sizes, terminal
+from cloudgrpc.console.completion_hints import REMOTE
+from cloudgrpc.console.parser import Command, Parser
+from cloudgrpc.console.subcommands import Actions, run_action
+from cloudgrpc.errors import UsageWrong
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+from cloudgrpc.shell.files.links import OwnLinks
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from cloudgrpc.client.places import Places
+    from cloudgrpc.client.session import Session
+
+LINK = "its ID from the list, its address, or the path of a file or folder with one link"
+DOWNLOADS_MOST = 1_000_000_000
+
+
+def _link_parser() -> Parser:
+    parser = Parser(
+        "link",
+        """
+        Create a public link to a file or folder, and print its address. Anyone who has it
+        can open it in a browser, without an account. To list, change and end links, use
+        links.
+        """,
+        """
+        link /photos/2026
+        link contract.pdf --until 7d --password --downloads 1
+        link /bills --upload-only --upload-limit 200MB
+        """,
+    )
+    REMOTE.on(parser.add_argument("path", metavar="PATH", help="the file or folder"))
+    _add_options(parser)
+    return parser
+
+
+def _add_options(parser: Parser) -> None:
+    parser.add_argument("--until", metavar="DATE", help="when it ends: 2026-12-31, '2026-12-31 18:00', 12h, 7d, never")
+    parser.add_argument(
+        "--password",
+        action=argparse.BooleanOptionalAction,
+        help="require a password, which is asked for or read from standard input",
+    )
+    parser.add_argument("--downloads", type=int, metavar="N", help="allow only N downloads; 0 for no limit")
+    access = parser.add_mutually_exclusive_group()
+    for flag, value, words in [
+        ("--read-only", "read", "visitors can only download (default)"),
+        ("--upload", "upload", "visitors can also add files to the folder"),
+        ("--upload-only", "drop", "visitors can add files to the folder, and see nothing in it"),
+    ]:
+        access.add_argument(flag, dest="access", action="store_const", const=value, help=words)
+    parser.add_argument("--upload-limit", metavar="SIZE", help="how much all visitors together can add, such as 2GB")
+    parser.add_argument(
+        "--notify", action=argparse.BooleanOptionalAction, help="mail you when files arrive (default: yes)"
+    )
+    parser.add_argument("--name", metavar="TEXT", help="a name for the link, which visitors do not see")
+    parser.add_argument("--json", action="store_true", help="print as JSON")
+
+
+class LinkCommands:
+    def __init__(self, session: Callable[[], Session], places: Callable[[], Places]) -> None:
+        self._session = session
+        self._places = places
+
+    def commands(self) -> list[Command]:
+        return [
+            Command("Create a public link to a file or folder.", _link_parser(), self._create),
+            Command("List, change and end your public links.", self._links_parser(), run_action),
+        ]
+
+    def _links_parser(self) -> Parser:
+        parser = Parser(
+            "links",
+            "List your public links with their use, or change or end one.",
+            """
+            links
+            links change 8c0e5f2d --until 30d --no-password
+            links end /photos/2026
+            """,
+        )
+        parser.add_argument("--json", action="store_true", help="print as JSON")
+        actions = Actions(parser, lambda args: self._links().print_all(is_json=args.json))
+        words = "Change the options that you give. The address stays the same."
+        change = actions.add("change", self._change, words, "links change 8c0e5f2d --downloads 10")
+        REMOTE.on(change.add_argument("link", metavar="LINK", help=LINK))
+        _add_options(change)
+        end = actions.add("end", self._end, "End a link permanently.", "links end 8c0e5f2d")
+        REMOTE.on(end.add_argument("link", metavar="LINK", help=LINK))
+        end.add_argument("--json", action="store_true", help="print as JSON")
+        return parser
+
+    def _create(self, args: argparse.Namespace) -> None:
+        self._links().create(self._places().find(args.path), self._options(args), is_json=args.json)
+
+    def _change(self, args: argparse.Namespace) -> None:
+        links = self._links()
+        links.change(links.find(args.link), self._options(args), is_json=args.json)
+
+    def _end(self, args: argparse.Namespace) -> None:
+        links = self._links()
+        links.end(links.find(args.link), is_json=args.json)
+
+    def _options(self, args: argparse.Namespace) -> pb.LinkOptions:
+        if not 0 <= (args.downloads or 0) <= DOWNLOADS_MOST:
+            raise UsageWrong(reason=f"--downloads must be 0 to {DOWNLOADS_MOST}")
+        options = pb.LinkOptions(access=args.access, label=args.name, max_downloads=args.downloads, notify=args.notify)
+        if args.until is not None:
+            options.until = "" if args.until == "never" else dates.end(args.until, self._session().now())
+        if args.upload_limit is not None:
+            options.max_upload_bytes = sizes.size(args.upload_limit)
+        if args.password is not None:
+            options.password = _read_password() if args.password else ""
+        return options
+
+    def _links(self) -> OwnLinks:
+        return OwnLinks(self._session(), self._places())
+
+
+def _read_password() -> str:
+    """Read a password. As an argument, it would be in the history and visible to other users of the machine."""
+    try:
+        password = getpass.getpass("Password for the link: ") if terminal.can_ask() else sys.stdin.readline()
+    except EOFError:
+        password = ""
+    if not password.strip():
+        raise UsageWrong(reason="--password needs a password, typed or as a line on standard input")
+    return password.strip()

@@ -1,0 +1,98 @@
+"""Create, list, change and end the user's public links."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from cloudgrpc.console import link_text, render, terminal
+from cloudgrpc.errors import LinkUnknown, Missing, UsageWrong
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from cloudgrpc.client.places import Places, RemotePlace
+    from cloudgrpc.client.session import Session
+
+ID_LETTERS = 8
+
+
+class OwnLinks:
+    def __init__(self, session: Session, places: Places) -> None:
+        self._session = session
+        self._sharing = session.gateway.sharing
+        self._places = places
+
+    def create(self, place: RemotePlace, options: pb.LinkOptions, *, is_json: bool) -> None:
+        if not place.entry_id or place.is_shared_list:
+            raise UsageWrong(reason=f"{place.path} cannot have a link; link to the files and folders in it")
+        request = pb.CreateLinkRequest(session_token=self._session.token, file_id=place.entry_id, options=options)
+        link = self._session.call(self._sharing.CreateLink, request).link
+        _print(link, render.printable(link.url), is_json=is_json)
+        if not is_json:
+            terminal.hint(
+                f"For anyone who has it: {link_text.terms(link)}", f"End it with: links end {link.link_id[:ID_LETTERS]}"
+            )
+
+    def change(self, link: pb.LinkInfo, options: pb.LinkOptions, *, is_json: bool) -> None:
+        if not options.ListFields():
+            raise UsageWrong(reason="give an option to change, such as --until 7d")
+        request = pb.ChangeLinkRequest(session_token=self._session.token, link_id=link.link_id, options=options)
+        changed = self._session.call(self._sharing.ChangeLink, request).link
+        _print(changed, _block(changed), is_json=is_json)
+
+    def end(self, link: pb.LinkInfo, *, is_json: bool) -> None:
+        request = pb.EndLinkRequest(session_token=self._session.token, link_id=link.link_id)
+        self._session.call(self._sharing.EndLink, request)
+        link.state = "ended"
+        _print(link, f"Ended the link to {link_text.title(link)}", is_json=is_json)
+
+    def print_all(self, *, is_json: bool) -> None:
+        if is_json:
+            render.print_json_list(map(link_text.facts, self._all()))
+        else:
+            print("\n".join(map(_block, self._all())) or "You have no public links. Create one with: link PATH")
+
+    def find(self, word: str) -> pb.LinkInfo:
+        """Return the link with this ID, address or path. Raises: LinkUnknown, UsageWrong if several match."""
+        links = list(self._all())
+        found = [link for link in links if _is_named(link, word)]
+        if not found:
+            try:
+                entry_id = self._places.find(word).entry_id
+            except Missing as error:
+                raise LinkUnknown from error
+            found = [link for link in links if link.file_id == entry_id]
+        if not found:
+            raise LinkUnknown
+        if len(found) > 1:
+            raise UsageWrong(reason=f"{word} has several links: {', '.join(one.link_id[:ID_LETTERS] for one in found)}")
+        return found[0]
+
+    def _all(self) -> Iterator[pb.LinkInfo]:
+        request = pb.ListLinksRequest(session_token=self._session.token)
+        while True:
+            page = self._session.call(self._sharing.ListLinks, request)
+            yield from page.links
+            if not page.next_page_token:
+                return
+            request.page_token = page.next_page_token
+
+
+def _is_named(link: pb.LinkInfo, word: str) -> bool:
+    token = link.url.rpartition("/")[2]
+    return bool(token and token in word) or (len(word) >= ID_LETTERS and link.link_id.startswith(word))
+
+
+def _block(link: pb.LinkInfo) -> str:
+    """Return lines instead of a table's row, in which the address would be broken and could not be copied."""
+    address = render.printable(link.url) or "(the address can no longer be shown)"
+    about = f"{link_text.terms(link)}; {link_text.use(link)}"
+    return f"{link.link_id[:ID_LETTERS]}  {link_text.title(link)}\n  {address}\n  {about}"
+
+
+def _print(link: pb.LinkInfo, text: str, *, is_json: bool) -> None:
+    if is_json:
+        render.print_json(link_text.facts(link))
+    else:
+        print(text)

@@ -1,0 +1,85 @@
+"""Two people and a stranger share files in real browsers."""
+
+from __future__ import annotations
+
+import pytest
+from playwright.sync_api import expect
+
+from service.files_fixture import someone
+
+CLIPBOARD = ["clipboard-read", "clipboard-write"]
+
+
+def address_in(tab):
+    return tab.field("Public link").last.input_value()
+
+
+@pytest.mark.parametrize("how", [("desktop", "en"), pytest.param(("phone", "fr"), marks=pytest.mark.soak)])
+def test_two_people_and_a_stranger(visit, user, calm, how):
+    user.upload("lease.txt", b"signed")
+    folder, bob = user.mkdir("Bills"), someone(calm)
+    alice = visit(user, "/", *how, permissions=CLIPBOARD, timezone_id="Africa/Douala")
+    alice.menu("lease.txt", "Copy a public link")
+    alice.sees("The link is copied.")
+    url = alice.page.evaluate("navigator.clipboard.readText()")
+
+    alice.menu("lease.txt", "Share")
+    assert address_in(alice) == url
+    alice.page.locator("summary").click()
+    alice.field("Ends").select_option("date")
+    alice.field("Date and hour").fill("2099-01-17T18:30")
+    alice.field("Downloads").fill("1")
+    alice.field("Password").click()
+    alice.page.keyboard.type("ndop")
+    alice.is_accessible()
+    alice.keys("Escape")  # saves the password, too
+    calm.wait(lambda: user.links()[0].has_password)
+    assert user.links()[0].until.startswith("2099-01-17T17:30")
+
+    stranger = visit(calm, url, "phone", java_script_enabled=False)
+    stranger.field("Password").fill("ndop")
+    stranger.keys("Enter")
+    name, saved = stranger.download(lambda: stranger.press("Download", "link"))
+    assert (name, saved.read_bytes()) == ("lease.txt", b"signed")
+
+    alice.menu("Bills", "Share")
+    alice.press("Request files")
+    box = address_in(alice)
+    alice.field("E-mail address").fill(bob.email)
+    alice.field("May").select_option("write")
+    alice.field("Ends").last.select_option("date")
+    alice.press("Invite")
+    expect(alice.page.locator(".people li")).to_contain_text(bob.email)
+    assert [(one.permission, bool(one.until)) for one in bob.shared_with_me()] == [("write", True)]
+    assert calm.rows(f"SELECT line FROM notice WHERE email = '{bob.email}'") == [(f"{user.email}: Bills",)]
+
+    bobs = visit(bob, box)
+    bobs.is_accessible()
+    # The answer to Bob's first try is lost.
+    bobs.page.route("**/*request_id=*", lambda route: (route.fetch(), route.abort()), times=1)
+    stranger.page.goto(box)
+    for tab, sender in ((stranger, "Jean"), (bobs, "Bob")):
+        tab.field("Your name").fill(sender)
+        tab.field("Files").set_input_files(
+            {"name": "bill.html", "mimeType": "", "buffer": b"<script>alert(1)</script>"}
+        )
+        tab.press("Send")
+        tab.sees("1 file was sent.")
+    bobs.page.goto("/shared")
+    bobs.page.get_by_role("link", name="Bills").click()
+    bobs.lists("Bob - bill.html", "Jean - bill.html")
+    bobs.page.goto(user.link(folder).url)
+    bobs.is_accessible()
+    bobs.page.goto(f"{bobs.page.url}/Jean - bill.html?view=1")
+    bobs.sees("<script>alert(1)</script>")
+
+    alice.page.goto("/shared?by=me")
+    alice.sees("used up")
+    alice.page.get_by_role("button", name=f"{alice.say('Change')}: lease.txt").click()
+    alice.page.locator("summary").click()
+    alice.press("End the link")
+    alice.sees("End this link?")
+    alice.press("End the link")
+    alice.sees("Create a link")
+    stranger.page.goto(url)
+    stranger.sees("This link no longer works")
