@@ -81,7 +81,7 @@ class Tab:
     def enrol(self, email: str) -> None:
         self.field("E-mail address").fill(email)
         self.enter_code(email, lambda: self.press("Send me a code"))
-        self.page.get_by_text("This server sends no mail").wait_for()
+        self.page.get_by_text(re.compile("sends no mail|envoie pas d.e-mail")).wait_for()
         self.field("Your name").fill("Aïcha Ndi")
         self.press("Open my files")
         self.sees("This folder is empty")

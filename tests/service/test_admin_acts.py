@@ -176,7 +176,7 @@ def test_an_account_is_shut_out_with_a_reason_and_let_in_again(site: Cluster, al
     told = admin(site, "user", "disable", alice.email, "--reason", "the bill is open", "--yes")
     assert f"user enable {alice.email}" in told
     for call in (alice.names, lambda: site.login(alice.email)):
-        with pytest.raises(grpc.RpcError, match=r"bill is open|not signed in"):
+        with pytest.raises(grpc.RpcError, match="operator disabled this account"):
             call()
     assert "already" in admin(site, "user", "disable", alice.email, "--yes")
     admin(site, "user", "enable", alice.email, "--yes")
@@ -307,12 +307,12 @@ def test_a_check_is_clean_until_a_copy_goes_and_its_exit_code_says_so(site: Clus
         path.write_bytes(content)
 
 
-def test_a_check_counts_unused_files_and_lists_them_on_request(site: Cluster, alice: User) -> None:
-    (chunk,) = site.chunks_of(alice.upload("known.bin", b"x").file_id)
-    known = site.chunk_files(site.holders(chunk)[0])[chunk]
-    unused = [known.with_name(f"{chunk[:-8]}{number:08x}") for number in range(30)]
+def test_a_check_counts_unused_files_and_lists_them_on_request(site: Cluster) -> None:
+    folder = site.node_folder("node1") / "00"
+    folder.mkdir(exist_ok=True)
+    unused = [folder / f"{number:032x}" for number in range(30)]
     for path in unused:
-        path.write_bytes(known.read_bytes())
+        path.write_bytes(b"unused")
     try:
         told = admin(site, "check")
         assert "no row names" not in told

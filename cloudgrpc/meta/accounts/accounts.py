@@ -248,7 +248,7 @@ def sweep() -> None:
     moment = confirmed_now()
     OtpChallenge.delete().where(OtpChallenge.expires_at < moment).execute()
     Proof.delete().where(Proof.expires_at < moment).execute()
-    is_over = (Session.expires_at < moment) & Account.disabled_at.is_null()  # see account_admin.disable
+    is_over = (Session.expires_at < moment) & (Session.expires_at > 0)  # 0 marks a tombstone of account_admin.disable
     for session in locked(Session.select(Session, Account).join(Account).where(is_over)):
         Session.delete().where(Session.digest == session.digest).execute()
         events.record(
