@@ -74,7 +74,8 @@ def _run_subcommand(config: Config, args: argparse.Namespace) -> int:
     if selection.given(args):
         raise UsageWrong(reason="a subcommand cannot be combined with a view; put its options after it")
     if args.words[0] not in ACTS:
-        raise UsageWrong(reason=f"unknown subcommand {args.words[0]!r}; choose from: {', '.join(ACTS)}")
+        known = ", ".join({**selection.VIEWS, **ACTS})
+        raise UsageWrong(reason=f"unknown subcommand {args.words[0]!r}; choose from: {known}")
     module = importlib.import_module(ACTS[args.words[0]])
     options = module.parsed(args.words)
     with gateway_of(config, args) as gateway:

@@ -29,6 +29,7 @@ from cloudgrpc.errors import (
     GatewayUnreachable,
     InvalidField,
     LocalFile,
+    NotOffered,
     SessionEnded,
     Unexpected,
     UsageWrong,
@@ -216,6 +217,10 @@ class Shell:
         """
         try:
             self._run(words)
+        except NotOffered:  # by an older gateway, or by another server, such as a node
+            if self._known() is None:
+                self._check_gateway()
+            raise
         except SessionEnded as error:
             known = self._store.known(self.gateway.address)
             if known is None:
@@ -227,7 +232,7 @@ class Shell:
             self._run(words)
 
     def _check_gateway(self) -> None:
-        """Check that a gateway answers, before the user is advised to sign in there. Raises: as `Gateway.call`."""
+        """Check that a gateway answers, before the user gets advice that assumes one. Raises: as `Gateway.call`."""
         with suppress(CallTooSlow):
             if self.gateway.is_serving(PROBE_TIMEOUT_S) is not None:
                 return

@@ -68,6 +68,7 @@ def sh(person: Person, line: str, exit_code: int = Exit.OK, **variables: str) ->
 def test_ls_takes_the_usual_letters_and_counts_folders(alice: Person) -> None:
     alice.here("mkdir", "-p", "top/a", "top/b")
     assert "2 folders " in alice.here("ls")
+    assert alice.script_here("cd top", "cd ~", "pwd") == "/\n"
     assert "0 files" not in alice.here("ls")
     assert alice.here("ls", "-la") == alice.here("ls", "-lah") == alice.here("ls", "-l")
 
@@ -166,9 +167,10 @@ def test_the_last_sign_in_yields_to_settings_and_never_redirects_a_script(person
 
 def test_a_wrong_port_is_not_taken_for_a_missing_sign_in(alice: Person, capsys: pytest.CaptureFixture[str]) -> None:
     for port in (free_port(), alice.cluster.settings["web_port"], alice.cluster.node_port("node1")):
-        with Gateway(f"{HOST}:{port}") as gateway:
-            Shell(gateway, alice.store).run(["ls"])
-        assert f"No gateway answers at {HOST}:{port}" in capsys.readouterr().err
+        for words in (["ls"], ["login", "a@example.org"]):
+            with Gateway(f"{HOST}:{port}") as gateway:
+                Shell(gateway, alice.store).run(words)
+            assert f"No gateway answers at {HOST}:{port}" in capsys.readouterr().err
 
 
 def test_a_gateway_that_gave_up_tls_can_be_forgotten(alice: Person, hers: User) -> None:

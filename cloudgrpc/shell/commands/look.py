@@ -10,7 +10,7 @@ from cloudgrpc.client.address import address_of
 from cloudgrpc.console import render, streams
 from cloudgrpc.console.completion_hints import REMOTE, REMOTE_FOLDER
 from cloudgrpc.console.parser import Command, Parser, whole_number
-from cloudgrpc.errors import UsageWrong
+from cloudgrpc.errors import Missing, UsageWrong
 from cloudgrpc.shell.files.attempts import Attempts
 
 if TYPE_CHECKING:
@@ -152,7 +152,7 @@ class LookCommands:
     def _cd(self, args: argparse.Namespace) -> None:
         places = self._places()
         is_back = args.path == BACK
-        place = places.at(places.working.previous) if is_back else places.find(args.path)
+        place = places.at(places.working.previous) if is_back else _folder_to_enter(places, args.path)
         if not place.is_folder:
             raise UsageWrong(reason=f"{place.path} is a file; a folder is needed here")
         places.working.go(address_of(place.path))
@@ -208,6 +208,16 @@ class LookCommands:
             with attempts.one():
                 print_file(self._session(), place, is_checked=sys.stdout.isatty() and not args.force)
         attempts.finish("printed")
+
+
+def _folder_to_enter(places: Places, word: str) -> RemotePlace:
+    """Return what `word` names. `~` is the root folder, unless something has that name."""
+    try:
+        return places.find(word)
+    except Missing:
+        if word.partition("/")[0] != "~":
+            raise
+        return places.find(f"/{word[1:]}")
 
 
 def _draw(tree: Tree, top: RemotePlace) -> None:
