@@ -133,11 +133,11 @@ def test_what_strangers_send_is_shown_but_never_runs_and_the_token_stays_secret(
     shown = {"png": "<img src", "mp4": "<video", "mp3": "<audio", "pdf": "<iframe", "html": "&lt;script", "svg": ""}
     answers = [requests.get(f"{url}x")]
     for ending, element in shown.items():
-        name = f'"><u onclick=x>.{ending}'
+        name = f'\u202b"><u onclick=x>.{ending}'
         answers.append(send(url, name, script))
         page, view = requests.get(f"{url}/{name}"), requests.get(f"{url}/{name}?view=1")
         assert element in page.text
-        assert not re.search("<script|<u ", page.text)
+        assert not re.search("<script|<u |\u202b", page.text)
         assert view.content == script
         assert view.headers["Content-Security-Policy"].startswith("sandbox;")
         assert "html" not in view.headers["Content-Type"]

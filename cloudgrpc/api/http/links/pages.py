@@ -14,9 +14,9 @@ from cloudgrpc.api.http.content_headers import SHOWN, SHOWN_AS_TEXT
 from cloudgrpc.api.http.http_calls import error_response
 from cloudgrpc.api.http.links.words import Words
 from cloudgrpc.api.http.static_files import STATIC, StaticFiles
-from cloudgrpc.core.files import paths
 from cloudgrpc.core.files.link_secrets import PATH
 from cloudgrpc.errors import LinkEnded, LinkLocked, LinkPasswordWrong, LinkUsedUp, TooManyTries
+from cloudgrpc.letters import as_seen
 from cloudgrpc.meta.files.files import Folder
 
 if TYPE_CHECKING:
@@ -119,18 +119,13 @@ class LinkPages:
             loader=loader, autoescape=True, undefined=StrictUndefined, trim_blocks=True, lstrip_blocks=True
         )
         templates.globals["static"] = self._static.address
-        templates.filters |= {"icon": _icon, "shown": _shown}
+        templates.filters |= {"icon": _icon, "shown": as_seen}
         return templates
 
 
 def address_of(request: Request, names: Sequence[str] = ()) -> str:
     """Return the address of the link, or of an entry below it."""
     return PATH + "/".join(quote(name, safe="") for name in [request.path_params["token"], *names])
-
-
-def _shown(name: str) -> str:
-    """Return a name without the marks by which `gpj.exe` could look like `exe.jpg`."""
-    return "".join(letter for letter in name if letter not in paths.BIDI)
 
 
 def _icon(file: File) -> str:
