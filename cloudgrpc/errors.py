@@ -833,7 +833,7 @@ class VersionNewest(NotNow):
 class SyncClash(NotNow):
     code = "sync_clash"
     words = "The sync is incomplete: {count} skipped, because something else is in the same place."
-    hint = "Move that away and sync again. --delete replaces files and folders, but never links."
+    hint = "Move that away and sync again. --delete replaces files and folders, but no link that leads out."
 
 
 class UploadUnfinished(NotNow):

@@ -57,6 +57,7 @@ def pytest_configure(config: pytest.Config) -> None:
     # Also keep the developer's own files apart, such as the list of gateways that use TLS.
     config.stash[CONFIG_HOME] = config.stash[REAPER].new_folder("cloudgrpc-test-config-")
     os.environ["XDG_CONFIG_HOME"] = str(config.stash[CONFIG_HOME])
+    os.environ["XDG_CACHE_HOME"] = str(config.stash[CONFIG_HOME] / "cache")
 
 
 def pytest_unconfigure(config: pytest.Config) -> None:

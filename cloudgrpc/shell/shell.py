@@ -305,7 +305,7 @@ class Shell:
     def _transfer_commands(self) -> list[Command]:
         from cloudgrpc.shell.commands.transfer import TransferCommands
 
-        return TransferCommands(self._session, self.places).commands()
+        return TransferCommands(self._session, self.places, lambda: self.is_prompting or bool(self._line)).commands()
 
     def _change_commands(self) -> list[Command]:
         from cloudgrpc.shell.commands.change import ChangeCommands

@@ -101,7 +101,7 @@ def test_a_folder_is_uploaded_with_all_it_holds_but_links(alice: Person) -> None
     assert "passwd is a link and was skipped" in told
     assert "pipe is not a regular file and was skipped" in told
     told = alice.script("upload -r tree --to /trees", "ls /trees/tree/inner")
-    assert "Uploaded 20 files" in told
+    assert "Uploaded 0 files to /trees; 20 files were already there" in told
     assert len(re.findall(r"\d+\.txt", told)) == 20
     assert "add -r" in alice.shell("upload", "tree", exit_code=Exit.USAGE)
 

@@ -139,14 +139,16 @@ def test_what_differs_travels_down_and_nothing_else(
     assert here(copy) == {**PHOTOS, "a.jpg": b"A" * 2000}
 
 
-def test_files_that_came_down_are_known_by_their_time(alice: Person, photos: Path, top: str, tmp_path: Path) -> None:
+def test_a_change_is_seen_although_size_and_time_are_as_before(
+    alice: Person, photos: Path, top: str, tmp_path: Path
+) -> None:
     alice.here("sync", str(photos), f"drive:{top}")
     copy = tmp_path / "copy"
     alice.here("sync", f"drive:{top}", str(copy))
     state = (copy / "a.jpg").stat()
     (copy / "a.jpg").write_bytes(b"?" * 2000)
     os.utime(copy / "a.jpg", ns=(state.st_atime_ns, state.st_mtime_ns))
-    assert steps(alice, f"drive:{top}", str(copy)) == []
+    assert steps(alice, f"drive:{top}", str(copy)) == [("download", str(copy / "a.jpg"))]
     assert steps(alice, "--checksum", f"drive:{top}", str(copy)) == [("download", str(copy / "a.jpg"))]
 
 
@@ -240,7 +242,7 @@ def test_a_file_in_the_place_of_a_folder_is_told_and_left_alone_unless_deleting(
     assert there(user, top) == here(photos)
 
 
-def test_links_neither_travel_nor_are_replaced(
+def test_links_that_lead_out_neither_travel_nor_are_replaced(
     alice: Person, user: User, photos: Path, top: str, tmp_path: Path
 ) -> None:
     alice.here("sync", str(photos), f"drive:{top}")

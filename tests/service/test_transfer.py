@@ -17,6 +17,7 @@ from cloudgrpc.actions.transfers.budget import CHUNKS_OF_ONE
 from cloudgrpc.client.progress import Unwatched
 from cloudgrpc.client.transfers import file_source as source_module
 from cloudgrpc.client.transfers import retries
+from cloudgrpc.client.transfers.attributes import keeps_attributes
 from cloudgrpc.client.transfers.file_source import SLOW_S, Pieces, source_of
 from cloudgrpc.client.transfers.folder_upload import TreeUpload
 from cloudgrpc.client.transfers.local_tree import LocalTree, plan
@@ -138,6 +139,31 @@ def test_a_file_that_changes_its_size_meanwhile_is_not_kept(
     with pytest.raises(FileChanged, match=r"movie\.bin"):
         transfers.upload_file(movie)
     assert not fake.kept
+
+
+@pytest.mark.parametrize("is_rewritten", [False, True])
+def test_a_growing_file_is_kept_only_if_its_beginning_stays(
+    fake: FakeGateway, session: Session, movie: Path, is_rewritten: bool
+) -> None:
+    class Growing(Unwatched):
+        def moved(self, count: int) -> None:
+            with movie.open("r+b") as file:
+                file.write(b"another header" * is_rewritten)
+                file.truncate(len(DATA) + 1)
+
+    grown: dict[Path, int] = {}
+    transfers = Transfers(session, on_grown=grown.__setitem__)
+    if is_rewritten:
+        with pytest.raises(FileChanged):
+            transfers.upload_file(movie, meter=Growing())
+        assert not fake.kept
+    else:
+        transfers.upload_file(movie, meter=Growing())
+        assert (fake.kept["movie.bin"], grown) == (DATA, {movie: len(DATA)})
+
+
+def test_an_older_gateway_is_known_to_keep_no_attributes(session: Session) -> None:
+    assert not keeps_attributes(session)
 
 
 def test_content_that_reached_the_gateway_damaged_is_told(fake: FakeGateway, transfers: Transfers, movie: Path) -> None:

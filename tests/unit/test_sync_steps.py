@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from hypothesis import given
 from hypothesis import strategies as st
 
-from cloudgrpc.core.files.sync import Act, Item, Kind, compare, doubtful
+from cloudgrpc.core.files.attributes import Attributes
+from cloudgrpc.core.files.sync import Act, Item, Kind, Step, compare, doubtful, maybe_renamed, reusing
 
 Content = int | None | str  # a number for a file's content, None for a folder, "link" for anything else
 Side = dict[tuple[str, ...], Content]
@@ -37,10 +40,14 @@ def items(side: Side) -> list[Item]:
 
 def synced(source: Side, target: Side, *, is_deleting: bool) -> Side:
     """Apply all steps of a sync to a copy of the target, and return it."""
-    there = dict(target)
-    doubts = doubtful(items(source), items(target), is_trusting_times=True)
+    doubts = doubtful(items(source), items(target))
     differing = {item.key for item in doubts if source[item.names] != target[item.names]}
-    for step in compare(items(source), items(target), differing, is_deleting=is_deleting).steps:
+    return applied(compare(items(source), items(target), differing, is_deleting=is_deleting).steps, source, target)
+
+
+def applied(steps: list[Step], source: Side, target: Side) -> Side:
+    there = dict(target)
+    for step in steps:
         names = step.item.names
         if step.act in {Act.CLEAR, Act.DELETE}:
             assert names in there, "named once"
@@ -48,6 +55,8 @@ def synced(source: Side, target: Side, *, is_deleting: bool) -> Side:
         elif step.act in {Act.MAKE, Act.SEND}:
             assert not names or there.get(names[:-1], 0) is None, "its folder is there"
             there[names] = source[names]
+        elif step.origin:
+            there[names] = there.pop(step.origin.names) if step.act is Act.MOVE else there[step.origin.names]
     return there
 
 
@@ -89,12 +98,19 @@ def test_what_is_the_same_needs_no_step(side: Side) -> None:
     assert found.extra == 0
 
 
-def test_equal_times_spare_a_look_unless_one_is_wanted() -> None:
-    here = Item(("a",), Kind.FILE, 5, modified_ms=1000)
-    assert not list(doubtful([here], [here], is_trusting_times=True))
-    assert list(doubtful([here], [here], is_trusting_times=False)) == [here]
-    unknown = Item(("a",), Kind.FILE, 5)
-    assert list(doubtful([unknown], [unknown], is_trusting_times=True)) == [unknown]
+def test_equal_size_and_time_prove_nothing() -> None:
+    here = Item(("a",), Kind.FILE, 5, Attributes(modified_ns=1000))
+    assert list(doubtful([here], [here])) == [here]
+
+
+@given(SIDES, SIDES, st.booleans())
+def test_moves_and_copies_have_the_result_of_transfers(source: Side, target: Side, is_deleting: bool) -> None:
+    ours, theirs = items(source), [replace(item, checksum=str(target[item.names])) for item in items(target)]
+    differing = {item.key for item in doubtful(ours, theirs) if source[item.names] != target[item.names]}
+    plain = compare(ours, theirs, differing, is_deleting=is_deleting).steps
+    checksums = {item.key: str(source[item.names]) for item in maybe_renamed(ours, theirs)}
+    steps = reusing(plain, theirs, checksums, least_copy_bytes=0, may_move=True)
+    assert applied(steps, source, target) == applied(plain, source, target)
 
 
 def test_names_are_compared_composed() -> None:

@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-import uuid
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 import grpc
 
 from cloudgrpc.client.transfers.file_source import source_of
-from cloudgrpc.client.transfers.local_files import check_local_name, local_fault, mime_type
+from cloudgrpc.client.transfers.local_files import local_fault
 from cloudgrpc.client.transfers.retries import AWAY
 from cloudgrpc.client.transfers.sending import Uploaded
 from cloudgrpc.errors import CloudError, Internal, NotOffered
@@ -22,6 +21,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from cloudgrpc.client.session import Session
+    from cloudgrpc.client.transfers.file_source import OnGrown
     from cloudgrpc.client.transfers.retries import Calls
 
 TIMEOUT_S = 300.0  # enough for four concurrent batches of 1 MiB on a line of 128 kbit/s
@@ -47,23 +47,16 @@ class Parcel:
         return self.outcome is None or isinstance(self.outcome, AWAY)
 
 
-def pack(path: Path, folder_id: str) -> Parcel | None:
+def pack(path: Path, folder_id: str, on_grown: OnGrown | None = None) -> Parcel | None:
     """Read a small file. Return None if it has grown too large for a batch. Raises: LocalFile, FileChanged."""
-    with source_of(path) as source:
+    with source_of(path, on_grown) as source:
         if source.size > rpc.SMALL_FILE_BYTES:
             return None
         try:
             content = filled(source.size, lambda buffer: source.read(0, buffer))
         except OSError as error:
             raise local_fault(error, path) from error
-        metadata = pb.FileMetadata(
-            filename=check_local_name(path, path.name),
-            file_size=source.size,
-            mime_type=mime_type(path.name),
-            parent_folder_id=folder_id,
-            request_id=uuid.uuid4().hex,
-        )
-        return Parcel(path, pb.SmallFile(metadata=metadata, content=content), source.checksum)
+        return Parcel(path, pb.SmallFile(metadata=source.metadata(folder_id), content=content), source.checksum)
 
 
 class Batch:
@@ -93,6 +86,8 @@ class Batch:
         Raises: the error of the whole call, or that of the first file that must be sent again.
         """
         sent = self._waiting()
+        if self._calls.limit:
+            self._calls.limit.wait_in_turns(sum(parcel.size for parcel in sent))
         request = pb.UploadFilesRequest(session_token=self._session.token, files=[parcel.message for parcel in sent])
         future = self._session.gateway.files.UploadFiles.future(request, timeout=TIMEOUT_S)
         with self._calls.under_way(future):

@@ -7,30 +7,38 @@ beginning.
 
 from __future__ import annotations
 
-from contextlib import ExitStack, contextmanager
-from dataclasses import dataclass
+import stat
+from contextlib import ExitStack, closing, contextmanager, suppress
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 import grpc
 from blake3 import blake3
 
+from cloudgrpc.client.transfers.attributes import (
+    drive_attributes,
+    local_attributes,
+)
 from cloudgrpc.client.transfers.local_files import destination
 from cloudgrpc.client.transfers.partial_file import forget_others, part_of
 from cloudgrpc.client.transfers.retries import AWAY_OR_SLOW
+from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, Attributes
 from cloudgrpc.errors import ContentDiffers, Missing
 from cloudgrpc.network.wire import split_data
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Generator, Iterator
     from pathlib import Path
     from typing import BinaryIO
 
     from cloudgrpc.client.progress import Meter
     from cloudgrpc.client.session import Session
     from cloudgrpc.client.transfers.partial_file import PartialFile
+    from cloudgrpc.client.transfers.rate_limit import RateLimit
     from cloudgrpc.client.transfers.retries import Calls
 
+LEAST_RANGE_BYTES = 64 << 10  # the gateway reads a whole chunk for each range
 LITTER_BYTES = 8 << 20  # after larger downloads, partial files of other versions are deleted
 
 
@@ -61,6 +69,27 @@ class Reader:
 
         `length`: how many bytes to read; None for all. Raises: what the gateway reports, also during the iteration.
         """
+        limit = self._calls.limit
+        if limit is None:
+            with self._call(offset, length) as answer:
+                yield answer
+            return
+        with self._call(offset, 0) as (info, _):
+            end = info.file_size if length is None else min(info.file_size, offset + length)
+        with closing(self._paced(offset, end, limit)) as pieces:
+            yield info, pieces
+
+    def _paced(self, start: int, end: int, limit: RateLimit) -> Generator[memoryview]:
+        """Request about a second's bytes at a time. Reading one stream slowly would let gRPC fetch megabytes ahead."""
+        step = max(limit.bytes_s, LEAST_RANGE_BYTES)
+        for offset in range(start, end, step):
+            length = min(step, end - offset)
+            limit.wait(length)
+            with self._call(offset, length) as (_, pieces):
+                yield from pieces
+
+    @contextmanager
+    def _call(self, offset: int, length: int | None) -> Iterator[tuple[pb.FileInfo, Iterator[memoryview]]]:
         request = pb.DownloadFileRequest(
             session_token=self._session.token, file_id=self.file_id, version=self.version, offset=offset, length=length
         )
@@ -98,6 +127,7 @@ class FileDownload:
         self._is_exact = is_exact
         self._meter = meter
         self._part: PartialFile | None = None
+        self._attributes = NO_ATTRIBUTES
         self._resumed_bytes = 0  # bytes that an earlier process left
 
     @property
@@ -140,7 +170,11 @@ class FileDownload:
         return self._resume(stack)
 
     def _open_part(self, stack: ExitStack, path: Path, info: pb.FileInfo) -> PartialFile:
-        part = self._part = stack.enter_context(part_of(path, self._reader.file_id, info.version))
+        self._attributes = _attributes_for(path, info)
+        is_private = self._attributes.mode is not None
+        part = self._part = stack.enter_context(
+            part_of(path, self._reader.file_id, info.version, is_private=is_private)
+        )
         if part.unread > info.file_size:
             part.start_over()
         self._resumed_bytes = part.unread
@@ -156,7 +190,7 @@ class FileDownload:
             self._meter.moved(len(piece))
         if (part.size, part.checksum) != (info.file_size, info.checksum):
             raise ContentDiffers(name=info.filename)
-        part.become(path)
+        part.become(path, self._attributes)
         if part.size > LITTER_BYTES:
             forget_others(path, self._reader.file_id)
         return Downloaded(path, info.checksum, info.file_size, info.version, self._resumed_bytes)
@@ -165,6 +199,15 @@ class FileDownload:
         if self._part is not None:
             self._meter.moved(-self._part.size)
             self._part.start_over()
+
+
+def _attributes_for(path: Path, info: pb.FileInfo) -> Attributes:
+    """Return the attributes of a download. If the drive knows no mode, a replaced file passes on its own."""
+    attributes = drive_attributes(info)
+    with suppress(OSError):
+        if attributes.mode is None and stat.S_ISREG((state := path.lstat()).st_mode):
+            return replace(attributes, mode=local_attributes(state).mode)
+    return attributes
 
 
 @dataclass(frozen=True)

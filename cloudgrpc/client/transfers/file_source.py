@@ -7,24 +7,37 @@ hashes the parts that the gateway already has. Only the digest of the whole cont
 from __future__ import annotations
 
 import os
+import tempfile
 import threading
 import time
-from contextlib import contextmanager
+import uuid
+from contextlib import ExitStack, contextmanager
 from typing import TYPE_CHECKING
 
 from blake3 import blake3
 
-from cloudgrpc.client.transfers.local_files import local_fault, opened
+from cloudgrpc.client.transfers.attributes import (
+    local_attributes,
+    message_of,
+)
+from cloudgrpc.client.transfers.local_files import check_local_name, fingerprint, local_fault, mime_type, opened
+from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, Attributes
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
-from cloudgrpc.errors import CloudError, FileChanged
+from cloudgrpc.errors import CloudError, FileChanged, LocalFile
 from cloudgrpc.network.wire import fill_data
+from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Callable, Iterable, Iterator
     from pathlib import Path
 
-    OnProgress = Callable[[int], None]  # the number of further bytes; negative for bytes that must be sent again
+    from cloudgrpc.client.transfers.rate_limit import RateLimit
 
+    OnProgress = Callable[[int], None]  # the number of further bytes; negative for bytes that must be sent again
+    OnGrown = Callable[[Path, int], None]  # a file that has grown, and how many of its bytes were read
+
+LONG_BYTES = 8 << 20  # larger uploads can be resumed; smaller ones are quickly sent again
+APPEND_S = 0.1  # an append changes a file's time first, and its size a moment later
 FIRST_PIECE_BYTES, LEAST_PIECE_BYTES = 256 << 10, 64 << 10
 # If a message takes less than QUICK_S to send, the next one is larger. If it takes more than SLOW_S, the next one is
 # smaller.
@@ -32,11 +45,14 @@ QUICK_S, SLOW_S = 0.1, 1.0
 
 
 class Source:
-    """A file that must not change while it is sent. Safe to use from several threads."""
+    """A file as it was when it was opened. Safe to use from several threads."""
 
-    def __init__(self, path: Path, handle: int) -> None:
+    def __init__(self, path: Path, handle: int, on_grown: OnGrown | None = None) -> None:
+        """With `on_grown`, other programs may append to the file. Without it, the file must not change at all."""
         self.path = path
+        self._on_grown = on_grown
         self.state = os.fstat(handle)
+        self.attributes = local_attributes(self.state)
         self.hashed = 0  # how many bytes were hashed, from the beginning
         self._handle = handle
         self._digest = blake3()
@@ -46,6 +62,17 @@ class Source:
     def size(self) -> int:
         """The file's size in bytes, as it was when the file was opened."""
         return self.state.st_size
+
+    def metadata(self, folder_id: str) -> pb.FileMetadata:
+        """Describe a new upload of the file into a folder. Raises: LocalFile if the drive cannot keep its name."""
+        return pb.FileMetadata(
+            filename=check_local_name(self.path, self.path.name),
+            file_size=self.size,
+            mime_type=mime_type(self.path.name),
+            parent_folder_id=folder_id,
+            request_id=uuid.uuid4().hex,
+            attributes=message_of(self.attributes),
+        )
 
     def read(self, start: int, room: memoryview) -> None:
         """Fill `room` with the file's bytes from `start` on, and hash those that follow the hashed part.
@@ -57,6 +84,9 @@ class Source:
             if start <= self.hashed:
                 self._digest.update(room[self.hashed - start :])
                 self.hashed = max(self.hashed, start + len(room))
+            # A short upload is complete with its last byte. A long one is checked before it is finished.
+            if self._on_grown and start + len(room) == self.size <= LONG_BYTES:
+                self.check_unchanged()
 
     def hash_until(self, end: int, on_hashed: OnProgress) -> None:
         """Read and hash the file up to byte `end`, and pass the number of bytes of each step to `on_hashed`.
@@ -77,30 +107,76 @@ class Source:
         """The digest of the bytes that were hashed so far, as "blake3:<hex>"."""
         return f"blake3:{self._digest.hexdigest()}"
 
+    def whole_checksum(self, on_read: OnProgress = lambda _: None) -> str:
+        """Read the content once more, apart from the upload, and return its digest. Raises: FileChanged, LocalFile."""
+        digest, buffer = blake3(), memoryview(bytearray(min(CHUNK_BYTES, self.size)))
+        for start in range(0, self.size, CHUNK_BYTES):
+            piece = buffer[: self.size - start]
+            try:
+                self._read(start, piece)
+            except OSError as error:
+                raise local_fault(error, self.path) from error
+            digest.update(piece)
+            on_read(len(piece))
+        return f"blake3:{digest.hexdigest()}"
+
+    def fingerprint(self, folder_id: str) -> str:
+        """Return the key by which an unfinished upload of this content into a folder is recognized."""
+        return fingerprint(self.path, self.state, folder_id, self.path.name)
+
     def check_unchanged(self) -> None:
-        """Compare the file's size and modification time with those at the beginning. Raises: FileChanged."""
+        """Check, after everything was read, that the file had this content at one moment. Raises: FileChanged."""
+        if self._has_grown() and self._on_grown:
+            # A database grows as well, but unlike a log it also changes what was already read.
+            if self.whole_checksum() != self.checksum:
+                raise FileChanged(path=self.path)
+            self._on_grown(self.path, self.size)
+
+    def _has_grown(self) -> bool:
+        """Return whether the file has grown and may do so. Raises: FileChanged after any other change."""
         state = os.fstat(self._handle)
-        if (state.st_size, state.st_mtime_ns) != (self.state.st_size, self.state.st_mtime_ns):
+        if (state.st_size, state.st_mtime_ns) == (self.size, self.state.st_mtime_ns):
+            return False
+        if self._on_grown and state.st_size == self.size:
+            time.sleep(APPEND_S)
+            state = os.fstat(self._handle)
+        if not self._on_grown or state.st_size <= self.size:
             raise FileChanged(path=self.path)
+        return True
 
     def _read(self, start: int, buffer: memoryview) -> None:
         length = 0
         while length < len(buffer) and (more := os.preadv(self._handle, [buffer[length:]], start + length)):
             length += more
         # Checked after each read, so that an upload never mixes old and new content.
-        self.check_unchanged()
+        self._has_grown()
         if length < len(buffer):
             raise FileChanged(path=self.path)
+
+
+class Spool(Source):
+    """A temporary copy of a content whose size is known only at its end, such as that of a pipe."""
+
+    def fingerprint(self, folder_id: str) -> str:
+        return blake3(os.fsencode(f"{self.whole_checksum()}/{folder_id}/{self.path.name}")).hexdigest()
 
 
 class Pieces:
     """The messages of one upload stream. gRPC iterates over them in its own thread."""
 
     def __init__(
-        self, source: Source, start: int, end: int, on_progress: OnProgress, chunk_bytes: int = CHUNK_BYTES
+        self,
+        source: Source,
+        start: int,
+        end: int,
+        on_progress: OnProgress,
+        chunk_bytes: int = CHUNK_BYTES,
+        *,
+        limit: RateLimit | None = None,
     ) -> None:
         """Prepare to send the bytes from `start`, where a chunk begins, up to `end`."""
         self._source = source
+        self._limit = limit
         self._at = start
         self._start = start
         self._end = end
@@ -122,6 +198,9 @@ class Pieces:
             # memory for a chunk.
             to_border = self._chunk_bytes - self._at % self._chunk_bytes
             length = min(self._piece_bytes, to_border, self._end - self._at)
+            if self._limit:
+                length = min(length, self._limit.piece_bytes)
+                self._limit.wait(length)
             try:
                 piece = fill_data(length, lambda buffer: self._source.read(self._at, buffer))
             except (CloudError, OSError) as error:
@@ -160,7 +239,50 @@ class Pieces:
 
 
 @contextmanager
-def source_of(path: Path) -> Iterator[Source]:
-    """Open a file for an upload. Raises: LocalFile."""
+def source_of(path: Path, on_grown: OnGrown | None = None) -> Iterator[Source]:
+    """Open a file for an upload. `on_grown`: as for Source. Raises: LocalFile."""
     with opened(path) as handle:
-        yield Source(path, handle)
+        source = Source(path, handle, on_grown)
+        if _is_size_true(handle, source.state):
+            yield source
+        else:
+            with spooled(path, pieces_of(path, handle), source.attributes) as copy:
+                yield copy
+
+
+@contextmanager
+def spooled(path: Path, pieces: Iterable[bytes], attributes: Attributes = NO_ATTRIBUTES) -> Iterator[Source]:
+    """Write a content into a temporary file, for an upload under the name of `path`. Raises: LocalFile."""
+    with ExitStack() as stack:
+        try:
+            copy = stack.enter_context(tempfile.TemporaryFile(buffering=0))
+            for piece in pieces:
+                written = 0
+                while written < len(piece):
+                    written += copy.write(piece[written:])
+        except OSError as error:
+            reason = f"its temporary copy cannot be written ({error.strerror}); set TMPDIR to another folder"
+            raise LocalFile(path=path, reason=reason) from error
+        spool = Spool(path, copy.fileno())
+        spool.attributes = attributes
+        yield spool
+
+
+def pieces_of(path: Path, handle: int) -> Iterator[bytes]:
+    """Read a descriptor to its end. `path` names it in errors. Raises: LocalFile."""
+    try:
+        while piece := os.read(handle, FIRST_PIECE_BYTES):
+            yield piece
+    except OSError as error:
+        raise local_fault(error, path) from error
+
+
+def _is_size_true(handle: int, state: os.stat_result) -> bool:
+    """Return whether a file ends where its size says. Those in /proc and /sys do not, and they use no disk blocks."""
+    if state.st_blocks:
+        return True
+    try:
+        last = os.pread(handle, 2, max(0, state.st_size - 1))
+    except OSError:
+        return False
+    return len(last) == min(1, state.st_size) or os.fstat(handle).st_size != state.st_size

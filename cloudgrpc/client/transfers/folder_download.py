@@ -1,7 +1,8 @@
 """Download many files at once: whole folders, or several files in parallel.
 
 Nothing is written outside the folder that a person chose: names from the gateway must be plain names, and links on this
-computer are not followed. A file that cannot be downloaded is reported, and the others continue.
+computer are not followed. Links from the drive are created last, and only if they stay within the downloaded folder.
+A file that cannot be downloaded is reported, and the others continue.
 """
 
 from __future__ import annotations
@@ -9,11 +10,22 @@ from __future__ import annotations
 import os
 import sys
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
-from cloudgrpc.client.transfers.local_files import has_content, local_fault
+from cloudgrpc.client.transfers.attributes import (
+    OUTSIDE,
+    drive_attributes,
+    is_equal,
+    is_kept_link,
+    restore,
+)
+from cloudgrpc.client.transfers.digest_cache import stamp_of
+from cloudgrpc.client.transfers.excludes import NOTHING, Excludes
+from cloudgrpc.client.transfers.local_files import local_fault
 from cloudgrpc.client.transfers.parallel import WorkerPool
+from cloudgrpc.client.transfers.partial_file import place_link
+from cloudgrpc.core.files.attributes import Attributes
 from cloudgrpc.core.files.paths import check_name, name_key
 from cloudgrpc.core.units import unix_ms
 from cloudgrpc.errors import CloudError, InvalidField, LocalFile, Missing, UsageWrong
@@ -35,6 +47,18 @@ class RemoteEntry:
 
     place: RemotePlace
     path: Path
+    depth: int = 0  # the number of folders between it and the folder that a person named
+    is_different: bool = False  # `path` is known not to have this content
+
+    @property
+    def attributes(self) -> Attributes:
+        return drive_attributes(self.place.file or self.place.folder)
+
+    @property
+    def leads_out(self) -> bool:
+        """Whether this is a link that must not be created."""
+        target = self.attributes.link_target
+        return bool(target) and not is_kept_link(target, self.depth)
 
     @property
     def size(self) -> int:
@@ -50,14 +74,23 @@ class RemoteTree:
     folders: list[RemoteEntry] = field(default_factory=list)
     files: list[RemoteEntry] = field(default_factory=list)
     failures: list[CloudError] = field(default_factory=list)
+    excluded: list[RemoteEntry] = field(default_factory=list)
 
     @property
     def size(self) -> int:
         """The total size of all files in bytes."""
         return sum(file.size for file in self.files)
 
+    def behind_links(self) -> set[Path]:
+        """Return the folders whose local paths lead through a link. Nothing in them may be touched."""
+        found: set[Path] = set()
+        for path in (folder.path for folder in self.folders if folder.path != self.top):
+            if path.parent in found or os.path.islink(path):  # noqa: PTH114 - Path raises without permission
+                found.add(path)
+        return found
 
-def tree_into(places: Places, found: Sequence[RemotePlace], folder: Path) -> RemoteTree:
+
+def tree_into(places: Places, found: Sequence[RemotePlace], folder: Path, excludes: Excludes = NOTHING) -> RemoteTree:
     """Collect files and folders, with all that they contain, for a download into one local folder.
 
     The content of the root folder goes directly into `folder`.
@@ -71,19 +104,24 @@ def tree_into(places: Places, found: Sequence[RemotePlace], folder: Path) -> Rem
         names.add(_key(place.name))
         path = folder / check_name(place.name, "name") if place.name else folder
         if place.is_folder:
-            walk(places, place, path, tree)
+            walk(places, place, path, tree, excludes)
+        elif excludes.matches(path, folder, is_folder=False):
+            tree.excluded.append(RemoteEntry(place, path))
         else:
             tree.files.append(RemoteEntry(place, path))
     return tree
 
 
-def walk(places: Places, top: RemotePlace, path: Path, found: RemoteTree) -> None:
+def walk(places: Places, top: RemotePlace, path: Path, found: RemoteTree, excludes: Excludes = NOTHING) -> None:
     """Add `top` and everything below it to `found`. `path` is what `top` becomes. Raises: what the gateway reports."""
-    waiting = [RemoteEntry(top, path)]
+    waiting = [RemoteEntry(top, path, depth=-1)]
     while waiting:
         folder = waiting.pop()
         found.folders.append(folder)
-        inner = _list_folder(places, folder, found)
+        inner: list[RemoteEntry] = []
+        for entry in _list_folder(places, folder, found):
+            is_excluded = excludes.matches(entry.path, path, is_folder=entry.place.is_folder)
+            (found.excluded if is_excluded else inner).append(entry)
         found.files += [entry for entry in inner if not entry.place.is_folder]
         waiting += reversed([entry for entry in inner if entry.place.is_folder])
 
@@ -92,18 +130,24 @@ class TreeDownload:
     """Downloads a RemoteTree with several threads."""
 
     def __init__(self, transfers: Transfers, meter: Meter, is_keeping_times: bool = False) -> None:
-        """Prepare a download. `is_keeping_times`: give local files the modification times of the drive."""
+        """Prepare a download. `is_keeping_times`: a file without a time of change gets that of its upload."""
         self._transfers = transfers
         self._meter = meter
         self._is_keeping_times = is_keeping_times
         self._pool = WorkerPool(transfers)
+        self.checksums: dict[str, str] = {}  # of the files that were written, by `digest_cache.stamp_of`
 
     def run(self, found: RemoteTree) -> Outcome:
         """Download everything, and return the outcome with all failures. Ctrl-C ends all transfers and is raised."""
         for failure in found.failures:
             self._pool.failed(failure)
         missing = self._make_folders(found)
-        self._pool.move((file for file in found.files if file.path.parent not in missing), self._download)
+        files = [file for file in found.files if file.path.parent not in missing]
+        self._pool.move((file for file in files if not file.attributes.link_target), self._download)
+        self._pool.move((file for file in files if file.attributes.link_target), self._download)
+        for folder in found.folders:
+            if folder.path not in missing:
+                restore(folder.path, Attributes(folder.attributes.modified_ns))
         return self._pool.outcome
 
     def _make_folders(self, found: RemoteTree) -> set[Path]:
@@ -114,7 +158,9 @@ class TreeDownload:
                 missing.add(folder.path)
                 continue
             try:
-                self._pool.outcome.folders += _make_folder(folder.path, is_chosen=folder.path == found.top)
+                self._pool.outcome.folders += _make_folder(
+                    folder.path, folder.attributes.mode, is_chosen=folder.path == found.top
+                )
             except CloudError as error:
                 self._pool.failed(error)
                 missing.add(folder.path)
@@ -123,19 +169,40 @@ class TreeDownload:
     def _download(self, entry: RemoteEntry) -> bool:
         """Download a file unless it is here already, and return whether it was transferred."""
         file = entry.place.file or pb.FileEntry()
-        is_there = has_content(entry.path, file.file_size, file.checksum, self._meter.kept)
-        if not is_there:
-            self._transfers.download_file(file.file_id, entry.path, self._meter, is_exact=True)
-        if self._is_keeping_times:
-            _set_modified(entry.path, file.modified_at)
+        attributes = with_time(file) if self._is_keeping_times else entry.attributes
+        is_here = not entry.is_different and is_equal(entry.path, file, self._meter.kept)
+        if is_here:
+            restore(entry.path, attributes)
+        elif entry.leads_out:
+            raise LocalFile(path=entry.path, reason=OUTSIDE)
+        elif attributes.link_target:
+            place_link(entry.path, attributes)
+            self._meter.moved(entry.size)
+        else:
+            done = self._transfers.download_file(file.file_id, entry.path, self._meter, is_exact=True)
+            if attributes != entry.attributes:
+                restore(entry.path, attributes)
+            with suppress(OSError):
+                state = entry.path.lstat()
+                if (state.st_size, state.st_mtime_ns) == (done.size, attributes.modified_ns):
+                    self.checksums[stamp_of(state, is_own_write=True)] = done.checksum
         self._meter.file_done()
-        return not is_there
+        return not is_here
 
 
-def _make_folder(path: Path, is_chosen: bool) -> bool:
+def with_time(file: pb.FileEntry) -> Attributes:
+    """Return a file's attributes. If it has no time of change, that of its upload takes the place."""
+    attributes = drive_attributes(file)
+    if attributes.modified_ns is None:
+        with suppress(ValueError):
+            return replace(attributes, modified_ns=unix_ms(file.modified_at) * 1_000_000)
+    return attributes
+
+
+def _make_folder(path: Path, mode: int | None, is_chosen: bool) -> bool:
     """Create a folder, and return whether it was missing. Raises: LocalFile if something else is there."""
     try:
-        path.mkdir(parents=is_chosen)
+        path.mkdir(0o777 if mode is None else 0o700, parents=is_chosen)
     except FileExistsError as error:
         # Only the folder that a person chose may be a link.
         if path.is_symlink() and not is_chosen:
@@ -145,13 +212,8 @@ def _make_folder(path: Path, is_chosen: bool) -> bool:
         return False
     except OSError as error:
         raise local_fault(error, path) from error
+    restore(path, Attributes(mode=mode))
     return True
-
-
-def _set_modified(path: Path, modified_at: str) -> None:
-    with suppress(OSError, ValueError):
-        moment = unix_ms(modified_at) * 1_000_000
-        os.utime(path, ns=(moment, moment), follow_symlinks=False)
 
 
 def _list_folder(places: Places, folder: RemoteEntry, found: RemoteTree) -> list[RemoteEntry]:
@@ -163,7 +225,7 @@ def _list_folder(places: Places, folder: RemoteEntry, found: RemoteTree) -> list
             except InvalidField as error:
                 found.failures.append(InvalidField.told(f"{place.path}: {error}"))
                 continue
-            if by_name.setdefault(_key(place.name), entry := RemoteEntry(place, path)) is not entry:
+            if by_name.setdefault(_key(place.name), entry := RemoteEntry(place, path, folder.depth + 1)) is not entry:
                 found.failures.append(LocalFile(path=path, reason="another file has this name on this computer"))
     except Missing as error:
         found.failures.append(error)  # it was deleted after its parent was listed

@@ -5,9 +5,16 @@ A file that cannot be uploaded is reported, and the others continue.
 
 from __future__ import annotations
 
+from collections import defaultdict
 from typing import TYPE_CHECKING
 
-from cloudgrpc.client.transfers.local_files import check_local_name, has_content
+from cloudgrpc.client.transfers.attributes import (
+    is_equal,
+    message_of,
+    update_in_drive,
+)
+from cloudgrpc.client.transfers.file_source import spooled
+from cloudgrpc.client.transfers.local_files import check_local_name, name_fault
 from cloudgrpc.client.transfers.parallel import WorkerPool
 from cloudgrpc.client.transfers.sending import Uploaded
 from cloudgrpc.core.files.paths import name_key
@@ -24,6 +31,7 @@ if TYPE_CHECKING:
     from cloudgrpc.client.transfers.transfer import Transfers, Unfinished
 
 PAGE = 1000
+FEW = 16  # up to this many named files are looked up one by one, because their target folder may be huge
 
 
 class TreeUpload:
@@ -48,6 +56,7 @@ class TreeUpload:
         self._unfinished = unfinished
         self._is_skipping = is_skipping
         self._pool = WorkerPool(transfers)
+        self.checksums: dict[LocalEntry, str] = {}  # of the files that were sent
         self._existing_files: dict[LocalFolder, dict[str, pb.FileEntry]] = {}  # files in the drive, by `name_key`
 
     def run(self, found: LocalTree) -> Outcome:
@@ -57,7 +66,7 @@ class TreeUpload:
         missing = self._make_folders(found.folders)
         files = [file for file in found.files if file.folder not in missing]
         if self._is_skipping:
-            self._list_existing_files({file.folder for file in files})
+            self._list_existing_files(files)
         self._pool.move(files, self._upload, self._upload_batch)
         return self._pool.outcome
 
@@ -81,7 +90,10 @@ class TreeUpload:
         check_local_name(folder.path, folder.name)
         parent_id = (folder.parent and folder.parent.folder_id) or ""
         request = pb.CreateFolderRequest(
-            session_token=self._session.token, folder_name=folder.name, parent_folder_id=parent_id
+            session_token=self._session.token,
+            folder_name=folder.name,
+            parent_folder_id=parent_id,
+            attributes=message_of(folder.attributes),
         )
         try:
             made = self._session.call(self._session.gateway.files.CreateFolder, request).folder_id
@@ -95,45 +107,75 @@ class TreeUpload:
         reply = _resolve(self._session, parent_id, folder.name)
         if reply.HasField("file"):
             raise NameTaken(name=f"{folder.drive_path} (a file where a folder is needed)")
+        update_in_drive(self._session, reply.folder, folder.attributes)
         return reply.folder.folder_id
 
-    def _list_existing_files(self, folders: Iterable[LocalFolder]) -> None:
-        """List the files that the drive has in these folders, except in those that were just created."""
-        for folder in folders:
-            if folder in self._existing_files:
-                continue
+    def _list_existing_files(self, files: Iterable[LocalEntry]) -> None:
+        """Look up what the drive has in the folders of these files, except in those that were just created."""
+        names: dict[LocalFolder, list[str]] = defaultdict(list)
+        for file in files:
+            if file.folder not in self._existing_files and not name_fault(file.path.name):
+                names[file.folder].append(file.path.name)
+        for folder, wanted in names.items():
+            if self._pool.is_stopped:
+                return
+            folder_id = folder.folder_id or ""
+            is_few = folder.parent is None and len(wanted) <= FEW
+            named = (standing_file(self._session, folder_id, name) for name in wanted)
             try:
-                files = _files_in(self._session, folder.folder_id or "")
-                self._existing_files[folder] = {name_key(file.filename): file for file in files}
+                there = named if is_few else _files_in(self._session, folder_id)
+                self._existing_files[folder] = {name_key(file.filename): file for file in there if file}
             except CloudError as error:
                 self._pool.failed(error, folder.path)
 
     def _upload(self, file: LocalEntry) -> bool:
         """Upload a file unless the drive has it already, and return whether it was transferred."""
-        exists = self._exists(file)
-        if not exists:
-            folder_id = file.folder.folder_id or ""
-            self._transfers.upload_file(file.path, folder_id, self._meter, unfinished=self._unfinished)
+        is_kept = self._keep_existing(file)
+        if not is_kept:
+            self.checksums[file] = self._send(file).checksum
         self._meter.file_done()
-        return not exists
+        return not is_kept
+
+    def _send(self, file: LocalEntry) -> Uploaded:
+        folder_id = file.folder.folder_id or ""
+        if not file.attributes.link_target:
+            return self._transfers.upload_file(file.path, folder_id, self._meter, unfinished=self._unfinished)
+        with spooled(file.path, [file.attributes.link_target.encode()], file.attributes) as source:
+            return self._transfers.upload_source(source, folder_id, self._meter)
 
     def _upload_batch(self, files: Sequence[LocalEntry]) -> list[bool | CloudError | None]:
         """Upload several small files. The arguments and results are those of `many` in `WorkerPool.move`."""
-        exists = {file: self._exists(file) for file in files}
-        missing = [file for file in files if not exists[file]]
-        batch = [(file.path, file.folder.folder_id or "") for file in missing]
-        uploaded = dict(zip(missing, self._transfers.upload_together(batch, self._meter), strict=True))
-        outcomes: list[bool | CloudError | None] = []
+        outcomes: dict[LocalEntry, bool | CloudError | None] = {}
         for file in files:
-            outcome = uploaded.get(file)
-            outcomes.append(False if exists[file] else True if isinstance(outcome, Uploaded) else outcome)
-            if isinstance(outcomes[-1], bool):
+            try:
+                if file.attributes.link_target:
+                    outcomes[file] = None
+                elif self._keep_existing(file):
+                    outcomes[file] = False
+            except CloudError as error:
+                outcomes[file] = error
+        missing = [file for file in files if file not in outcomes]
+        batch = [(file.path, file.folder.folder_id or "") for file in missing]
+        for file, outcome in zip(missing, self._transfers.upload_together(batch, self._meter), strict=True):
+            if isinstance(outcome, Uploaded):
+                self.checksums[file] = outcome.checksum
+            outcomes[file] = True if isinstance(outcome, Uploaded) else outcome
+        for done in outcomes.values():
+            if isinstance(done, bool):
                 self._meter.file_done()
-        return outcomes
+        return [outcomes[file] for file in files]
 
-    def _exists(self, file: LocalEntry) -> bool:
+    def _keep_existing(self, file: LocalEntry) -> bool:
+        """If the drive has this content already, update its time and mode and return True."""
         existing = self._existing_files.get(file.folder, {}).get(name_key(file.path.name))
-        return existing is not None and has_content(file.path, existing.file_size, existing.checksum, self._meter.kept)
+        if existing is None:
+            return False
+        # A link that a person named stands for the file behind it.
+        path = file.path if file.attributes.link_target or file.folder.parent else file.path.resolve()
+        if not is_equal(path, existing, self._meter.kept):
+            return False
+        update_in_drive(self._session, existing, file.attributes)
+        return True
 
 
 def standing_file(session: Session, folder_id: str, name: str) -> pb.FileEntry | None:

@@ -107,11 +107,21 @@ def mime_type(name: str) -> str:
 
 def check_local_name(path: Path, name: str) -> str:
     """Return the name unchanged. Raises: LocalFile if the drive cannot store a file or folder with this name."""
+    if fault := name_fault(name):
+        raise LocalFile(path=path, reason=f"cannot be uploaded under its name, which {fault}")
+    return name
+
+
+def name_fault(name: str) -> str:
+    """Return why the drive cannot keep a local name, such as "is not UTF-8", or "" if it can."""
     try:
-        return check_name(name, "name")
+        name.encode()
+        check_name(name, "name")
+    except UnicodeEncodeError:
+        return "is not UTF-8"
     except InvalidField as error:
-        reason = f"cannot be uploaded under its name, which {error.facts['reason']}"
-        raise LocalFile(path=path, reason=reason) from error
+        return str(error.facts["reason"])
+    return ""
 
 
 def check_regular(mode: int, path: Path) -> None:

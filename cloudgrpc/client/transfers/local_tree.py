@@ -6,12 +6,21 @@ Links are never followed, because they could lead out of the folder.
 from __future__ import annotations
 
 import os
+import stat
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cloudgrpc.client.transfers.local_files import local_fault
+from cloudgrpc.client.transfers.attributes import (
+    OUTSIDE,
+    is_kept_link,
+    local_attributes,
+)
+from cloudgrpc.client.transfers.digest_cache import stamp_of
+from cloudgrpc.client.transfers.excludes import NOTHING, Excludes
+from cloudgrpc.client.transfers.local_files import local_fault, name_fault
 from cloudgrpc.client.transfers.partial_file import is_part
+from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, Attributes
 from cloudgrpc.core.files.paths import name_key
 from cloudgrpc.errors import CloudError, LocalFile, UsageWrong
 
@@ -21,12 +30,14 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class LocalEntry:
-    """A local file, and the folder that it belongs to."""
+    """A local file or link, and the folder that it belongs to."""
 
     path: Path
     size: int
     modified_ns: int
     folder: LocalFolder
+    attributes: Attributes = NO_ATTRIBUTES
+    stamp: str = ""  # see `digest_cache.stamp_of`
 
 
 @dataclass(eq=False)
@@ -38,6 +49,7 @@ class LocalFolder:
     parent: LocalFolder | None
     drive_path: str  # without a slash at its end; "" is the drive's root
     folder_id: str | None = None  # None: not created yet; "" is the drive's root
+    attributes: Attributes = NO_ATTRIBUTES
 
 
 @dataclass
@@ -46,8 +58,10 @@ class LocalTree:
 
     folders: list[LocalFolder] = field(default_factory=list)
     files: list[LocalEntry] = field(default_factory=list)
-    left_out: list[Path] = field(default_factory=list)  # links, special files and unfinished downloads
+    left_out: list[Path] = field(default_factory=list)  # links that lead out, special files, unfinished downloads
     failures: list[CloudError] = field(default_factory=list)
+    excluded: list[Path] = field(default_factory=list)
+    misnamed: dict[Path, str] = field(default_factory=dict)  # with what is wrong with the name, as in "is not UTF-8"
 
     @property
     def size(self) -> int:
@@ -55,10 +69,19 @@ class LocalTree:
         return sum(file.size for file in self.files)
 
 
-def plan(paths: Sequence[Path], drive_path: str, folder_id: str, is_recursive: bool) -> LocalTree:
+def plan(
+    paths: Sequence[Path],
+    drive_path: str,
+    folder_id: str,
+    is_recursive: bool,
+    excludes: Excludes = NOTHING,
+    *,
+    with_links: bool = False,
+) -> LocalTree:
     """Collect what is to be uploaded into a folder of the drive.
 
     `drive_path`, `folder_id`: the path and ID of that folder. `is_recursive`: accept folders and all that they contain.
+    `excludes`, `with_links`: as for `walk`. Each folder's ignore file applies, too.
     Raises: UsageWrong if two paths have the same name, or for a folder without `is_recursive`; LocalFile for a path
     that does not exist.
     """
@@ -67,68 +90,81 @@ def plan(paths: Sequence[Path], drive_path: str, folder_id: str, is_recursive: b
     names: set[str] = set()
     for path in paths:
         name = Path(os.path.abspath(path)).name  # noqa: PTH100 - resolve() would follow the link a person named
+        if excludes.matches(Path(name), Path(), is_folder=False) and not path.is_dir():
+            found.excluded.append(path)
+            continue
         if name_key(name) in names:
             raise UsageWrong(reason=f"two of the paths have the name {name}, and one would replace the other")
         names.add(name_key(name))
         if not path.is_dir():
             found.files.append(_file(path, _state(path), target))
         elif is_recursive:
-            walk(LocalFolder(path, name, target, f"{target.drive_path}/{name}"), found)
+            top = LocalFolder(path, name, target, f"{target.drive_path}/{name}")
+            walk(top, found, excludes.within(path), with_links=with_links)
         else:
             raise UsageWrong(reason=f"{path} is a folder; add -r to upload it with its contents")
+    for path, fault in found.misnamed.items():
+        found.failures.append(LocalFile(path=path, reason=f"cannot be uploaded under its name, which {fault}"))
     return found
 
 
-def left_out_words(path: Path) -> str:
-    """Return a message that says why a path was skipped."""
+def left_out_words(path: Path, *, with_links: bool = False) -> str:
+    """Return a message that says why a path was skipped. `with_links`: as it was for `walk`."""
     if is_part(path.name):
         return f"{path} is an unfinished download and was skipped"
+    if with_links and path.is_symlink():
+        return f"{path} {OUTSIDE}"
     return f"{path} is {'a link' if path.is_symlink() else 'not a regular file'} and was skipped"
 
 
-def walk(top: LocalFolder, found: LocalTree) -> None:
-    """Add `top` and everything below it to `found`."""
-    waiting = [top]
+def walk(top: LocalFolder, found: LocalTree, excludes: Excludes = NOTHING, *, with_links: bool = False) -> None:
+    """Add `top` and everything below it to `found`. `with_links`: links that stay within `top` count as files."""
+    top.attributes = local_attributes(_state(top.path))
+    waiting = [(top, 0)]
     while waiting:
-        folder = waiting.pop()
+        folder, depth = waiting.pop()
         found.folders.append(folder)
-        waiting += reversed([inner for entry in _list_folder(folder, found) if (inner := _add(entry, folder, found))])
+        inner = []
+        for path in _list_folder(folder, found, top.path, excludes):
+            try:
+                state = path.lstat()
+                link_target = os.readlink(path) if stat.S_ISLNK(state.st_mode) else ""  # noqa: PTH115 - Path tidies it
+            except OSError as error:
+                found.failures.append(local_fault(error, path))
+                continue
+            is_link = with_links and link_target and is_kept_link(link_target, depth)
+            if stat.S_ISDIR(state.st_mode):
+                drive_path = f"{folder.drive_path}/{path.name}"
+                inner.append(LocalFolder(path, path.name, folder, drive_path, attributes=local_attributes(state)))
+            elif (is_link or stat.S_ISREG(state.st_mode)) and not is_part(path.name):
+                found.files.append(_file(path, state, folder, link_target))
+            else:
+                found.left_out.append(path)
+        waiting += [(each, depth + 1) for each in reversed(inner)]
 
 
-def _list_folder(folder: LocalFolder, found: LocalTree) -> list[os.DirEntry[str]]:
-    """Return a folder's entries, sorted by name.
+def _list_folder(folder: LocalFolder, found: LocalTree, top: Path, excludes: Excludes) -> list[Path]:
+    """Return a folder's entries, sorted by name, without those that are excluded or misnamed.
 
-    If two names differ only in their Unicode form, the second one is a failure: the drive would store it as a new
+    If two names differ only in their Unicode form, the second one is misnamed: the drive would store it as a new
     version of the first.
     """
     try:
         with os.scandir(folder.path) as entries:
-            listed = sorted(entries, key=lambda entry: entry.name)
+            listed = sorted((entry.name, entry.is_dir(follow_symlinks=False)) for entry in entries)
     except OSError as error:
         found.failures.append(local_fault(error, folder.path))
         return []
-    by_name: dict[str, os.DirEntry[str]] = {}
-    for entry in listed:
-        if by_name.setdefault(name_key(entry.name), entry) is not entry:
-            found.failures.append(
-                LocalFile(path=entry.path, reason="another file has the same name in a different Unicode form")
-            )
+    by_name: dict[str, Path] = {}
+    for name, is_folder in listed:
+        path = folder.path / name
+        if excludes.matches(path, top, is_folder=is_folder):
+            found.excluded.append(path)
+        elif fault := name_fault(name):
+            found.misnamed[path] = fault
+        elif by_name.setdefault(name_key(name), path) is not path:
+            found.misnamed[path] = "is that of another file in a different Unicode form"
     return list(by_name.values())
-
-
-def _add(entry: os.DirEntry[str], folder: LocalFolder, found: LocalTree) -> LocalFolder | None:
-    """Add one entry to `found`. If it is a folder, return it instead, to be walked."""
-    path = Path(entry.path)
-    if entry.is_dir(follow_symlinks=False):
-        return LocalFolder(path, entry.name, folder, f"{folder.drive_path}/{entry.name}")
-    if not entry.is_file(follow_symlinks=False) or is_part(entry.name):
-        found.left_out.append(path)
-        return None
-    try:
-        found.files.append(_file(path, entry.stat(follow_symlinks=False), folder))
-    except OSError as error:
-        found.failures.append(local_fault(error, path))
-    return None
 
 
 def _state(path: Path) -> os.stat_result:
@@ -138,5 +174,7 @@ def _state(path: Path) -> os.stat_result:
         raise local_fault(error, path) from error
 
 
-def _file(path: Path, state: os.stat_result, folder: LocalFolder) -> LocalEntry:
-    return LocalEntry(path, state.st_size, state.st_mtime_ns, folder)
+def _file(path: Path, state: os.stat_result, folder: LocalFolder, link_target: str = "") -> LocalEntry:
+    return LocalEntry(
+        path, state.st_size, state.st_mtime_ns, folder, local_attributes(state, link_target), stamp_of(state)
+    )

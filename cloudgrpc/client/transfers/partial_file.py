@@ -19,7 +19,11 @@ from typing import TYPE_CHECKING
 
 from blake3 import blake3
 
-from cloudgrpc.client.transfers.local_files import flush_folder, local_fault
+from cloudgrpc.client.transfers.attributes import (
+    restore,
+)
+from cloudgrpc.client.transfers.local_files import destination, flush_folder, local_fault
+from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, Attributes
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 
 if TYPE_CHECKING:
@@ -74,23 +78,24 @@ class PartialFile:
         self.size = self.unread = 0
         self._digest = blake3()
 
-    def become(self, target: Path) -> None:
+    def become(self, target: Path, attributes: Attributes = NO_ATTRIBUTES) -> None:
         """Flush the content to the disk, then rename the file to `target`. Raises: OSError."""
+        restore(self._handle, attributes)
         os.fsync(self._handle)
         self.path.replace(target)
         flush_folder(target.parent)
 
 
 @contextmanager
-def part_of(target: Path, file_id: str, version: int) -> Iterator[PartialFile]:
+def part_of(target: Path, file_id: str, version: int, *, is_private: bool = False) -> Iterator[PartialFile]:
     """Open and lock the partial file of a download, or create it. The lock ends with the block.
 
     Afterwards the file stays if a later download can continue it. It is deleted if it is empty or has a random name.
-    Raises: LocalFile.
+    `is_private`: nobody else may read a new partial file. Raises: LocalFile.
     """
     try:
         named = _beside(target, _version_label(file_id, version))
-        path, handle = _open_locked(target, named)
+        path, handle = _open_locked(target, named, 0o600 if is_private else 0o666)
         is_lasting = path == named
         try:
             yield PartialFile(path, handle, is_lasting=is_lasting)
@@ -119,6 +124,21 @@ def aside(target: Path) -> Iterator[BinaryIO]:
         path.unlink(missing_ok=True)
 
 
+def place_link(target: Path, attributes: Attributes) -> None:
+    """Make `target` a link in one step. The caller must have checked where it leads. Raises: LocalFile."""
+    path = _beside(destination(target, None), secrets.token_hex(4))
+    try:
+        path.symlink_to(attributes.link_target)
+        try:
+            restore(path, attributes)
+            path.replace(target)
+        finally:
+            path.unlink(missing_ok=True)
+        flush_folder(target.parent)
+    except OSError as error:
+        raise local_fault(error, target) from error
+
+
 def forget_others(target: Path, file_id: str) -> None:
     """Delete partial files of the same file's other versions, except those that another download is using."""
     start, end = _beside(target, _version_label(file_id, "#")).name.rsplit("#", 1)
@@ -134,12 +154,12 @@ def is_part(name: str) -> bool:
     return NAME.match(name) is not None
 
 
-def _open_locked(target: Path, named: Path) -> tuple[Path, int]:
+def _open_locked(target: Path, named: Path, mode: int) -> tuple[Path, int]:
     """Open and lock the partial file `named`, or create one with a random name if that is impossible.
 
     Return its path and descriptor. Raises: OSError.
     """
-    while (handle := _open(named)) is not None:
+    while (handle := _open(named, mode)) is not None:
         if not _try_lock(handle):
             os.close(handle)
             break
@@ -147,7 +167,7 @@ def _open_locked(target: Path, named: Path) -> tuple[Path, int]:
             return named, handle
         os.close(handle)  # another process finished and removed it a moment ago
     path = _beside(target, secrets.token_hex(4))
-    return path, os.open(path, FLAGS | os.O_EXCL, 0o666)
+    return path, os.open(path, FLAGS | os.O_EXCL, mode)
 
 
 def _delete_unused(path: Path) -> None:
@@ -160,10 +180,10 @@ def _delete_unused(path: Path) -> None:
         os.close(handle)
 
 
-def _open(path: Path) -> int | None:
+def _open(path: Path, mode: int) -> int | None:
     """Open or create a partial file; return None if something else has this name. Raises: OSError."""
     try:
-        handle = os.open(path, FLAGS, 0o666)
+        handle = os.open(path, FLAGS, mode)
     except OSError as error:
         if error.errno in {errno.ELOOP, errno.EISDIR, errno.ENXIO, errno.EACCES} and os.path.lexists(path):
             return None

@@ -165,7 +165,7 @@ class ResumableUpload:
         header = pb.PutChunksHeader(
             session_token=self._session.token, upload_id=self._status.upload_id, first=first, count=count
         )
-        pieces = Pieces(self._source, start, end, self._count_moved, chunk_bytes)
+        pieces = Pieces(self._source, start, end, self._count_moved, chunk_bytes, limit=self._sender.calls.limit)
         head = pb.PutChunksRequest(header=header).SerializeToString()
         self._sender.send(self._session.gateway.put_chunks, head, pieces)
         if pieces.fault:
@@ -178,7 +178,8 @@ class ResumableUpload:
             session_token=self._session.token,
             upload_id=self._status.upload_id,
             checksum=self._source.checksum,
-            # If the upload was resumed, this may differ from the version that BeginUpload was given.
+            # If the upload was resumed, these may differ from what BeginUpload was given.
+            attributes=metadata.attributes,
             expected_version=metadata.expected_version if metadata.HasField("expected_version") else None,
         )
         future = self._uploads.FinishUpload.future(request, timeout=FINISH_TIMEOUT_S)

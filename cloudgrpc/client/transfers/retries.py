@@ -6,6 +6,7 @@ import threading
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Protocol, TypeVar
 
+from cloudgrpc.client.transfers.rate_limit import RateLimit
 from cloudgrpc.errors import CallTooSlow, CloudError, PeerSilent, Unavailable
 
 if TYPE_CHECKING:
@@ -33,10 +34,11 @@ class Stopped(Exception):
 class Calls:
     """The running calls of all transfers. Safe to use from several threads."""
 
-    def __init__(self) -> None:
+    def __init__(self, limit_bytes_s: int | None = None) -> None:
         self._live: set[Live] = set()
         self._lock = threading.Lock()
         self._is_stopped = threading.Event()
+        self.limit = RateLimit(limit_bytes_s, self._is_stopped.wait) if limit_bytes_s else None
 
     def stop(self) -> None:
         """Cancel all running calls and allow no new ones. Each transfer raises in its own thread."""

@@ -2,16 +2,24 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
+from cloudgrpc.client.transfers.attributes import (
+    drive_attributes,
+    restore,
+    update_in_drive,
+)
 from cloudgrpc.client.transfers.folder_download import RemoteEntry, RemoteTree, TreeDownload
 from cloudgrpc.client.transfers.folder_upload import TreeUpload
-from cloudgrpc.client.transfers.local_files import has_content
 from cloudgrpc.client.transfers.local_tree import LocalFolder, LocalTree
-from cloudgrpc.core.files.sync import Act, Item, Kind, compare, doubtful
+from cloudgrpc.client.transfers.parallel import HOPELESS
+from cloudgrpc.client.transfers.reuse import Reuse
+from cloudgrpc.core.files.attributes import Attributes
+from cloudgrpc.core.files.sync import Act, Item, Kind, Step, compare, doubtful, maybe_renamed, reusing
 from cloudgrpc.errors import CloudError
-from cloudgrpc.pb import cloud_storage_pb2 as pb
+from cloudgrpc.network.rpc import SMALL_FILE_BYTES
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -21,7 +29,7 @@ if TYPE_CHECKING:
     from cloudgrpc.client.transfers.parallel import Outcome
     from cloudgrpc.client.transfers.sync_sides import DriveSide, LocalSide
     from cloudgrpc.client.transfers.transfer import Transfers
-    from cloudgrpc.core.files.sync import Comparison, Key
+    from cloudgrpc.core.files.sync import Comparison
 
 
 class Up:
@@ -34,6 +42,28 @@ class Up:
         self.target = self.drive = drive
         self._session = session
         self._transfers = transfers
+
+    def apply(self, steps: Sequence[Step], meter: Meter) -> tuple[Outcome, Counter[Act]]:
+        """Run all steps but deletions. Return the outcome, and how many files were copied, moved and updated."""
+        made = self.bring(_items_of(steps, Act.MAKE), meter)
+        reuse, reused = Reuse(self._session, self._transfers, self.local, self.drive), Counter[Act]()
+        for act in (Act.COPY, Act.MOVE, Act.UPDATE):
+            if any(isinstance(failure, HOPELESS) for failure in made.failures):
+                return made, reused
+            done = reuse.run([step for step in steps if step.act is act])
+            reused[act] = done.files
+            made.failures += done.failures
+        files = [*_items_of(steps, Act.SEND), *reuse.to_send]
+        sent = self.bring([item for item in files if self.local.files[item.key].folder.folder_id is not None], meter)
+        sent.folders, sent.failures = made.folders, made.failures + sent.failures
+        return sent, reused
+
+    def update_folders(self) -> None:
+        """Give the folders that existed before their local times and modes. Raises: what the gateway refuses."""
+        for key, folder in self.local.folders.items():
+            there = self.drive.places.get(key)
+            if there and there.folder and there.entry_id and there.permission != "read":
+                update_in_drive(self._session, there.folder, folder.attributes)
 
     def bring(self, items: Sequence[Item], meter: Meter) -> Outcome:
         """Upload these items, and create their folders."""
@@ -49,7 +79,12 @@ class Up:
                 tree.folders.append(self.local.folders[item.key])
             else:
                 tree.files.append(self.local.files[item.key])
-        return TreeUpload(self._session, self._transfers, meter, self._transfers.unfinished()).run(tree)
+        upload = TreeUpload(self._session, self._transfers, meter, self._transfers.unfinished() if tree.files else None)
+        try:
+            return upload.run(tree)
+        finally:
+            for file, checksum in upload.checksums.copy().items():
+                self.local.remember(file, checksum)
 
     def _set_target(self, top: LocalFolder) -> None:
         """Give the top folder the name and path of its target in the drive, which may differ from those here."""
@@ -68,28 +103,64 @@ class Down:
         self.target = self.local = local
         self._transfers = transfers
 
+    def apply(self, steps: Sequence[Step], meter: Meter) -> tuple[Outcome, Counter[Act]]:
+        """Run all steps but deletions. Return the outcome, and how many files were updated."""
+        updated = _items_of(steps, Act.UPDATE)
+        for item in updated:
+            restore(self.local.files[item.key].path, item.attributes)
+        return self.bring(_items_of(steps, Act.MAKE, Act.SEND), meter), Counter({Act.UPDATE: len(updated)})
+
+    def update_folders(self) -> None:
+        """Give the folders that existed before their times and modes from the drive.
+
+        The top folder keeps its mode, because it may be a home folder or /tmp.
+        """
+        for key, folder in self.local.folders.items():
+            if (there := self.drive.places.get(key)) and there.is_folder:
+                attributes = drive_attributes(there.folder)
+                restore(folder.path, attributes if key else Attributes(attributes.modified_ns))
+
     def bring(self, items: Sequence[Item], meter: Meter) -> Outcome:
         """Download these items, and create their folders."""
         tree = RemoteTree(top=self.local.path)
         for item in items:
-            entry = RemoteEntry(self.drive.places[item.key], self.local.path_of(item.names))
+            entry = RemoteEntry(self.drive.places[item.key], self.local.path_of(item.names), len(item.names) - 1)
             (tree.folders if item.kind is Kind.FOLDER else tree.files).append(entry)
-        return TreeDownload(self._transfers, meter, is_keeping_times=True).run(tree)
+        download = TreeDownload(self._transfers, meter, is_keeping_times=True)
+        try:
+            return download.run(tree)
+        finally:
+            for stamp, checksum in download.checksums.copy().items():
+                self.local.digests.put(stamp, checksum)
 
 
 def compared(way: Up | Down, meter: Meter, doubts: Sequence[Item], *, is_deleting: bool) -> Comparison:
     """Return the steps that the sync needs.
 
-    `way`: the direction. `doubts`: the files whose contents must be compared.
+    `way`: the direction. `doubts`: the files to read, as the function `doubts` returns them.
     `is_deleting`: delete what only the target has.
     """
-    differing = {item.key for item in doubts if not _is_same(way, item.key, meter)}
-    return compare(way.source.items, way.target.items, differing, is_deleting=is_deleting)
+    checksums = {item.key: way.local.known_checksum(item.key) for item in _compared_by_digest(way)}
+    for item in doubts:
+        checksums[item.key] = way.local.read_checksum(item.key, meter.moved)
+        meter.file_done()
+    in_drive = {item.key: item.checksum for item in way.drive.items}
+    differing = {key for key, checksum in checksums.items() if not checksum or checksum != in_drive.get(key)}
+    found = compare(way.source.items, way.target.items, differing, is_deleting=is_deleting)
+    if isinstance(way, Up):
+        found.steps = reusing(
+            found.steps + [Step(Act.LEAVE, item) for item in way.local.twins],
+            way.drive.items,
+            {key: checksum for key, checksum in checksums.items() if key not in in_drive},
+            least_copy_bytes=SMALL_FILE_BYTES,  # a batch of small files is faster than a call for each
+            may_move=not way.local.failures,  # a file in a folder that cannot be read only seems to be gone
+        )
+    return found
 
 
 def doubts(way: Up | Down, *, is_trusting_times: bool) -> list[Item]:
-    """Return the files whose contents must be compared: their sizes are equal, and their times prove nothing."""
-    return list(doubtful(way.source.items, way.target.items, is_trusting_times=is_trusting_times))
+    """Return the local files that must be read. `is_trusting_times`: use the digests that earlier syncs have kept."""
+    return [item for item in _compared_by_digest(way) if not (is_trusting_times and way.local.known_checksum(item.key))]
 
 
 @dataclass
@@ -113,8 +184,10 @@ def delete(way: Up | Down, comparison: Comparison, act: Act) -> Deletions:
     return deletions
 
 
-def _is_same(way: Up | Down, key: Key, meter: Meter) -> bool:
-    file = way.drive.places[key].file or pb.FileEntry()
-    is_same = has_content(way.local.files[key].path, file.file_size, file.checksum, meter.moved)
-    meter.file_done()
-    return is_same
+def _compared_by_digest(way: Up | Down) -> list[Item]:
+    renamed = maybe_renamed(way.local.items, way.drive.items) if isinstance(way, Up) else []
+    return [*doubtful(way.source.items, way.target.items), *renamed]
+
+
+def _items_of(steps: Sequence[Step], *acts: Act) -> list[Item]:
+    return [step.item for step in steps if step.act in acts]

@@ -3,22 +3,27 @@
 from __future__ import annotations
 
 from bisect import bisect_left
+from contextlib import suppress
 from itertools import takewhile
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.session import TREE_TIMEOUT_S
+from cloudgrpc.client.transfers.attributes import (
+    OUTSIDE,
+)
+from cloudgrpc.client.transfers.digest_cache import DigestCache, stamp_of
+from cloudgrpc.client.transfers.excludes import NOTHING, Excludes
 from cloudgrpc.client.transfers.folder_download import RemoteTree
 from cloudgrpc.client.transfers.folder_download import walk as walk_drive
-from cloudgrpc.client.transfers.local_files import local_fault
-from cloudgrpc.client.transfers.local_tree import LocalFolder, LocalTree, walk
+from cloudgrpc.client.transfers.local_files import checksum_of, local_fault
+from cloudgrpc.client.transfers.local_tree import LocalFolder, LocalTree, left_out_words, walk
 from cloudgrpc.core.files.sync import Item, Kind, key_of
-from cloudgrpc.core.units import unix_ms
 from cloudgrpc.errors import LocalFile, Missing, UsageWrong
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterator
 
     from cloudgrpc.client.places import Places, RemotePlace
     from cloudgrpc.client.transfers.local_tree import LocalEntry
@@ -29,14 +34,17 @@ if TYPE_CHECKING:
 class LocalSide:
     """A local folder, which need not exist yet."""
 
-    def __init__(self, path: Path) -> None:
+    def __init__(self, path: Path, excludes: Excludes = NOTHING, *, with_links: bool = False) -> None:
         """List everything below the folder. Raises: UsageWrong if `path` is something else than a folder."""
         self.path = path
         self.folders: dict[Key, LocalFolder] = {}
         self.files: dict[Key, LocalEntry] = {}
+        self.digests = DigestCache(path)
+        self.twins: list[Item] = []  # left out, and not among `items`, because another item has the same key
+        self._with_links = with_links
         self._tree = LocalTree()
         if path.is_dir():
-            walk(LocalFolder(path, "", None, ""), self._tree)
+            walk(LocalFolder(path, "", None, ""), self._tree, excludes, with_links=with_links)
         elif path.exists() or path.is_symlink():
             raise UsageWrong(reason=f"{path} is not a folder; sync takes two folders")
         self.items = list(self._items())  # each folder before its contents; empty if the folder does not exist
@@ -50,6 +58,32 @@ class LocalSide:
     def shown(self, item: Item) -> str:
         """Return an item's path for messages."""
         return str(self.path.joinpath(*item.names))
+
+    def left_out_words(self, item: Item) -> str:
+        """Return a message that says why an item is not transferred."""
+        path = self.path.joinpath(*item.names)
+        if fault := self._tree.misnamed.get(path):
+            return f"{path} was skipped, because its name {fault}"
+        return left_out_words(path, with_links=self._with_links)
+
+    def known_checksum(self, key: Key) -> str:
+        """Return a file's digest if it has not changed since an earlier sync, otherwise ""."""
+        return self.digests.get(self.files[key].stamp)
+
+    def read_checksum(self, key: Key, on_read: Callable[[int], None]) -> str:
+        """Read a file and return its digest, or "" if that fails. Its transfer will then report why."""
+        try:
+            checksum = checksum_of(self.files[key].path, on_read)
+        except LocalFile:
+            return ""
+        self.remember(self.files[key], checksum)
+        return checksum
+
+    def remember(self, file: LocalEntry, checksum: str) -> None:
+        """Keep the digest of a file for the next sync, unless the file has changed since it was listed."""
+        with suppress(OSError):
+            if stamp_of(file.path.lstat()) == file.stamp:
+                self.digests.put(file.stamp, checksum)
 
     def path_of(self, names: tuple[str, ...]) -> Path:
         """Return the path of an item, whether it exists or not. A name that exists keeps its local spelling."""
@@ -88,11 +122,17 @@ class LocalSide:
             self.folders[item.key] = folder
             yield item
         for file in self._tree.files:
-            item = Item(self._names(file.path), Kind.FILE, file.size, file.modified_ns // 1_000_000)
+            item = Item(self._names(file.path), Kind.FILE, file.size, file.attributes)
             self.files[item.key] = file
             yield item
         for path in self._tree.left_out:
             yield Item(self._names(path), Kind.OTHER)
+        for paths, kind in ((self._tree.misnamed, Kind.OTHER), (self._tree.excluded, Kind.EXCLUDED)):
+            for item in (Item(self._names(path), kind) for path in paths):
+                if item.key not in self.files and item.key not in self.folders:
+                    yield item
+                elif kind is Kind.OTHER:
+                    self.twins.append(item)
 
     def _names(self, path: Path) -> tuple[str, ...]:
         return path.relative_to(self.path).parts
@@ -101,7 +141,7 @@ class LocalSide:
 class DriveSide:
     """A folder of the drive or of a share, which need not exist yet."""
 
-    def __init__(self, places: Places, word: str, *, is_target: bool) -> None:
+    def __init__(self, places: Places, word: str, excludes: Excludes = NOTHING, *, is_target: bool) -> None:
         """List everything below the folder that `word` names.
 
         `is_target`: the folder may be missing if its parent exists.
@@ -109,6 +149,7 @@ class DriveSide:
         """
         self.parent: RemotePlace | None = None  # set only if the folder must still be created
         self.places: dict[Key, RemotePlace] = {}
+        self._is_target = is_target
         self._session = places.session
         self._tree = RemoteTree()
         try:
@@ -120,7 +161,7 @@ class DriveSide:
             self.path = f"{self.parent.path.rstrip('/')}/{self.name}"
         else:
             self.path, self.name = top.path, top.name
-            walk_drive(places, top, Path(), self._tree)
+            walk_drive(places, top, Path(), self._tree, excludes)
         self.items = list(self._items())  # each folder before its contents; empty if the folder does not exist
 
     @property
@@ -131,6 +172,10 @@ class DriveSide:
     def shown(self, item: Item) -> str:
         """Return an item's path for messages."""
         return "/".join([self.path.rstrip("/"), *item.names])
+
+    def left_out_words(self, item: Item) -> str:
+        """Return a message that says why an item is not transferred."""
+        return f"{self.shown(item)} {OUTSIDE}"
 
     def delete(self, item: Item) -> None:
         """Move an item with all that it contains to the trash. A file must still have the version that was listed.
@@ -150,16 +195,12 @@ class DriveSide:
             yield self._remember(Item(folder.path.parts, Kind.FOLDER), folder.place)
         for entry in self._tree.files:
             file = entry.place.file or pb.FileEntry()
-            item = Item(entry.path.parts, Kind.FILE, file.file_size, _milliseconds(file.modified_at))
+            kind = Kind.OTHER if entry.leads_out and not self._is_target else Kind.FILE
+            item = Item(entry.path.parts, kind, file.file_size, entry.attributes, file.checksum)
             yield self._remember(item, entry.place)
+        for entry in self._tree.excluded:
+            yield Item(entry.path.parts, Kind.EXCLUDED)
 
     def _remember(self, item: Item, place: RemotePlace) -> Item:
         self.places[item.key] = place
         return item
-
-
-def _milliseconds(modified_at: str) -> int | None:
-    try:
-        return unix_ms(modified_at)
-    except ValueError:
-        return None

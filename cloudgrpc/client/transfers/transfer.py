@@ -5,15 +5,13 @@ The modules `sending`, `batches` and `resumable_upload` send files. The module `
 
 from __future__ import annotations
 
-import uuid
 from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.progress import Unwatched
 from cloudgrpc.client.transfers.batches import Batch, Parcel, pack
 from cloudgrpc.client.transfers.file_download import FileDownload, Reader, copy_out
-from cloudgrpc.client.transfers.file_source import Pieces, source_of
-from cloudgrpc.client.transfers.local_files import check_local_name, fingerprint, mime_type
+from cloudgrpc.client.transfers.file_source import LONG_BYTES, Pieces, source_of
 from cloudgrpc.client.transfers.resumable_upload import ResumableUpload
 from cloudgrpc.client.transfers.retries import AWAY, Calls
 from cloudgrpc.client.transfers.sending import Sender, Uploaded
@@ -29,10 +27,9 @@ if TYPE_CHECKING:
     from cloudgrpc.client.progress import Meter
     from cloudgrpc.client.session import Session
     from cloudgrpc.client.transfers.file_download import Downloaded, Extent
-    from cloudgrpc.client.transfers.file_source import Source
+    from cloudgrpc.client.transfers.file_source import OnGrown, Source
     from cloudgrpc.client.transfers.resumable_upload import UploadProgress
 
-LONG_BYTES = 8 << 20  # larger uploads can be resumed; smaller ones are quickly sent again
 PAGE = 100
 UNWATCHED = Unwatched()
 
@@ -45,10 +42,18 @@ class Transfers:
     `cancel` ends all transfers that were started with the same object.
     """
 
-    def __init__(self, session: Session) -> None:
+    def __init__(self, session: Session, *, limit_bytes_s: int | None = None, on_grown: OnGrown | None = None) -> None:
+        """Prepare transfers; this sends nothing yet.
+
+        `limit_bytes_s`: the highest speed of all transfers together.
+        `on_grown`: if given, a file that only grows during its upload, such as a log, is stored as it was when it was
+        opened, and this function gets its path and that size. Otherwise such a file raises FileChanged.
+        """
         rpc.tune_allocator()
         self._session = session
-        self._calls = Calls()
+        self._calls = Calls(limit_bytes_s)
+        self.limit_bytes_s = limit_bytes_s
+        self._on_grown = on_grown
         self._sender = Sender(session, self._calls)
         self._uploads: set[ResumableUpload] = set()  # running or interrupted
         self._downloads: set[FileDownload] = set()
@@ -73,19 +78,28 @@ class Transfers:
         `expected_version`: the version that the file in the drive must have; 0 if there must be none, None for any.
         Raises: LocalFile, FileChanged, UploadDiffers, VersionMoved, and whatever else the gateway refuses.
         """
-        with source_of(path) as source:
-            metadata = pb.FileMetadata(
-                session_token=self._session.token,
-                filename=check_local_name(path, path.name),
-                file_size=source.size,
-                mime_type=mime_type(path.name),
-                parent_folder_id=folder_id,
-                request_id=uuid.uuid4().hex,
-                expected_version=expected_version,
+        with source_of(path, self._on_grown) as source:
+            return self.upload_source(
+                source, folder_id, meter, unfinished=unfinished, expected_version=expected_version
             )
-            if source.size > LONG_BYTES:
-                return self._upload_resumable(source, metadata, meter, unfinished or {})
-            return self._calls.persistently(lambda: self._upload(source, metadata, meter), AWAY)
+
+    def upload_source(
+        self,
+        source: Source,
+        folder_id: str = "",
+        meter: Meter = UNWATCHED,
+        *,
+        unfinished: Unfinished | None = None,
+        expected_version: int | None = None,
+    ) -> Uploaded:
+        """Upload what `file_source.source_of` or `file_source.spooled` has opened. See `upload_file`."""
+        metadata = source.metadata(folder_id)
+        metadata.session_token = self._session.token
+        if expected_version is not None:
+            metadata.expected_version = expected_version
+        if source.size > LONG_BYTES:
+            return self._upload_resumable(source, metadata, meter, unfinished or {})
+        return self._calls.persistently(lambda: self._upload(source, metadata, meter), AWAY)
 
     def upload_together(
         self, files: Sequence[tuple[Path, str]], meter: Meter = UNWATCHED
@@ -167,14 +181,14 @@ class Transfers:
 
     def _pack(self, path: Path, folder_id: str) -> Parcel | CloudError | None:
         try:
-            return pack(path, folder_id) if self._takes_batches else None
+            return pack(path, folder_id, self._on_grown) if self._takes_batches else None
         except CloudError as error:
             return error
 
     def _upload_resumable(
         self, source: Source, metadata: pb.FileMetadata, meter: Meter, unfinished: Unfinished
     ) -> Uploaded:
-        key = fingerprint(source.path, source.state, metadata.parent_folder_id, metadata.filename)
+        key = source.fingerprint(metadata.parent_folder_id)
         request = pb.BeginUploadRequest(metadata=metadata, fingerprint=key)
         upload = ResumableUpload(self._sender, source, request, meter, unfinished.get(key))
         self._uploads.add(upload)
@@ -183,9 +197,9 @@ class Transfers:
         return uploaded
 
     def _upload(self, source: Source, metadata: pb.FileMetadata, meter: Meter) -> Uploaded:
-        pieces = Pieces(source, 0, source.size, meter.moved)
+        pieces = Pieces(source, 0, source.size, meter.moved, limit=self._calls.limit)
         head = pb.UploadFileRequest(metadata=metadata).SerializeToString()
-        if source.size <= rpc.SMALL_FILE_BYTES:
+        if source.size <= rpc.SMALL_FILE_BYTES and not self._calls.limit:
             reply = self._sender.send_small(head, pieces)
         else:
             reply = self._sender.send(self._session.gateway.upload, head, pieces)
@@ -211,4 +225,4 @@ def unfinished_uploads(session: Session) -> Iterator[pb.UploadStatus]:
 def standing_upload(path: Path, folder_id: str, unfinished: Unfinished) -> pb.UploadStatus | None:
     """Return the unfinished upload of this file into this folder, or None. Raises: LocalFile."""
     with source_of(path) as source:
-        return unfinished.get(fingerprint(path, source.state, folder_id, path.name))
+        return unfinished.get(source.fingerprint(folder_id))

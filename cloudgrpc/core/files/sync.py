@@ -2,31 +2,38 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from dataclasses import dataclass, field
 from enum import StrEnum
+from functools import cached_property
 from typing import TYPE_CHECKING
 
+from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, Attributes
 from cloudgrpc.core.files.paths import name_key
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
+    from collections.abc import Iterable, Iterator, Mapping
 
     Key = tuple[str, ...]
 
 
 class Kind(StrEnum):
-    FILE = "file"
+    FILE = "file"  # also a link that stays within the synced folder
     FOLDER = "folder"
-    OTHER = "other"  # such as a link; it is neither transferred nor replaced
+    OTHER = "other"  # such as a link that leads out; it is neither transferred nor replaced
+    EXCLUDED = "excluded"  # like OTHER, but on request, so it is not reported
 
 
 class Act(StrEnum):
     CLEAR = "clear"  # delete an item of the target, because the source has another kind of item with that name
     MAKE = "make"  # create a folder
+    COPY = "copy"  # copy a file within the target, which has its content under another name
+    MOVE = "move"  # move a file within the target, instead of deleting it and transferring its content again
     SEND = "send"  # transfer a file
+    UPDATE = "update"  # set the time and mode of a file whose content is equal
     DELETE = "delete"  # delete an item of the target that the source does not have
     CLASH = "clash"  # do nothing: the target has another kind of item there, such as a folder instead of a file
-    LEAVE = "leave"  # do nothing: the source's item is neither a file nor a folder
+    LEAVE = "leave"  # do nothing: the source's item cannot be transferred
 
 
 @dataclass(frozen=True)
@@ -36,9 +43,10 @@ class Item:
     names: tuple[str, ...]  # the path below the synced folder; empty for that folder itself
     kind: Kind
     size: int = 0
-    modified_ms: int | None = None
+    attributes: Attributes = NO_ATTRIBUTES
+    checksum: str = ""  # known only in the drive
 
-    @property
+    @cached_property
     def key(self) -> Key:
         return key_of(self.names)
 
@@ -47,6 +55,7 @@ class Item:
 class Step:
     act: Act
     item: Item  # from the target for CLEAR, DELETE and CLASH, otherwise from the source
+    origin: Item | None = None  # for COPY and MOVE: the file of the target that has the content
 
 
 @dataclass
@@ -66,18 +75,15 @@ def key_of(names: Iterable[str]) -> Key:
     return tuple(map(name_key, names))
 
 
-def doubtful(source: Iterable[Item], target: Iterable[Item], *, is_trusting_times: bool) -> Iterator[Item]:
-    """Yield the files of the source that may equal those of the target, so that their contents must be compared.
+def doubtful(source: Iterable[Item], target: Iterable[Item]) -> Iterator[Item]:
+    """Yield the files of the source that may equal those of the target, so that their digests must be compared.
 
-    These are the files with the same size on both sides. With `is_trusting_times`, files that also have the same
-    modification time count as equal and are left out.
+    These are the files with the same size on both sides. Equal times prove nothing, because files can swap names.
     """
     there = {item.key: item for item in target}
     for item in source:
         other = there.get(item.key)
-        if other is None or not _has_same_size(item, other):
-            continue
-        if not (is_trusting_times and item.modified_ms is not None and item.modified_ms == other.modified_ms):
+        if other is not None and _may_be_equal(item, other) and not item.attributes.link_target:
             yield item
 
 
@@ -86,11 +92,11 @@ def compare(source: Iterable[Item], target: Iterable[Item], differing: set[Key],
 
     In both lists a folder must come before its contents. `differing` has the keys of those files from `doubtful` whose
     contents differ. `is_deleting` allows steps that delete items of the target. One step deletes a folder with its
-    contents. A folder that contains a link or another special item is never deleted.
+    contents. A folder that contains an item of the kinds OTHER or EXCLUDED is never deleted.
     """
     wanted = {item.key: item for item in source}
     there = {item.key: item for item in target}
-    others = [key for key, item in there.items() if item.kind is Kind.OTHER]
+    others = [key for key, item in there.items() if item.kind in {Kind.OTHER, Kind.EXCLUDED}]
     deletable = there.keys() - {key[:end] for key in others for end in range(len(key) + 1)} if is_deleting else set()
     found = Comparison()
     decided: set[Key] = set()  # folders whose contents need no steps of their own
@@ -104,25 +110,89 @@ def compare(source: Iterable[Item], target: Iterable[Item], differing: set[Key],
         if key in deletable:
             found.steps.append(Step(Act.DELETE, item))
             decided.add(key)
-        else:
+        elif item.kind is not Kind.EXCLUDED:
             found.extra += 1
-    order = list(Act)
-    found.steps.sort(key=lambda step: order.index(step.act))
+    found.steps = _in_order(found.steps)
     return found
+
+
+def maybe_renamed(source: Iterable[Item], target: Iterable[Item]) -> list[Item]:
+    """Return the new files of the source whose content the target may have under another name."""
+    there = {item.key: item for item in target}
+    sizes = {item.size for item in there.values() if _has_bytes(item)}
+    return [item for item in source if item.key not in there and _has_bytes(item) and item.size in sizes]
+
+
+def reusing(
+    steps: list[Step], target: Iterable[Item], checksums: Mapping[Key, str], *, least_copy_bytes: int, may_move: bool
+) -> list[Step]:
+    """Replace transfers by moves and copies within the target. Only a file that the steps would delete is moved.
+
+    `checksums`: the digests of the files from `maybe_renamed`. Files below `least_copy_bytes` are not copied.
+    """
+    cleared = {step.item.key for step in steps if step.act is Act.CLEAR}
+    deleted = {step.item.key for step in steps if step.act is Act.DELETE and may_move}
+    files = [item for item in target if _has_bytes(item) and item.checksum and not _is_within(item.key, cleared)]
+    new = [step.item for step in steps if step.act is Act.SEND and step.item.key in checksums]
+    moves = _pair(new, [item for item in files if _is_within(item.key, deleted)], checksums)
+    moved = {item.key for item in moves.values()}
+    by_content = {item.checksum: item for item in files}
+    result = []
+    for step in steps:
+        origin = by_content.get(checksums.get(step.item.key, "")) if step.act is Act.SEND else None
+        if origin and step.item.key in moves:
+            result.append(Step(Act.MOVE, step.item, moves[step.item.key]))
+        elif origin and step.item.size >= least_copy_bytes:
+            result.append(Step(Act.COPY, step.item, origin))
+        elif step.item.key not in moved:
+            result.append(step)
+    return _in_order(result)
+
+
+def _pair(new: list[Item], old: list[Item], checksums: Mapping[Key, str]) -> dict[Key, Item]:
+    """Give each new file an old one with its content. Equal names pair first, so that each file keeps its history."""
+    pairs: dict[Key, Item] = {}
+    for name in (slice(-1, None), slice(0)):  # the last name of the path, then none
+        taken = {item.key for item in pairs.values()}
+        free: dict[tuple[str, Key], list[Item]] = defaultdict(list)
+        for item in reversed(old):
+            if item.key not in taken:
+                free[item.checksum, item.key[name]].append(item)
+        for item in new:
+            if item.key not in pairs and (fitting := free[checksums[item.key], item.key[name]]):
+                pairs[item.key] = fitting.pop()
+    return pairs
+
+
+def _in_order(steps: Iterable[Step]) -> list[Step]:
+    order = list(Act)
+    return sorted(steps, key=lambda step: order.index(step.act))
+
+
+def _is_within(key: Key, tops: set[Key]) -> bool:
+    return any(key[:end] in tops for end in range(len(key) + 1))
+
+
+def _has_bytes(item: Item) -> bool:
+    return item.kind is Kind.FILE and item.size > 0 and not item.attributes.link_target
 
 
 def _match(item: Item, other: Item | None, is_differing: bool, is_deletable: bool, found: Comparison) -> bool:
     """Add the steps for one item of the source. Return False if the item and its contents cannot be transferred."""
+    if item.kind is Kind.EXCLUDED:
+        return False
     if item.kind is Kind.OTHER:
         found.steps.append(Step(Act.LEAVE, item))
         return False
     if other is None:
         found.steps.append(_transfer(item))
     elif other.kind is item.kind:
-        is_same = item.kind is Kind.FILE and _has_same_size(item, other) and not is_differing
+        is_same = _may_be_equal(item, other) and not is_differing
         found.same += is_same
         if item.kind is Kind.FILE and not is_same:
             found.steps.append(_transfer(item))
+        elif is_same and item.attributes.over(other.attributes) != other.attributes:
+            found.steps.append(Step(Act.UPDATE, item))
     elif is_deletable:
         found.steps += [Step(Act.CLEAR, other), _transfer(item)]
     else:
@@ -146,6 +216,7 @@ def _transfer(item: Item) -> Step:
     return Step(Act.MAKE if item.kind is Kind.FOLDER else Act.SEND, item)
 
 
-def _has_same_size(item: Item, other: Item) -> bool:
-    """Return whether both are files of the same size."""
-    return item.kind is other.kind is Kind.FILE and item.size == other.size
+def _may_be_equal(item: Item, other: Item) -> bool:
+    """Return whether both are files of the same size, or links with the same target."""
+    is_same_link = item.attributes.link_target == other.attributes.link_target
+    return item.kind is other.kind is Kind.FILE and item.size == other.size and is_same_link

@@ -2,34 +2,65 @@
 
 from __future__ import annotations
 
+import argparse
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.transfers.ranges import read_range
+from cloudgrpc.client.transfers.rate_limit import LEAST_BYTES_S
 from cloudgrpc.console.completion_hints import LOCAL, LOCAL_TO_REMOTE, REMOTE, REMOTE_TO_LOCAL, SIDE
 from cloudgrpc.console.parser import Command, Parser, version_number, version_or_none
+from cloudgrpc.console.sizes import size
 from cloudgrpc.console.subcommands import Actions, run_action
 from cloudgrpc.shell.commands.change import add_if_version
 
 if TYPE_CHECKING:
-    import argparse
     from collections.abc import Callable
 
     from cloudgrpc.client.places import Places
     from cloudgrpc.client.session import Session
+    from cloudgrpc.shell.transfers.options import CommonOptions
     from cloudgrpc.shell.transfers.unfinished import Unfinished
+
+
+def _rate(word: str) -> int:
+    bytes_s = size(word.removesuffix("/s"))
+    if 0 < bytes_s < LEAST_BYTES_S:
+        raise argparse.ArgumentTypeError(f"{word} is less than 1k a second; write it as 500k or 2M")
+    return bytes_s
+
+
+def _with_common_options(parser: Parser) -> Parser:
+    parser.add_argument(
+        "--exclude",
+        metavar="PATTERN",
+        action="append",
+        help="leave out what matches, as in .gitignore: '*.tmp', build/; may be repeated",
+    )
+    LOCAL.on(
+        parser.add_argument("--exclude-from", metavar="FILE", action="append", help="read such patterns, one a line")
+    )
+    parser.add_argument("--limit-rate", metavar="SIZE", type=_rate, help="at most this much a second, such as 500k")
+    return parser
+
+
+def _common_options(args: argparse.Namespace) -> CommonOptions:
+    from cloudgrpc.shell.transfers.options import CommonOptions
+
+    return CommonOptions(args.limit_rate, args.exclude or (), args.exclude_from or ())
 
 
 def _upload_parser() -> Parser:
     parser = Parser(
         "upload",
         """
-        Upload files and folders to your drive. If a file of that name exists, the upload
-        becomes its newest version. Links inside a folder are skipped.
+        Upload files and folders to your drive, with their times and modes. If a file of that
+        name has another content, the upload becomes its newest version. In a folder,
+        relative links that stay within it are kept, and what its file .cloudgrpcignore names
+        is left out.
 
-        With exactly two arguments and without --to, the second one is the FOLDER in the
-        drive if nothing on this computer has that name, or if it starts with / and is a
-        folder in your drive. Otherwise every argument is a PATH. FOLDER may also be a
-        file, which then gets PATH as its newest version.
+        Without --to, the last of several arguments is the FOLDER in the drive, unless it
+        can be uploaded itself. If it could be either, a terminal asks, and a script should
+        use --to. FOLDER may also be a file, which then gets PATH as its newest version.
 
         An interrupted upload is kept for some days. Use --resume to continue it.
         """,
@@ -37,21 +68,24 @@ def _upload_parser() -> Parser:
         upload cat.jpg                     to the current folder of your drive
         upload cat.jpg /photos
         upload a.pdf b.pdf c.pdf --to /papers
+        upload *.pdf /papers
         upload -r ~/photos /backup         creates /backup/photos with its contents
         upload --resume film.mkv           sends only what is missing
         upload -r --resume ~/photos /backup
         """,
     )
-    LOCAL_TO_REMOTE.on(parser.add_argument("paths", metavar="PATH", nargs="+", help="on this computer"))
+    LOCAL_TO_REMOTE.on(
+        parser.add_argument("paths", metavar="PATH", nargs="+", help="on this computer; - for standard input")
+    )
     REMOTE.on(parser.add_argument("--to", metavar="FOLDER", help="existing folder in your drive"))
     parser.add_argument("-r", "--recursive", action="store_true", help="upload folders with their contents")
-    parser.add_argument(
-        "--resume", action="store_true", help="resume interrupted uploads, and skip files that are already in the drive"
-    )
+    parser.add_argument("--resume", action="store_true", help="resume interrupted uploads")
+    parser.add_argument("--force", action="store_true", help="send files even if the drive has the same content")
+    parser.add_argument("--name", metavar="NAME", help="with -: the name of the file in the drive (default: stdin)")
     add_if_version(
         parser, "upload one file only if N is its newest version; 0: only if it does not exist", version_or_none
     )
-    return parser
+    return _with_common_options(parser)
 
 
 def _download_parser() -> Parser:
@@ -62,6 +96,9 @@ def _download_parser() -> Parser:
         unless -o is given. A file appears, or replaces an existing one, only after its
         checksum was verified. To resume an interrupted download, run the same command
         again.
+
+        If a file with another content exists here, a terminal asks. A script replaces it and
+        says so.
         """,
         """
         download /photos/cat.jpg
@@ -88,7 +125,14 @@ def _download_parser() -> Parser:
         type=read_range,
         help="only the bytes from A to B, counted from 0 and including B; A- for all from A, -N for the last N",
     )
-    return parser
+    existing = parser.add_mutually_exclusive_group()
+    for flag, effect in (
+        ("--replace", "replace existing files without a question"),
+        ("--skip-existing", "leave existing files as they are"),
+        ("--keep-both", "leave existing files, and download under a name such as 'a (2).txt'"),
+    ):
+        existing.add_argument(flag, dest="existing", action="store_const", const=flag, help=effect)
+    return _with_common_options(parser)
 
 
 def _sync_parser() -> Parser:
@@ -97,14 +141,15 @@ def _sync_parser() -> Parser:
         """
         Copy the contents of the folder SOURCE to the folder TARGET. One of them is in
         your drive: put drive: before it (shared:OWNER/NAME needs no prefix). The other is
-        on this computer. Only files with a different size or content are transferred, and
-        links are skipped. Files that exist only in TARGET are kept, unless you add
-        --delete.
+        on this computer. Only files with a different content are transferred. Times, modes
+        and relative links within the folder are kept. Files that exist only in TARGET stay,
+        unless you add --delete, which also moves renamed files in the drive. What the local
+        folder's file .cloudgrpcignore names is neither transferred nor deleted.
 
         In the drive, changed files get a new version and deleted ones go to the trash. On
         this computer, files are replaced and deleted permanently. If something else is in
         the way, such as a file where a folder is needed, it is left alone and sync fails.
-        --delete replaces it, unless it is a link.
+        --delete replaces it, unless it is a special file or a link that leads out.
         """,
         """
         sync ~/photos drive:/photos
@@ -121,16 +166,22 @@ def _sync_parser() -> Parser:
     parser.add_argument("--delete", action="store_true", help="delete what exists only in TARGET")
     parser.add_argument("--dry-run", action="store_true", help="show what would be done, but change nothing")
     parser.add_argument(
-        "--checksum", action="store_true", help="compare the content of files even if size and time are equal"
+        "--checksum", action="store_true", help="read local files even if they have not changed since the last sync"
     )
     parser.add_argument("--yes", action="store_true", help="with --delete: continue even if SOURCE is empty")
     parser.add_argument("--json", action="store_true", help="print the differences and the result as JSON")
-    return parser
+    return _with_common_options(parser)
 
 
 class TransferCommands:
-    def __init__(self, session: Callable[[], Session], places: Callable[[], Places]) -> None:
-        """Both functions look up the signed-in user at each call, and raise SessionEnded if nobody is signed in."""
+    def __init__(
+        self, session: Callable[[], Session], places: Callable[[], Places], is_typed: Callable[[], bool]
+    ) -> None:
+        """`session` and `places` look up the signed-in user at each call, and raise SessionEnded if there is none.
+
+        `is_typed` returns whether the command is a line of the prompt or of a script, not the program's arguments.
+        """
+        self._is_typed = is_typed
         self._session = session
         self._places = places
 
@@ -168,20 +219,21 @@ class TransferCommands:
     def _upload(self, args: argparse.Namespace) -> None:
         from cloudgrpc.shell.transfers.uploading import Uploading, UploadOptions
 
-        options = UploadOptions(args.recursive, args.resume, args.if_version)
-        Uploading(self._session(), self._places(), options).upload(args.paths, args.to)
+        options = UploadOptions(args.recursive, args.resume, args.if_version, args.force, args.name, self._is_typed())
+        Uploading(self._session(), self._places(), options, _common_options(args)).upload(args.paths, args.to)
 
     def _download(self, args: argparse.Namespace) -> None:
         from cloudgrpc.shell.transfers.downloading import Downloading, DownloadOptions
+        from cloudgrpc.shell.transfers.overwriting import Existing
 
-        options = DownloadOptions(args.recursive, args.version, args.range)
-        Downloading(self._session(), self._places(), options).download(args.words, args.output)
+        options = DownloadOptions(args.recursive, args.version, args.range, args.existing and Existing(args.existing))
+        Downloading(self._session(), self._places(), options, _common_options(args)).download(args.words, args.output)
 
     def _sync(self, args: argparse.Namespace) -> None:
         from cloudgrpc.shell.transfers.syncing import Syncing, SyncOptions
 
         options = SyncOptions(args.delete, args.dry_run, args.checksum, args.yes, args.json)
-        Syncing(self._session(), self._places(), options).sync(args.source, args.target)
+        Syncing(self._session(), self._places(), options, _common_options(args)).sync(args.source, args.target)
 
     def _show_uploads(self, args: argparse.Namespace) -> None:
         self._unfinished().show(args.json)

@@ -2,22 +2,42 @@
 
 from __future__ import annotations
 
+import os
 import sys
 import time
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from cloudgrpc.client.transfers.attributes import (
+    OUTSIDE,
+    drive_attributes,
+    is_equal,
+    is_kept_link,
+    restore,
+)
 from cloudgrpc.client.transfers.file_download import Extent
-from cloudgrpc.client.transfers.folder_download import TreeDownload, tree_into
+from cloudgrpc.client.transfers.folder_download import RemoteEntry, RemoteTree, TreeDownload, tree_into
 from cloudgrpc.client.transfers.local_files import destination, local_fault
-from cloudgrpc.client.transfers.partial_file import aside
-from cloudgrpc.client.transfers.transfer import Transfers
+from cloudgrpc.client.transfers.partial_file import aside, place_link
 from cloudgrpc.console import render
 from cloudgrpc.console.progress_bar import metered
-from cloudgrpc.errors import UsageWrong
+from cloudgrpc.console.terminal import can_ask, choose
+from cloudgrpc.core.files.attributes import Attributes
+from cloudgrpc.errors import InvalidField, Missing, UsageWrong
+from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.shell.transfers.interrupted import going_on_words, line_of, resumable
-from cloudgrpc.shell.transfers.outcomes import many_words, missing_words, raise_failures, there_words, travel_words
+from cloudgrpc.shell.transfers.outcomes import (
+    excluded_words,
+    many_words,
+    missing_words,
+    raise_failures,
+    tell,
+    there_words,
+    travel_words,
+)
+from cloudgrpc.shell.transfers.overwriting import Existing, Overwriting
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -25,6 +45,7 @@ if TYPE_CHECKING:
     from cloudgrpc.client.places import Places, RemotePlace
     from cloudgrpc.client.session import Session
     from cloudgrpc.client.transfers.ranges import Range
+    from cloudgrpc.shell.transfers.options import CommonOptions
 
 STDOUT = "-"
 
@@ -34,13 +55,16 @@ class DownloadOptions:
     is_recursive: bool = False
     version: int = 0  # 0: the newest version
     range: Range | None = None
+    existing: Existing | None = None
 
 
 class Downloading:
-    def __init__(self, session: Session, places: Places, options: DownloadOptions) -> None:
+    def __init__(self, session: Session, places: Places, options: DownloadOptions, common: CommonOptions) -> None:
         self._places = places
         self._options = options
-        self._transfers = Transfers(session)
+        self._common = common
+        self._excludes = common.excludes()
+        self._transfers = common.transfers(session)
 
     def download(self, words: Sequence[str], output: str | None) -> None:
         """Download files and folders. After a failure, continue with the other files.
@@ -52,13 +76,16 @@ class Downloading:
         sources, output_path = self._split(words, output)
         found = self._places.expand(sources)
         self._check(found)
-        command = self._command(words, output)
-        target = Path(output_path).expanduser()
+        command = self._command(words, output_path if len(sources) == len(words) > 1 else output)
+        target = Path(output_path)
         if len(found) > 1 or found[0].is_folder:
             if output_path == STDOUT:
                 raise UsageWrong(reason="only one file can be written to stdout")
             with resumable(self._transfers, command, goes_on=True):
                 self._download_many(found, target)
+            return
+        if self._excludes.matches(Path(found[0].name), Path(), is_folder=False):
+            tell(f"{found[0].path} is excluded")
             return
         if output_path.endswith("/") and not target.is_dir():
             raise UsageWrong(reason=f"{output_path} is not a folder on this computer")
@@ -73,7 +100,23 @@ class Downloading:
     def _split(self, words: Sequence[str], output: str | None) -> tuple[Sequence[str], str]:
         if output is not None:
             return words, output
-        return (words[:-1], words[-1]) if len(words) > 1 else (words, ".")
+        return (words[:-1], words[-1]) if len(words) > 1 and not self._is_source(words) else (words, ".")
+
+    def _is_source(self, words: Sequence[str]) -> bool:
+        """Ask what the last word means if it names a file both here and in the drive. In a script it is the output."""
+        word = words[-1]
+        if word in {STDOUT, *words[:-1]} or not can_ask() or not Path(word).is_file():
+            return False
+        try:
+            if self._places.find(word).is_folder:
+                return False
+        except (Missing, InvalidField):
+            return False
+        title = f"{word} exists on this computer and in your drive."
+        choice = choose(title, ["Download it, too", f"Save the download as {word}"])
+        if choice is None:
+            raise KeyboardInterrupt
+        return choice == 0
 
     def _check(self, found: Sequence[RemotePlace]) -> None:
         """Check that the command's options can be used with the found files and folders. Raises: UsageWrong."""
@@ -86,23 +129,53 @@ class Downloading:
             raise UsageWrong(reason="--range and --version work with one file only")
 
     def _download_one(self, place: RemotePlace, target: Path) -> None:
+        version = self._options.version
+        is_known = place.file and place.file.checksum and not version
+        file = place.file if place.file and is_known else self._transfers.reader(place.entry_id, version).info()
+        attributes = drive_attributes(file)
+        if attributes.link_target and not is_kept_link(attributes.link_target, 0):
+            reason = f"{place.path} is a link to {attributes.link_target}; download that, or a folder with both"
+            raise UsageWrong(reason=reason)
+        wanted = destination(target, file.filename)
+        with metered("Comparing", file.file_size) as meter:
+            is_here = is_equal(wanted, file, meter.moved)
+        if is_here:
+            if not self._is_keeping:
+                restore(wanted, attributes)
+            print(f"{render.printable(str(wanted))} already has this content, so nothing was downloaded.")
+            return
+        path = Overwriting(self._options.existing).path_for(wanted, partial(is_equal, file=file))
+        if path and attributes.link_target:
+            place_link(path, attributes)
+            print(render.printable(f"Downloaded {path} (a link to {attributes.link_target})"))
+        elif path:
+            self._receive(place, path, file.file_size)
+
+    @property
+    def _is_keeping(self) -> bool:
+        """Whether local files must stay as they are, also in time and mode."""
+        return self._options.existing in {Existing.SKIP, Existing.KEEP_BOTH}
+
+    def _receive(self, place: RemotePlace, path: Path, size: int) -> None:
         started = time.monotonic()
-        size = place.file.file_size if place.file and not self._options.version else self._size(place)
         with metered(place.name, size) as meter:
-            done = self._transfers.download_file(place.entry_id, target, meter, version=self._options.version)
+            done = self._transfers.download_file(
+                place.entry_id, path, meter, version=self._options.version, is_exact=True
+            )
         took = travel_words(done.size, done.kept_bytes, "here", time.monotonic() - started)
         print(f"Downloaded {render.printable(str(done.path))} ({took})")
 
-    def _size(self, place: RemotePlace) -> int:
-        return self._transfers.reader(place.entry_id, self._options.version).info().file_size
-
     def _download_range(self, place: RemotePlace, target: Path) -> None:
         reader = self._transfers.reader(place.entry_id, self._options.version)
-        extent = self._extent(reader.info().file_size)
-        started = time.monotonic()
+        info = reader.info()
+        extent = self._extent(info.file_size)
         ends = f"{extent.start}-{extent.start + (extent.length or 0) - 1}"
-        path = destination(target, f"{place.name}.{ends}")
+        path = Overwriting(self._options.existing).path_for(destination(target, f"{place.name}.{ends}"))
+        if path is None:
+            return
+        started = time.monotonic()
         with metered(place.name, extent.length or 0) as meter, aside(path) as file:
+            restore(file.fileno(), Attributes(mode=drive_attributes(info).mode))
             self._transfers.copy_out(reader, file, extent, meter)
         took = render.speed_text(extent.length or 0, time.monotonic() - started)
         print(f"Downloaded bytes {ends} of {render.printable(place.path)} to {render.printable(str(path))} ({took})")
@@ -119,22 +192,54 @@ class Downloading:
 
     def _download_many(self, found: Sequence[RemotePlace], target: Path) -> None:
         _make(target)
-        tree = tree_into(self._places, found, target)
+        tree = tree_into(self._places, found, target, self._excludes)
+        equal, differing = self._compare(tree)
+        tree.files = self._decide(tree, differing)
+        skipped = len(differing) - len(tree.files)
+        for entry in () if self._is_keeping else equal:
+            restore(entry.path, entry.attributes)
         started = time.monotonic()
         with metered("Downloading", tree.size, len(tree.files)) as meter:
             outcome = TreeDownload(self._transfers, meter).run(tree)
-        there = there_words(outcome.there, "here")
+        there = there_words(len(equal) + outcome.there, "here") + excluded_words(len(tree.excluded))
+        there += f"; {skipped:,} skipped" if skipped else ""
         result = many_words(outcome, time.monotonic() - started)
         print(f"Downloaded {result} to {render.printable(str(target))}{there}")
         missing = len(tree.files) - outcome.files - outcome.there + len(tree.failures)
         words = f"The download is incomplete: {missing_words(missing)}"
         raise_failures(outcome.failures, words, going_on_words(self._transfers))
 
+    def _compare(self, tree: RemoteTree) -> tuple[list[RemoteEntry], list[RemoteEntry]]:
+        """Return the files that this computer has already, and the others."""
+        blocked = tree.behind_links()
+        existing = [entry for entry in tree.files if entry.path.parent not in blocked and os.path.lexists(entry.path)]
+        equal = {}
+        with metered("Comparing", sum(entry.size for entry in existing), len(existing)) as meter:
+            for entry in existing:
+                if is_equal(entry.path, entry.place.file or pb.FileEntry(), meter.moved):
+                    equal[entry.path] = entry
+                meter.file_done()
+        return list(equal.values()), [entry for entry in tree.files if entry.path not in equal]
+
+    def _decide(self, tree: RemoteTree, files: Sequence[RemoteEntry]) -> list[RemoteEntry]:
+        """Return which of the files to download, and where. All questions come before the first change."""
+        overwriting = Overwriting(self._options.existing, (entry.path for entry in (*tree.folders, *tree.files)))
+        blocked, wanted = tree.behind_links(), []
+        for entry in files:
+            if entry.path.parent in blocked:
+                wanted.append(entry)  # the download refuses its folder, and counts it as missing
+            elif entry.leads_out:
+                tell(f"{entry.place.path} {OUTSIDE}")
+            elif path := overwriting.path_for(entry.path, partial(is_equal, file=entry.place.file or pb.FileEntry())):
+                wanted.append(replace(entry, path=path, is_different=path == entry.path))
+        return wanted
+
     def _command(self, words: Sequence[str], output: str | None) -> str:
         """Return the command line that resumes this download."""
         options = ["-r"] * self._options.is_recursive + (["-o", output] if output is not None else [])
         options += ["--version", str(self._options.version)] if self._options.version else []
-        return line_of("download", options, words)
+        options += [self._options.existing] if self._options.existing else []
+        return line_of("download", options + self._common.words(), words)
 
 
 def _make(folder: Path) -> None:

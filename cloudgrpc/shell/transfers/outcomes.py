@@ -10,9 +10,19 @@ from cloudgrpc.core.units import format_size
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
+    from pathlib import Path
 
     from cloudgrpc.client.transfers.parallel import Outcome
     from cloudgrpc.errors import CloudError
+
+
+def tell(text: str) -> None:
+    """Print a remark on stderr."""
+    print(render.printable(text), file=sys.stderr)
+
+
+def tell_grown(path: Path, size: int) -> None:
+    tell(f"{path} grew during the upload. It was sent as it was at the start ({format_size(size)}).")
 
 
 def travel_words(size: int, kept_bytes: int, where: str, seconds: float) -> str:
@@ -42,6 +52,10 @@ def there_words(count: int, where: str) -> str:
     return f"; {render.count(count, 'file')} {'was' if count == 1 else 'were'} already {where}"
 
 
+def excluded_words(count: int) -> str:
+    return f"; {count:,} excluded" if count else ""
+
+
 def missing_words(count: int) -> str:
     return "1 file or folder is missing" if count == 1 else f"{count:,} files or folders are missing"
 
@@ -56,5 +70,5 @@ def raise_failures(failures: Sequence[CloudError], words: str, going_on: str = "
     if not failures:
         return
     for failure in failures:
-        print(render.printable(str(failure)), file=sys.stderr)
+        tell(str(failure))
     raise type(failures[0]).told(f"{words}; {going_on}." if going_on else f"{words}.")

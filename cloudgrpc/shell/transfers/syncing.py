@@ -6,19 +6,21 @@ import sys
 import time
 from collections import Counter
 from dataclasses import dataclass
+from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.address import SHARED
-from cloudgrpc.client.transfers.local_tree import left_out_words
+from cloudgrpc.client.transfers.attributes import (
+    keeps_attributes,
+)
 from cloudgrpc.client.transfers.sync import Down, Up, compared, delete, doubts
 from cloudgrpc.client.transfers.sync_sides import DriveSide, LocalSide
-from cloudgrpc.client.transfers.transfer import Transfers
 from cloudgrpc.console import render
 from cloudgrpc.console.progress_bar import metered
 from cloudgrpc.core.files.sync import Act, Kind
 from cloudgrpc.core.units import format_size
-from cloudgrpc.errors import LocalFile, SyncClash, UsageWrong
+from cloudgrpc.errors import CloudError, LocalFile, SyncClash, UsageWrong
 from cloudgrpc.shell.transfers.interrupted import going_on_words, line_of, resumable
 from cloudgrpc.shell.transfers.outcomes import many_words, raise_failures
 
@@ -29,9 +31,15 @@ if TYPE_CHECKING:
     from cloudgrpc.client.session import Session
     from cloudgrpc.client.transfers.parallel import Outcome
     from cloudgrpc.core.files.sync import Comparison, Step
-    from cloudgrpc.errors import CloudError
+    from cloudgrpc.shell.transfers.options import CommonOptions
 
-KINDS = {Kind.FILE: "a file", Kind.FOLDER: "a folder", Kind.OTHER: "a link or a special file"}
+KINDS = {
+    Kind.FILE: "a file",
+    Kind.FOLDER: "a folder",
+    Kind.OTHER: "a link or a special file",
+    Kind.EXCLUDED: "excluded",
+}
+REUSED = {Act.MOVE: "moved", Act.COPY: "copied", Act.UPDATE: "updated"}
 DRIVE = "drive:"  # marks the argument that is a path in the drive
 
 
@@ -39,7 +47,7 @@ DRIVE = "drive:"  # marks the argument that is a path in the drive
 class SyncOptions:
     is_deleting: bool = False
     is_dry: bool = False  # only show what would be done
-    is_checking: bool = False  # compare the contents even if the times of both files are equal
+    is_checking: bool = False  # read the local files even if their digests are known
     is_sure: bool = False  # delete files in the target even if the source is empty
     is_json: bool = False
 
@@ -47,16 +55,19 @@ class SyncOptions:
 @dataclass
 class Done:
     outcome: Outcome
+    reused: Counter[Act]  # files that needed no transfer
     deleted: int
     failures: list[CloudError]
 
 
 class Syncing:
-    def __init__(self, session: Session, places: Places, options: SyncOptions) -> None:
+    def __init__(self, session: Session, places: Places, options: SyncOptions, common: CommonOptions) -> None:
         self._session = session
         self._places = places
         self._options = options
-        self._transfers = Transfers(session)
+        self._common = common
+        self._excludes = common.excludes()
+        self._transfers = common.transfers(session)
 
     def sync(self, source: str, target: str) -> None:
         """Copy new and changed files from the folder `source` to the folder `target`.
@@ -66,6 +77,12 @@ class Syncing:
         Raises: one error for all failures, which has the type of the first; SyncClash.
         """
         way = self._way(source, target)
+        try:
+            self._sync(way, source, target)
+        finally:
+            way.local.digests.save()
+
+    def _sync(self, way: Up | Down, source: str, target: str) -> None:
         comparison = self._compare(way)
         if self._options.is_dry:
             if self._options.is_json:
@@ -89,22 +106,31 @@ class Syncing:
         if comparison.clashes:
             raise SyncClash(count=f"{comparison.clashes:,}")
 
+    @cached_property
+    def _keeps_attributes(self) -> bool:
+        return keeps_attributes(self._session)
+
     def _way(self, source: str, target: str) -> Up | Down:
         """Return the direction of the sync. Raises: UsageWrong unless exactly one of both paths is in the drive."""
         if _is_drive(source) == _is_drive(target):
             example = f"sync photos {DRIVE}/photos"
             raise UsageWrong(reason=f"put {DRIVE} before the path in your drive, and only there, as in: {example}")
-        if _is_drive(target):
-            local = LocalSide(_existing(source))
-            return Up(self._session, self._transfers, local, DriveSide(self._places, _word(target), is_target=True))
-        drive = DriveSide(self._places, _word(source), is_target=False)
-        return Down(self._transfers, drive, LocalSide(Path(target).expanduser()))
+        if not source or not target:
+            raise UsageWrong(reason="a path is empty; write . for the current folder")
+        is_up = _is_drive(target)
+        path = _existing(source) if is_up else Path(target)
+        excludes = self._excludes.within(path)
+        drive = DriveSide(self._places, _word(target if is_up else source), excludes, is_target=is_up)
+        local = LocalSide(path, excludes, with_links=self._keeps_attributes)
+        return Up(self._session, self._transfers, local, drive) if is_up else Down(self._transfers, drive, local)
 
     def _compare(self, way: Up | Down) -> Comparison:
         doubtful = doubts(way, is_trusting_times=not self._options.is_checking)
         with metered("Comparing", sum(item.size for item in doubtful), len(doubtful)) as meter:
             comparison = compared(way, meter, doubtful, is_deleting=self._options.is_deleting)
-        is_emptied = len(way.source.items) <= 1 < len(way.target.items)
+        if not self._keeps_attributes:
+            comparison.steps = [step for step in comparison.steps if step.act is not Act.UPDATE]
+        is_emptied = _is_empty(way.source) and not _is_empty(way.target)
         if self._options.is_deleting and is_emptied and not (self._options.is_sure or self._options.is_dry):
             reason = (
                 f"{way.source.path} is empty, so --delete would delete all of {way.target.path}; add --yes to do that"
@@ -114,15 +140,18 @@ class Syncing:
 
     def _do(self, way: Up | Down, comparison: Comparison) -> Done:
         cleared = delete(way, comparison, Act.CLEAR)
-        items = [step.item for step in comparison.steps if step.act in {Act.MAKE, Act.SEND}]
-        files = [item for item in items if item.kind is Kind.FILE]
+        files = [step.item for step in comparison.steps if step.act is Act.SEND]
         with metered(way.doing, sum(file.size for file in files), len(files)) as meter:
-            outcome = way.bring(items, meter)
+            outcome, reused = way.apply(comparison.steps, meter)
         failures = [*way.source.failures, *way.target.failures, *cleared.failures, *outcome.failures]
         if failures:
-            return Done(outcome, cleared.done, failures)
+            return Done(outcome, reused, cleared.done, failures)
         deleted = delete(way, comparison, Act.DELETE)
-        return Done(outcome, cleared.done + deleted.done, deleted.failures)
+        try:
+            way.update_folders()  # last, because a deletion changes the time of its folder
+        except CloudError as error:
+            deleted.failures.append(error)
+        return Done(outcome, reused, cleared.done + deleted.done, deleted.failures)
 
     def _print_plan(self, way: Up | Down, comparison: Comparison) -> None:
         for step in comparison.steps:
@@ -131,6 +160,7 @@ class Syncing:
         size = sum(step.item.size for step in comparison.steps if step.act is Act.SEND)
         parts = [f"{way.verb} {render.count(count[Act.SEND], 'file')} ({format_size(size)})"]
         parts += [f"create {render.count(count[Act.MAKE], 'folder')}"] if count[Act.MAKE] else []
+        parts += [f"{act} {render.count(count[act], 'file')}" for act in REUSED if count[act]]
         deleted = count[Act.DELETE] + count[Act.CLEAR]
         parts += [f"delete {deleted:,}"] if deleted else []
         print(f"Would {', '.join(parts)}; {_rest_words(comparison)}")
@@ -138,6 +168,7 @@ class Syncing:
     def _print_done(self, way: Up | Down, comparison: Comparison, done: Done, seconds: float) -> None:
         parts = [f"{way.done} {many_words(done.outcome, seconds)}"]
         parts += [f"created {render.count(done.outcome.folders, 'folder')}"] if done.outcome.folders else []
+        parts += [f"{REUSED[act]} {render.count(count, 'file')}" for act, count in done.reused.items() if count]
         parts += [f"{way.deleted} {done.deleted:,}"] if done.deleted else []
         print(f"{', '.join(parts)}; {_rest_words(comparison)}")
 
@@ -147,14 +178,16 @@ class Syncing:
         source target   the paths as the user typed them
         steps           the differences, in the order in which they are handled, each with:
                         action: "upload", "download", "make", "delete", "clear" (delete what is in the way),
-                        "clash" (left alone, though it is in the way), or "leave" (for links)
-                        kind: "file", "folder" or "other"
+                        "clash" (left alone, though it is in the way), "leave" (cannot be transferred),
+                        "move" or "copy" (within the drive), or "update" (only time and mode)
+                        kind: "file" (also a link that is kept), "folder", "other" or "excluded"
                         path: in the target; for "leave" in the source
                         size: in bytes; null unless it is a file
+                        from: the old path for "move" and "copy", otherwise null
         same            number of files that are the same on both sides
         extra           number of files and folders that only the target has, and that are not deleted
         done            null if nothing was done; else the files, bytes and folders that were copied, the number of
-                        items that were deleted, and the failures as text
+                        items that were deleted, moved, copied and updated, and the failures as text
         """
         return {
             "source": words[0],
@@ -167,6 +200,7 @@ class Syncing:
                 "bytes": done.outcome.size,
                 "folders": done.outcome.folders,
                 "deleted": done.deleted,
+                **{word: done.reused[act] for act, word in REUSED.items()},
                 "failures": [str(failure) for failure in done.failures],
             }
             if done
@@ -176,11 +210,15 @@ class Syncing:
     def _command(self, source: str, target: str) -> str:
         """Return the command line that resumes this sync."""
         options = ["--delete"] * self._options.is_deleting + ["--yes"] * self._options.is_sure
-        return line_of("sync", options, [source, target])
+        return line_of("sync", options + self._common.words(), [source, target])
 
 
 def _is_drive(word: str) -> bool:
     return word.startswith((DRIVE, SHARED))
+
+
+def _is_empty(side: LocalSide | DriveSide) -> bool:
+    return not any(item.names and item.kind in {Kind.FILE, Kind.FOLDER} for item in side.items)
 
 
 def _word(word: str) -> str:
@@ -189,7 +227,7 @@ def _word(word: str) -> str:
 
 
 def _existing(word: str) -> Path:
-    path = Path(word).expanduser()
+    path = Path(word)
     if not path.exists():
         raise LocalFile(path=path, reason="does not exist")
     return path
@@ -206,10 +244,11 @@ def _line(way: Up | Down, step: Step) -> str:
         case Act.CLASH:
             return f"clash     {path} is {KINDS[item.kind]} in the target but not in the source; it was left alone"
         case Act.LEAVE:
-            return f"leave     {render.printable(left_out_words(Path(way.source.shown(item))))}"
+            return f"leave     {render.printable(way.source.left_out_words(item))}"
         case Act.CLEAR:
             return f"delete    {path}, which is replaced by something else"
-    return f"{step.act:<10}{path}"
+    origin = f"{render.printable(way.target.shown(step.origin))} to " if step.origin else ""
+    return f"{step.act:<10}{origin}{path}"
 
 
 def _step_facts(way: Up | Down, step: Step) -> dict[str, object]:
@@ -217,8 +256,9 @@ def _step_facts(way: Up | Down, step: Step) -> dict[str, object]:
     return {
         "action": way.verb if step.act is Act.SEND else step.act,
         "kind": step.item.kind,
-        "path": side.shown(step.item),
+        "path": side.shown(step.item).encode(errors="surrogateescape").decode(errors="replace"),
         "size": step.item.size if step.item.kind is Kind.FILE else None,
+        "from": side.shown(step.origin) if step.origin else None,
     }
 
 

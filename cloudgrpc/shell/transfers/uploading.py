@@ -8,30 +8,45 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cloudgrpc.client.address import ID, SHARED
+from cloudgrpc.client.transfers.attributes import (
+    keeps_attributes,
+    update_in_drive,
+)
+from cloudgrpc.client.transfers.file_source import LONG_BYTES, Source, pieces_of, source_of, spooled
 from cloudgrpc.client.transfers.folder_upload import TreeUpload, standing_file
-from cloudgrpc.client.transfers.local_files import has_content
+from cloudgrpc.client.transfers.local_files import check_local_name
 from cloudgrpc.client.transfers.local_tree import left_out_words, plan
-from cloudgrpc.client.transfers.transfer import LONG_BYTES, Transfers, standing_upload
 from cloudgrpc.console import render
 from cloudgrpc.console.progress_bar import metered
-from cloudgrpc.console.terminal import shell_quoted
+from cloudgrpc.core.files.paths import check_name
 from cloudgrpc.core.units import format_size
-from cloudgrpc.errors import FolderUnknown, Missing, UsageWrong, VersionMoved
+from cloudgrpc.errors import UsageWrong, VersionMoved
 from cloudgrpc.shell.transfers.interrupted import going_on_words, line_of, resumable
-from cloudgrpc.shell.transfers.outcomes import many_words, missing_words, raise_failures, there_words, travel_words
+from cloudgrpc.shell.transfers.outcomes import (
+    excluded_words,
+    many_words,
+    missing_words,
+    raise_failures,
+    tell,
+    tell_grown,
+    there_words,
+    travel_words,
+)
+from cloudgrpc.shell.transfers.upload_words import STDIN, UploadWords
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
+    from contextlib import AbstractContextManager
 
     from cloudgrpc.client.places import Places, RemotePlace
-    from cloudgrpc.client.progress import Meter
     from cloudgrpc.client.session import Session
     from cloudgrpc.client.transfers.local_tree import LocalTree
     from cloudgrpc.client.transfers.parallel import Outcome
     from cloudgrpc.pb import cloud_storage_pb2 as pb
+    from cloudgrpc.shell.transfers.options import CommonOptions
 
 RESUME = "--resume"
+STDIN_NAME = "stdin"
 
 
 @dataclass(frozen=True)
@@ -39,14 +54,19 @@ class UploadOptions:
     is_recursive: bool = False
     is_resuming: bool = False
     expected_version: int | None = None
+    is_forced: bool = False  # send a content even if the drive has it
+    name: str | None = None  # for what is read from stdin
+    is_typed: bool = False  # the command is a line of the prompt or of a script, not the program's arguments
 
 
 class Uploading:
-    def __init__(self, session: Session, places: Places, options: UploadOptions) -> None:
+    def __init__(self, session: Session, places: Places, options: UploadOptions, common: CommonOptions) -> None:
         self._session = session
         self._places = places
         self._options = options
-        self._transfers = Transfers(session)
+        self._common = common
+        self._excludes = common.excludes()
+        self._transfers = common.transfers(session)
 
     def upload(self, words: Sequence[str], to: str | None) -> None:
         """Upload files and folders. After a failure, continue with the other files.
@@ -55,81 +75,61 @@ class Uploading:
 
         Raises: one error for all failures, which has the type of the first.
         """
-        paths, target = self._target(words, to)
-        local = [Path(path).expanduser() for path in paths]
-        is_single = len(local) == 1 and not local[0].is_dir()
+        if not all(words):
+            raise UsageWrong(reason="a path is empty; write . for the current folder")
+        reader = UploadWords(self._places, is_recursive=self._options.is_recursive, is_expanding=self._options.is_typed)
+        paths, target = reader.split(words, to)
+        self._check_stdin(paths)
+        local = [Path(path) for path in paths]
+        is_single = len(local) == 1 and (STDIN in paths or not local[0].is_dir())
         if self._options.expected_version is not None and not is_single:
             raise UsageWrong(reason="--if-version works with one file only")
         if not target.is_folder and not is_single:
             raise UsageWrong(reason=f"{target.path} is a file; only a single file can replace it")
-        command = self._command(words, to)
-        if is_single:
-            with resumable(self._transfers, command, RESUME):
-                self._upload_one(local[0], target)
-        else:
+        command = self._command(paths, target.path) if reader.has_asked else self._command(words, to)
+        if not is_single or self._excludes.matches(Path(local[0].name), Path(), is_folder=False):
             with resumable(self._transfers, command, RESUME, goes_on=True):
                 self._upload_many(local, target)
+            return
+        with resumable(self._transfers, command, RESUME), self._opened(paths[0], target) as source:
+            self._upload_one(source, target)
 
-    def _target(self, words: Sequence[str], to: str | None) -> tuple[Sequence[str], RemotePlace]:
-        """Return the local paths to upload and their target in the drive. The target is a folder, or a file to replace.
+    def _check_stdin(self, paths: Sequence[str]) -> None:
+        if STDIN not in paths:
+            if self._options.name is not None:
+                raise UsageWrong(reason="--name works only with -, which reads standard input")
+        elif len(paths) > 1:
+            raise UsageWrong(reason="- reads standard input and cannot be combined with other paths")
+        elif self._options.is_typed or sys.stdin is None or sys.stdin.isatty():
+            raise UsageWrong(reason="- needs a pipe, as in: tar c photos | cloudgrpc shell upload - --name photos.tar")
 
-        Raises: Missing, UsageWrong.
-        """
-        if to is not None:
-            return words, self._checked(self._found(to, "not a folder in your drive"))
-        if len(words) == 2 and (place := self._second_word(words[1])):
-            return words[:1], self._checked(place)
-        return words, self._places.folder(".")
+    def _opened(self, word: str, target: RemotePlace) -> AbstractContextManager[Source]:
+        if word != STDIN:
+            return source_of(Path(word), tell_grown)
+        name = STDIN_NAME if self._options.name is None else check_name(self._options.name, "--name")
+        path = Path(target.name if target.file else name)
+        return spooled(path, pieces_of(path, sys.stdin.fileno()))
 
-    def _second_word(self, word: str) -> RemotePlace | None:
-        """Return the target in the drive if the second of two words names one.
-
-        Return None if it is another local path.
-        """
-        is_here = Path(word).expanduser().exists()
-        if is_here and not word.startswith(("/", SHARED)):
-            return None
-        try:
-            found = self._found(word, "neither a folder in your drive nor a file on this computer")
-        except Missing:
-            if is_here:
-                return None
-            raise
-        return None if is_here and not found.is_folder else found
-
-    def _found(self, word: str, reason: str) -> RemotePlace:
-        """Return a file or folder in the drive.
-
-        Raises: Missing. If the user could create the folder: FolderUnknown, with `reason` in its message.
-        """
-        try:
-            return self._places.find(word)
-        except Missing as error:
-            if ID.fullmatch(word) or self._places.address(word).is_shared:
-                raise Missing.told(f"{word} is {reason}.") from error
-            raise FolderUnknown(path=word, reason=reason, folder=render.printable(shell_quoted(word))) from error
-
-    def _checked(self, place: RemotePlace) -> RemotePlace:
-        return self._places.folder(place.path) if place.is_shared_list else place
-
-    def _upload_one(self, path: Path, target: RemotePlace) -> None:
+    def _upload_one(self, source: Source, target: RemotePlace) -> None:
+        name = check_local_name(source.path, source.path.name)
+        shown = render.printable(target.path if target.file else f"{target.path.rstrip('/')}/{name}")
+        if there := self._equal_file(source, target):
+            update_in_drive(self._session, there, source.attributes)
+            print(f"{shown} already has this content, so nothing was sent; version {there.version}, ID {there.file_id}")
+            return
         started = time.monotonic()
-        size = path.stat().st_size if path.is_file() else 0
-        shown = render.printable(target.path if target.file else f"{target.path.rstrip('/')}/{path.name}")
-        with metered(path.name, size) as meter:
-            if self._options.is_resuming and self._is_done(path, target, meter):
-                print(f"{shown} already has this content, so nothing was sent.")
-                return
-            uploaded = self._transfers.upload_file(
-                path,
+        with metered(name, source.size) as meter:
+            uploaded = self._transfers.upload_source(
+                source,
                 target.entry_id,
                 meter,
-                unfinished=self._unfinished(path, size, target),
+                unfinished=self._unfinished(source, target),
                 expected_version=self._options.expected_version,
             )
         took = travel_words(uploaded.size, uploaded.kept_bytes, "there", time.monotonic() - started)
         self._tell_resumed(is_any=uploaded.kept_bytes > 0)
-        print(f"Uploaded {shown} ({took}), ID {uploaded.file_id}")
+        version = f", version {uploaded.version}" if uploaded.version > 1 else ""
+        print(f"Uploaded {shown} ({took}){version}, ID {uploaded.file_id}")
 
     def _tell_resumed(self, *, is_any: bool) -> None:
         """After --resume without an interrupted upload, tell the user that the whole file was sent.
@@ -139,52 +139,66 @@ class Uploading:
         if self._options.is_resuming and not is_any:
             print("There was no upload to resume, so the whole file was sent.", file=sys.stderr)
 
-    def _is_done(self, path: Path, target: RemotePlace, meter: Meter) -> bool:
-        """Return whether the target in the drive already has the same content as the local file.
+    def _equal_file(self, source: Source, target: RemotePlace) -> pb.FileEntry | None:
+        """Return the file that the upload would replace, if it has the same content.
 
         Raises: VersionMoved if --if-version names an old version. The gateway would report it only after the whole
         transfer.
         """
-        there = target.file or standing_file(self._session, target.entry_id, path.name)
-        if there is not None and has_content(path, there.file_size, there.checksum, meter.kept):
-            return True
+        name = source.path.name
+        there = target.file or standing_file(self._session, target.entry_id, name)
         expected, version = self._options.expected_version, there.version if there else 0
-        if expected is not None and version != expected:
-            raise VersionMoved(name=there.filename if there else path.name, version=version, expected=expected)
-        return False
+        is_expected = expected in {None, version}
+        # After --resume, the unexpected version may be the one that the interrupted command has made.
+        may_skip = (is_expected or self._options.is_resuming) and not self._options.is_forced
+        if there and may_skip and there.file_size == source.size and not there.attributes.link_target:
+            with metered("Comparing", source.size) as meter:
+                if source.whole_checksum(meter.moved) == there.checksum:
+                    return there
+        if not is_expected:
+            raise VersionMoved(name=there.filename if there else name, version=version, expected=expected)
+        return None
 
-    def _unfinished(self, path: Path, size: int, target: RemotePlace) -> Mapping[str, pb.UploadStatus]:
+    def _unfinished(self, source: Source, target: RemotePlace) -> Mapping[str, pb.UploadStatus]:
         """Return the uploads that can be resumed.
 
         Without --resume, return none, but tell the user about an interrupted one.
         """
-        if size <= LONG_BYTES:
+        if source.size <= LONG_BYTES:
             return {}
         found = self._transfers.unfinished()
         if self._options.is_resuming:
             return found
-        earlier = standing_upload(path, target.entry_id, found)
+        earlier = found.get(source.fingerprint(target.entry_id))
         if earlier is not None and earlier.stored_bytes:
             far = f"{format_size(earlier.stored_bytes)} of {format_size(earlier.file_size)}"
-            words = f"An earlier upload of {path.name} was interrupted after {far}. Add --resume to continue it."
-            print(render.printable(words), file=sys.stderr)
+            words = f"An earlier upload of {earlier.filename} was interrupted after {far}."
+            tell(f"{words} Add --resume to continue it.")
         return {}
 
     def _upload_many(self, paths: Sequence[Path], target: RemotePlace) -> None:
-        found = plan(paths, target.path, target.entry_id, self._options.is_recursive)
+        is_recursive = self._options.is_recursive
+        with_links = is_recursive and keeps_attributes(self._session)
+        found = plan(paths, target.path, target.entry_id, is_recursive, self._excludes, with_links=with_links)
         for path in found.left_out:
-            print(render.printable(left_out_words(path)), file=sys.stderr)
+            tell(left_out_words(path, with_links=with_links))
+        for folder in found.folders:
+            if folder.path.name != folder.name:  # it was named as . or ..
+                contents = line_of("sync", [], [str(folder.path), f"drive:{target.path}"])
+                tell(f"The folder {folder.path} becomes {folder.drive_path}. To send only its contents: {contents}")
         is_resuming = self._options.is_resuming
         unfinished = self._transfers.unfinished() if is_resuming else {}
         started = time.monotonic()
         with metered("Uploading", found.size, len(found.files)) as meter:
-            upload = TreeUpload(self._session, self._transfers, meter, unfinished, is_skipping=is_resuming)
+            upload = TreeUpload(
+                self._session, self._transfers, meter, unfinished, is_skipping=not self._options.is_forced
+            )
             outcome = upload.run(found)
         self._tell_resumed(is_any=bool(unfinished or outcome.there))
         self._print_outcome(found, outcome, target, time.monotonic() - started)
 
     def _print_outcome(self, found: LocalTree, outcome: Outcome, target: RemotePlace, seconds: float) -> None:
-        there = there_words(outcome.there, "there")
+        there = there_words(outcome.there, "there") + excluded_words(len(found.excluded))
         print(f"Uploaded {many_words(outcome, seconds)} to {render.printable(target.path)}{there}")
         missing = len(found.files) - outcome.files - outcome.there + len(found.failures)
         words = f"The upload is incomplete: {missing_words(missing)}"
@@ -198,5 +212,8 @@ class Uploading:
             *["-r"] * self._options.is_recursive,
             *(["--if-version", str(expected)] if expected is not None else []),
             *(["--to", to] if to is not None else []),
+            *([f"--name={self._options.name}"] if self._options.name else []),
+            *["--force"] * self._options.is_forced,
+            *self._common.words(),
         ]
         return line_of("upload", options, words)

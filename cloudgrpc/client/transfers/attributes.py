@@ -1,0 +1,103 @@
+"""Carry the time of change, the mode and the target of a link between this computer and the drive."""
+
+from __future__ import annotations
+
+import os
+import stat
+from contextlib import suppress
+from typing import TYPE_CHECKING
+
+from cloudgrpc.client.transfers.local_files import has_content
+from cloudgrpc.client.transfers.retries import AWAY_OR_SLOW
+from cloudgrpc.core.files.attributes import MODE_BITS, TIME_RANGE_NS, Attributes, link_fault, stays_inside
+from cloudgrpc.errors import CloudError, NotOffered
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+    from pathlib import Path
+
+    from cloudgrpc.client.session import Session
+
+OUTSIDE = "is a link and was skipped, because only relative links within the folder are kept"
+
+
+def local_attributes(state: os.stat_result, link_target: str = "") -> Attributes:
+    modified_ns = state.st_mtime_ns if state.st_mtime_ns in TIME_RANGE_NS else None
+    return Attributes(modified_ns, None if link_target else state.st_mode & MODE_BITS, link_target)
+
+
+def drive_attributes(entry: pb.FileEntry | pb.FolderEntry | pb.FileInfo | None) -> Attributes:
+    given = entry.attributes if entry else pb.FileAttributes()
+    return Attributes(
+        given.modified_ns if given.HasField("modified_ns") else None,
+        given.mode & MODE_BITS if given.HasField("mode") and not given.link_target else None,
+        given.link_target,
+    )
+
+
+def message_of(attributes: Attributes) -> pb.FileAttributes:
+    return pb.FileAttributes(
+        modified_ns=attributes.modified_ns, mode=attributes.mode, link_target=attributes.link_target
+    )
+
+
+def is_kept_link(target: str, depth: int) -> bool:
+    """Return whether a link is transferred. `depth`: 0 if it lies directly in the folder that a person named."""
+    return not link_fault(target) and stays_inside(target, depth)
+
+
+def is_equal(path: Path, file: pb.FileEntry | pb.FileInfo, on_read: Callable[[int], None] = lambda _: None) -> bool:
+    """Return whether `path` is the same link or has the same content as a file of the drive. No link is followed."""
+    try:
+        target = os.readlink(path)  # noqa: PTH115 - Path would tidy the target
+    except OSError:
+        return not file.attributes.link_target and has_content(path, file.file_size, file.checksum, on_read)
+    return target == file.attributes.link_target
+
+
+def restore(what: Path | int, attributes: Attributes) -> None:
+    """Give a path or an open file a time and a mode, as far as its file system allows. No link is followed."""
+    is_open = isinstance(what, int)
+    with suppress(OSError, OverflowError):
+        state = os.stat(what, follow_symlinks=is_open)  # noqa: PTH116 - may be a descriptor
+        if attributes.mode is not None and not stat.S_ISLNK(state.st_mode):
+            mode = attributes.mode
+            if stat.S_ISDIR(state.st_mode):
+                # The next download must be able to write there. Setgid and the sticky bit are a local matter.
+                mode |= stat.S_IRWXU | (stat.S_IMODE(state.st_mode) & ~MODE_BITS)
+            if (mode ^ state.st_mode) & MODE_BITS:
+                with suppress(OSError):  # FAT has no modes, but it has times
+                    os.chmod(what, mode)  # noqa: PTH101 - may be a descriptor
+        if attributes.modified_ns is not None and attributes.modified_ns != state.st_mtime_ns:
+            os.utime(what, ns=(state.st_atime_ns, attributes.modified_ns), follow_symlinks=is_open)
+
+
+def update_in_drive(session: Session, entry: pb.FileEntry | pb.FolderEntry, wanted: Attributes) -> None:
+    """Give a file or folder a time and a mode, unless it has them or the gateway is too old to keep them.
+
+    Raises: VersionMoved, and whatever else the gateway refuses.
+    """
+    there = drive_attributes(entry)
+    if wanted.over(there) == there:
+        return
+    request = pb.SetAttributesRequest(
+        session_token=session.token,
+        file_id=entry.file_id if isinstance(entry, pb.FileEntry) else entry.folder_id,
+        attributes=pb.FileAttributes(modified_ns=wanted.modified_ns, mode=wanted.mode),
+        expected_version=entry.version if isinstance(entry, pb.FileEntry) else None,
+    )
+    with suppress(NotOffered):
+        session.call(session.gateway.files.SetAttributes, request)
+
+
+def keeps_attributes(session: Session) -> bool:
+    """Ask whether the gateway keeps attributes. An older one would store a link as a text file."""
+    request = pb.SetAttributesRequest(session_token=session.token)  # names no file, so it changes nothing
+    try:
+        session.call(session.gateway.files.SetAttributes, request)
+    except CloudError as error:
+        if isinstance(error, AWAY_OR_SLOW):
+            raise
+        return not isinstance(error, NotOffered)
+    return True

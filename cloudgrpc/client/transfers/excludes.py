@@ -1,0 +1,55 @@
+"""Decide what a transfer of folders leaves out on request. Patterns are written as in a .gitignore file."""
+
+from __future__ import annotations
+
+import os
+import re
+from typing import TYPE_CHECKING
+
+from cloudgrpc import text_files
+from cloudgrpc.client.transfers.local_files import local_fault
+from cloudgrpc.core.files.paths import name_key
+from cloudgrpc.errors import UsageWrong
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+    from pathlib import Path
+
+IGNORE_FILE = ".cloudgrpcignore"
+
+
+class Excludes:
+    """Patterns for paths below a folder. The last one that matches decides."""
+
+    def __init__(self, patterns: Sequence[str] = ()) -> None:
+        """Raises: UsageWrong for an invalid pattern."""
+        self._patterns = patterns
+        self._spec = None
+        if patterns:
+            from pathspec import GitIgnoreSpec  # most transfers need not wait for this import
+
+            try:
+                self._spec = GitIgnoreSpec.from_lines(map(name_key, patterns), backend="simple")
+            except (ValueError, re.error) as error:
+                raise UsageWrong(reason=f"a pattern to exclude is not valid: {error}") from error
+
+    def within(self, folder: Path) -> Excludes:
+        """Return the patterns of a local folder's ignore file, followed by these. Raises: LocalFile, UsageWrong."""
+        path = folder / IGNORE_FILE
+        is_there = os.path.isfile(path)  # noqa: PTH113 - Path raises for a folder that cannot be read
+        return Excludes([*read_patterns(path), *self._patterns]) if is_there else self
+
+    def matches(self, path: Path, top: Path, *, is_folder: bool) -> bool:
+        """Return whether `path`, which lies below the folder `top`, is left out."""
+        return self._spec is not None and self._spec.match_file(name_key(str(path.relative_to(top))) + "/" * is_folder)
+
+
+NOTHING = Excludes()
+
+
+def read_patterns(path: Path) -> list[str]:
+    """Return the lines of a file with patterns. Raises: LocalFile."""
+    try:
+        return text_files.read(path).splitlines()
+    except (OSError, ValueError) as error:
+        raise local_fault(error, path) from error

@@ -1,0 +1,38 @@
+"""The options that upload, download and sync have in common."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from cloudgrpc.client.transfers.excludes import Excludes, read_patterns
+from cloudgrpc.client.transfers.transfer import Transfers
+from cloudgrpc.shell.transfers.outcomes import tell_grown
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from cloudgrpc.client.session import Session
+
+
+@dataclass(frozen=True)
+class CommonOptions:
+    limit_bytes_s: int | None = None
+    patterns: Sequence[str] = ()
+    pattern_files: Sequence[str] = ()
+
+    def transfers(self, session: Session) -> Transfers:
+        return Transfers(session, limit_bytes_s=self.limit_bytes_s, on_grown=tell_grown)
+
+    def excludes(self) -> Excludes:
+        """Read all patterns. Raises: LocalFile, UsageWrong."""
+        return Excludes([*(line for file in self.pattern_files for line in read_patterns(Path(file))), *self.patterns])
+
+    def words(self) -> list[str]:
+        """Return the options as a user types them."""
+        return [
+            *([f"--limit-rate={self.limit_bytes_s}"] if self.limit_bytes_s else []),
+            *(f"--exclude={pattern}" for pattern in self.patterns),
+            *(f"--exclude-from={file}" for file in self.pattern_files),
+        ]

@@ -1,0 +1,80 @@
+"""Decide what a download does where this computer has a file with the same name and another content."""
+
+from __future__ import annotations
+
+import itertools
+import os
+from enum import StrEnum
+from typing import TYPE_CHECKING
+
+from cloudgrpc.console import render
+from cloudgrpc.console.terminal import ask, can_ask
+from cloudgrpc.core.files.paths import name_key, numbered
+from cloudgrpc.shell.transfers.outcomes import tell
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable
+    from pathlib import Path
+
+
+class Existing(StrEnum):
+    """What to do with an existing file. The values are the flags of `download`."""
+
+    REPLACE = "--replace"
+    SKIP = "--skip-existing"
+    KEEP_BOTH = "--keep-both"
+
+
+ANSWERS = {
+    **dict.fromkeys(["y", "yes"], Existing.REPLACE),
+    **dict.fromkeys(["", "n", "no"], Existing.SKIP),
+    **dict.fromkeys(["k", "keep", "keep both"], Existing.KEEP_BOTH),
+}
+
+
+class Overwriting:
+    def __init__(self, choice: Existing | None, planned: Iterable[Path] = ()) -> None:
+        """`choice`: None asks at a terminal, and replaces in a script. `planned`: all paths of a download of many."""
+        self._choice = choice
+        self._planned = set(map(_key, planned))
+
+    def path_for(self, path: Path, is_equal: Callable[[Path], bool] = lambda _: False) -> Path | None:
+        """Return where to write a content that `path` does not have, or None to leave it out.
+
+        `is_equal` returns whether a local file has that content, so that repeated downloads do not pile up copies.
+        """
+        if not os.path.lexists(path) or not (path.is_symlink() or path.is_file()):
+            return path  # the download refuses to replace a folder or a special file
+        match self._choice or self._ask(path):
+            case Existing.REPLACE:
+                return path
+            case Existing.SKIP:
+                tell(f"{path} exists and was skipped")
+                return None
+            case Existing.KEEP_BOTH:
+                other = self._beside(path, is_equal)
+                tell(f"{path} is kept, and the file from the drive is named {other.name}")
+                return other
+
+    def _ask(self, path: Path) -> Existing:
+        if not can_ask():
+            tell(f"Replacing {path} (--skip-existing or --keep-both would keep it)")
+            return Existing.REPLACE
+        for_all = '; add "all" for the rest, too' if self._planned else ""
+        question = f"{path} exists. Replace it? (k keeps both{for_all}) [y/N/k] "
+        while True:
+            answer = ask(render.printable(question)).lower()
+            if choice := ANSWERS.get(answer.removesuffix(" all")):
+                self._choice = choice if answer.endswith(" all") else None
+                return choice
+
+    def _beside(self, path: Path, is_equal: Callable[[Path], bool]) -> Path:
+        paths = (path.with_name(numbered(path.name, number)) for number in itertools.count(2))
+        unplanned = (other for other in paths if _key(other) not in self._planned)
+        found = next(other for other in unplanned if not os.path.lexists(other) or is_equal(other))
+        self._planned.add(_key(found))
+        return found
+
+
+def _key(path: Path) -> str:
+    return name_key(str(path)).casefold()  # some file systems ignore case

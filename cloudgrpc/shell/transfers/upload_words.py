@@ -1,0 +1,110 @@
+"""Tell which words of an `upload` name files on this computer, and which one names the target in the drive."""
+
+from __future__ import annotations
+
+import glob
+import os
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from cloudgrpc.client.address import ID, SHARED, is_pattern
+from cloudgrpc.console import render
+from cloudgrpc.console.terminal import can_ask, choose, shell_quoted
+from cloudgrpc.errors import FolderUnknown, InvalidField, LocalFile, Missing, UsageWrong
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from cloudgrpc.client.places import Places, RemotePlace
+
+STDIN = "-"
+NEITHER = "neither a folder in your drive nor a file on this computer"
+
+
+class UploadWords:
+    def __init__(self, places: Places, *, is_recursive: bool, is_expanding: bool) -> None:
+        """`is_expanding`: expand wildcards, because no shell of the system has seen the words."""
+        self._places = places
+        self._is_recursive = is_recursive
+        self._is_expanding = is_expanding
+        self.has_asked = False
+
+    def split(self, words: Sequence[str], to: str | None) -> tuple[list[str], RemotePlace]:
+        """Return the local paths and their target, which is a folder or a file to replace.
+
+        `to`: the value of --to. Raises: Missing, LocalFile, UsageWrong.
+        """
+        if to is not None:
+            target = self._found(to, "not a folder in your drive")
+        elif len(words) > 1 and (last := self._last_word(words)):
+            words, target = words[:-1], last
+        else:
+            target = self._places.folder(".")
+        paths = [path for word in words for path in self._matches(word) or [word]]
+        return list(dict.fromkeys(paths)), self._places.folder(target.path) if target.is_shared_list else target
+
+    def _last_word(self, words: Sequence[str]) -> RemotePlace | None:
+        """Return the target that the last word names, or None if it is one more local path."""
+        word = words[-1]
+        if os.path.lexists(word):
+            return self._also_local(word)
+        if word == STDIN or self._matches(word):
+            return None
+        try:
+            return self._found(word, NEITHER)
+        except Missing as error:
+            if len(words) > 2:
+                raise LocalFile(path=word, reason=f"is {NEITHER}") from error
+            raise
+
+    def _also_local(self, word: str) -> RemotePlace | None:
+        """Return the target for a last word that exists on this computer, or None if it is to be uploaded."""
+        try:
+            found = self._places.find(word)
+        except (Missing, InvalidField):
+            return None
+        if not found.is_folder:
+            return None
+        if word == "/" or (Path(word).is_dir() and not self._is_recursive):
+            return found  # it could not be uploaded
+        both = f"{word} exists on this computer and in your drive"
+        if can_ask():
+            self.has_asked = True
+            here = self._places.working.path
+            choice = choose(f"{both}.", [f"Upload it, too, to {here}", f"Upload the rest into {found.path}"])
+            if choice is None:
+                raise KeyboardInterrupt
+            return found if choice else None
+        if word.startswith(("/", SHARED)):
+            raise UsageWrong(
+                reason=f"{both}; write --to {shell_quoted(word)} to upload into it, or add --to . to upload it"
+            )
+        return None  # scripts rely on `upload -r a b` sending both folders each time
+
+    def _found(self, word: str, reason: str) -> RemotePlace:
+        """Return a file or folder in the drive.
+
+        Raises: Missing. If the user could create the folder: FolderUnknown, with `reason` in its message.
+        """
+        try:
+            return self._places.find(word)
+        except Missing as error:
+            if ID.fullmatch(word) or self._places.address(word).is_shared:
+                raise Missing.told(f"{word} is {reason}.") from error
+            raise FolderUnknown(path=word, reason=reason, folder=render.printable(shell_quoted(word))) from error
+
+    def _matches(self, word: str) -> list[str]:
+        """Return the local paths that a pattern matches. In each part of the path, an exact name comes first."""
+        if not self._is_expanding or not is_pattern(word):
+            return []
+        found = [Path()]
+        for part in Path(word).parts:
+            found = [folder / name for folder in found for name in _names_in(folder, part)]
+        paths = [str(path) for path in found if not word.endswith("/") or path.is_dir()]
+        return [f"./{path}" if path == STDIN else path for path in paths]
+
+
+def _names_in(folder: Path, pattern: str) -> list[str]:
+    if os.path.lexists(folder / pattern):
+        return [pattern]
+    return sorted(glob.glob(pattern, root_dir=folder))  # noqa: PTH207 - Path.glob would match hidden files
