@@ -13,6 +13,7 @@ from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.models import Backup, Chunk, Cluster, Event, Node, Stray, new_id
 from cloudgrpc.meta.payment_models import Payment
+from cloudgrpc.meta.prepared import Prepared
 from cloudgrpc.meta.replication import consistency
 
 if TYPE_CHECKING:
@@ -73,7 +74,7 @@ def state() -> RestoreState:
 
 def is_restored() -> bool:
     """Return whether the database is read-only after a restore, except for operators."""
-    return Cluster.select().where(Cluster.restored_at.is_null(False)).exists()
+    return _RESTORED.one() is not None
 
 
 def reconciliation(*, sells: bool) -> Reconciliation:
@@ -200,3 +201,6 @@ def _reconciliation(row: Cluster, restored_at: int, *, sells: bool) -> Reconcili
 
 def _is_compared(restored_at: int) -> bool:
     return Event.select().where((Event.kind == COMPARED) & (Event.at >= restored_at)).exists()
+
+
+_RESTORED = Prepared(lambda: Cluster.select(Cluster.cluster_id).where(Cluster.restored_at.is_null(False)))

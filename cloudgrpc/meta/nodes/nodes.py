@@ -13,6 +13,7 @@ from cloudgrpc.meta.clock import confirmed
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.models import Copy, Lease, Node, Receipt, RemovedNode, Stray
+from cloudgrpc.meta.prepared import Prepared, blank
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -127,6 +128,9 @@ def heartbeat(
 
     Raises: NodeUnknown if the node is not registered with this data folder. It then registers again.
     """
+    usage = {"used_bytes": used_bytes, "chunk_count": chunk_count}
+    if not is_read_only and _AS_BEFORE.run(node_id=node_id, instance_id=instance_id, now=now(), **usage):
+        return False
     existing = locked(Node.select().where((Node.node_id == node_id) & (Node.instance_id == instance_id))).first()
     if existing is None:
         raise NodeUnknown(node_id=node_id)
@@ -197,13 +201,8 @@ def note_inventory(node_id: str, *, is_collecting: bool, files: int, unknown: in
 def take_lease(name: str, holder: str, lease_us: int) -> bool:
     """Take or renew the lease of a background job. Return False if another gateway has it. See `models.Lease`."""
     moment = now()
-    Lease.insert(name=name, holder=holder, until_at=0).on_conflict_ignore().execute()
-    taken = (
-        Lease.update(holder=holder, until_at=moment + lease_us)
-        .where((Lease.name == name) & ((Lease.holder == holder) | (Lease.until_at < moment)))
-        .execute()
-    )
-    return bool(taken)
+    _NEW_LEASE.run(name=name, holder=holder)
+    return bool(_TAKE_LEASE.run(name=name, holder=holder, now=moment, until_at=moment + lease_us))
 
 
 def _forget_folder(node_id: str) -> None:
@@ -238,3 +237,22 @@ def _record_read_only(previous: Node | None, node_id: str, *, is_read_only: bool
             + (f": {reason}" if reason else ""),
             node_id=node_id,
         )
+
+
+# The usual heartbeat, of a node that was online and writable before.
+_AS_BEFORE = Prepared(
+    lambda: Node.update(
+        used_bytes=blank("used_bytes"), chunk_count=blank("chunk_count"), last_heartbeat_at=blank("now")
+    ).where(
+        (Node.node_id == blank("node_id"))
+        & (Node.instance_id == blank("instance_id"))
+        & Node.is_online
+        & ~Node.is_read_only
+    )
+)
+_NEW_LEASE = Prepared(lambda: Lease.insert(name=blank("name"), holder=blank("holder"), until_at=0).on_conflict_ignore())
+_TAKE_LEASE = Prepared(
+    lambda: Lease.update(holder=blank("holder"), until_at=blank("until_at")).where(
+        (Lease.name == blank("name")) & ((Lease.holder == blank("holder")) | (Lease.until_at < blank("now")))
+    )
+)

@@ -23,6 +23,7 @@ from cloudgrpc.meta.database.restore_mode import is_restored
 from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.models import Chunk, Copy, Extent, Node, Stray, UploadChunk
+from cloudgrpc.meta.prepared import Prepared, blank
 from cloudgrpc.meta.replication.copies import staying_nodes
 from cloudgrpc.meta.replication.spread import NOT_GOOD
 
@@ -76,12 +77,10 @@ def doomed_on(node_id: str, limit: int) -> list[str]:
 
     There are none while garbage collection is stopped on this node.
     """
-    node = Node.get_or_none(Node.node_id == node_id)
-    if node is None or not node.is_collecting or is_restored():
+    if not _IS_COLLECTING.one(node_id=node_id) or is_restored():
         return []
-    copies = Copy.select(Copy.chunk).where((Copy.node == node_id) & (Copy.state == "doomed") & NOT_GOOD).limit(limit)
-    strays = Stray.select(Stray.chunk_id).where((Stray.node == node_id) & Stray.doomed_at.is_null(False)).limit(limit)
-    return [chunk_id for (chunk_id,) in [*rows(copies), *rows(strays)]][:limit]
+    found = [*_DOOMED_COPIES.all(node_id=node_id, limit=limit), *_DOOMED_STRAYS.all(node_id=node_id, limit=limit)]
+    return [chunk_id for (chunk_id,) in found][:limit]
 
 
 def confirm_deleted(node_id: str, chunk_ids: Sequence[str]) -> None:
@@ -155,8 +154,7 @@ def due_strays(node_id: str, grace_us: int, factor: int, limit: int) -> list[Due
     There are none while garbage collection on the node is stopped. Strays of chunks with too few good copies are left
     out.
     """
-    node = Node.get_or_none(Node.node_id == node_id)
-    if node is None or not node.is_collecting:
+    if not _HAS_STRAYS.one(node_id=node_id) or not _IS_COLLECTING.one(node_id=node_id):
         return []
     wanted = wanted_copies(factor, staying_nodes())
     is_needed = fn.EXISTS(Extent.select().where(Extent.chunk == Stray.chunk_id))
@@ -265,3 +263,24 @@ def _batches(ids: set[str]) -> Iterator[list[str]]:
     ordered = sorted(ids)
     for start in range(0, len(ordered), BATCH):
         yield ordered[start : start + BATCH]
+
+
+# These run for each node in every round.
+_IS_COLLECTING = Prepared(
+    lambda: Node.select(Node.node_id).where((Node.node_id == blank("node_id")) & Node.is_collecting)
+)
+_HAS_STRAYS = Prepared(lambda: Stray.select(Stray.chunk_id).where(Stray.node == blank("node_id")).limit(1))
+_DOOMED_COPIES = Prepared(
+    lambda: (
+        Copy.select(Copy.chunk)
+        .where((Copy.node == blank("node_id")) & (Copy.state == "doomed") & NOT_GOOD)
+        .limit(blank("limit"))
+    )
+)
+_DOOMED_STRAYS = Prepared(
+    lambda: (
+        Stray.select(Stray.chunk_id)
+        .where((Stray.node == blank("node_id")) & Stray.doomed_at.is_null(False))
+        .limit(blank("limit"))
+    )
+)
