@@ -28,6 +28,7 @@ UNWATCHED_COLUMNS = {"inventory_at", "last_used_at"}
 # Error codes for items that do not exist, for methods whose code is not `not_found`.
 CODES = {"AuthService/EndSession": "session_unknown", "HistoryService/RestoreFile": "not_in_trash"}
 CODES |= dict.fromkeys(["SharingService/OpenShare", "SharingService/UnshareFile"], "share_unknown")
+CODES |= dict.fromkeys(["SharingService/ChangeLink", "SharingService/EndLink"], "link_unknown")
 CODES |= {
     f"UploadService/{name}": "upload_unknown" for name in ("PutChunks", "GetUpload", "FinishUpload", "CancelUpload")
 }

@@ -99,7 +99,7 @@ def _role(word: Word, shared: list[Option]) -> Iterator[str]:
 
 def _subcommand(word: Word, shared: list[Option]) -> Iterator[str]:
     """Yield the section about a subcommand, and the sections about the subcommands below it."""
-    if not word.words or word.arguments:
+    if not word.words or word.arguments or any(option not in shared for option in word.options):
         yield from (".PP", _usage(word), ".RS 4")
         yield from _about(word)
         yield from _options([option for option in word.options if option not in shared])
