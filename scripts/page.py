@@ -5,6 +5,7 @@ The bundle is committed, so that users need neither deno nor node. deno.lock pin
 
 from __future__ import annotations
 
+import hashlib
 import os
 import re
 import shutil
@@ -21,7 +22,8 @@ SOURCES = WEB / "src"
 STATIC = WEB / "static"
 TYPES = SOURCES / "rpc_types.ts"
 STYLES = ("tokens.css", "components.css", "more.css")  # in the order in which they override each other
-BUNDLES = {"app.js": "src/main.tsx", "markdown.js": "src/preview/markdown.ts", "drop.js": "src/sharing/drop_form.ts"}
+BUNDLES = {"markdown.js": "src/preview/markdown.ts", "drop.js": "src/sharing/drop_form.ts"}
+BUNDLE = ("bundle", "--quiet", "--frozen", "--platform", "browser", "--minify")
 DENO = environment.VENV / "bin" / "deno"
 
 
@@ -40,12 +42,26 @@ def deno(*words: str, text: str | None = None) -> str:
 def build(target: Path) -> None:
     """Write everything that the gateway serves under /static to `target`."""
     target.mkdir(parents=True, exist_ok=True)
+    _bundle_drive(target)
     for name, source in BUNDLES.items():
-        deno("bundle", "--quiet", "--frozen", "--platform", "browser", "--minify", source, "-o", str(target / name))
+        deno(*BUNDLE, source, "-o", str(target / name))
     joined = "".join((SOURCES / "styles" / name).read_text(encoding="utf-8") for name in STYLES)
     (target / "style.css").write_text(re.sub(r"\s*/\*.*?\*/", "", joined, flags=re.DOTALL), encoding="utf-8")
     for path in (SOURCES / "files").iterdir():
         shutil.copyfile(path, target / path.name)
+
+
+def _bundle_drive(target: Path) -> None:
+    """Write app.js, later.js, which loads on demand, and common.js with the modules that both import."""
+    with tempfile.TemporaryDirectory() as folder:
+        deno(*BUNDLE, "--code-splitting", "--outdir", folder, "src/main.tsx", "src/later.ts")
+        made = _contents(Path(folder))
+    entries = {"app.js": made.pop("main.js"), "later.js": made.pop("later.js")}
+    [(chunk_name, common)] = made.items()
+    (target / "common.js").write_bytes(common)
+    address = f"common.js?v={hashlib.sha256(common).hexdigest()[:16]}"  # as StaticFiles.address gives it to index.html
+    for name, content in entries.items():
+        (target / name).write_bytes(content.replace(chunk_name.encode(), address.encode()))
 
 
 def types() -> str:

@@ -7,6 +7,7 @@ import { Dialogs, toast, Toasts } from "./dialogs.tsx";
 import { confirmedAt, refresh } from "./browse/listing.ts";
 import { day, size, time } from "./format.ts";
 import { submitted, useWork } from "./forms.ts";
+import { later } from "./lazy.tsx";
 import { Icon } from "./parts.tsx";
 import { address, go, Link, type Place } from "./router.tsx";
 import { account, refreshAccount, refreshStorage, storage } from "./session.ts";
@@ -18,16 +19,16 @@ import { choose, errorText, language, type Sentence, t } from "./words.ts";
 export function Frame({ children }: { children: ComponentChildren }): JSX.Element {
   const { place } = address.value;
   const closesAt = account.value?.closesAt;
-  const lastPlace = useRef(place);
+  const lastPlace = useRef<Place | undefined>(place);
   useLayoutEffect(() => {
     if (place === lastPlace.current) return;
-    lastPlace.current = place;
+    const heading = document.querySelector<HTMLElement>("h1");
+    lastPlace.current = heading ? place : undefined; // without one, the page is still loading
     // The new page begins at its heading, also for a screen reader.
     if (document.activeElement?.closest("main, dialog")) return;
-    const heading = document.querySelector<HTMLElement>("h1");
     if (heading) heading.tabIndex = -1;
     heading?.focus({ preventScroll: true });
-  }, [place]);
+  }, [place, later.value]);
   return (
     <>
       {place === "preview" ? children : (

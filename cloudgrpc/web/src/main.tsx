@@ -1,30 +1,27 @@
 /** The start of the page. docs/CONTRIBUTING.md says where its parts are. */
 import { effect, untracked } from "@preact/signals";
 import { type JSX, render } from "preact";
-import { AccountPage } from "./account/account.tsx";
 import { askForSignInBy, isOnline, watchConnection } from "./api.ts";
 import { refresh, watchListing } from "./browse/listing.ts";
 import { FolderPage } from "./browse/folder.tsx";
 import { Frame, PLACE_NAMES } from "./frame.tsx";
+import { Lazy } from "./lazy.tsx";
 import { withoutMarks } from "./marks.ts";
 import { PreviewPage } from "./preview/preview.tsx";
 import { address, followHistory, type Place } from "./router.tsx";
 import { SearchPage } from "./browse/search.tsx";
 import { account, isSignedIn, refreshAccount, refreshStorage } from "./session.ts";
-import { SharedPage } from "./shared.tsx";
 import { signInByDialog, SignInPage } from "./account/signin.tsx";
-import { StoragePage } from "./account/storage.tsx";
-import { TrashPage } from "./trash.tsx";
 import { language, t } from "./words.ts";
 
 const PAGES: Record<Place, () => JSX.Element> = {
   files: FolderPage,
-  shared: () => address.value.parts.length ? <FolderPage /> : <SharedPage />,
+  shared: () => address.value.parts.length ? <FolderPage /> : <Lazy page="SharedPage" />,
   preview: PreviewPage,
   search: SearchPage,
-  trash: TrashPage,
-  storage: StoragePage,
-  account: AccountPage,
+  trash: () => <Lazy page="TrashPage" />,
+  storage: () => <Lazy page="StoragePage" />,
+  account: () => <Lazy page="AccountPage" />,
 };
 
 function App(): JSX.Element {

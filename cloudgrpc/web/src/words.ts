@@ -35,6 +35,16 @@ export function t(english: Sentence, facts: Facts = {}): string {
   return fill(words, facts);
 }
 
+/** Return a `t` that also knows further sentences, so that these load with the part that says them. */
+export function translator<S extends string>(
+  more: Record<S, string>,
+): (english: S | Sentence, facts?: Facts) => string {
+  return (english, facts = {}) =>
+    english in more
+      ? fill(language.value === "fr" ? more[english as S] : english, facts)
+      : t(english as Sentence, facts);
+}
+
 /** Put facts into the places `{name}` of a sentence. Numbers are written as the language writes them. */
 export function fill(words: string, facts: Record<string, unknown>): string {
   return words.replace(/\{(\w+)\}/g, (place, name) => {

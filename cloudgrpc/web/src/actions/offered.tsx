@@ -7,7 +7,7 @@ import { type MenuItem, openMenu, type Point } from "../menu.tsx";
 import { FileName, KindIcon } from "../parts.tsx";
 import { address, go, pathTo } from "../router.tsx";
 import { copyLinkTo } from "../sharing/links.ts";
-import { share } from "../sharing/dialog.tsx";
+import { withLater } from "../lazy.tsx";
 import { t } from "../words.ts";
 import { remove, rename } from "./changes.ts";
 import { download } from "./download.ts";
@@ -26,8 +26,13 @@ export function offeredFor(entries: Entry[]): Action[][] {
   const groups: (Action | false)[][] = [
     [
       { icon: "download", text: t("Download"), bar: "all", act: () => download(entries) },
-      own && { icon: "people", text: t("Share"), bar: "all", act: () => share(own) },
-      own && { icon: "link", text: t("Copy a public link"), act: () => copyLinkTo(own, () => share(own)) },
+      own && { icon: "people", text: t("Share"), bar: "all", act: () => withLater(({ share }) => share(own)) },
+      own &&
+      {
+        icon: "link",
+        text: t("Copy a public link"),
+        act: () => copyLinkTo(own, () => withLater(({ share }) => share(own))),
+      },
       one && place === "search" &&
       { icon: "folder", text: t("Open its folder"), act: () => go(pathTo(one.parent.names, one.parent.base)) },
     ],
