@@ -11,6 +11,7 @@ import io
 import ipaddress
 import os
 import re
+import unicodedata
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any, get_type_hints
 from urllib.parse import urlsplit
@@ -434,10 +435,7 @@ def _is_known(section: str, key: str) -> bool:
 
 def _from_file(path: Path, required: bool, faults: list[str]) -> Raw:
     try:
-        text = text_files.read(path)
-        import tomllib
-
-        tables = tomllib.loads(text)
+        tables = _parse_toml(text_files.read(path))
     except FileNotFoundError:
         if required:
             faults.append(f"{path}: file not found")
@@ -456,6 +454,21 @@ def _from_file(path: Path, required: bool, faults: list[str]) -> Raw:
             else:
                 faults.append(f"{path}: [{section}] {key}: unknown key; choose from {', '.join(_keys(section))}")
     return raw
+
+
+def _parse_toml(text: str) -> dict[str, Any]:
+    """Parse TOML. Raises: ValueError, which names a pasted character that only looks like a space or a quote."""
+    import tomllib
+
+    try:
+        return tomllib.loads(text)
+    except tomllib.TOMLDecodeError as error:
+        place = re.search(r"line (\d+), column (\d+)", str(error))
+        letter = text.split("\n")[int(place[1]) - 1][int(place[2]) - 1 :][:1] if place else ""
+        if letter.isascii() or letter.isalnum():
+            raise
+        name = unicodedata.name(letter, "special character").lower()
+        raise ValueError(f"{error}: found a {name}; use plain spaces and quotes") from error
 
 
 def _from_dotenv(path: Path, faults: list[str]) -> Raw:

@@ -56,3 +56,10 @@ def test_a_digest_key_keeps_the_mark_that_its_sessions_depend_on(tmp_path: Path)
     (tmp_path / "key").write_text("k" * 20, "utf-8-sig")
     config = load(environment={"CLOUDGRPC_GATEWAY_DIGEST_KEY_FILE": str(tmp_path / "key")}, folder=tmp_path)
     assert config.gateway.digest_key == text_files.BOM + "k" * 20
+
+
+@pytest.mark.parametrize(("value", "name"), [('\u00a0"a"', "no-break space"), ("\u201ca\u201d", "left double quot")])
+def test_a_pasted_character_that_breaks_the_settings_is_named(tmp_path: Path, value: str, name: str) -> None:
+    (tmp_path / "config.toml").write_text(f"[mail]\nhost ={value}\n", "utf-8")
+    with pytest.raises(SettingsWrong, match=f"line 2.*found a {name}"):
+        load(environment={}, folder=tmp_path)
