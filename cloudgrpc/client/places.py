@@ -268,7 +268,7 @@ class Places:
         if not is_pattern(name):
             return []
         fits = matcher(name)
-        return [place for place in self.children(folder, _sure_start(name)) if fits(place.name)]
+        return [place for place in self.children(folder, sure_start(name)) if fits(place.name)]
 
     def _shared_list(self, address: Address) -> RemotePlace:
         """Return the place of `shared:` or `shared:OWNER`. Raises: Missing if that person shares nothing with me."""
@@ -310,7 +310,7 @@ def _check_word(word: str) -> None:
         raise InvalidField(field="path", reason=f"{word} is not valid UTF-8") from error
 
 
-def _sure_start(pattern: str) -> str:
+def sure_start(pattern: str) -> str:
     """Return a prefix to list by. It avoids spaces, of which there are many, and scripts with direction marks."""
     start = literal_start(pattern).partition(" ")[0]
     return start if start.isascii() else ""

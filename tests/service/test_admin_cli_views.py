@@ -250,6 +250,6 @@ def test_the_dashboard_needs_a_terminal_and_names_what_a_program_takes(drive: Cl
 def test_words_that_make_no_sense_are_refused(drive: Cluster) -> None:
     assert "--payments" in admin(drive, "--status", "failed", exit_code=Exit.USAGE)
     admin(drive, "--users", "--nodes", exit_code=Exit.USAGE)
-    admin(drive, "--events", "--since", "yesterday", exit_code=Exit.USAGE)
+    admin(drive, "--events", "--since", "soon", exit_code=Exit.USAGE)
     admin(drive, "--events", "-n", "-1", exit_code=Exit.USAGE)
     admin(drive, "--status", "check", exit_code=Exit.USAGE)

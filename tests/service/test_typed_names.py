@@ -8,8 +8,9 @@ import pytest
 
 from cloudgrpc.errors import InvalidField
 from person import Person
+from screen import Screen
 from service.files_fixture import someone
-from user import refused
+from user import refused, small_file
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -54,3 +55,18 @@ def test_the_exact_name_comes_first_and_two_lookalikes_are_refused(user: User, p
     person.here("rm", "a b")
     assert "2 names look like a b" in person.here("rm", "a b", exit_code=InvalidField.exit_code)
     assert user.names() == ["a\u00a0b", "a\u202fb"]
+
+
+def test_a_terminal_completes_a_typed_space_shows_modes_and_asks_which_day(calm: Cluster, tmp_path: Path) -> None:
+    user, person = someone(calm), Person(calm, tmp_path)
+    person.is_signed_in_as(user)
+    user.upload_small(small_file(SHOT, b"a", attributes={"mode": 0o600}))
+    screen = Screen(person.terminal())
+    screen.wait("/>")
+    screen.type("ls -l Shot\\ 9.41\\ A\t", "AM.png")
+    screen.enter("-rw-------")
+    screen.terminal.send("share bob@example.org 'Shot 9.41 AM.png' --until '03/04/2099 12:00'\r")
+    screen.wait("Your choice")
+    screen.terminal.send("2\r")
+    screen.wait("2099-03-04 12:00")
+    assert screen.terminal.leave() == 0

@@ -60,6 +60,6 @@ def test_events_begin_after_an_id_or_at_a_time() -> None:
     start = events_view.start_of("2026-11-23 18:00")
     assert start is not None
     assert start.since.startswith("2026-11-23T")
-    for wrong in ("yesterday", "9" * 30, "-5"):
+    for wrong in ("soon", "9" * 30, "-5"):
         with pytest.raises(UsageWrong):
             events_view.start_of(wrong)

@@ -13,6 +13,7 @@ from cloudgrpc.shell.files.attempts import Attempts
 from cloudgrpc.shell.files.entries import (
     facts,
     id_cell,
+    mode_cell,
     modified_cell,
     name_cell,
     name_style,
@@ -119,6 +120,8 @@ class Listing:
         if page[0].is_shared_list:
             return {}
         without = LONG if self._options.is_long else SHORT
+        if self._options.is_long and sys.stdout.isatty():  # scripts count the columns
+            without = {"Mode": mode_cell, **without}
         columns = {**without, "ID": id_cell}
         if not sys.stdout.isatty() or self._options.with_trash:
             return columns

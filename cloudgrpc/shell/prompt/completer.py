@@ -11,13 +11,15 @@ import os
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import partial
+from itertools import islice
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.address import SHARED
+from cloudgrpc.client.places import PAGE, sure_start
 from cloudgrpc.console import render
 from cloudgrpc.console.completion_hints import Completes, mark_of
 from cloudgrpc.console.home_paths import expand_home
-from cloudgrpc.core.files.paths import name_key
+from cloudgrpc.core.files.paths import loose_key, name_key
 from cloudgrpc.errors import CloudError
 from cloudgrpc.letters import is_one_line
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -177,7 +179,7 @@ class Completer:
             yield Candidate("/", "../", is_whole=False)
         places = self._places()
         folder = places.at(places.address(head + slash))
-        for number, place in enumerate(places.children(folder, start, page=SHOWN + 1)):
+        for number, place in enumerate(_beginning_with(places, folder, start)):
             if is_folder_wanted and not place.is_folder:
                 return  # folders come before files, so no more folders follow
             if number == SHOWN:
@@ -186,9 +188,21 @@ class Completer:
             yield _place_candidate(place, start)
 
 
+def _beginning_with(places: Places, folder: RemotePlace, start: str) -> Iterator[RemotePlace]:
+    """Yield the entries whose names begin with `start`, or else those that look as if they did."""
+    exact = places.children(folder, start, page=SHOWN + 1)
+    if first := next(exact, None):
+        yield first
+        yield from exact
+    elif sure_start(start) != start:
+        similar = islice(places.children(folder, sure_start(start)), PAGE)  # one request, because the user waits
+        yield from (place for place in similar if loose_key(place.name).startswith(loose_key(start)))
+
+
 def _place_candidate(place: RemotePlace, start: str) -> Candidate:
     # Compare the names in the drive's Unicode form. In this form, the typed part may have another length.
-    rest, mark = name_key(place.name)[len(name_key(start)) :], "/" if place.is_folder else ""
+    key = name_key if name_key(place.name).startswith(name_key(start)) else loose_key
+    rest, mark = key(place.name)[len(key(start)) :], "/" if place.is_folder else ""
     return Candidate(rest + mark, render.printable(place.name) + mark, is_whole=not place.is_folder)
 
 
