@@ -281,6 +281,16 @@ class Links(Struct, frozen=True, forbid_unknown_fields=True):
     digest_s: Pause = 900
 
 
+class Site(Struct, frozen=True, forbid_unknown_fields=True):
+    """Who may create an account, and how the drive presents itself."""
+
+    join: Annotated[str, Meta(pattern="^(open|invitation|domain|closed)$")] = "open"
+    domains: Texts = ()
+    name: str = ""
+    text: str = ""
+    terms_url: str = ""
+
+
 class Admin(Struct, frozen=True, forbid_unknown_fields=True):
     """The key that authenticates operators."""
 
@@ -343,6 +353,7 @@ class Config(Struct, frozen=True, forbid_unknown_fields=True):
     http: Http = Http()
     web: Web = Web()
     links: Links = Links()
+    site: Site = Site()
     admin: Admin = Admin()
     limits: Limits = Limits()
     upkeep: Upkeep = Upkeep()
@@ -557,8 +568,6 @@ def _convert(value: object, hint: Any) -> Any:
 
 def _broken_rules(config: Config) -> list[str]:
     cluster, upkeep, drive, mail, campay = config.cluster, config.upkeep, config.drive, config.mail, config.campay
-    tiers = config.payments.tiers
-    tier_words = [words for tier in tiers for words in (tier.name, tier.description)]
     rules = [
         (
             cluster.write_quorum <= cluster.replication_factor,
@@ -584,15 +593,39 @@ def _broken_rules(config: Config) -> list[str]:
             bool(config.tls.certificate_file) == bool(config.tls.key_file),
             "[tls] certificate_file, key_file: must be set together",
         ),
-        (len({tier.tier_id for tier in tiers}) == len(tiers), "[payments] tiers: each needs its own tier_id"),
-        (
-            all(map(is_one_line, tier_words)),
-            "[payments] tiers: name and description must contain only printable characters",
-        ),
+        *((False, f"[payments] {fault}") for fault in tier_faults(config.payments.tiers)),
+        *((False, f"[site] {fault}") for fault in site_faults(config.site)),
         (_strong(config.admin.key), "[admin] key: needs at least 16 characters"),
         (_strong(config.cluster.secret), "[cluster] secret: needs at least 16 characters"),
         (all(map(_strong, cluster.old_secrets)), "[cluster] old_secrets: each needs at least 16 characters"),
         (_strong(config.gateway.digest_key), "[gateway] digest_key: needs at least 16 characters"),
+    ]
+    return [fault for holds, fault in rules if not holds]
+
+
+def tier_faults(tiers: tuple[Tier, ...]) -> list[str]:
+    """Return what is wrong with these tiers, each as "key: reason"."""
+    words = [text for tier in tiers for text in (tier.tier_id, tier.name, tier.description)]
+    rules = [
+        (len({tier.tier_id for tier in tiers}) == len(tiers), "tiers: each needs its own tier_id"),
+        (all(map(is_one_line, words)), "tiers: name and description must contain only printable characters"),
+    ]
+    return [fault for holds, fault in rules if not holds]
+
+
+def site_faults(site: Site) -> list[str]:
+    """Return what is wrong with these settings, each as "key: reason"."""
+    are_domains = all(re.fullmatch(r"(?ai)([a-z0-9-]{1,63}\.){1,9}[a-z0-9-]{2,63}", one) for one in site.domains)
+    is_url = not site.terms_url or re.fullmatch(r"https?://[^\s/?#]\S{0,2000}", site.terms_url)
+    rules = [
+        (are_domains and len(site.domains) <= 1000, "domains: must be at most 1,000 names such as example.org"),
+        (site.join != "domain" or site.domains, "domains: needs an entry if people join by domain"),
+        (len(site.name) <= 40 and is_one_line(site.name), "name: must be at most 40 printable characters"),
+        (
+            len(site.text) <= 1000 and is_one_line(site.text.replace("\n", "")),
+            "text: must be at most 1,000 printable characters",
+        ),
+        (is_url and site.terms_url.isprintable(), "terms_url: must be an address such as https://example.org/terms"),
     ]
     return [fault for holds, fault in rules if not holds]
 

@@ -319,6 +319,12 @@ class AlreadyEnrolled(Exists):
     hint = "Sign in with: cloudgrpc shell login {email}"
 
 
+class EmailTaken(Exists):
+    code = "email_taken"
+    words = "An account with the address {email} exists already."
+    hint = "Use another address."
+
+
 class ReferenceTaken(Exists):
     code = "reference_taken"
     words = "Campay reference {reference} belongs to another payment."
@@ -518,6 +524,18 @@ class AccountClosed(NotNow):
     code = "account_closed"
     words = "This account is closed. Its files will be deleted on {closes_at}."
     hint = "Reopen it with: cloudgrpc shell account reopen"
+
+
+class JoiningClosed(NotNow):
+    code = "joining_closed"
+    words = "This drive is closed to new people, so an invitation would not work."
+    hint = "Allow invitations with: cloudgrpc admin site set --join invitation"
+
+
+class PaymentOpen(NotNow):
+    code = "payment_open"
+    words = "{user} has an open payment, so money may still arrive."
+    hint = "Wait for its end, or close it with: cloudgrpc admin payment close ID --reason TEXT"
 
 
 class SecretInUse(NotNow):
@@ -851,6 +869,14 @@ class AccountDisabled(NotAllowed):
     code = "account_disabled"
     words = "An operator disabled this account{why}."
     hint = "Contact the operator of this drive."
+
+
+class NotInvited(NotAllowed):
+    """Only the proven owner of the address gets this error, because it shows that the address has no account."""
+
+    code = "not_invited"
+    words = "{email} has no account here, and is not allowed to get one."
+    hint = "Check the address, or ask the operator of this drive for an invitation."
 
 
 class AdminRoleTooLow(NotAllowed):

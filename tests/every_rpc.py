@@ -264,6 +264,13 @@ RPCS: dict[str, Rpc] = {
     "AuthService/ListSessions": _session(lambda p: pb.ListSessionsRequest(session_token=p.token)),
     "AuthService/EndSession": _ones_own(lambda p: pb.EndSessionRequest(session_token=p.token, session_id=p.session_id)),
     "AuthService/ChangeName": _session(lambda p: pb.ChangeNameRequest(session_token=p.token, full_name="Another Name")),
+    "AuthService/ChangeEmail": _session(
+        # To the address that the account has, because the other tests need it.
+        lambda p: pb.ChangeEmailRequest(
+            session_token=p.token, verification_token=p.proof, new_email=p.email, new_verification_token=p.proof
+        ),
+        "UNAUTHENTICATED",
+    ),
     "AuthService/ExportAccount": _session(lambda p: pb.ExportAccountRequest(session_token=p.token)),
     "AuthService/CloseAccount": _session(
         lambda p: pb.CloseAccountRequest(session_token=p.token, verification_token=p.proof), "UNAUTHENTICATED"
@@ -462,6 +469,21 @@ RPCS: dict[str, Rpc] = {
     "AdminService/ListCertificates": _admins(lambda p: pb.ListCertificatesRequest()),
     "AdminService/ListMasterKeys": _admins(lambda p: pb.ListMasterKeysRequest()),
     "AdminService/SetQuota": _admins(lambda p: pb.SetQuotaRequest(user=p.email, quota_bytes=1 << 30)),
+    "AdminService/CreateUser": _admins(
+        lambda p: pb.CreateUserRequest(email=f"{secrets.token_hex(8)}@example.org", full_name="New", quota_bytes=1)
+    ),
+    "AdminService/RenameUser": _admins(lambda p: pb.RenameUserRequest(user=p.email, full_name=f"{p.name} Person")),
+    # Refused, because the other tests need the account.
+    "AdminService/RemoveUser": _admins(lambda p: pb.RemoveUserRequest(user=p.email, confirmation="no")),
+    "AdminService/InviteUsers": _admins(lambda p: pb.InviteUsersRequest(emails=["invited@example.org"])),
+    "AdminService/ListInvitations": _admins(lambda p: pb.ListInvitationsRequest()),
+    "AdminService/RevokeInvitation": _admins(lambda p: pb.RevokeInvitationRequest(email="invited@example.org")),
+    "AdminService/GetSite": _admins(lambda p: pb.GetSiteRequest()),
+    "AdminService/SetSite": _admins(
+        lambda p: pb.SetSiteRequest(
+            settings=pb.SiteSettings(name="A drive"), change=["name", "text", "terms_url", "logo"]
+        )
+    ),
     "AdminService/ListAllLinks": _admins(lambda p: pb.ListAllLinksRequest(user=p.user.user_id)),
     "AdminService/EndLinks": _admins(lambda p: pb.EndLinksRequest(user=p.user.user_id)),
     "AdminService/SetUserDisabled": _admins(

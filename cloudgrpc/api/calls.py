@@ -31,7 +31,7 @@ NODE_SERVICE = f"{PREFIX}NodeService/"
 # Every RPC that changes a user's files, account or payments. Each of them has a single response.
 REFUSED = frozenset(
     {
-        *(f"AuthService/{name}" for name in ("Enroll", "ChangeName", "CloseAccount", "ReopenAccount")),
+        *(f"AuthService/{name}" for name in ("Enroll", "ChangeName", "ChangeEmail", "CloseAccount", "ReopenAccount")),
         *(
             f"FileService/{name}"
             for name in ("UploadFile", "UploadFiles", "CreateFolder", "MoveFile", "RenameFile", "CopyFile")

@@ -23,11 +23,12 @@ REFUSAL = "refused."  # begins the type of each event about a refused call, foll
 REFUSALS = (NotSignedIn, Limit, CodeSpent, AdminRoleTooLow)
 
 KINDS = {
-    "account.enrolled": "a person created an account",
-    "account.renamed": "a person changed the name of their account",
+    "account.enrolled": "a person or an operator created an account",
+    "account.renamed": "the name of an account was changed",
+    "account.moved": "an account got another e-mail address",
     "account.closed": "a person closed their account; its files are deleted after a grace period",
     "account.reopened": "a person reopened their closed account",
-    "account.removed": "a closed account was deleted after its grace period",
+    "account.removed": "an account was deleted, after its grace period or by an operator",
     "admin_key.added": "an admin key was created",
     "admin_key.revoked": "an admin key was revoked",
     "backup.made": "an operator backed up the metadata",
@@ -59,6 +60,8 @@ KINDS = {
     "entry.trashed": "a file or folder was moved to the trash",
     "file.uploaded": "a file or a new version of it was uploaded",
     "folder.made": "a folder was created",
+    "invitation.made": "an operator invited a person",
+    "invitation.revoked": "an operator withdrew an invitation",
     "link.changed": "a public link was changed",
     "link.ended": "a public link was ended by its owner or an operator",
     "link.made": "a public link was created",
@@ -103,6 +106,7 @@ KINDS = {
     "share.changed": "a share was changed",
     "share.ended": "a share ended",
     "share.made": "a file or folder was shared",
+    "site.changed": "an operator changed who may join, how the drive presents itself, or the prices",
     "trash.emptied": "a person emptied the trash",
     "trash.ended": "expired items in the trash were permanently deleted",
     "upload.abandoned": "an upload was abandoned before it was complete",

@@ -34,6 +34,7 @@ from cloudgrpc.meta.models import (
     Version,
 )
 from cloudgrpc.meta.payment_models import Payment, StorageGrant
+from cloudgrpc.meta.site_models import Invitation, SiteSetting
 
 TABLES: list[type[Table]] = [
     Pace,
@@ -55,6 +56,8 @@ TABLES: list[type[Table]] = [
     Link,
     LinkDownload,
     Notice,
+    SiteSetting,
+    Invitation,
     AdminKey,
     Certificate,
     Invite,

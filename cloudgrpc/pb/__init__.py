@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 4522cd17e668dbbbd1ac73d4aada4f103b532142e509638dbbd818422ba44e39
+# sha256 of the proto: f97925a69f6715404f006551e49299efecf7a9032ddbfbe9f5703baf301a4524

@@ -94,6 +94,11 @@ class AuthServiceStub:
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ReopenAccountRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ReopenAccountResponse.FromString,
                 _registered_method=True)
+        self.ChangeEmail = channel.unary_unary(
+                '/cloudstorage.AuthService/ChangeEmail',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ChangeEmailRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ChangeEmailResponse.FromString,
+                _registered_method=True)
 
 
 class AuthServiceServicer:
@@ -178,6 +183,13 @@ class AuthServiceServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def ChangeEmail(self, request, context):
+        """Added: move the account to another address, and end its other sessions. This needs a verified code for both.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
 
 def add_AuthServiceServicer_to_server(servicer, server):
     rpc_method_handlers = {
@@ -240,6 +252,11 @@ def add_AuthServiceServicer_to_server(servicer, server):
                     servicer.ReopenAccount,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ReopenAccountRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ReopenAccountResponse.SerializeToString,
+            ),
+            'ChangeEmail': grpc.unary_unary_rpc_method_handler(
+                    servicer.ChangeEmail,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ChangeEmailRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ChangeEmailResponse.SerializeToString,
             ),
     }
     generic_handler = grpc.method_handlers_generic_handler(
@@ -566,6 +583,33 @@ class AuthService:
             '/cloudstorage.AuthService/ReopenAccount',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.ReopenAccountRequest.SerializeToString,
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.ReopenAccountResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ChangeEmail(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.AuthService/ChangeEmail',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ChangeEmailRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ChangeEmailResponse.FromString,
             options,
             channel_credentials,
             insecure,
@@ -3297,6 +3341,46 @@ class AdminServiceStub:
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetUserDisabledRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetUserDisabledResponse.FromString,
                 _registered_method=True)
+        self.CreateUser = channel.unary_unary(
+                '/cloudstorage.AdminService/CreateUser',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.CreateUserRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.CreateUserResponse.FromString,
+                _registered_method=True)
+        self.RenameUser = channel.unary_unary(
+                '/cloudstorage.AdminService/RenameUser',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RenameUserRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RenameUserResponse.FromString,
+                _registered_method=True)
+        self.RemoveUser = channel.unary_unary(
+                '/cloudstorage.AdminService/RemoveUser',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RemoveUserRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RemoveUserResponse.FromString,
+                _registered_method=True)
+        self.InviteUsers = channel.unary_unary(
+                '/cloudstorage.AdminService/InviteUsers',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.InviteUsersRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.InviteUsersResponse.FromString,
+                _registered_method=True)
+        self.ListInvitations = channel.unary_unary(
+                '/cloudstorage.AdminService/ListInvitations',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListInvitationsRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListInvitationsResponse.FromString,
+                _registered_method=True)
+        self.RevokeInvitation = channel.unary_unary(
+                '/cloudstorage.AdminService/RevokeInvitation',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RevokeInvitationRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RevokeInvitationResponse.FromString,
+                _registered_method=True)
+        self.GetSite = channel.unary_unary(
+                '/cloudstorage.AdminService/GetSite',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetSiteRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SiteResponse.FromString,
+                _registered_method=True)
+        self.SetSite = channel.unary_unary(
+                '/cloudstorage.AdminService/SetSite',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetSiteRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SiteResponse.FromString,
+                _registered_method=True)
         self.ListAllLinks = channel.unary_unary(
                 '/cloudstorage.AdminService/ListAllLinks',
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListAllLinksRequest.SerializeToString,
@@ -3478,6 +3562,62 @@ class AdminServiceServicer:
 
     def SetUserDisabled(self, request, context):
         """Disable an account, or enable it again. Its files are kept.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def CreateUser(self, request, context):
+        """Create an account, whatever the rule for joining says. Its owner signs in with a code.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def RenameUser(self, request, context):
+        """Change the name or the address of an account. A new address ends its sessions.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def RemoveUser(self, request, context):
+        """Delete an account and its files at once and permanently. Its payments are kept.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def InviteUsers(self, request, context):
+        """Let the owners of these addresses create an account.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def ListInvitations(self, request, context):
+        """List the invitations that were not used yet, by address.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def RevokeInvitation(self, request, context):
+        """Withdraw an invitation.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def GetSite(self, request, context):
+        """Return who may join, how the drive presents itself, and the prices.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def SetSite(self, request, context):
+        """Change some of these settings for all gateways. They then override the gateways' configuration.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -3680,6 +3820,46 @@ def add_AdminServiceServicer_to_server(servicer, server):
                     servicer.SetUserDisabled,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetUserDisabledRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetUserDisabledResponse.SerializeToString,
+            ),
+            'CreateUser': grpc.unary_unary_rpc_method_handler(
+                    servicer.CreateUser,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.CreateUserRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.CreateUserResponse.SerializeToString,
+            ),
+            'RenameUser': grpc.unary_unary_rpc_method_handler(
+                    servicer.RenameUser,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RenameUserRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RenameUserResponse.SerializeToString,
+            ),
+            'RemoveUser': grpc.unary_unary_rpc_method_handler(
+                    servicer.RemoveUser,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RemoveUserRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RemoveUserResponse.SerializeToString,
+            ),
+            'InviteUsers': grpc.unary_unary_rpc_method_handler(
+                    servicer.InviteUsers,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.InviteUsersRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.InviteUsersResponse.SerializeToString,
+            ),
+            'ListInvitations': grpc.unary_unary_rpc_method_handler(
+                    servicer.ListInvitations,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListInvitationsRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListInvitationsResponse.SerializeToString,
+            ),
+            'RevokeInvitation': grpc.unary_unary_rpc_method_handler(
+                    servicer.RevokeInvitation,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RevokeInvitationRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RevokeInvitationResponse.SerializeToString,
+            ),
+            'GetSite': grpc.unary_unary_rpc_method_handler(
+                    servicer.GetSite,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetSiteRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SiteResponse.SerializeToString,
+            ),
+            'SetSite': grpc.unary_unary_rpc_method_handler(
+                    servicer.SetSite,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetSiteRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SiteResponse.SerializeToString,
             ),
             'ListAllLinks': grpc.unary_unary_rpc_method_handler(
                     servicer.ListAllLinks,
@@ -4128,6 +4308,222 @@ class AdminService:
             '/cloudstorage.AdminService/SetUserDisabled',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetUserDisabledRequest.SerializeToString,
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetUserDisabledResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def CreateUser(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.AdminService/CreateUser',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.CreateUserRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.CreateUserResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def RenameUser(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.AdminService/RenameUser',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.RenameUserRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.RenameUserResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def RemoveUser(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.AdminService/RemoveUser',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.RemoveUserRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.RemoveUserResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def InviteUsers(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.AdminService/InviteUsers',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.InviteUsersRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.InviteUsersResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ListInvitations(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.AdminService/ListInvitations',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListInvitationsRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListInvitationsResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def RevokeInvitation(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.AdminService/RevokeInvitation',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.RevokeInvitationRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.RevokeInvitationResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def GetSite(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.AdminService/GetSite',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetSiteRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.SiteResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def SetSite(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.AdminService/SetSite',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetSiteRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.SiteResponse.FromString,
             options,
             channel_credentials,
             insecure,

@@ -59,6 +59,8 @@ class AuthServiceStub:
     """Added: close the account. This needs a verified code. The account can be reopened until its files are deleted."""
     ReopenAccount: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ReopenAccountRequest, _cloud_storage_pb2.ReopenAccountResponse]
     """Added: reopen a closed account."""
+    ChangeEmail: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ChangeEmailRequest, _cloud_storage_pb2.ChangeEmailResponse]
+    """Added: move the account to another address, and end its other sessions. This needs a verified code for both."""
 
 @_typing.type_check_only
 class AuthServiceAsyncStub(AuthServiceStub):
@@ -82,6 +84,8 @@ class AuthServiceAsyncStub(AuthServiceStub):
     """Added: close the account. This needs a verified code. The account can be reopened until its files are deleted."""
     ReopenAccount: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ReopenAccountRequest, _cloud_storage_pb2.ReopenAccountResponse]  # type: ignore[assignment]
     """Added: reopen a closed account."""
+    ChangeEmail: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ChangeEmailRequest, _cloud_storage_pb2.ChangeEmailResponse]  # type: ignore[assignment]
+    """Added: move the account to another address, and end its other sessions. This needs a verified code for both."""
 
 class AuthServiceServicer(metaclass=_abc_1.ABCMeta):
     @_abc_1.abstractmethod
@@ -174,6 +178,14 @@ class AuthServiceServicer(metaclass=_abc_1.ABCMeta):
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ReopenAccountResponse, _abc.Awaitable[_cloud_storage_pb2.ReopenAccountResponse]]:
         """Added: reopen a closed account."""
+
+    @_abc_1.abstractmethod
+    def ChangeEmail(
+        self,
+        request: _cloud_storage_pb2.ChangeEmailRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.ChangeEmailResponse, _abc.Awaitable[_cloud_storage_pb2.ChangeEmailResponse]]:
+        """Added: move the account to another address, and end its other sessions. This needs a verified code for both."""
 
 def add_AuthServiceServicer_to_server(servicer: AuthServiceServicer, server: _typing.Union[_grpc.Server, _aio.Server]) -> None: ...
 
@@ -940,6 +952,22 @@ class AdminServiceStub:
     """Change the quota of an account."""
     SetUserDisabled: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetUserDisabledRequest, _cloud_storage_pb2.SetUserDisabledResponse]
     """Disable an account, or enable it again. Its files are kept."""
+    CreateUser: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.CreateUserRequest, _cloud_storage_pb2.CreateUserResponse]
+    """Create an account, whatever the rule for joining says. Its owner signs in with a code."""
+    RenameUser: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RenameUserRequest, _cloud_storage_pb2.RenameUserResponse]
+    """Change the name or the address of an account. A new address ends its sessions."""
+    RemoveUser: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RemoveUserRequest, _cloud_storage_pb2.RemoveUserResponse]
+    """Delete an account and its files at once and permanently. Its payments are kept."""
+    InviteUsers: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.InviteUsersRequest, _cloud_storage_pb2.InviteUsersResponse]
+    """Let the owners of these addresses create an account."""
+    ListInvitations: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListInvitationsRequest, _cloud_storage_pb2.ListInvitationsResponse]
+    """List the invitations that were not used yet, by address."""
+    RevokeInvitation: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RevokeInvitationRequest, _cloud_storage_pb2.RevokeInvitationResponse]
+    """Withdraw an invitation."""
+    GetSite: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetSiteRequest, _cloud_storage_pb2.SiteResponse]
+    """Return who may join, how the drive presents itself, and the prices."""
+    SetSite: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetSiteRequest, _cloud_storage_pb2.SiteResponse]
+    """Change some of these settings for all gateways. They then override the gateways' configuration."""
     ListAllLinks: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListAllLinksRequest, _cloud_storage_pb2.ListAllLinksResponse]
     """List public links without their addresses, the newest first."""
     EndLinks: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.EndLinksRequest, _cloud_storage_pb2.EndLinksResponse]
@@ -1000,6 +1028,22 @@ class AdminServiceAsyncStub(AdminServiceStub):
     """Change the quota of an account."""
     SetUserDisabled: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetUserDisabledRequest, _cloud_storage_pb2.SetUserDisabledResponse]  # type: ignore[assignment]
     """Disable an account, or enable it again. Its files are kept."""
+    CreateUser: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.CreateUserRequest, _cloud_storage_pb2.CreateUserResponse]  # type: ignore[assignment]
+    """Create an account, whatever the rule for joining says. Its owner signs in with a code."""
+    RenameUser: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RenameUserRequest, _cloud_storage_pb2.RenameUserResponse]  # type: ignore[assignment]
+    """Change the name or the address of an account. A new address ends its sessions."""
+    RemoveUser: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RemoveUserRequest, _cloud_storage_pb2.RemoveUserResponse]  # type: ignore[assignment]
+    """Delete an account and its files at once and permanently. Its payments are kept."""
+    InviteUsers: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.InviteUsersRequest, _cloud_storage_pb2.InviteUsersResponse]  # type: ignore[assignment]
+    """Let the owners of these addresses create an account."""
+    ListInvitations: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListInvitationsRequest, _cloud_storage_pb2.ListInvitationsResponse]  # type: ignore[assignment]
+    """List the invitations that were not used yet, by address."""
+    RevokeInvitation: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RevokeInvitationRequest, _cloud_storage_pb2.RevokeInvitationResponse]  # type: ignore[assignment]
+    """Withdraw an invitation."""
+    GetSite: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetSiteRequest, _cloud_storage_pb2.SiteResponse]  # type: ignore[assignment]
+    """Return who may join, how the drive presents itself, and the prices."""
+    SetSite: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetSiteRequest, _cloud_storage_pb2.SiteResponse]  # type: ignore[assignment]
+    """Change some of these settings for all gateways. They then override the gateways' configuration."""
     ListAllLinks: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListAllLinksRequest, _cloud_storage_pb2.ListAllLinksResponse]  # type: ignore[assignment]
     """List public links without their addresses, the newest first."""
     EndLinks: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.EndLinksRequest, _cloud_storage_pb2.EndLinksResponse]  # type: ignore[assignment]
@@ -1135,6 +1179,70 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.SetUserDisabledResponse, _abc.Awaitable[_cloud_storage_pb2.SetUserDisabledResponse]]:
         """Disable an account, or enable it again. Its files are kept."""
+
+    @_abc_1.abstractmethod
+    def CreateUser(
+        self,
+        request: _cloud_storage_pb2.CreateUserRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.CreateUserResponse, _abc.Awaitable[_cloud_storage_pb2.CreateUserResponse]]:
+        """Create an account, whatever the rule for joining says. Its owner signs in with a code."""
+
+    @_abc_1.abstractmethod
+    def RenameUser(
+        self,
+        request: _cloud_storage_pb2.RenameUserRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.RenameUserResponse, _abc.Awaitable[_cloud_storage_pb2.RenameUserResponse]]:
+        """Change the name or the address of an account. A new address ends its sessions."""
+
+    @_abc_1.abstractmethod
+    def RemoveUser(
+        self,
+        request: _cloud_storage_pb2.RemoveUserRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.RemoveUserResponse, _abc.Awaitable[_cloud_storage_pb2.RemoveUserResponse]]:
+        """Delete an account and its files at once and permanently. Its payments are kept."""
+
+    @_abc_1.abstractmethod
+    def InviteUsers(
+        self,
+        request: _cloud_storage_pb2.InviteUsersRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.InviteUsersResponse, _abc.Awaitable[_cloud_storage_pb2.InviteUsersResponse]]:
+        """Let the owners of these addresses create an account."""
+
+    @_abc_1.abstractmethod
+    def ListInvitations(
+        self,
+        request: _cloud_storage_pb2.ListInvitationsRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.ListInvitationsResponse, _abc.Awaitable[_cloud_storage_pb2.ListInvitationsResponse]]:
+        """List the invitations that were not used yet, by address."""
+
+    @_abc_1.abstractmethod
+    def RevokeInvitation(
+        self,
+        request: _cloud_storage_pb2.RevokeInvitationRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.RevokeInvitationResponse, _abc.Awaitable[_cloud_storage_pb2.RevokeInvitationResponse]]:
+        """Withdraw an invitation."""
+
+    @_abc_1.abstractmethod
+    def GetSite(
+        self,
+        request: _cloud_storage_pb2.GetSiteRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.SiteResponse, _abc.Awaitable[_cloud_storage_pb2.SiteResponse]]:
+        """Return who may join, how the drive presents itself, and the prices."""
+
+    @_abc_1.abstractmethod
+    def SetSite(
+        self,
+        request: _cloud_storage_pb2.SetSiteRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.SiteResponse, _abc.Awaitable[_cloud_storage_pb2.SiteResponse]]:
+        """Change some of these settings for all gateways. They then override the gateways' configuration."""
 
     @_abc_1.abstractmethod
     def ListAllLinks(

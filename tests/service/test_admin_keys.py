@@ -24,6 +24,8 @@ LOOKING = {
     "StreamSystemEvents",
     "ListAllUsers",
     "ListAllLinks",
+    "GetSite",
+    "ListInvitations",
     "ListAllNodes",
     "GetUserDetails",
     "ListPayments",

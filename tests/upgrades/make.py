@@ -46,7 +46,16 @@ if TYPE_CHECKING:
     from user import User
 
 # Features that `fill` uses, by the number of the migration that introduced them.
-SINCE = {"versions": 1, "closing": 2, "drive": 3, "payments": 4, "operators": 5, "sealing": 6, "attributes": 10}
+SINCE = {
+    "versions": 1,
+    "closing": 2,
+    "drive": 3,
+    "payments": 4,
+    "operators": 5,
+    "sealing": 6,
+    "attributes": 10,
+    "links": 11,
+}
 CHUNK = 4 << 20
 YEARS_S = 50 * 365 * 86400
 # Keep uploads, trash and closed accounts for 50 years, so that they still exist in every later test run.
@@ -88,7 +97,7 @@ def make(checkout: Path, server: Postgres, into: Path) -> None:
     for engine in ("sqlite", "postgres"):
         database = server.fresh_database() if engine == "postgres" else None
         with tempfile.TemporaryDirectory() as folder, SandboxServer() as campay:
-            settings = {**LASTING, **campay.variables()}
+            settings = {**LASTING, **campay.variables(), "web_public_url": "http://drive.example.org"}
             cluster = OldCluster(checkout, Path(folder), database, **settings)
             try:
                 launcher = None
@@ -148,6 +157,8 @@ def fill(cluster: OldCluster, step: int) -> dict[str, Any]:
         cluster.files.SetAttributes(
             pb.SetAttributesRequest(session_token=alice.token, file_id=letter, attributes=truth["attributes"])
         )
+    if has["links"]:
+        truth["links"] = [alice.link(folder).link_id]
     if has["payments"]:
         truth["payments"] = _buy(cluster, alice)
     if has["operators"]:

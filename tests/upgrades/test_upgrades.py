@@ -77,6 +77,8 @@ def _check_sharing(alice: User, bob: User, truth: dict[str, Any]) -> None:
     if "shared" in truth:
         assert [share.filename for share in bob.shared_with_me()] == [truth["shared"]]
         assert len(alice.shares()) == 2
+    links = alice.cluster.sharing.ListLinks(pb.ListLinksRequest(session_token=alice.token), timeout=CALL_S).links
+    assert [link.link_id for link in links] == truth.get("links", [])
     if "unfinished" in truth:
         begun = alice.cluster.uploads.ListUploads(pb.ListUploadsRequest(session_token=alice.token), timeout=CALL_S)
         (upload,) = begun.uploads

@@ -27,15 +27,17 @@ from cloudgrpc.errors import (
     CodeWrong,
     InvalidField,
     MailBudgetSpent,
+    ProofMissing,
     SessionEnded,
 )
 from cloudgrpc.letters import is_one_line
-from cloudgrpc.meta.accounts import accounts, mail_budget, rate_limits, sessions
+from cloudgrpc.meta.accounts import accounts, addresses, mail_budget, rate_limits, sessions
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
 
     from cloudgrpc.config import Limits
+    from cloudgrpc.core.accounts.site import SiteSettings
     from cloudgrpc.meta.accounts.accounts import Caller
     from cloudgrpc.meta.accounts.mail_budget import MailBudget
     from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
@@ -57,7 +59,7 @@ class Accounts:
     """Enrolls users and signs them in.
 
     `deliver(email, code)`: sends a code to its owner; `promise`: the quota of a new account, and the limit on the sum
-    of all quotas; `budget`: None if codes are not mailed.
+    of all quotas; `budget`: None if codes are not mailed; `site`: the settings of the configuration.
     """
 
     def __init__(
@@ -68,6 +70,7 @@ class Accounts:
         promise: OvercommitPolicy,
         limits: Limits,
         *,
+        site: SiteSettings,
         budget: MailBudget | None = None,
     ) -> None:
         self._db = database
@@ -76,6 +79,7 @@ class Accounts:
         self._promise = promise
         self._limits = limits
         self._budget = budget
+        self._site = site
         self._rate_limiter = RateLimiter(limits.calls_per_second)
         self._touched: dict[str, float] = {}  # session digest -> when its last use was recorded
         self._touching: set[asyncio.Task[None]] = set()
@@ -87,11 +91,13 @@ class Accounts:
     async def send_code(self, email: str) -> str:
         """Create a code, store its digest and deliver the code. Return the address in its stored form.
 
+        Addresses that may not join get a code too. A refusal would tell anybody who has an account or an invitation.
+
         Raises: InvalidField, TooManyCodes, MailBudgetSpent, MailBusy, MailFailed.
         """
         address, visitor = check_email(email), VISITOR.get()
         code = pyotp.HOTP(pyotp.random_base32()).at(secrets.randbelow(1 << 31))
-        waiting = RateLimit(f"code {address}", int(self._limits.resend_s * 1_000_000), 1)
+        waiting = self._resend_limit(address)
         rules = [waiting, per_hour(f"codes {address}", self._limits.codes_per_hour)]
         if visitor.host:
             rules.append(per_hour(f"codes by {visitor.host}", self._limits.peer_codes_per_hour))
@@ -109,6 +115,15 @@ class Accounts:
                 await self._db.run(mail_budget.give_back, mail_id)
             raise
         return address
+
+    async def wait_with_valid_code(self, email: str) -> int:
+        """Return the seconds until another code can be sent if the last one is still valid, otherwise 0."""
+        address = check_email(email)
+        wait_us = await self._db.read(accounts.wait_with_valid_code, address, self._resend_limit(address))
+        return in_seconds(wait_us) if wait_us else 0
+
+    def _resend_limit(self, address: str) -> RateLimit:
+        return RateLimit(accounts.resend_limit(address), int(self._limits.resend_s * 1_000_000), 1)
 
     async def warnings(self) -> list[str]:
         line = await self._db.read(mail_budget.warning, self._budget) if self._budget else ""
@@ -147,15 +162,29 @@ class Accounts:
         """
         address, name = check_email(email), check_full_name(full_name)
         session_token, session = self._new_session(stays=stays)
-        caller = await self._db.run(accounts.enroll, address, name, self.proof_digest(token), session, self._promise)
+        enroll = partial(accounts.enroll, site=self._site)
+        caller = await self._db.run(enroll, address, name, self.proof_digest(token), session, self._promise)
         return session_token, caller
 
     async def log_in(self, email: str, token: str, *, stays: bool = False) -> tuple[str, Caller]:
         """Start a session, and return its token and its owner. `stays`: as for `enroll`."""
         address = check_email(email)
         session_token, session = self._new_session(stays=stays)
-        caller = await self._db.run(accounts.log_in, address, self.proof_digest(token), session)
+        caller = await self._db.run(accounts.log_in, address, self.proof_digest(token), session, self._site)
         return session_token, caller
+
+    async def change_email(self, caller: Caller, email: str, token: str, new_token: str) -> str:
+        """Move the account to another address, and return that in its stored form. The tokens prove both addresses.
+
+        Raises: InvalidField, ProofMissing, EmailTaken, NotInvited.
+        """
+        address = check_email(email, "new_email")
+        if not token or not new_token:
+            raise ProofMissing(email=address if token else caller.email)
+        if address != caller.email:  # equal in the retry of a call whose reply was lost
+            proofs = self.proof_digest(token), self.proof_digest(new_token)
+            await self._db.run(addresses.change_own, caller, address, proofs, self._site, VISITOR.get())
+        return address
 
     async def log_out(self, session_token: str) -> None:
         await self._db.run(sessions.log_out, self._session_digest(session_token), VISITOR.get())

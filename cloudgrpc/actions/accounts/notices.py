@@ -1,4 +1,4 @@
-"""Send the queued mails about sharing. After a crash a mail may be sent twice, but none is lost."""
+"""Send the queued mails. After a crash a mail may be sent twice, but none is lost."""
 
 from __future__ import annotations
 

@@ -1,11 +1,14 @@
-"""List all accounts for operators, and let them change quotas and disable or enable accounts."""
+"""List all accounts for operators, and let them create, change and remove accounts."""
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from functools import partial
 from typing import TYPE_CHECKING
 
+from cloudgrpc.actions.accounts.accounts import check_full_name
 from cloudgrpc.actions.page_tokens import read_token, write_token
+from cloudgrpc.core.accounts.otp import check_email
 from cloudgrpc.core.nodes.peers import VISITOR
 from cloudgrpc.errors import InvalidField, ListTooLong
 from cloudgrpc.letters import is_one_line
@@ -13,6 +16,7 @@ from cloudgrpc.meta.accounts import account_admin, overcommit, users
 
 if TYPE_CHECKING:
     from cloudgrpc.core.accounts.operators import Operator
+    from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
     from cloudgrpc.meta.accounts.users import Details, User
     from cloudgrpc.meta.db import Database
 
@@ -35,8 +39,9 @@ class Changed:
 
 
 class UserAdmin:
-    def __init__(self, database: Database) -> None:
+    def __init__(self, database: Database, policy: OvercommitPolicy) -> None:
         self._db = database
+        self._policy = policy
 
     async def list(self, search: str, page_size: int, page_token: str) -> tuple[list[User], str]:
         """Return a page of accounts, newest first, and the next page's token ("" after the last).
@@ -63,8 +68,7 @@ class UserAdmin:
 
         Raises: InvalidField, UserUnknown, QuotaMoved.
         """
-        if not 0 <= quota_bytes <= QUOTA_MOST:
-            raise InvalidField(field="quota_bytes", reason="must be 0 to 1 PiB")
+        _check_quota(quota_bytes)
         account_id = await self._db.run(
             account_admin.set_quota, user, quota_bytes, expected_bytes, operator.name, VISITOR.get()
         )
@@ -83,3 +87,29 @@ class UserAdmin:
         """Let the account's owner sign in again. Raises: UserUnknown."""
         account_id = await self._db.run(account_admin.enable, user, operator.name, VISITOR.get())
         return await self._db.read(users.user_of, account_id)
+
+    async def create(
+        self, email: str, full_name: str, quota_bytes: int | None, operator: Operator, *, notify: bool
+    ) -> User:
+        """Create an account. `quota_bytes`: None for the usual one. Raises: InvalidField, EmailTaken, PoolPromised."""
+        address, name = check_email(email), check_full_name(full_name)
+        policy = self._policy if quota_bytes is None else replace(self._policy, new_account_bytes=quota_bytes)
+        _check_quota(policy.new_account_bytes)
+        create = partial(account_admin.create, notify=notify)
+        account_id = await self._db.run(create, address, name, policy, operator.name, VISITOR.get())
+        return await self._db.read(users.user_of, account_id)
+
+    async def rename(self, user: str, full_name: str, email: str, operator: Operator) -> User:
+        """Change an account's name and address. "" keeps a value. Raises: InvalidField, UserUnknown, EmailTaken."""
+        name, address = full_name and check_full_name(full_name), email and check_email(email, "new_email")
+        account_id = await self._db.run(account_admin.rename, user, name, address, operator.name, VISITOR.get())
+        return await self._db.read(users.user_of, account_id)
+
+    async def remove(self, user: str, confirmation: str, operator: Operator) -> None:
+        """Remove an account permanently. Raises: InvalidField, UserUnknown, PaymentOpen."""
+        await self._db.run(account_admin.remove, user, confirmation, operator.name, VISITOR.get())
+
+
+def _check_quota(quota_bytes: int) -> None:
+    if not 0 <= quota_bytes <= QUOTA_MOST:
+        raise InvalidField(field="quota_bytes", reason="must be 0 to 1 PiB")

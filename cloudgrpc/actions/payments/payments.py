@@ -12,12 +12,14 @@ from typing import TYPE_CHECKING
 from cloudgrpc.actions.page_tokens import read_token, write_token
 from cloudgrpc.config import MIB
 from cloudgrpc.core.accounts.rate_limit import per_hour
+from cloudgrpc.core.accounts.site import configured
 from cloudgrpc.core.nodes.peers import VISITOR
 from cloudgrpc.core.payments import phone as phones
 from cloudgrpc.core.payments.offers import Offer, charged_xaf
 from cloudgrpc.core.payments.payment_states import OFTEN_US, State
 from cloudgrpc.errors import CloudError, InvalidField, ListTooLong, PaymentsOff, PriceChanged, TierUnknown
 from cloudgrpc.integrations.campay.client import Unclear
+from cloudgrpc.meta.accounts import site
 from cloudgrpc.meta.payments import payment_lists, payments
 from cloudgrpc.meta.payments.payments import Order
 
@@ -73,7 +75,7 @@ class Payments:
         self._per_hour = config.limits.payments_per_hour
         self._campay = campay
         self._reconciler = reconciler
-        self._settings = config.payments
+        self._site = configured(config)
         self._promise = promise
         self._answer_us = int(config.campay.timeout_s * TIMEOUTS_OF_ONE * 1_000_000)
         self._prefixes = {"mtn_momo": config.payments.mtn_prefixes, "orange_money": config.payments.orange_prefixes}
@@ -85,7 +87,8 @@ class Payments:
         """Return the mode of the Campay account as in `config.Campay.mode`, or "" if nothing can be bought."""
         return self._campay.mode if self._campay else ""
 
-    def offers(self) -> list[Offer]:
+    async def offers(self) -> list[Offer]:
+        settings = await self._db.read(site.current, self._site)
         return [
             Offer(
                 tier.tier_id,
@@ -95,13 +98,13 @@ class Payments:
                 tier.price_xaf,
                 charged_xaf(tier.price_xaf, self.mode, self._demo_max_xaf),
             )
-            for tier in self._settings.tiers
+            for tier in settings.tiers
         ]
 
     async def shelf(self, caller: Caller) -> Shelf:
         bought, under_way = await self._db.read(payment_lists.bought, caller.account_id)
         quota, used = await self._db.read(payment_lists.quota_and_use, caller.account_id)
-        return Shelf(self.offers(), bought, under_way, quota, used)
+        return Shelf(await self.offers(), bought, under_way, quota, used)
 
     async def buy(
         self, caller: Caller, tier_id: str, provider: str, phone: str, request_id: str, *, agreed_xaf: int = 0
@@ -114,7 +117,9 @@ class Payments:
         """
         if self._campay is None:
             raise PaymentsOff
-        offer = self._offer(tier_id)
+        # A retry must find its payment, even if an operator has changed or removed the tier since.
+        accepted = await self._db.read(payments.accepted_offer, caller, tier_id, _checked_request_id(request_id))
+        offer = accepted or await self._offer(tier_id)
         if provider not in self._prefixes:
             raise InvalidField(field="provider", reason=f"must be {' or '.join(self._prefixes)}")
         number = phones.normalised(phone)
@@ -177,8 +182,8 @@ class Payments:
         names = (f"payments of {caller.account_id}", f"payments from {digest}")
         return [per_hour(name, self._per_hour) for name in names]
 
-    def _offer(self, tier_id: str) -> Offer:
-        offers = {offer.tier_id: offer for offer in self.offers()}
+    async def _offer(self, tier_id: str) -> Offer:
+        offers = {offer.tier_id: offer for offer in await self.offers()}
         if tier_id not in offers:
             raise TierUnknown(tier_id=repr(tier_id[:40]), tiers=", ".join(offers) or "none")
         return offers[tier_id]

@@ -11,12 +11,14 @@ from cloudgrpc.api.admin.links import AdminLinks
 from cloudgrpc.api.admin.nodes import AdminNodes
 from cloudgrpc.api.admin.payments import AdminPayments
 from cloudgrpc.api.admin.secrets import AdminSecrets
+from cloudgrpc.api.admin.site import AdminSite
 from cloudgrpc.api.admin.status import AdminViews
 from cloudgrpc.api.admin.upkeep import AdminUpkeep
 from cloudgrpc.api.admin.users import AdminUsers
 
 if TYPE_CHECKING:
     from cloudgrpc.actions.accounts.admin_keys import AdminKeys
+    from cloudgrpc.actions.accounts.site import SiteAdmin
     from cloudgrpc.actions.accounts.user_admin import UserAdmin
     from cloudgrpc.actions.clock_watch import ClockWatch
     from cloudgrpc.actions.database.backups import Backups
@@ -37,6 +39,7 @@ class AdminService(
     AdminPayments,
     AdminViews,
     AdminUsers,
+    AdminSite,
     AdminNodes,
     AdminEvents,
     AdminCare,
@@ -55,6 +58,7 @@ class AdminService(
         *,
         overviews: Overviews,
         people: UserAdmin,
+        site: SiteAdmin,
         speeds: Speeds,
         feed: EventFeed,
         node_care: NodeAdmin,
@@ -72,6 +76,7 @@ class AdminService(
         self._mode = mode
         self._overviews = overviews
         self._people = people
+        self._site = site
         self._speeds = speeds
         self._feed = feed
         self._node_care = node_care

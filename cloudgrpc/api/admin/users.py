@@ -1,4 +1,4 @@
-"""Serve AdminService's RPCs for accounts: list, details, quota, disable."""
+"""Serve AdminService's RPCs for accounts: list, details, quota, disable, create, rename, remove."""
 
 from __future__ import annotations
 
@@ -63,3 +63,19 @@ class AdminUsers(AdminServiceServicer):
             user = views.user_info(await self._people.enable(request.user, operator))
             message = f"{user.email} can sign in."
         return pb.SetUserDisabledResponse(success=True, message=message, user=user)
+
+    async def CreateUser(self, request: pb.CreateUserRequest, _context: Context) -> pb.CreateUserResponse:
+        operator = await self._admins.check(request.admin_key)
+        quota = request.quota_bytes if request.HasField("quota_bytes") else None
+        user = await self._people.create(request.email, request.full_name, quota, operator, notify=request.notify)
+        return pb.CreateUserResponse(success=True, user=views.user_info(user))
+
+    async def RenameUser(self, request: pb.RenameUserRequest, _context: Context) -> pb.RenameUserResponse:
+        operator = await self._admins.check(request.admin_key)
+        user = await self._people.rename(request.user, request.full_name, request.new_email, operator)
+        return pb.RenameUserResponse(success=True, user=views.user_info(user))
+
+    async def RemoveUser(self, request: pb.RemoveUserRequest, _context: Context) -> pb.RemoveUserResponse:
+        operator = await self._admins.check(request.admin_key)
+        await self._people.remove(request.user, request.confirmation, operator)
+        return pb.RemoveUserResponse(success=True)

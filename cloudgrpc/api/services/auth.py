@@ -26,6 +26,9 @@ class AuthService(AuthServiceServicer):
         self._own_account = own_account
 
     async def SendOTP(self, request: pb.SendOTPRequest, _context: Context) -> pb.SendOTPResponse:
+        if request.accept_recent and (wait_s := await self._accounts.wait_with_valid_code(request.email)):
+            message, is_printed = "The code from a moment ago is still valid.", not self._accounts.mails_codes
+            return pb.SendOTPResponse(success=True, message=message, is_printed=is_printed, wait_s=wait_s)
         email = await self._accounts.send_code(request.email)
         if not self._accounts.mails_codes:
             message = f"The code for {email} is printed in the gateway's output; it is valid for 5 minutes."
@@ -95,6 +98,13 @@ class AuthService(AuthServiceServicer):
         caller = await self._accounts.owner(request.session_token)
         name = await self._own_account.change_name(caller, request.full_name)
         return pb.ChangeNameResponse(success=True, message=f"Your name is now {name}.", full_name=name)
+
+    async def ChangeEmail(self, request: pb.ChangeEmailRequest, _context: Context) -> pb.ChangeEmailResponse:
+        caller = await self._accounts.caller(request.session_token)
+        email = await self._accounts.change_email(
+            caller, request.new_email, request.verification_token, request.new_verification_token
+        )
+        return pb.ChangeEmailResponse(success=True, message=f"Your address is now {email}.", email=email)
 
     async def ExportAccount(
         self, request: pb.ExportAccountRequest, _context: Context

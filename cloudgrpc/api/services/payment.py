@@ -29,7 +29,7 @@ class PaymentService(PaymentServiceServicer):
     ) -> pb.GetStorageTiersResponse:
         mode = self._payments.mode
         if not request.session_token:
-            return pb.GetStorageTiersResponse(success=True, tiers=map(_tier, self._payments.offers()), mode=mode)
+            return pb.GetStorageTiersResponse(success=True, tiers=map(_tier, await self._payments.offers()), mode=mode)
         offering = await self._payments.shelf(await self._accounts.caller(request.session_token))
         return pb.GetStorageTiersResponse(
             success=True,

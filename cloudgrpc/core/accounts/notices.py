@@ -1,4 +1,4 @@
-"""Write the mails about sharing. They are in English and French, because the reader's language is not known."""
+"""Write the mails about sharing and accounts, in English and French, because the reader's language is not known."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
 SHARED, RECEIVED = "shared", "received"
+INVITED, CREATED, MOVED, REMOVED = "invited", "created", "moved", "removed"
 LINES_MOST = 50
 # Subject, last words and page of each kind. Nothing that people typed goes into a header.
 MAILS = {
@@ -23,6 +24,32 @@ MAILS = {
             "Ils viennent de vos liens publics. Vous pouvez désactiver ces e-mails pour chaque lien."
         ),
         "/shared?by=me",
+    ),
+    INVITED: (
+        "Your invitation / Votre invitation",
+        (
+            "You are invited to keep your files on this drive. Create your account with this e-mail address.\n"
+            "Nous vous invitons à garder vos fichiers sur cet espace. Créez votre compte avec cette adresse e-mail."
+        ),
+        "/",
+    ),
+    CREATED: (
+        "Your account is ready / Votre compte est prêt",
+        "Sign in with this e-mail address.\nConnectez-vous avec cette adresse e-mail.",
+        "/",
+    ),
+    MOVED: (
+        "Your account has a new address / Votre compte a une nouvelle adresse",
+        (
+            "Sign in with the new address. If you did not ask for this, tell the operator at once.\n"
+            "Connectez-vous avec la nouvelle adresse. Si vous n'avez rien demandé, prévenez vite le responsable."
+        ),
+        "/",
+    ),
+    REMOVED: (
+        "Your account was removed / Votre compte a été supprimé",
+        "An operator deleted the account and its files.\nUn responsable a supprimé le compte et ses fichiers.",
+        "/",
     ),
 }
 

@@ -1,19 +1,69 @@
-"""Let operators set quotas, and disable and enable accounts. Each change also records an event."""
+"""Let operators create, rename, disable and remove accounts, and set quotas. Each change records an event."""
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
+from cloudgrpc.core.accounts.notices import CREATED, REMOVED
+from cloudgrpc.core.payments.payment_states import OPEN
 from cloudgrpc.core.units import format_size
-from cloudgrpc.errors import QuotaMoved
-from cloudgrpc.meta.accounts import users
+from cloudgrpc.errors import InvalidField, PaymentOpen, PoolPromised, QuotaMoved, UserUnknown
+from cloudgrpc.meta.accounts import accounts, addresses, closed_accounts, notices, overcommit, users
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.events.events import OPERATOR
-from cloudgrpc.meta.models import Account, Session
+from cloudgrpc.meta.models import Account, Session, Share
+from cloudgrpc.meta.payment_models import Payment
 
 if TYPE_CHECKING:
     from cloudgrpc.core.nodes.peers import Visitor
+    from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
+
+
+def create(
+    email: str, full_name: str, policy: OvercommitPolicy, operator: str, visitor: Visitor, *, notify: bool
+) -> str:
+    """Create an account, and return its ID. Raises: EmailTaken, PoolPromised."""
+    overcommit.take_turn()
+    addresses.check_free(email)
+    overcommit.check(policy.new_account_bytes, policy, PoolPromised)
+    account_id: str = accounts.create(email, full_name, policy.new_account_bytes).account_id
+    message = f"the account of {email} was created"
+    events.record("account.enrolled", message, account_id=account_id, **_cause(operator, visitor))
+    if notify:
+        notices.add(email, CREATED, email)
+    return account_id
+
+
+def rename(user: str, full_name: str, email: str, operator: str, visitor: Visitor) -> str:
+    """Change the name and the address of an account, and return its ID. "" keeps a value.
+
+    Raises: UserUnknown, EmailTaken.
+    """
+    overcommit.take_turn()
+    account, cause = _locked(user), _cause(operator, visitor)
+    if full_name not in {"", account.full_name}:
+        Account.update(full_name=full_name).where(Account.account_id == account.account_id).execute()
+        message = f"the name of {account.email} was changed"
+        events.record("account.renamed", message, account_id=account.account_id, **cause)
+    if email not in {"", account.email}:
+        addresses.check_free(email)
+        Session.delete().where(Session.account == account.account_id).execute()
+        addresses.move(account, email, **cause)
+    return str(account.account_id)
+
+
+def remove(user: str, confirmation: str, operator: str, visitor: Visitor) -> None:
+    """Remove an account and the shares that it received. Raises: UserUnknown, InvalidField, PaymentOpen."""
+    overcommit.take_turn()  # no payment begins meanwhile
+    account = _locked(user)
+    if confirmation.strip().lower() != account.email:
+        raise InvalidField(field="confirmation", reason="must be the e-mail address of the account")
+    if Payment.select().where((Payment.account_id == account.account_id) & Payment.state.in_(OPEN)).exists():
+        raise PaymentOpen(user=account.email)
+    Share.delete().where(Share.email == account.email).execute()
+    closed_accounts.erase(account, **_cause(operator, visitor))
+    notices.add(account.email, REMOVED, account.email)
 
 
 def set_quota(user: str, quota_bytes: int, expected_bytes: int | None, operator: str, visitor: Visitor) -> str:
@@ -89,8 +139,16 @@ def enable(user: str, operator: str, visitor: Visitor) -> str:
     return str(account.account_id)
 
 
+def _cause(operator: str, visitor: Visitor) -> dict[str, Any]:
+    return {"by": OPERATOR, "operator": operator, "visitor": visitor}
+
+
 def _locked(user: str) -> Account:
     """Lock an account's row, and return its present content. Raises: UserUnknown."""
     account_id = users.find(user).account_id
-    account: Account = locked(Account.select().where(Account.account_id == account_id)).get()
+    account: Account | None = locked(
+        Account.select().where((Account.account_id == account_id) & users.IS_STANDING)
+    ).first()
+    if account is None:  # removed during the wait for the lock
+        raise UserUnknown(user=user)
     return account

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.core.accounts import otp
 from cloudgrpc.core.accounts.otp import SentCode, Verdict
 from cloudgrpc.core.accounts.rate_limit import in_seconds
+from cloudgrpc.core.accounts.site import DEFAULTS, SiteSettings
 from cloudgrpc.errors import (
     AccountDisabled,
     AccountUnknown,
@@ -21,7 +22,7 @@ from cloudgrpc.errors import (
     TooManyCodes,
     TooManyTries,
 )
-from cloudgrpc.meta.accounts import overcommit, rate_limits
+from cloudgrpc.meta.accounts import invitations, overcommit, rate_limits
 from cloudgrpc.meta.clock.confirmed import confirmed_now
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.events import events
@@ -110,6 +111,21 @@ def remember_code(
     return 0
 
 
+def resend_limit(email: str) -> str:
+    """Return the name of the rate limit that keeps two codes to one address apart."""
+    return f"code {email}"
+
+
+def wait_with_valid_code(email: str, rule: RateLimit) -> int:
+    """Return the microseconds for which `rule` delays another code, or 0 if the last one can no longer be used."""
+    is_valid = (OtpChallenge.expires_at > now()) & (OtpChallenge.attempts < otp.MAX_ATTEMPTS)
+    return (
+        rate_limits.wait([rule])
+        if OtpChallenge.select().where((OtpChallenge.email == email) & is_valid).exists()
+        else 0
+    )
+
+
 def forget_code(email: str, rule: str, visitor: Visitor) -> None:
     """Delete a code that could not be delivered. Reset the rate limit `rule`, so that a new code can be requested."""
     OtpChallenge.delete().where(OtpChallenge.email == email).execute()
@@ -141,6 +157,7 @@ def judge_code(
         return verdict, left
     if verdict is Verdict.OK:
         OtpChallenge.delete().where(OtpChallenge.email == email).execute()
+        rate_limits.give_back(resend_limit(email))  # its owner may need the next one at once, as for a second device
         Proof.create(
             digest=proof_digest,
             email=email,
@@ -152,13 +169,21 @@ def judge_code(
     return verdict, 0
 
 
-def enroll(email: str, full_name: str, proof: str, session: NewSession, policy: OvercommitPolicy) -> Caller:
+def enroll(
+    email: str,
+    full_name: str,
+    proof: str,
+    session: NewSession,
+    policy: OvercommitPolicy,
+    *,
+    site: SiteSettings = DEFAULTS,
+) -> Caller:
     """Create an account with its root folder and first session.
 
     `proof` is the digest of the verification token. If it is "", the call must come from the connection on which the
-    address was verified.
+    address was verified. `site`: the settings of the configuration.
 
-    Raises: ProofMissing, AccountDisabled, AlreadyEnrolled, PoolPromised.
+    Raises: ProofMissing, AccountDisabled, AlreadyEnrolled, NotInvited, PoolPromised.
     """
     use_proof(email, proof, session.visitor)
     overcommit.take_turn()
@@ -166,16 +191,24 @@ def enroll(email: str, full_name: str, proof: str, session: NewSession, policy: 
     if existing is not None:
         check_enabled(existing.disabled_at, existing.disabled_reason)
         raise AlreadyEnrolled(email=email)
+    invitations.check_admitted(email, site)
     overcommit.check(policy.new_account_bytes, policy, PoolPromised)
+    account = create(email, full_name, policy.new_account_bytes)
+    events.record("account.enrolled", f"{email} enrolled", account_id=account.account_id, visitor=session.visitor)
+    return _open_session(account, session)
+
+
+def create(email: str, full_name: str, quota_bytes: int) -> Account:
+    """Create an account with its root folder, and use up its invitation."""
+    invitations.discard(email)
     moment, account_id, root_id = now(), new_id(), new_id()
-    account = Account.create(
+    account: Account = Account.create(
         account_id=account_id,
         email=email,
         full_name=full_name,
-        quota_bytes=policy.new_account_bytes,
+        quota_bytes=quota_bytes,
         root_id=root_id,
         created_at=moment,
-        last_login_at=moment,
     )
     Entry.create(
         entry_id=root_id,
@@ -186,20 +219,20 @@ def enroll(email: str, full_name: str, proof: str, session: NewSession, policy: 
         created_at=moment,
         modified_at=moment,
     )
-    events.record("account.enrolled", f"{email} enrolled", account_id=account_id, visitor=session.visitor)
-    return _open_session(account, session)
+    return account
 
 
-def log_in(email: str, proof: str, session: NewSession) -> Caller:
-    """Open a session for an existing account. `proof` has the same meaning as in `enroll`.
+def log_in(email: str, proof: str, session: NewSession, site: SiteSettings = DEFAULTS) -> Caller:
+    """Open a session for an existing account. `proof` and `site` have the same meaning as in `enroll`.
 
-    Raises: ProofMissing, AccountUnknown, AccountDisabled.
+    Raises: ProofMissing, AccountDisabled; without an account AccountUnknown, or NotInvited if none can be created.
     """
     use_proof(email, proof, session.visitor)
-    account = Account.get_or_none(Account.email == email)
+    # Locked, or a session could begin just after a change of the address has ended all sessions.
+    account = locked(Account.select().where(Account.email == email)).first()
     if account is None:
+        invitations.check_admitted(email, site)
         raise AccountUnknown(email=email)
-    Account.update(last_login_at=now()).where(Account.account_id == account.account_id).execute()
     return _open_session(account, session)
 
 
@@ -262,6 +295,7 @@ def sweep() -> None:
 
 def _open_session(account: Account, session: NewSession) -> Caller:
     moment = now()
+    Account.update(last_login_at=moment).where(Account.account_id == account.account_id).execute()
     Session.create(
         digest=session.digest,
         session_id=new_id(),

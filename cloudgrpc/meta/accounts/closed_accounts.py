@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from peewee import fn
 
@@ -60,32 +60,40 @@ def due(limit: int) -> list[str]:
 
 
 def remove(account_id: str) -> bool:
-    """Remove an account whose grace period is over. Return False if it was reopened in the meantime.
-
-    Nobody can reach its contents afterwards, and its address can enroll again. Its rows are deleted later, in small
-    steps.
-    """
+    """Remove an account whose grace period is over. Return False if it was reopened in the meantime."""
     is_due = (Account.account_id == account_id) & (Account.closes_at <= confirmed_now()) & _HAS_ROOT_FOLDER
     account = locked(Account.select().where(is_due)).first()
     if account is None:
         return False
-    for (upload_id,) in rows(
-        Upload.select(Upload.upload_id).where((Upload.account == account_id) & (Upload.state == "open"))
-    ):
+    erase(account)
+    return True
+
+
+def erase(account: Account, **cause: Any) -> None:
+    """Remove a locked account. `cause`: for the event.
+
+    Nobody can reach its contents afterwards, and its address can enroll again. Its rows are deleted later, in small
+    steps.
+    """
+    account_id = account.account_id
+    is_its = (Upload.account == account_id) | (Upload.actor_id == account_id)
+    for (upload_id,) in rows(Upload.select(Upload.upload_id).where(is_its & (Upload.state == "open"))):
         uploads.abandon(upload_id)
     tops = (Entry.entry_id == account.root_id) | ((Entry.account == account_id) & Entry.trashed_at.is_null(False))
     Entry.update(trashed_at=None, trashed_from_id=None, purged_at=now()).where(tops).execute()
     Session.delete().where(Session.account == account_id).execute()
     # Clearing the key makes all encrypted contents of the account unreadable, wherever copies of them remain.
     cleared = {"full_name": "", "root_id": "", "quota_bytes": 0, "used_bytes": 0, "wrapped_key": ""}
-    Account.update(email=f"removed {account_id}", **cleared).where(Account.account_id == account_id).execute()
+    Account.update(email=f"removed {account_id}", closes_at=account.closes_at or now(), **cleared).where(
+        Account.account_id == account_id
+    ).execute()
     events.record(
         "account.removed",
         f"the account of {account.email} was removed",
         account_id=account_id,
         bytes=account.used_bytes,
+        **cause,
     )
-    return True
 
 
 def forget(limit: int) -> None:

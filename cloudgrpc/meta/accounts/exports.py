@@ -11,6 +11,7 @@ from cloudgrpc.meta.events import history
 from cloudgrpc.meta.files import sharing
 from cloudgrpc.meta.files.ancestry import Ancestry
 from cloudgrpc.meta.files.tree import Person
+from cloudgrpc.meta.links import links
 from cloudgrpc.meta.models import Account, Entry, Session, Version
 from cloudgrpc.meta.payments import payment_lists
 
@@ -144,6 +145,33 @@ def shared_with_me(person: Person, after: After, limit: int) -> Page:
     ], last
 
 
+def public_links(person: Person, after: After, limit: int) -> Page:
+    """Return the person's public links, the newest first, without the addresses that would open their files."""
+    found, last = links.mine(person, "", after, limit)
+    return [
+        {
+            "id": link.link_id,
+            "entry_id": link.entry_id,
+            "path": link.path,
+            "state": link.state,
+            "access": link.terms.access,
+            "label": link.terms.label,
+            "has_password": bool(link.terms.password_hash),
+            "max_downloads": link.terms.max_downloads,
+            "max_upload_bytes": link.terms.max_upload_bytes,
+            "notify": link.terms.notify,
+            "created_at": rfc3339(link.created_at),
+            "until": rfc3339(link.terms.until_at),
+            "last_used_at": rfc3339(link.last_used_at),
+            "visits": link.visits,
+            "downloads": link.downloads,
+            "uploads": link.uploads,
+            "uploaded_bytes": link.uploaded_bytes,
+        }
+        for link in found
+    ], last
+
+
 def payments(person: Person, after: After, limit: int) -> Page:
     """Return the person's payments, newest first."""
     found, last = payment_lists.page(payment_lists.Filter(account_id=person.account_id), after, limit)
@@ -188,6 +216,7 @@ SECTIONS: dict[str, Section] = {
     "versions": versions,
     "shares": shares,
     "shared_with_me": shared_with_me,
+    "links": public_links,
     "payments": payments,
     "events": events,
 }

@@ -1,4 +1,4 @@
-"""Queue the mails about sharing. A line is added in the transaction of its cause, and deleted once it was mailed."""
+"""Queue all mails but codes. A line is added in the transaction of its cause, and deleted once it was mailed."""
 
 from __future__ import annotations
 

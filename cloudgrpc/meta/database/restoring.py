@@ -32,6 +32,7 @@ from cloudgrpc.meta.models import (
     Upload,
 )
 from cloudgrpc.meta.payment_models import Payment
+from cloudgrpc.meta.site_models import Invitation, SiteSetting
 from cloudgrpc.meta.transfers import uploads
 
 if TYPE_CHECKING:
@@ -43,7 +44,8 @@ PIECE_BYTES = 1 << 20
 # get numbers above those.
 NUMBERS_PASSED_OVER = 1_000_000
 UNFIT = (peewee.IntegrityError, peewee.DataError, peewee.ProgrammingError, OverflowError, ValueError)
-KEEPS_EXISTING: frozenset[type[Table]] = frozenset({AdminKey, RemovedNode})  # rows from before the restore stay
+# Their rows from before the restore stay.
+KEEPS_EXISTING: frozenset[type[Table]] = frozenset({AdminKey, RemovedNode, SiteSetting, Invitation})
 
 
 @dataclass(frozen=True)

@@ -13,6 +13,7 @@ from peewee import Case
 
 from cloudgrpc.core.accounts.rate_limit import in_seconds
 from cloudgrpc.core.payments import payment_states as states
+from cloudgrpc.core.payments.offers import Offer
 from cloudgrpc.core.payments.payment_states import State
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import PaymentEnded, PaymentUnknown, RequestIdReused, SoldOut, TooManyPayments
@@ -29,7 +30,6 @@ if TYPE_CHECKING:
 
     from cloudgrpc.core.accounts.rate_limit import RateLimit
     from cloudgrpc.core.nodes.peers import Visitor
-    from cloudgrpc.core.payments.offers import Offer
     from cloudgrpc.meta.accounts.accounts import Caller
     from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
 
@@ -92,6 +92,15 @@ def begin(
     )
     record(payment, "begun", f"{caller.email} buys {thing(payment)}", visitor=visitor)
     return payment, True
+
+
+def accepted_offer(caller: Caller, tier_id: str, request_id: str | None) -> Offer | None:
+    """Return the offer as it was when this request first bought this tier, or None if it has not."""
+    mine = (Payment.account_id == caller.account_id) & (Payment.request_id == request_id)
+    payment = Payment.get_or_none(mine) if request_id else None
+    if payment is None or payment.tier_id != tier_id:
+        return None
+    return Offer(tier_id, payment.tier_name, "", payment.storage_bytes, payment.price_xaf, payment.amount_xaf)
 
 
 def claim(payment_id: str, wait_us: int) -> bool:

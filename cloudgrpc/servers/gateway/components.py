@@ -13,6 +13,7 @@ from cloudgrpc.actions.accounts.admin_keys import AdminKeys
 from cloudgrpc.actions.accounts.notices import Notices
 from cloudgrpc.actions.accounts.own_account import OwnAccount
 from cloudgrpc.actions.accounts.rate_limiter import RateLimiter
+from cloudgrpc.actions.accounts.site import SiteAdmin
 from cloudgrpc.actions.accounts.user_admin import UserAdmin
 from cloudgrpc.actions.clock_watch import ClockWatch
 from cloudgrpc.actions.database.backups import Backups
@@ -78,6 +79,7 @@ from cloudgrpc.api.services.storage import StorageService
 from cloudgrpc.api.services.upload import UploadService, add_upload_service
 from cloudgrpc.chunks.remote import RemoteStore
 from cloudgrpc.config import MIB
+from cloudgrpc.core.accounts.site import configured
 from cloudgrpc.core.files.link_secrets import LinkKey
 from cloudgrpc.machine_clocks import MachineClocks
 from cloudgrpc.meta.accounts.mail_budget import MailBudget
@@ -156,6 +158,7 @@ class GatewayComponents:
     census: Census
     overviews: Overviews
     people: UserAdmin
+    site: SiteAdmin
     backups: Backups
     checking: ConsistencyCheck
     restore_mode: RestoreMode
@@ -168,6 +171,7 @@ class GatewayComponents:
         await self.payments.close()
         await self.reconciler.close()
         await self.accounts.close()
+        await self.site.close()
         await self.readiness.close()
         await self.census.close()
         await self.audit.close()
@@ -208,7 +212,8 @@ def build_components(
     )
     digest_key = shared_secret(config, DIGEST)
     mails = MailBudget(config.limits.codes_per_day, config.limits.code_reserve_percent) if config.mail.user else None
-    accounts = Accounts(database, digest_key, external.deliver, overcommit, config.limits, budget=mails)
+    site = configured(config)
+    accounts = Accounts(database, digest_key, external.deliver, overcommit, config.limits, site=site, budget=mails)
     own_account = OwnAccount(database, config.upkeep.closed_account_s)
     meters = Meters()
     budget = Budget()
@@ -298,7 +303,8 @@ def build_components(
         speeds=Speeds(meters),
         census=census,
         overviews=overviews,
-        people=UserAdmin(database),
+        people=UserAdmin(database, overcommit),
+        site=SiteAdmin(database, site),
         backups=Backups(database, config.data_folder, nodes, restore_mode),
         checking=ConsistencyCheck(database, nodes),
         restore_mode=restore_mode,
@@ -395,6 +401,7 @@ def build_server(
         components.payments.mode,
         overviews=components.overviews,
         people=components.people,
+        site=components.site,
         speeds=components.speeds,
         feed=components.feed,
         node_care=components.node_care,

@@ -11,6 +11,10 @@ export const frenchErrors: Record<string, string> = {
   // sign-in and account
   code_wrong: "Ce n’est pas le bon code. Essais restants : {left}.",
   code_spent: "Il n’y a pas de code valable pour {email} : il a servi, expiré ou été essayé trop souvent.",
+  not_invited: "{email} n’a pas de compte ici et ne peut pas en obtenir. Demandez une invitation au responsable.",
+  joining_closed: "Les inscriptions sont fermées, une invitation ne servirait donc à rien.",
+  payment_open: "{user} a un paiement en cours, de l’argent peut donc encore arriver.",
+  email_taken: "Un compte existe déjà avec l’adresse {email}.",
   too_many_codes: "Trop de codes demandés. Le prochain peut partir dans {seconds} s.",
   too_many_tries: "Trop d’essais. Réessayez dans {seconds} s.",
   mail_budget_spent: "Ce serveur a envoyé trop de codes aujourd’hui. Il pourra vous en envoyer un d’ici {hours} h.",

@@ -2,12 +2,14 @@
 
 export interface SendOTPRequest {
   email?: string;
+  acceptRecent?: boolean;
 }
 
 export interface SendOTPResponse {
   success?: boolean;
   message?: string;
   isPrinted?: boolean;
+  waitS?: number;
 }
 
 export interface VerifyOTPRequest {
@@ -119,6 +121,18 @@ export type ReopenAccountRequest = object;
 export interface ReopenAccountResponse {
   success?: boolean;
   message?: string;
+}
+
+export interface ChangeEmailRequest {
+  verificationToken?: string;
+  newEmail?: string;
+  newVerificationToken?: string;
+}
+
+export interface ChangeEmailResponse {
+  success?: boolean;
+  message?: string;
+  email?: string;
 }
 
 export interface ListFilesRequest {
@@ -815,6 +829,7 @@ export interface Requests {
   "AuthService/ChangeName": ChangeNameRequest;
   "AuthService/CloseAccount": CloseAccountRequest;
   "AuthService/ReopenAccount": ReopenAccountRequest;
+  "AuthService/ChangeEmail": ChangeEmailRequest;
   "FileService/ListFiles": ListFilesRequest;
   "FileService/DeleteFile": DeleteFileRequest;
   "FileService/GetFileMetadata": FileMetadataRequest;
@@ -869,6 +884,7 @@ export interface Answers {
   "AuthService/ChangeName": ChangeNameResponse;
   "AuthService/CloseAccount": CloseAccountResponse;
   "AuthService/ReopenAccount": ReopenAccountResponse;
+  "AuthService/ChangeEmail": ChangeEmailResponse;
   "FileService/ListFiles": ListFilesResponse;
   "FileService/DeleteFile": DeleteFileResponse;
   "FileService/GetFileMetadata": FileMetadataResponse;

@@ -1,0 +1,91 @@
+"""Read and change the site's settings, and invite people."""
+
+from __future__ import annotations
+
+import contextlib
+import math
+import time
+from functools import partial
+from typing import TYPE_CHECKING, Any
+
+from cloudgrpc.actions.page_tokens import read_token, write_token
+from cloudgrpc.actions.single_flight import SingleFlight
+from cloudgrpc.core.accounts.otp import check_email
+from cloudgrpc.core.accounts.site import FIELDS, logo_type
+from cloudgrpc.errors import CloudError, InvalidField, Missing
+from cloudgrpc.meta.accounts import invitations, site
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from cloudgrpc.core.accounts.operators import Operator
+    from cloudgrpc.core.accounts.site import SiteSettings
+    from cloudgrpc.meta.db import Database
+    from cloudgrpc.meta.site_models import Invitation
+
+FRESH_S = 2.0  # how long pages may miss a change that was made through another gateway
+PATIENCE_S = 1.0
+INVITATIONS_AT_ONCE = 1000
+
+
+class SiteAdmin:
+    """`configured`: the settings of this gateway's configuration."""
+
+    def __init__(self, database: Database, configured: SiteSettings) -> None:
+        self._db = database
+        self._configured = self._last = configured
+        self._read_at = -math.inf
+        self._reading = SingleFlight(self.read, PATIENCE_S)
+
+    async def read(self) -> tuple[SiteSettings, list[str]]:
+        """Return the settings in force, and the names of those that an operator has set."""
+        overrides = await self._db.read(site.overrides)
+        self._last, self._read_at = self._configured.with_values(overrides), time.monotonic()
+        return self._last, sorted(overrides)
+
+    async def for_pages(self) -> SiteSettings:
+        """Return recent settings. A page must also load while the database is away, to be able to say so."""
+        if time.monotonic() - self._read_at > FRESH_S:
+            with contextlib.suppress(CloudError, TimeoutError):
+                await self._reading.ask()
+        return self._last
+
+    async def logo(self) -> bytes:
+        """Return the logo. Raises: Missing."""
+        if not (picture := await self._db.read(site.logo)):
+            raise Missing(what="The logo")
+        return picture
+
+    async def change(
+        self, settings: Mapping[str, Any], change: Sequence[str], reset: Sequence[str], operator: Operator
+    ) -> None:
+        """Store the `settings` named in `change`, and drop those in `reset`. Raises: InvalidField."""
+        for field, names in (("change", change), ("reset", reset)):
+            if not set(names) <= set(FIELDS):
+                raise InvalidField(field=field, reason=f"may only name {', '.join(FIELDS)}")
+        values = {name: settings[name] for name in change}
+        if values.get("logo"):
+            logo_type(values["logo"])
+        await self._db.run(site.change, self._configured, values, reset, operator.name)
+
+    async def invite(self, emails: Sequence[str], operator: Operator, *, notify: bool) -> tuple[list[str], list[str]]:
+        """Return the addresses that were invited, and those with an account. Raises: InvalidField, JoiningClosed."""
+        if not 1 <= len(emails) <= INVITATIONS_AT_ONCE:
+            raise InvalidField(field="emails", reason=f"must be 1 to {INVITATIONS_AT_ONCE} addresses")
+        addresses = sorted({check_email(email, repr(email[:80])) for email in emails})
+        inviting = partial(invitations.invite, notify=notify)
+        invited = await self._db.run(inviting, addresses, self._configured, operator.name)
+        return invited, sorted(set(addresses) - set(invited))
+
+    async def invitations(self, page_token: str) -> tuple[list[Invitation], str]:
+        """Return a page of invitations, and the next page's token ("" after the last). Raises: InvalidField."""
+        (after,) = read_token(page_token, str) or ("",)
+        found = await self._db.read(invitations.page, after, INVITATIONS_AT_ONCE)
+        return found, write_token(found[-1].email) if len(found) == INVITATIONS_AT_ONCE else ""
+
+    async def revoke(self, email: str, operator: Operator) -> None:
+        """Withdraw an invitation. Raises: InvalidField, Missing."""
+        await self._db.run(invitations.revoke, check_email(email), operator.name)
+
+    async def close(self) -> None:
+        await self._reading.close()

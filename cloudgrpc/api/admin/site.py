@@ -1,0 +1,74 @@
+"""Serve AdminService's RPCs for the site's settings and for invitations."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+import msgspec
+
+from cloudgrpc.config import Tier
+from cloudgrpc.core.accounts.operators import Role
+from cloudgrpc.core.units import rfc3339
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+from cloudgrpc.pb.cloud_storage_pb2_grpc import AdminServiceServicer
+
+if TYPE_CHECKING:
+    import grpc
+
+    from cloudgrpc.actions.accounts.admin_keys import AdminKeys
+    from cloudgrpc.actions.accounts.site import SiteAdmin
+
+    Context = grpc.aio.ServicerContext[Any, Any]
+
+
+class AdminSite(AdminServiceServicer):
+    _admins: AdminKeys
+    _site: SiteAdmin
+
+    async def GetSite(self, request: pb.GetSiteRequest, _context: Context) -> pb.SiteResponse:
+        await self._admins.check(request.admin_key, Role.VIEW)
+        return await self._site_response()
+
+    async def SetSite(self, request: pb.SetSiteRequest, _context: Context) -> pb.SiteResponse:
+        operator = await self._admins.check(request.admin_key)
+        await self._site.change(_values(request.settings), list(request.change), list(request.reset), operator)
+        return await self._site_response()
+
+    async def InviteUsers(self, request: pb.InviteUsersRequest, _context: Context) -> pb.InviteUsersResponse:
+        operator = await self._admins.check(request.admin_key)
+        invited, enrolled = await self._site.invite(request.emails, operator, notify=request.notify)
+        return pb.InviteUsersResponse(success=True, invited=invited, enrolled=enrolled)
+
+    async def ListInvitations(
+        self, request: pb.ListInvitationsRequest, _context: Context
+    ) -> pb.ListInvitationsResponse:
+        await self._admins.check(request.admin_key, Role.VIEW)
+        found, token = await self._site.invitations(request.page_token)
+        listed = [
+            pb.InvitationInfo(email=one.email, created_at=rfc3339(one.created_at), created_by=one.created_by)
+            for one in found
+        ]
+        return pb.ListInvitationsResponse(success=True, invitations=listed, next_page_token=token)
+
+    async def RevokeInvitation(
+        self, request: pb.RevokeInvitationRequest, _context: Context
+    ) -> pb.RevokeInvitationResponse:
+        await self._site.revoke(request.email, await self._admins.check(request.admin_key))
+        return pb.RevokeInvitationResponse(success=True)
+
+    async def _site_response(self) -> pb.SiteResponse:
+        site, overridden = await self._site.read()
+        settings = pb.SiteSettings(**msgspec.to_builtins(site) | {"logo": b""})
+        return pb.SiteResponse(success=True, settings=settings, overridden=overridden, logo_path=site.logo_path)
+
+
+def _values(settings: pb.SiteSettings) -> dict[str, Any]:
+    return {
+        "join": settings.join,
+        "domains": sorted({domain.strip().removeprefix("@").lower() for domain in settings.domains}),
+        "name": settings.name.strip(),
+        "text": settings.text.strip().replace("\r\n", "\n"),
+        "terms_url": settings.terms_url.strip(),
+        "tiers": [{name: getattr(tier, name) for name in Tier.__struct_fields__} for tier in settings.tiers],
+        "logo": settings.logo,
+    }

@@ -1,0 +1,89 @@
+"""Check what operators choose for their drive, and decide who may create an account."""
+
+from __future__ import annotations
+
+import hashlib
+import re
+from typing import TYPE_CHECKING
+
+import msgspec
+
+from cloudgrpc.config import Site, Tier, site_faults, tier_faults
+from cloudgrpc.errors import InvalidField
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from cloudgrpc.config import Config
+
+RULES = OPEN, INVITATION, DOMAIN, CLOSED = ("open", "invitation", "domain", "closed")
+LOGO_PATH = "/logo"
+LOGO_BYTES = 128 << 10
+TIERS_MOST = 50
+SIGNATURES = {
+    "image/png": rb"\x89PNG\r\n\x1a\n",
+    "image/jpeg": rb"\xff\xd8\xff",
+    "image/webp": rb"RIFF.{4}WEBP",
+    "image/svg+xml": rb"(\xef\xbb\xbf)?\s*(<[?!].{0,4000}?)?<svg\s",
+}
+
+
+class SiteSettings(Site, frozen=True):
+    """Everything that operators can change while the cluster runs."""
+
+    tiers: tuple[Tier, ...] = ()
+    logo: str = ""  # digest of the picture
+
+    @property
+    def title(self) -> str:
+        return self.name or "CloudGrpc"
+
+    @property
+    def logo_path(self) -> str:
+        return f"{LOGO_PATH}?v={self.logo}" if self.logo else ""
+
+    def admits(self, email: str, *, is_invited: bool) -> bool:
+        """Return whether the owner of this address may create an account."""
+        if self.join == DOMAIN:
+            return is_invited or email.rpartition("@")[2] in map(str.lower, self.domains)
+        return self.join == OPEN or (self.join == INVITATION and is_invited)
+
+    def with_values(self, values: Mapping[str, object]) -> SiteSettings:
+        """Return these settings with some fields replaced. Raises: InvalidField."""
+        if values.get("join", OPEN) not in RULES:
+            raise InvalidField(field="join", reason=f"must be one of {', '.join(RULES)}")
+        try:
+            return msgspec.convert({**msgspec.to_builtins(self), **values}, SiteSettings)
+        except msgspec.ValidationError as error:
+            reason, _, place = str(error).rpartition(" - at `$.")
+            raise InvalidField(field=place.rstrip("`"), reason=reason) from error
+
+    def check(self) -> None:
+        """Apply the rules that hold for the configuration. Raises: InvalidField."""
+        if len(self.tiers) > TIERS_MOST:
+            raise InvalidField(field="tiers", reason=f"must not be more than {TIERS_MOST}")
+        if faults := site_faults(self) + tier_faults(self.tiers):
+            field, _, reason = faults[0].partition(": ")
+            raise InvalidField(field=field, reason=reason)
+
+
+FIELDS = SiteSettings.__struct_fields__
+DEFAULTS = SiteSettings()
+
+
+def configured(config: Config) -> SiteSettings:
+    """Return the settings that count until an operator changes them."""
+    return SiteSettings(**msgspec.structs.asdict(config.site), tiers=config.payments.tiers)
+
+
+def logo_type(picture: bytes) -> str:
+    """Return the MIME type of a logo. Raises: InvalidField."""
+    if len(picture) <= LOGO_BYTES:
+        for kind, signature in SIGNATURES.items():
+            if re.match(signature, picture, re.DOTALL):
+                return kind
+    raise InvalidField(field="logo", reason=f"must be a PNG, JPEG, WebP or SVG of at most {LOGO_BYTES >> 10} KB")
+
+
+def logo_digest(picture: bytes) -> str:
+    return hashlib.sha256(picture).hexdigest()[:16] if picture else ""

@@ -1,0 +1,78 @@
+"""Give an account another e-mail address, together with everything that refers to the account by its address.
+
+Payments and events keep the address of their time.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from cloudgrpc.core.accounts.notices import MOVED, RECEIVED, SHARED
+from cloudgrpc.core.accounts.site import DOMAIN
+from cloudgrpc.errors import EmailTaken, SessionEnded
+from cloudgrpc.meta.accounts import invitations, notices, overcommit, sessions, site
+from cloudgrpc.meta.accounts.accounts import check_enabled, use_proof
+from cloudgrpc.meta.db import locked, now
+from cloudgrpc.meta.events import events
+from cloudgrpc.meta.link_models import Notice
+from cloudgrpc.meta.models import Account, Share, Version
+
+if TYPE_CHECKING:
+    from cloudgrpc.core.accounts.site import SiteSettings
+    from cloudgrpc.core.nodes.peers import Visitor
+    from cloudgrpc.meta.accounts.accounts import Caller
+
+
+def change_own(caller: Caller, email: str, proofs: tuple[str, str], configured: SiteSettings, visitor: Visitor) -> None:
+    """Move the caller's account, and end its other sessions. `proofs`: of the present address and of the new one.
+
+    Raises: ProofMissing, SessionEnded, AccountDisabled, NotInvited, EmailTaken.
+    """
+    use_proof(caller.email, proofs[0], visitor)
+    use_proof(email, proofs[1], visitor)  # first, so that only its owner learns whether the address has an account
+    overcommit.take_turn()
+    is_unmoved = (Account.account_id == caller.account_id) & (Account.email == caller.email)
+    account = locked(Account.select().where(is_unmoved)).first()
+    if account is None:
+        raise SessionEnded
+    check_enabled(account.disabled_at, account.disabled_reason)
+    check_free(email)
+    if site.current(configured).join == DOMAIN:  # otherwise one address there could bring in any number of strangers
+        invitations.check_admitted(email, configured)
+    sessions.end_others(caller, visitor)
+    move(account, email, visitor=visitor)
+
+
+def check_free(email: str) -> None:
+    """Check that no account has this address. The caller must have called `take_turn`. Raises: EmailTaken."""
+    if Account.select().where(Account.email == email).exists():
+        raise EmailTaken(email=email)
+
+
+def move(account: Account, email: str, **cause: Any) -> None:
+    """Move a locked account to a free address, and tell both addresses. `cause`: for the event."""
+    before = account.email
+    Account.update(email=email).where(Account.account_id == account.account_id).execute()
+    _move_shares(account, email)
+    # The limit on versions recognizes the owner's last version by the address.
+    Version.update(made_by=email).where(Version.made_by == before).execute()
+    Notice.update(email=email).where((Notice.email == before) & Notice.kind.in_((SHARED, RECEIVED))).execute()
+    invitations.discard(email)
+    for reader in (before, email):
+        notices.add(reader, MOVED, f"{before} -> {email}")
+    message = f"the address of {before} was changed to {email}"
+    events.record("account.moved", message, account_id=account.account_id, before=before, email=email, **cause)
+
+
+def _move_shares(account: Account, email: str) -> None:
+    """Let received shares follow the account. Of two shares of one entry, the one that allows more stays."""
+    Share.delete().where((Share.email == email) & (Share.account == account.account_id)).execute()
+    for waiting in list(Share.select().where(Share.email == email)):
+        if held := Share.get_or_none((Share.entry == waiting.entry_id) & (Share.email == account.email)):
+            Share.delete().where(Share.share_id == min(waiting, held, key=_worth).share_id).execute()
+    Share.update(email=email).where(Share.email == account.email).execute()
+
+
+def _worth(share: Share) -> tuple[bool, bool, float]:
+    until_at = share.until_at or float("inf")
+    return until_at > now(), share.permission == "write", until_at

@@ -1,0 +1,70 @@
+"""Store invitations, and check whether an address may get an account."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from cloudgrpc.core.accounts.notices import INVITED
+from cloudgrpc.core.accounts.site import CLOSED
+from cloudgrpc.errors import JoiningClosed, Missing, NotInvited
+from cloudgrpc.meta.accounts import notices, overcommit, site
+from cloudgrpc.meta.db import now
+from cloudgrpc.meta.events import events
+from cloudgrpc.meta.link_models import Notice
+from cloudgrpc.meta.models import Account
+from cloudgrpc.meta.site_models import Invitation
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from cloudgrpc.core.accounts.site import SiteSettings
+
+
+def check_admitted(email: str, configured: SiteSettings) -> None:
+    """Check that an address may get an account. The caller must have proven that it is theirs. Raises: NotInvited."""
+    if not site.current(configured).admits(email, is_invited=_is_invited(email)):
+        raise NotInvited(email=email)
+
+
+def invite(emails: Sequence[str], configured: SiteSettings, operator: str, *, notify: bool) -> list[str]:
+    """Invite those addresses that have no account, and return them. Raises: JoiningClosed."""
+    overcommit.take_turn()
+    settings = site.current(configured)
+    if settings.join == CLOSED:
+        raise JoiningClosed
+    invited = [email for email in emails if not Account.select().where(Account.email == email).exists()]
+    for email in invited:
+        if not _is_invited(email):
+            Invitation.create(email=email, created_at=now(), created_by=operator)
+            events.record("invitation.made", f"{email} was invited", by=events.OPERATOR, operator=operator)
+        if notify:
+            _cancel_mail(email)
+            notices.add(email, INVITED, settings.title)
+    return invited
+
+
+def page(after: str, limit: int) -> list[Invitation]:
+    return list(Invitation.select().where(Invitation.email > after).order_by(Invitation.email).limit(limit))
+
+
+def revoke(email: str, operator: str) -> None:
+    """Withdraw an invitation. Raises: Missing."""
+    overcommit.take_turn()
+    if not discard(email):
+        raise Missing(what=f"An invitation of {email}")
+    message = f"the invitation of {email} was withdrawn"
+    events.record("invitation.revoked", message, by=events.OPERATOR, operator=operator)
+
+
+def discard(email: str) -> bool:
+    """Delete an invitation with its unsent mail. Return False if there was none."""
+    _cancel_mail(email)
+    return bool(Invitation.delete().where(Invitation.email == email).execute())
+
+
+def _is_invited(email: str) -> bool:
+    return bool(Invitation.select().where(Invitation.email == email).exists())
+
+
+def _cancel_mail(email: str) -> None:
+    Notice.delete().where((Notice.email == email) & (Notice.kind == INVITED)).execute()

@@ -1,0 +1,68 @@
+"""Store the settings by which operators override the gateways' configuration."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+import msgspec
+
+from cloudgrpc.core.accounts.site import FIELDS, logo_digest
+from cloudgrpc.meta.accounts import overcommit
+from cloudgrpc.meta.db import rows
+from cloudgrpc.meta.events import events
+from cloudgrpc.meta.site_models import SiteSetting
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from cloudgrpc.core.accounts.site import SiteSettings
+
+PICTURE = "picture"  # a row of its own, so that reading the settings does not read the logo
+
+
+def overrides() -> dict[str, Any]:
+    query = SiteSetting.select(SiteSetting.name, SiteSetting.value).where(SiteSetting.name.in_(FIELDS))
+    return {name: msgspec.json.decode(value) for name, value in rows(query)}
+
+
+def current(configured: SiteSettings) -> SiteSettings:
+    return configured.with_values(overrides())
+
+
+def logo() -> bytes:
+    """Return the logo, or b"" if there is none."""
+    row = SiteSetting.get_or_none(SiteSetting.name == PICTURE)
+    return msgspec.json.decode(row.value, type=bytes) if row else b""
+
+
+def change(configured: SiteSettings, values: Mapping[str, Any], reset: Sequence[str], operator: str) -> None:
+    """Override some settings, and drop the overrides in `reset`. The value of "logo" is the picture.
+
+    Raises: InvalidField.
+    """
+    overcommit.take_turn()  # enrolling takes it too, so nobody joins by the old rule afterwards
+    before, picture = overrides(), values.get("logo", b"")
+    after = {name: value for name, value in before.items() if name not in reset} | dict(values)
+    if "logo" in values:
+        after["logo"] = logo_digest(picture)
+    settings = configured.with_values(after)
+    settings.check()
+    changed = [name for name in FIELDS if before.get(name) != after.get(name)]
+    for name in changed:
+        _store(name, after.get(name))
+    if "logo" in changed:
+        _store(PICTURE, picture or None)
+    if changed:
+        events.record(
+            "site.changed",
+            f"settings of the site were changed: {', '.join(changed)}",
+            by=events.OPERATOR,
+            operator=operator,
+            settings={name: msgspec.to_builtins(getattr(settings, name)) for name in changed},
+        )
+
+
+def _store(name: str, value: object) -> None:
+    SiteSetting.delete().where(SiteSetting.name == name).execute()
+    if value is not None:
+        SiteSetting.create(name=name, value=msgspec.json.encode(value).decode())
