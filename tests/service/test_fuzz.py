@@ -263,6 +263,8 @@ BYTES = st.one_of(st.binary(max_size=100), st.builds(Long, st.sampled_from([b"\0
 RANGES = {
     FieldDescriptor.TYPE_INT32: (-(1 << 31), (1 << 31) - 1),
     FieldDescriptor.TYPE_INT64: (-(1 << 63), (1 << 63) - 1),
+    FieldDescriptor.TYPE_SINT64: (-(1 << 63), (1 << 63) - 1),
+    FieldDescriptor.TYPE_UINT32: (0, (1 << 32) - 1),
 }
 
 WORST: dict[int, list[Any]] = {
@@ -274,11 +276,13 @@ WORST: dict[int, list[Any]] = {
     FieldDescriptor.TYPE_BYTES: [b"", Long(b"\0", 4 * MIB)],
     FieldDescriptor.TYPE_INT32: [*RANGES[FieldDescriptor.TYPE_INT32], -1, 0],
     FieldDescriptor.TYPE_INT64: [*RANGES[FieldDescriptor.TYPE_INT64], -1, 0],
+    FieldDescriptor.TYPE_SINT64: [*RANGES[FieldDescriptor.TYPE_SINT64], -1, 0],
+    FieldDescriptor.TYPE_UINT32: [*RANGES[FieldDescriptor.TYPE_UINT32]],
 }
 
 
 def numbers(low: int, high: int) -> st.SearchStrategy[int]:
-    edges = [low, -1, 0, 1, 10_000, 10_001, 50_001, 65_536, 4 * MIB, 1 << 30, high]
+    edges = [low, max(low, -1), 0, 1, 10_000, 10_001, 50_001, 65_536, 4 * MIB, 1 << 30, high]
     return st.sampled_from(edges) | st.integers(low, high)
 
 
