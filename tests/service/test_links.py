@@ -194,11 +194,16 @@ def test_a_running_download_ends_with_its_link(calm):
 
 def test_one_download_is_one_also_for_fifty_at_once_and_can_be_resumed(owner, file):
     link = owner.link(file, max_downloads=1)
-    assert requests.head(f"{link.url}?download=1").ok
+    # These use nothing up, and make the gateway open all its connections to the database.
+    assert at_once(50, lambda: requests.head(f"{link.url}?download=1")) == [200] * 50
     with ExitStack() as stack:
         lines = [stack.enter_context(connection(link.url)) for _ in range(50)]
-        for line in lines:
-            line.request("GET", f"{urlsplit(link.url).path}?download=1")
+        owner.cluster.pause("gateway")
+        try:
+            for line in lines:
+                line.request("GET", f"{urlsplit(link.url).path}?download=1")
+        finally:
+            owner.cluster.resume("gateway")
         assert sorted(line.getresponse().status for line in lines) == [200] + [410] * 49
     assert fetch(link.url, Range="bytes=100-").content == DATA[100:]
     for whole in ({"Range": "bytes=0-"}, {"Range": "bytes=-9999"}, {"Range": "bytes=1-", "If_Range": '"other"'}):

@@ -271,7 +271,7 @@ def test_a_node_reads_its_chunks_and_tells_which_are_whole(nodes: Nodes) -> None
     for chunk in (whole, damaged, mistaken):
         node.remote.put(chunk)
     place = node.disk.path / damaged.chunk_id[:2] / damaged.chunk_id
-    place.write_bytes(place.read_bytes()[:-1] + b"?")
+    place.write_bytes(place.read_bytes()[:-8] + b"damaged!")
     claims = [
         *(Claim(chunk.chunk_id, chunk.checksum, len(chunk.data)) for chunk in (whole, damaged)),
         Claim(mistaken.chunk_id, whole.checksum, 7000),
