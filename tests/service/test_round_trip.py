@@ -125,6 +125,14 @@ def test_a_private_file_stays_private_if_the_drive_knows_no_mode(alice: Person, 
     assert (key.read_bytes(), key.stat().st_mode & 0o777) == (b"new", 0o600)
 
 
+def test_sync_leaves_local_links_alone_where_the_uploader_could_not_send_any(alice: Person, user: User) -> None:
+    user.upload("a", b"a", folder=user.mkdir("older"))
+    write("here/a", b"a")
+    Path("here/link").symlink_to("a")
+    alice.here("sync", "--delete", "drive:/older", "here")
+    assert Path("here/link").is_symlink()
+
+
 def test_links_that_lead_out_are_not_created(alice: Person, user: User, tmp_path: Path) -> None:
     top = user.mkdir("top")
     for name, target in {"self": ".", "chain": "self/..", "up": "../x", "absolute": str(tmp_path)}.items():

@@ -17,7 +17,7 @@ from cloudgrpc.client.transfers.local_tree import LocalFolder, LocalTree
 from cloudgrpc.client.transfers.parallel import HOPELESS
 from cloudgrpc.client.transfers.reuse import Reuse
 from cloudgrpc.core.files.attributes import Attributes
-from cloudgrpc.core.files.sync import Act, Item, Kind, Step, compare, doubtful, maybe_renamed, reusing
+from cloudgrpc.core.files.sync import Act, Item, Kind, Step, compare, doubtful, maybe_renamed, reusing, sparing_links
 from cloudgrpc.errors import CloudError
 from cloudgrpc.network.rpc import SMALL_FILE_BYTES
 
@@ -146,7 +146,8 @@ def compared(way: Up | Down, meter: Meter, doubts: Sequence[Item], *, is_deletin
         meter.file_done()
     in_drive = {item.key: item.checksum for item in way.drive.items}
     differing = {key for key, checksum in checksums.items() if not checksum or checksum != in_drive.get(key)}
-    found = compare(way.source.items, way.target.items, differing, is_deleting=is_deleting)
+    target = way.target.items if isinstance(way, Up) else sparing_links(way.drive.items, way.local.items)
+    found = compare(way.source.items, target, differing, is_deleting=is_deleting)
     if isinstance(way, Up):
         found.steps = reusing(
             found.steps + [Step(Act.LEAVE, item) for item in way.local.twins],

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from enum import StrEnum
 from functools import cached_property
 from typing import TYPE_CHECKING
@@ -114,6 +114,23 @@ def compare(source: Iterable[Item], target: Iterable[Item], differing: set[Key],
             found.extra += 1
     found.steps = _in_order(found.steps)
     return found
+
+
+def sparing_links(drive: Iterable[Item], local: Iterable[Item]) -> list[Item]:
+    """Return the local items, with the links that a sync from the drive must leave alone as OTHER.
+
+    A folder without a mode comes from a program that skips links. So the drive's lack of a link means nothing there.
+    """
+    there = {item.key: item.attributes for item in drive}
+
+    def is_spared(key: Key) -> bool:
+        folder = next((there[key[:end]] for end in reversed(range(len(key))) if key[:end] in there), NO_ATTRIBUTES)
+        return folder.mode is None and not there.get(key, NO_ATTRIBUTES).link_target
+
+    return [
+        replace(item, kind=Kind.OTHER) if item.attributes.link_target and is_spared(item.key) else item
+        for item in local
+    ]
 
 
 def maybe_renamed(source: Iterable[Item], target: Iterable[Item]) -> list[Item]:
