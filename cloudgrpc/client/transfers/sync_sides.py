@@ -192,7 +192,7 @@ class DriveSide:
 
     def _items(self) -> Iterator[Item]:
         for folder in self._tree.folders:
-            yield self._remember(Item(folder.path.parts, Kind.FOLDER), folder.place)
+            yield self._remember(Item(folder.path.parts, Kind.FOLDER, attributes=folder.attributes), folder.place)
         for entry in self._tree.files:
             file = entry.place.file or pb.FileEntry()
             kind = Kind.OTHER if entry.leads_out and not self._is_target else Kind.FILE
