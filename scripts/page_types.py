@@ -1,7 +1,7 @@
 """Print TypeScript types for the calls of the page, from the descriptor of the proto.
 
 They describe the JSON mapping of protobuf: names in lowerCamelCase, 64-bit numbers as text. Every field is optional,
-because an answer leaves out default values. The session token is left out: the cookie carries it.
+because an answer leaves out default values. The session token and the admin key are left out: cookies carry them.
 """
 
 from __future__ import annotations
@@ -32,17 +32,20 @@ def page_types() -> str:
     """Return the module rpc_types.ts, not formatted."""
     methods = {f"{service}/{method.name}": method for service in SERVICES for method in _unary(service)}
     messages: dict[str, Descriptor] = {}
-    for method in methods.values():
+    admin = cloud_storage_pb2.DESCRIPTOR.services_by_name["AdminService"].methods
+    for method in [*methods.values(), *admin]:
         _collect(method.input_type, messages)
         _collect(method.output_type, messages)
     requests = "".join(f'"{name}": {method.input_type.name};\n' for name, method in methods.items())
     answers = "".join(f'"{name}": {method.output_type.name};\n' for name, method in methods.items())
+    calls = "".join(f"{one.name}: [{one.input_type.name}, {one.output_type.name}];\n" for one in admin)
     return (
         OPENING
         + "\n".join(_interface(message) for message in messages.values())
         + f"\nexport interface Requests {{\n{requests}}}\n"
         + f"\nexport interface Answers {{\n{answers}}}\n"
         + "\nexport type Method = keyof Requests;\n"
+        + f"\nexport interface AdminCalls {{\n{calls}}}\n"
     )
 
 
@@ -61,7 +64,7 @@ def _collect(message: Descriptor, into: dict[str, Descriptor]) -> None:
 
 
 def _interface(message: Descriptor) -> str:
-    fields = [field for field in message.fields if field.name != "session_token"]
+    fields = [field for field in message.fields if field.name not in {"session_token", "admin_key"}]
     lines = "".join(f"{field.json_name}?: {_type(field)};\n" for field in fields)
     return f"export interface {message.name} {{\n{lines}}}\n" if lines else f"export type {message.name} = object;\n"
 

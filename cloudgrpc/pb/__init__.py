@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: f97925a69f6715404f006551e49299efecf7a9032ddbfbe9f5703baf301a4524
+# sha256 of the proto: 02402fe0b4da0f8c9281847dd756424294ab96b2be62d4f335217e902c121d0d

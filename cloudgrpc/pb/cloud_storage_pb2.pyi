@@ -7257,6 +7257,8 @@ class SystemStatusResponse(_message.Message):
     CLOCK_FINDING_FIELD_NUMBER: _builtins.int
     DATABASE_FIELD_NUMBER: _builtins.int
     DISK_FIELD_NUMBER: _builtins.int
+    CONCERNS_FIELD_NUMBER: _builtins.int
+    DAY_FIELD_NUMBER: _builtins.int
     ENCRYPTS_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     global_capacity_bytes: _builtins.int
@@ -7323,6 +7325,14 @@ class SystemStatusResponse(_message.Message):
 
     @_builtins.property
     def disk(self) -> Global___DiskSpace: ...
+    @_builtins.property
+    def concerns(self) -> _containers.RepeatedCompositeFieldContainer[Global___Concern]:
+        """the warnings, each with what it is about"""
+
+    @_builtins.property
+    def day(self) -> _containers.RepeatedCompositeFieldContainer[Global___TrafficSpan]:
+        """the last 48 half hours at this gateway, the running one last"""
+
     def __init__(
         self,
         *,
@@ -7359,15 +7369,70 @@ class SystemStatusResponse(_message.Message):
         clock_finding: _builtins.str = ...,
         database: _builtins.str = ...,
         disk: Global___DiskSpace | None = ...,
+        concerns: _abc.Iterable[Global___Concern] | None = ...,
+        day: _abc.Iterable[Global___TrafficSpan] | None = ...,
         encrypts: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["chunks", b"chunks", "disk", b"disk"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["asked_at", b"asked_at", "can_write", b"can_write", "chunks", b"chunks", "clock_finding", b"clock_finding", "clock_unconfirmed", b"clock_unconfirmed", "database", b"database", "disabled_users", b"disabled_users", "disk", b"disk", "down_bytes_s", b"down_bytes_s", "encrypts", b"encrypts", "global_allocated_bytes", b"global_allocated_bytes", "global_capacity_bytes", b"global_capacity_bytes", "global_used_bytes", b"global_used_bytes", "last_event_id", b"last_event_id", "mode", b"mode", "online_nodes", b"online_nodes", "payments_attention", b"payments_attention", "payments_today", b"payments_today", "promisable_bytes", b"promisable_bytes", "promised_bytes", b"promised_bytes", "revenue_today_xaf", b"revenue_today_xaf", "sessions", b"sessions", "speeds", b"speeds", "started_at", b"started_at", "success", b"success", "system_health", b"system_health", "total_chunks", b"total_chunks", "total_files", b"total_files", "total_nodes", b"total_nodes", "total_users", b"total_users", "up_bytes_s", b"up_bytes_s", "uploads", b"uploads", "version", b"version", "warnings", b"warnings"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["asked_at", b"asked_at", "can_write", b"can_write", "chunks", b"chunks", "clock_finding", b"clock_finding", "clock_unconfirmed", b"clock_unconfirmed", "concerns", b"concerns", "database", b"database", "day", b"day", "disabled_users", b"disabled_users", "disk", b"disk", "down_bytes_s", b"down_bytes_s", "encrypts", b"encrypts", "global_allocated_bytes", b"global_allocated_bytes", "global_capacity_bytes", b"global_capacity_bytes", "global_used_bytes", b"global_used_bytes", "last_event_id", b"last_event_id", "mode", b"mode", "online_nodes", b"online_nodes", "payments_attention", b"payments_attention", "payments_today", b"payments_today", "promisable_bytes", b"promisable_bytes", "promised_bytes", b"promised_bytes", "revenue_today_xaf", b"revenue_today_xaf", "sessions", b"sessions", "speeds", b"speeds", "started_at", b"started_at", "success", b"success", "system_health", b"system_health", "total_chunks", b"total_chunks", "total_files", b"total_files", "total_nodes", b"total_nodes", "total_users", b"total_users", "up_bytes_s", b"up_bytes_s", "uploads", b"uploads", "version", b"version", "warnings", b"warnings"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___SystemStatusResponse: _TypeAlias = SystemStatusResponse  # noqa: Y015
+
+@_typing.final
+class Concern(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    KIND_FIELD_NUMBER: _builtins.int
+    MESSAGE_FIELD_NUMBER: _builtins.int
+    NODE_ID_FIELD_NUMBER: _builtins.int
+    kind: _builtins.str
+    """"lost", "no_writes", "restored", "offline", "refusing", "unwell", "node_full", "strays", "few_nodes", "missing",
+    "key_unsaved", "certificate", "pool_full", "promised", "payments" or "notice"; more may be added
+    """
+    message: _builtins.str
+    node_id: _builtins.str
+    def __init__(
+        self,
+        *,
+        kind: _builtins.str = ...,
+        message: _builtins.str = ...,
+        node_id: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["kind", b"kind", "message", b"message", "node_id", b"node_id"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___Concern: _TypeAlias = Concern  # noqa: Y015
+
+@_typing.final
+class TrafficSpan(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    BEGAN_AT_FIELD_NUMBER: _builtins.int
+    UP_BYTES_FIELD_NUMBER: _builtins.int
+    DOWN_BYTES_FIELD_NUMBER: _builtins.int
+    began_at: _builtins.str
+    up_bytes: _builtins.int
+    down_bytes: _builtins.int
+    def __init__(
+        self,
+        *,
+        began_at: _builtins.str = ...,
+        up_bytes: _builtins.int = ...,
+        down_bytes: _builtins.int = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["began_at", b"began_at", "down_bytes", b"down_bytes", "up_bytes", b"up_bytes"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___TrafficSpan: _TypeAlias = TrafficSpan  # noqa: Y015
 
 @_typing.final
 class ChunkCounts(_message.Message):

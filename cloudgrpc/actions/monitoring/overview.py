@@ -75,6 +75,7 @@ class Status:
     encrypts: bool
     health: float
     warnings: list[str]
+    concerns: list[cluster_health.Concern]
     database: str
     disk_used_bytes: int
     copies_promised: int
@@ -158,6 +159,7 @@ class Overviews:
             encrypts=sealing.seals_new(),
             health=cluster_health.health(facts),
             warnings=cluster_health.warnings(facts),
+            concerns=cluster_health.concerns(facts),
             disk_used_bytes=facts.used_bytes,
             copies_promised=facts.copies_promised,
             database=f"PostgreSQL, {connection.protection(self._settings)}" if self._settings.host else "SQLite",

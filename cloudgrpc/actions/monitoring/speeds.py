@@ -9,11 +9,13 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, NoReturn
 
 if TYPE_CHECKING:
+    from cloudgrpc.actions.monitoring.traffic import Moved, Traffic
     from cloudgrpc.meters import Meters
 
 SPAN_S = 5.0  # each recorded speed is the average over this time
 SPANS = 60  # how many speeds are kept: those of the last five minutes
 EVERY_S = 1.0
+SAVE_S = 60.0  # a crash loses the traffic of this time
 
 
 @dataclass(frozen=True)
@@ -37,7 +39,8 @@ class _Reading:
 
 
 class Speeds:
-    def __init__(self, meters: Meters) -> None:
+    def __init__(self, meters: Meters, traffic: Traffic) -> None:
+        self._traffic = traffic
         self._meters = meters
         first = self._read()
         self._newest = collections.deque([first], maxlen=int(SPAN_S / EVERY_S) + 1)
@@ -54,14 +57,25 @@ class Speeds:
         """Return the speeds of the last minutes, oldest first."""
         return list(self._spans)
 
+    @property
+    def day(self) -> dict[int, Moved]:
+        return self._traffic.day(time.time())
+
     async def run(self) -> NoReturn:
         """Read the counters every second, until cancelled."""
-        while True:
-            await asyncio.sleep(EVERY_S)
+        try:
+            while True:
+                for _ in range(int(SAVE_S / EVERY_S)):
+                    await asyncio.sleep(EVERY_S)
+                    self.look()
+                await asyncio.to_thread(self._traffic.save)
+        finally:
             self.look()
+            self._traffic.save()
 
     def look(self) -> None:
-        reading = self._read()
+        reading, last = self._read(), self._newest[-1]
+        self._traffic.add(time.time(), int(reading.up - last.up), int(reading.down - last.down))
         self._newest.append(reading)
         if reading.at_s - self._span_began.at_s >= SPAN_S:
             self._spans.append(reading.since(self._span_began))

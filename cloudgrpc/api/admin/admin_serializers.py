@@ -46,6 +46,11 @@ def status(overview: Status, speeds: Speeds, started_at: int) -> pb.SystemStatus
         revenue_today_xaf=figures.revenue_today_xaf,
         payments_attention=figures.payments_attention,
         warnings=overview.warnings,
+        concerns=[pb.Concern(kind=one.kind, message=one.message, node_id=one.node_id) for one in overview.concerns],
+        day=[
+            pb.TrafficSpan(began_at=rfc3339(start_s * 1_000_000), up_bytes=up, down_bytes=down)
+            for start_s, (up, down) in speeds.day.items()
+        ],
         can_write=overview.can_write,
         encrypts=overview.encrypts,
         promised_bytes=figures.promised_bytes,

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import gzip
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, TypeVar
 
 import msgspec
 from google.protobuf import json_format
@@ -28,6 +28,8 @@ if TYPE_CHECKING:
     from starlette.routing import Route
 
     from cloudgrpc.api.http.http_calls import HttpCalls
+
+M = TypeVar("M", bound="Message")
 
 MOST_BYTES = 1 << 20
 PATIENCE_S = 30.0  # for the body to arrive
@@ -65,18 +67,16 @@ class JsonCall:
         return self._calls.route(f"/api/{self._name}", self.respond, self._name, ["POST"])
 
     async def respond(self, request: Request) -> Response:
-        message = self._parsed(request, await body_of(request, MOST_BYTES, PATIENCE_S))
+        message = await message_in(request, self._request)
+        if getattr(message, TOKEN, ""):
+            raise InvalidField(field="sessionToken", reason="is not allowed here, because the session is in a cookie")
         if self._has_token:
             setattr(message, TOKEN, self._calls.cookie.token_in(request))
         answer = await self._answered(message)
         token = getattr(answer, TOKEN, "")
         if token:
             answer.ClearField(TOKEN)
-        accepts_gzip = "gzip" in request.headers.get("accept-encoding", "")
-        if answer.ByteSize() > LARGE_BYTES:  # a long list takes 20 ms for 1,000 files
-            response = await asyncio.to_thread(_response, answer, accepts_gzip=accepts_gzip)
-        else:
-            response = _response(answer, accepts_gzip=accepts_gzip)
+        response = await response_to(request, answer)
         if token:
             self._calls.cookie.set(response, token, stays=getattr(message, "stay_signed_in", False))
         elif self._name == LOGOUT:
@@ -91,21 +91,28 @@ class JsonCall:
                 raise
             return pb.LogoutResponse(success=True, message="You are signed out.")  # the session had ended before
 
-    def _parsed(self, request: Request, body: bytes) -> Message:
-        """Return the request's message. Raises: InvalidField."""
-        kind = request.headers.get("content-type", "").partition(";")[0].strip().lower()
-        if kind != "application/json":
-            raise InvalidField(field="Content-Type", reason="must be application/json")
-        message = self._request()
-        try:
-            fields = msgspec.json.decode(body or b"{}", type=dict[str, Any])
-            json_format.ParseDict(fields, message, max_recursion_depth=DEPTH)
-        except (msgspec.DecodeError, json_format.ParseError, UnicodeDecodeError, RecursionError) as error:
-            reason = str(error).partition("\n")[0].rstrip(".")
-            raise InvalidField(field="body", reason=reason[:REASON_LETTERS]) from error
-        if getattr(message, TOKEN, ""):
-            raise InvalidField(field="sessionToken", reason="is not allowed here, because the session is in a cookie")
-        return message
+
+async def message_in(request: Request, message_type: type[M]) -> M:
+    """Return the request's message. Raises: InvalidField, BodyTooLarge, PeerSilent."""
+    body = await body_of(request, MOST_BYTES, PATIENCE_S)
+    kind = request.headers.get("content-type", "").partition(";")[0].strip().lower()
+    if kind != "application/json":
+        raise InvalidField(field="Content-Type", reason="must be application/json")
+    message = message_type()
+    try:
+        fields = msgspec.json.decode(body or b"{}", type=dict[str, Any])
+        json_format.ParseDict(fields, message, max_recursion_depth=DEPTH)
+    except (msgspec.DecodeError, json_format.ParseError, UnicodeDecodeError, RecursionError) as error:
+        reason = str(error).partition("\n")[0].rstrip(".")
+        raise InvalidField(field="body", reason=reason[:REASON_LETTERS]) from error
+    return message
+
+
+async def response_to(request: Request, answer: Message) -> Response:
+    accepts_gzip = "gzip" in request.headers.get("accept-encoding", "")
+    if answer.ByteSize() > LARGE_BYTES:  # a long list takes 20 ms for 1,000 files
+        return await asyncio.to_thread(_response, answer, accepts_gzip=accepts_gzip)
+    return _response(answer, accepts_gzip=accepts_gzip)
 
 
 def _response(answer: Message, *, accepts_gzip: bool) -> Response:

@@ -70,9 +70,9 @@ class StaticFiles:
             content, headers["Content-Encoding"] = file.compressed, "gzip"
         return Response(content, media_type=file.kind, headers=headers)
 
-    def index(self, facts: Mapping[str, object]) -> Response:
-        """Return the page. `facts`: what its script must know at once."""
-        file = self._find(INDEX)
+    def index(self, facts: Mapping[str, object], name: str = INDEX) -> Response:
+        """Return a page. `facts`: what its script must know at once."""
+        file = self._find(name)
         text = file.content.decode() if file else MISSING
         text = LINK.sub(lambda link: self.address(link[1]), text)
         packed = html.escape(json.dumps(facts))

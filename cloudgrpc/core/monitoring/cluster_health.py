@@ -73,6 +73,15 @@ class Facts:
         return self.takers >= self.quorum
 
 
+@dataclass(frozen=True)
+class Concern:
+    """A warning. By its `kind`, the console translates it and offers the remedy."""
+
+    kind: str
+    message: str
+    node_id: str = ""
+
+
 def health(facts: Facts) -> float:
     """Return the cluster's health from 0 to 1.
 
@@ -91,90 +100,120 @@ def no_writes(takers: int, quorum: int) -> str:
 
 
 def warnings(facts: Facts) -> list[str]:
+    return [concern.message for concern in concerns(facts)]
+
+
+def concerns(facts: Facts) -> list[Concern]:
     return [
         *_of_data(facts),
         *(line for node in facts.nodes for line in _of_node(node)),
         *_of_promise(facts),
         *_of_copies(facts),
-        *facts.notices,
+        *(Concern("notice", words) for words in facts.notices),
         *_of_keys(facts),
-        *(ending.words for ending in facts.endings),
+        *(Concern("certificate", ending.words) for ending in facts.endings),
         *_of_storage(facts),
         *_of_payments(facts),
     ]
 
 
-def _of_data(facts: Facts) -> list[str]:
+def _of_data(facts: Facts) -> list[Concern]:
     lines = []
     if facts.lost:
         lines.append(
-            f"Data is lost: {_chunks(facts.lost)} without any good copy. List the files with: cloudgrpc admin check"
+            Concern(
+                "lost",
+                f"Data is lost: {_chunks(facts.lost)} without any good copy."
+                " List the files with: cloudgrpc admin check",
+            )
         )
     if not facts.can_write:
-        lines.append(no_writes(facts.takers, facts.quorum))
+        lines.append(Concern("no_writes", no_writes(facts.takers, facts.quorum)))
     if facts.restored_at is not None:
         lines.append(
-            f"Restored from a backup on {minute(facts.restored_at)}, read-only. Open it with: cloudgrpc admin reconcile"
+            Concern(
+                "restored",
+                f"Restored from a backup on {minute(facts.restored_at)}, read-only."
+                " Open it with: cloudgrpc admin reconcile",
+            )
         )
     return lines
 
 
-def _of_keys(facts: Facts) -> list[str]:
+def _of_keys(facts: Facts) -> list[Concern]:
     if not facts.is_key_unsaved:
         return []
-    return [f"If the master key is lost, so is every file: {SAVE_SECRETS}"]
+    return [Concern("key_unsaved", f"If the master key is lost, so is every file: {SAVE_SECRETS}")]
 
 
-def _of_node(node: NodeFacts) -> list[str]:
+def _of_node(node: NodeFacts) -> list[Concern]:
     lines = []
     if not node.is_online:
-        lines.append(f"{node.node_id} is offline.")
+        lines.append(Concern("offline", f"{node.node_id} is offline.", node.node_id))
     elif not node.takes_chunks and not node.is_draining:
-        lines.append(f"{node.node_id} takes no new chunks: {node.reason}.")
+        lines.append(Concern("refusing", f"{node.node_id} takes no new chunks: {node.reason}.", node.node_id))
     elif node.score < UNWELL:
-        lines.append(f"{node.node_id} is unhealthy: {node.reason or f'health {node.score:.2f}'}.")
+        lines.append(
+            Concern(
+                "unwell", f"{node.node_id} is unhealthy: {node.reason or f'health {node.score:.2f}'}.", node.node_id
+            )
+        )
     elif node.fill > NEARLY:
-        lines.append(f"{node.node_id} is {node.fill:.0%} full.")
+        lines.append(Concern("node_full", f"{node.node_id} is {node.fill:.0%} full.", node.node_id))
     if not node.is_collecting:
-        lines.append(f"{node.node_id} has too many files that are not in the database, so nothing is deleted there.")
+        lines.append(
+            Concern(
+                "strays",
+                f"{node.node_id} has too many files that are not in the database, so nothing is deleted there.",
+                node.node_id,
+            )
+        )
     return lines
 
 
-def _of_promise(facts: Facts) -> list[str]:
+def _of_promise(facts: Facts) -> list[Concern]:
     if facts.copies_wanted >= facts.copies_promised or not facts.nodes:
         return []
     copies = f"{facts.copies_wanted} of the {facts.copies_promised} promised copies"
-    return [f"Too few nodes: each chunk keeps only {copies}. Add a node, or lower [cluster] replication_factor."]
+    return [
+        Concern(
+            "few_nodes",
+            f"Too few nodes: each chunk keeps only {copies}. Add a node, or lower [cluster] replication_factor.",
+        )
+    ]
 
 
-def _of_copies(facts: Facts) -> list[str]:
+def _of_copies(facts: Facts) -> list[Concern]:
     if not facts.missing:
         return []
     work = f"{facts.copies_missing} copies ({format_size(facts.bytes_missing)}) must be created"
-    return [f"{_chunks(facts.missing)} with too few copies: {work}."]
+    return [Concern("missing", f"{_chunks(facts.missing)} with too few copies: {work}.")]
 
 
-def _of_storage(facts: Facts) -> list[str]:
+def _of_storage(facts: Facts) -> list[Concern]:
     lines = []
     used, capacity = facts.used_bytes, sum(node.capacity_bytes for node in facts.nodes)
     if capacity and used / capacity > NEARLY:
         kept = facts.disk.deleted_bytes
         other = f", or free {format_size(kept)} of deleted files with: cloudgrpc admin reclaim" if kept else "."
-        lines.append(f"The pool is {percent(used, capacity)} full: add a node{other}")
+        lines.append(Concern("pool_full", f"The pool is {percent(used, capacity)} full: add a node{other}"))
     if facts.promised_bytes > facts.promisable_bytes * NEARLY:
         lines.append(
-            f"The quotas of all accounts add up to {format_size(facts.promised_bytes)}; "
-            f"the limit is {format_size(facts.promisable_bytes)}. "
-            "Add a node, or nobody can enroll or buy storage."
+            Concern(
+                "promised",
+                f"The quotas of all accounts add up to {format_size(facts.promised_bytes)}; "
+                f"the limit is {format_size(facts.promisable_bytes)}. "
+                "Add a node, or nobody can enroll or buy storage.",
+            )
         )
     return lines
 
 
-def _of_payments(facts: Facts) -> list[str]:
+def _of_payments(facts: Facts) -> list[Concern]:
     if not facts.payments_attention:
         return []
     wait = "1 payment waits" if facts.payments_attention == 1 else f"{facts.payments_attention} payments wait"
-    return [f"{wait} for an operator: cloudgrpc admin --payments --attention"]
+    return [Concern("payments", f"{wait} for an operator: cloudgrpc admin --payments --attention")]
 
 
 def _chunks(count: int) -> str:

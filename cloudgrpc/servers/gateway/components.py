@@ -38,6 +38,7 @@ from cloudgrpc.actions.monitoring.census import Census
 from cloudgrpc.actions.monitoring.overview import Overviews
 from cloudgrpc.actions.monitoring.readiness import Readiness
 from cloudgrpc.actions.monitoring.speeds import Speeds
+from cloudgrpc.actions.monitoring.traffic import Traffic
 from cloudgrpc.actions.nodes.certificate_expiry import CertificateExpiry
 from cloudgrpc.actions.nodes.node_admin import NodeAdmin
 from cloudgrpc.actions.nodes.node_watch import NodeWatch
@@ -300,7 +301,7 @@ def build_components(
         meters=meters,
         readiness=readiness,
         health=HealthReporter(readiness.look, _served(hears_nodes=trust is None)),
-        speeds=Speeds(meters),
+        speeds=Speeds(meters, Traffic(config.data_folder)),
         census=census,
         overviews=overviews,
         people=UserAdmin(database, overcommit),
@@ -395,7 +396,13 @@ def build_server(
     if hears_nodes:
         _add_node_service(components, server)
     services.add_JoinServiceServicer_to_server(JoinService(components.joining), server)
-    admin = AdminService(
+    services.add_AdminServiceServicer_to_server(build_admin_service(components), server)
+    components.health.add_to(server)
+    return server
+
+
+def build_admin_service(components: GatewayComponents) -> AdminService:
+    return AdminService(
         components.admins,
         components.payment_admin,
         components.payments.mode,
@@ -414,9 +421,6 @@ def build_server(
         links=components.links,
         master_keys=components.master_keys,
     )
-    services.add_AdminServiceServicer_to_server(admin, server)
-    components.health.add_to(server)
-    return server
 
 
 def _served(*, hears_nodes: bool) -> list[str]:

@@ -2,17 +2,22 @@
 
 from __future__ import annotations
 
+import shlex
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.config import MIB, Web
 from cloudgrpc.errors import PortInUse
 from cloudgrpc.network import rpc
-from cloudgrpc.servers.gateway.components import build_calls
+from cloudgrpc.servers.gateway.components import build_admin_service, build_calls
 from cloudgrpc.servers.gateway.page_address import has_tls, page_address
+from cloudgrpc.trust.secrets import DIGEST, shared_secret
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
+    from starlette.routing import Route
+
+    from cloudgrpc.api.http.http_calls import HttpCalls
     from cloudgrpc.api.http.metrics import GatewayFigures
     from cloudgrpc.config import Config
     from cloudgrpc.meta.db import Database
@@ -139,7 +144,20 @@ def _page_listener(
             *thumbnails.routes(calls, components.thumbnails),
             *tus.routes(calls, components.sessions),
             *zip_downloads.routes(calls, components.archiving, components.downloads),
+            *_console_routes(config, components, calls),
         ],
     )
     per_address = 0 if config.gateway.behind_proxy else PER_ADDRESS  # all connections come from the proxy
     return HttpListener(app, config.web_host, config.web.port, "[web] port", tls=tls, per_address=per_address)
+
+
+def _console_routes(config: Config, components: GatewayComponents, calls: HttpCalls) -> list[Route]:
+    from cloudgrpc.api.http.console.cookie import AdminCookie
+    from cloudgrpc.api.http.console.door import ConsoleDoor, closed_routes
+
+    if not config.web.admin:
+        return closed_routes()
+    cookie = AdminCookie(shared_secret(config, DIGEST), secure=calls.cookie.is_secure, port=config.web.port)
+    gateway = rpc.address(config.gateway.host, config.gateway.port)
+    node_options = shlex.join(["--gateway", gateway, "--data-dir", str(config.data_folder.absolute())])
+    return ConsoleDoor(calls, cookie, components.admins, build_admin_service(components), node_options).routes()

@@ -133,8 +133,8 @@ async def serve(config: Config, *, exit_with_parent: bool = False) -> None:
             if mailer is not None:
                 mailer.close()  # first, so that the shutdown does not wait for a mail that hangs
             await components.health.stop()
+            await components.feed.close()  # end event streams properly before the servers stop and cut them off
             await http.stop()
-            await components.feed.close()  # end event streams properly before the server stops and cuts them off
             await asyncio.gather(*(one.stop(GRACE_S) for one in (server, cluster_server) if one))
             await components.close()
             if campay is not None:

@@ -817,6 +817,669 @@ export interface CancelUploadResponse {
   message?: string;
 }
 
+export type SystemStatusRequest = object;
+
+export interface SystemStatusResponse {
+  success?: boolean;
+  globalCapacityBytes?: string;
+  globalAllocatedBytes?: string;
+  globalUsedBytes?: string;
+  totalUsers?: number;
+  totalNodes?: number;
+  onlineNodes?: number;
+  totalFiles?: string;
+  totalChunks?: string;
+  systemHealth?: number;
+  version?: string;
+  startedAt?: string;
+  mode?: string;
+  sessions?: number;
+  uploads?: number;
+  disabledUsers?: number;
+  chunks?: ChunkCounts;
+  upBytesS?: number;
+  downBytesS?: number;
+  speeds?: SpeedSample[];
+  paymentsToday?: Record<string, string>;
+  revenueTodayXaf?: string;
+  paymentsAttention?: string;
+  warnings?: string[];
+  canWrite?: boolean;
+  promisedBytes?: string;
+  promisableBytes?: string;
+  askedAt?: string;
+  lastEventId?: string;
+  clockUnconfirmed?: boolean;
+  clockFinding?: string;
+  database?: string;
+  disk?: DiskSpace;
+  concerns?: Concern[];
+  day?: TrafficSpan[];
+  encrypts?: boolean;
+}
+
+export interface ChunkCounts {
+  whole?: string;
+  missing?: string;
+  lost?: string;
+  copiesMissing?: string;
+  bytesMissing?: string;
+  repairSecondsLeft?: number;
+  repairBytesS?: number;
+  countedAt?: string;
+  copiesWanted?: number;
+  writeQuorum?: number;
+  copiesPromised?: number;
+  unsealed?: string;
+  bytesUnsealed?: string;
+}
+
+export interface SpeedSample {
+  upBytesS?: number;
+  downBytesS?: number;
+  spanS?: number;
+}
+
+export interface DiskSpace {
+  usedBytes?: string;
+  liveBytes?: string;
+  historyBytes?: string;
+  deletedBytes?: string;
+  replicaBytes?: string;
+  otherBytes?: string;
+  freeBytes?: string;
+}
+
+export interface Concern {
+  kind?: string;
+  message?: string;
+  nodeId?: string;
+}
+
+export interface TrafficSpan {
+  beganAt?: string;
+  upBytes?: string;
+  downBytes?: string;
+}
+
+export interface StreamEventsRequest {
+  afterId?: string;
+  since?: string;
+  types?: string[];
+  stopAtEnd?: boolean;
+  user?: string;
+}
+
+export interface SystemEvent {
+  eventType?: string;
+  timestamp?: string;
+  message?: string;
+  userId?: string;
+  details?: string;
+  eventId?: string;
+  nodeId?: string;
+  by?: string;
+}
+
+export interface ListUsersRequest {
+  pageSize?: number;
+  pageToken?: string;
+  search?: string;
+}
+
+export interface ListUsersResponse {
+  success?: boolean;
+  users?: UserInfo[];
+  nextPageToken?: string;
+}
+
+export interface UserInfo {
+  userId?: string;
+  email?: string;
+  name?: string;
+  storageAllocated?: string;
+  storageUsed?: string;
+  createdAt?: string;
+  lastLogin?: string;
+  fileCount?: number;
+  disabledAt?: string;
+  disabledReason?: string;
+  closesAt?: string;
+  reservedBytes?: string;
+  sessions?: number;
+}
+
+export type ListNodesRequest = object;
+
+export interface ListNodesResponse {
+  success?: boolean;
+  nodes?: NodeInfo[];
+}
+
+export interface NodeInfo {
+  nodeId?: string;
+  host?: string;
+  port?: number;
+  storageCapacity?: string;
+  storageUsed?: string;
+  status?: string;
+  lastHeartbeat?: string;
+  chunkCount?: number;
+  healthScore?: number;
+  zone?: string;
+  reason?: string;
+  latencyMs?: number;
+  errorRate?: number;
+  heartbeatAgeS?: number;
+  registeredAt?: string;
+  offlineSince?: string;
+  cpuCores?: number;
+  drainingSince?: string;
+  copiesLeft?: string;
+  drainSecondsLeft?: number;
+  scrubbedAt?: string;
+  scrubProgress?: number;
+  scrubBad?: string;
+  collecting?: boolean;
+  metricsAddress?: string;
+  inventoryAt?: string;
+  instanceId?: string;
+  copiesStuck?: string;
+}
+
+export interface UserDetailsRequest {
+  userId?: string;
+}
+
+export interface UserDetailsResponse {
+  success?: boolean;
+  user?: UserInfo;
+  files?: FileEntry[];
+  sessions?: SessionInfo[];
+  payments?: PaymentRecord[];
+  events?: SystemEvent[];
+  trashBytes?: string;
+  versionBytes?: string;
+  folderCount?: number;
+}
+
+export interface ListPaymentsRequest {
+  status?: string;
+  user?: string;
+  since?: string;
+  until?: string;
+  onlyAttention?: boolean;
+  pageSize?: number;
+  pageToken?: string;
+  paymentId?: string;
+}
+
+export interface ListPaymentsResponse {
+  success?: boolean;
+  payments?: PaymentRecord[];
+  nextPageToken?: string;
+}
+
+export interface PaymentTotalsRequest {
+  user?: string;
+  since?: string;
+  until?: string;
+}
+
+export interface PaymentTotalsResponse {
+  success?: boolean;
+  payments?: Record<string, string>;
+  unclear?: string;
+  attention?: string;
+  revenueXaf?: string;
+  refundedXaf?: string;
+  bytesSold?: string;
+  successRate?: number;
+  days?: RevenueDay[];
+  mode?: string;
+  balanceXaf?: string;
+}
+
+export interface RevenueDay {
+  day?: string;
+  amountXaf?: string;
+  payments?: number;
+}
+
+export interface ReconcilePaymentRequest {
+  paymentId?: string;
+}
+
+export interface ReconcilePaymentResponse {
+  success?: boolean;
+  message?: string;
+  payment?: PaymentRecord;
+}
+
+export interface SetPaymentReferenceRequest {
+  paymentId?: string;
+  transactionRef?: string;
+}
+
+export interface SetPaymentReferenceResponse {
+  success?: boolean;
+  message?: string;
+  payment?: PaymentRecord;
+}
+
+export interface RefundPaymentRequest {
+  paymentId?: string;
+  reason?: string;
+}
+
+export interface RefundPaymentResponse {
+  success?: boolean;
+  message?: string;
+  payment?: PaymentRecord;
+  quotaBytes?: string;
+  usedBytes?: string;
+}
+
+export interface ClosePaymentRequest {
+  paymentId?: string;
+  reason?: string;
+}
+
+export interface ClosePaymentResponse {
+  success?: boolean;
+  message?: string;
+  payment?: PaymentRecord;
+}
+
+export interface SetQuotaRequest {
+  user?: string;
+  quotaBytes?: string;
+  expectedBytes?: string;
+}
+
+export interface SetQuotaResponse {
+  success?: boolean;
+  message?: string;
+  user?: UserInfo;
+  promisedBytes?: string;
+  promisableBytes?: string;
+}
+
+export interface SetUserDisabledRequest {
+  user?: string;
+  disabled?: boolean;
+  reason?: string;
+}
+
+export interface SetUserDisabledResponse {
+  success?: boolean;
+  message?: string;
+  user?: UserInfo;
+}
+
+export interface CreateUserRequest {
+  email?: string;
+  fullName?: string;
+  quotaBytes?: string;
+  notify?: boolean;
+}
+
+export interface CreateUserResponse {
+  success?: boolean;
+  user?: UserInfo;
+}
+
+export interface RenameUserRequest {
+  user?: string;
+  fullName?: string;
+  newEmail?: string;
+}
+
+export interface RenameUserResponse {
+  success?: boolean;
+  user?: UserInfo;
+}
+
+export interface RemoveUserRequest {
+  user?: string;
+  confirmation?: string;
+}
+
+export interface RemoveUserResponse {
+  success?: boolean;
+}
+
+export interface InviteUsersRequest {
+  emails?: string[];
+  notify?: boolean;
+}
+
+export interface InviteUsersResponse {
+  success?: boolean;
+  invited?: string[];
+  enrolled?: string[];
+}
+
+export interface ListInvitationsRequest {
+  pageToken?: string;
+}
+
+export interface ListInvitationsResponse {
+  success?: boolean;
+  invitations?: InvitationInfo[];
+  nextPageToken?: string;
+}
+
+export interface InvitationInfo {
+  email?: string;
+  createdAt?: string;
+  createdBy?: string;
+}
+
+export interface RevokeInvitationRequest {
+  email?: string;
+}
+
+export interface RevokeInvitationResponse {
+  success?: boolean;
+}
+
+export type GetSiteRequest = object;
+
+export interface SiteResponse {
+  success?: boolean;
+  settings?: SiteSettings;
+  overridden?: string[];
+  logoPath?: string;
+}
+
+export interface SiteSettings {
+  join?: string;
+  domains?: string[];
+  name?: string;
+  text?: string;
+  termsUrl?: string;
+  tiers?: TierSetting[];
+  logo?: string;
+}
+
+export interface TierSetting {
+  tierId?: string;
+  name?: string;
+  storageMb?: number;
+  priceXaf?: number;
+  description?: string;
+}
+
+export interface SetSiteRequest {
+  settings?: SiteSettings;
+  change?: string[];
+  reset?: string[];
+}
+
+export interface ListAllLinksRequest {
+  user?: string;
+  link?: string;
+  pageSize?: number;
+  pageToken?: string;
+}
+
+export interface ListAllLinksResponse {
+  success?: boolean;
+  links?: LinkInfo[];
+  nextPageToken?: string;
+}
+
+export interface EndLinksRequest {
+  user?: string;
+  link?: string;
+}
+
+export interface EndLinksResponse {
+  success?: boolean;
+  ended?: number;
+}
+
+export interface DrainNodeRequest {
+  nodeId?: string;
+  undrain?: boolean;
+}
+
+export interface DrainNodeResponse {
+  success?: boolean;
+  message?: string;
+  node?: NodeInfo;
+  copiesWanted?: number;
+  copiesBefore?: number;
+}
+
+export interface RemoveNodeRequest {
+  nodeId?: string;
+  lost?: boolean;
+  dryRun?: boolean;
+}
+
+export interface RemoveNodeResponse {
+  success?: boolean;
+  message?: string;
+  copies?: string;
+  chunksLost?: string;
+  filesLost?: string;
+  files?: string[];
+}
+
+export interface StartRepairRequest {
+  now?: boolean;
+}
+
+export interface StartRepairResponse {
+  success?: boolean;
+  message?: string;
+  chunksMissing?: string;
+  chunksLost?: string;
+}
+
+export interface StartScrubRequest {
+  nodeId?: string;
+}
+
+export interface StartScrubResponse {
+  success?: boolean;
+  message?: string;
+  nodeIds?: string[];
+}
+
+export interface ReclaimSpaceRequest {
+  dryRun?: boolean;
+  untilUs?: string;
+}
+
+export interface ReclaimSpaceResponse {
+  success?: boolean;
+  diskBytes?: string;
+  waitingBytes?: string;
+  backups?: BackupLoss[];
+  untilUs?: string;
+}
+
+export interface BackupLoss {
+  madeAt?: string;
+  lostBytes?: string;
+}
+
+export interface ConfirmClockRequest {
+  time?: string;
+}
+
+export interface ConfirmClockResponse {
+  success?: boolean;
+}
+
+export type CheckClusterRequest = object;
+
+export interface CheckClusterResponse {
+  level?: string;
+  subject?: string;
+  message?: string;
+  summary?: CheckSummary;
+}
+
+export interface CheckSummary {
+  files?: string;
+  chunks?: string;
+  copies?: string;
+  missing?: string;
+  lost?: string;
+  wrong?: string;
+  unknown?: string;
+  nodes?: number;
+  nodesUnreachable?: number;
+}
+
+export type BackupMetadataRequest = object;
+
+export interface BackupMetadataResponse {
+  data?: string;
+}
+
+export interface RestoreMetadataRequest {
+  data?: string;
+}
+
+export interface RestoreMetadataResponse {
+  success?: boolean;
+  message?: string;
+  madeAt?: string;
+  clusterId?: string;
+  rows?: Record<string, string>;
+}
+
+export interface ReconcileClusterRequest {
+  open?: boolean;
+  force?: boolean;
+}
+
+export interface ReconcileClusterResponse {
+  success?: boolean;
+  message?: string;
+  isOpen?: boolean;
+  restoredAt?: string;
+  backupMadeAt?: string;
+  nodesWaiting?: string[];
+  chunksLost?: string;
+  filesLost?: string;
+  files?: string[];
+  paymentsWaiting?: string;
+  paymentsUnknown?: string[];
+}
+
+export interface AddAdminKeyRequest {
+  name?: string;
+  role?: string;
+}
+
+export interface AddAdminKeyResponse {
+  success?: boolean;
+  message?: string;
+  key?: string;
+}
+
+export type ListAdminKeysRequest = object;
+
+export interface ListAdminKeysResponse {
+  success?: boolean;
+  keys?: AdminKeyInfo[];
+}
+
+export interface AdminKeyInfo {
+  name?: string;
+  role?: string;
+  createdAt?: string;
+  createdBy?: string;
+  lastUsedAt?: string;
+  revokedAt?: string;
+}
+
+export interface RevokeAdminKeyRequest {
+  name?: string;
+}
+
+export interface RevokeAdminKeyResponse {
+  success?: boolean;
+  message?: string;
+}
+
+export type ListMasterKeysRequest = object;
+
+export interface ListMasterKeysResponse {
+  success?: boolean;
+  keys?: MasterKeyInfo[];
+}
+
+export interface MasterKeyInfo {
+  keyId?: string;
+  accounts?: string;
+  isCurrent?: boolean;
+  isHere?: boolean;
+}
+
+export interface InviteNodeRequest {
+  nodeId?: string;
+  address?: string;
+}
+
+export interface InviteNodeResponse {
+  success?: boolean;
+  message?: string;
+  code?: string;
+  address?: string;
+  expiresAt?: string;
+}
+
+export interface RevokeNodeRequest {
+  nodeId?: string;
+}
+
+export interface RevokeNodeResponse {
+  success?: boolean;
+  message?: string;
+  serials?: string[];
+  invites?: number;
+}
+
+export type ListCertificatesRequest = object;
+
+export interface ListCertificatesResponse {
+  success?: boolean;
+  certificates?: CertificateInfo[];
+  invites?: InviteInfo[];
+  authorities?: AuthorityInfo[];
+  nodesBehind?: string[];
+}
+
+export interface CertificateInfo {
+  serial?: string;
+  nodeId?: string;
+  authorityId?: string;
+  issuedAt?: string;
+  expiresAt?: string;
+  revokedAt?: string;
+  isGood?: boolean;
+}
+
+export interface InviteInfo {
+  nodeId?: string;
+  createdAt?: string;
+  createdBy?: string;
+  expiresAt?: string;
+}
+
+export interface AuthorityInfo {
+  authorityId?: string;
+  expiresAt?: string;
+  signs?: boolean;
+}
+
 export interface Requests {
   "AuthService/SendOTP": SendOTPRequest;
   "AuthService/VerifyOTP": VerifyOTPRequest;
@@ -928,3 +1591,46 @@ export interface Answers {
 }
 
 export type Method = keyof Requests;
+
+export interface AdminCalls {
+  GetSystemStatus: [SystemStatusRequest, SystemStatusResponse];
+  StreamSystemEvents: [StreamEventsRequest, SystemEvent];
+  ListAllUsers: [ListUsersRequest, ListUsersResponse];
+  ListAllNodes: [ListNodesRequest, ListNodesResponse];
+  GetUserDetails: [UserDetailsRequest, UserDetailsResponse];
+  ListPayments: [ListPaymentsRequest, ListPaymentsResponse];
+  GetPaymentTotals: [PaymentTotalsRequest, PaymentTotalsResponse];
+  ReconcilePayment: [ReconcilePaymentRequest, ReconcilePaymentResponse];
+  SetPaymentReference: [SetPaymentReferenceRequest, SetPaymentReferenceResponse];
+  RefundPayment: [RefundPaymentRequest, RefundPaymentResponse];
+  ClosePayment: [ClosePaymentRequest, ClosePaymentResponse];
+  SetQuota: [SetQuotaRequest, SetQuotaResponse];
+  SetUserDisabled: [SetUserDisabledRequest, SetUserDisabledResponse];
+  CreateUser: [CreateUserRequest, CreateUserResponse];
+  RenameUser: [RenameUserRequest, RenameUserResponse];
+  RemoveUser: [RemoveUserRequest, RemoveUserResponse];
+  InviteUsers: [InviteUsersRequest, InviteUsersResponse];
+  ListInvitations: [ListInvitationsRequest, ListInvitationsResponse];
+  RevokeInvitation: [RevokeInvitationRequest, RevokeInvitationResponse];
+  GetSite: [GetSiteRequest, SiteResponse];
+  SetSite: [SetSiteRequest, SiteResponse];
+  ListAllLinks: [ListAllLinksRequest, ListAllLinksResponse];
+  EndLinks: [EndLinksRequest, EndLinksResponse];
+  DrainNode: [DrainNodeRequest, DrainNodeResponse];
+  RemoveNode: [RemoveNodeRequest, RemoveNodeResponse];
+  StartRepair: [StartRepairRequest, StartRepairResponse];
+  StartScrub: [StartScrubRequest, StartScrubResponse];
+  ReclaimSpace: [ReclaimSpaceRequest, ReclaimSpaceResponse];
+  ConfirmClock: [ConfirmClockRequest, ConfirmClockResponse];
+  CheckCluster: [CheckClusterRequest, CheckClusterResponse];
+  BackupMetadata: [BackupMetadataRequest, BackupMetadataResponse];
+  RestoreMetadata: [RestoreMetadataRequest, RestoreMetadataResponse];
+  ReconcileCluster: [ReconcileClusterRequest, ReconcileClusterResponse];
+  AddAdminKey: [AddAdminKeyRequest, AddAdminKeyResponse];
+  ListAdminKeys: [ListAdminKeysRequest, ListAdminKeysResponse];
+  RevokeAdminKey: [RevokeAdminKeyRequest, RevokeAdminKeyResponse];
+  ListMasterKeys: [ListMasterKeysRequest, ListMasterKeysResponse];
+  InviteNode: [InviteNodeRequest, InviteNodeResponse];
+  RevokeNode: [RevokeNodeRequest, RevokeNodeResponse];
+  ListCertificates: [ListCertificatesRequest, ListCertificatesResponse];
+}

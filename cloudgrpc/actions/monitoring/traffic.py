@@ -1,0 +1,58 @@
+"""Record what users moved through this gateway in each half hour of the last day.
+
+The figures are in a file, because they belong to one gateway and need no backup.
+"""
+
+from __future__ import annotations
+
+import logging
+from typing import TYPE_CHECKING
+
+import msgspec
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+log = logging.getLogger(__name__)
+
+FILE = "traffic.json"
+SPAN_S = 1800
+SPANS = 48
+
+Moved = tuple[int, int]  # bytes uploaded and downloaded
+
+
+class Traffic:
+    """The record in a data folder. `now_s` is always in seconds since 1970."""
+
+    def __init__(self, folder: Path) -> None:
+        self._path = folder / FILE
+        try:
+            self._moved = msgspec.json.decode(self._path.read_bytes(), type=dict[int, Moved])
+        except (OSError, ValueError, msgspec.DecodeError):
+            self._moved = {}
+        self._saved = self._moved
+
+    def day(self, now_s: float) -> dict[int, Moved]:
+        """Return the half hours by their start, the running one last."""
+        last = int(now_s) // SPAN_S * SPAN_S
+        starts = range(last - (SPANS - 1) * SPAN_S, last + 1, SPAN_S)
+        return {start: self._moved.get(start, (0, 0)) for start in starts}
+
+    def add(self, now_s: float, up_bytes: int, down_bytes: int) -> None:
+        if up_bytes or down_bytes:
+            day = self.day(now_s)
+            start, (up, down) = day.popitem()
+            self._moved = day | {start: (up + up_bytes, down + down_bytes)}
+
+    def save(self) -> None:
+        """Write the file if something was added. A failure is only logged."""
+        moved, fresh = self._moved, self._path.with_suffix(".new")
+        if moved is self._saved:
+            return
+        try:
+            fresh.write_bytes(msgspec.json.encode(moved))
+            fresh.replace(self._path)
+        except OSError as error:
+            log.warning("the traffic of the last day was not saved: %s", error)
+        self._saved = moved

@@ -1,0 +1,43 @@
+"""Keep an operator's admin key in a cookie, sealed so that it opens only the console, and only for a working day."""
+
+from __future__ import annotations
+
+import base64
+import hmac
+from typing import TYPE_CHECKING
+
+from cryptography.fernet import Fernet, InvalidToken
+
+if TYPE_CHECKING:
+    from starlette.requests import Request
+    from starlette.responses import Response
+
+PATH = "/admin"
+LIFE_S = 12 * 3600
+
+
+class AdminCookie:
+    """The cookie of one cluster. `secure`: browsers reach it by HTTPS. `port`: of [web]."""
+
+    def __init__(self, digest_key: str, *, secure: bool, port: int) -> None:
+        self._seal = Fernet(base64.urlsafe_b64encode(hmac.digest(digest_key.encode(), b"admin cookie", "sha256")))
+        self._is_secure = secure
+        self._name = "__Secure-cloudgrpc-admin" if secure else f"cloudgrpc-admin-{port}"
+
+    def key_in(self, request: Request) -> str:
+        """Return the admin key, or "" if the cookie is missing, expired or not ours."""
+        try:
+            return self._seal.decrypt(request.cookies.get(self._name, "").encode(), LIFE_S).decode()
+        except InvalidToken:
+            return ""
+
+    def set(self, response: Response, key: str) -> None:
+        self._set(response, self._seal.encrypt(key.encode()).decode(), None)
+
+    def clear(self, response: Response) -> None:
+        self._set(response, "", 0)
+
+    def _set(self, response: Response, value: str, max_age: int | None) -> None:
+        response.set_cookie(
+            self._name, value, max_age=max_age, path=PATH, secure=self._is_secure, httponly=True, samesite="strict"
+        )

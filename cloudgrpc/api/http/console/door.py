@@ -1,0 +1,140 @@
+"""Serve the console's page, its sign-in, and every RPC of AdminService as POST /admin/api/METHOD.
+
+The servicer gets the key from the cookie and checks it at each call, so roles and revocation work as with gRPC.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from functools import partial
+from typing import TYPE_CHECKING, Any
+
+from google.protobuf.message_factory import GetMessageClass
+from starlette.requests import Request
+from starlette.responses import JSONResponse, PlainTextResponse
+from starlette.routing import Route
+
+from cloudgrpc.api.http import json_calls
+from cloudgrpc.api.http.console.cookie import PATH
+from cloudgrpc.api.http.console.streams import AnswerStream
+from cloudgrpc.api.http.http_calls import error_response
+from cloudgrpc.api.http.request_body import RequestBody
+from cloudgrpc.api.http.static_files import StaticFiles
+from cloudgrpc.core.accounts.operators import Role
+from cloudgrpc.errors import AdminKeyWrong, CloudError, InvalidField, NotOffered, PeerSilent
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+
+if TYPE_CHECKING:
+    from collections.abc import AsyncIterator
+
+    from google.protobuf.descriptor import MethodDescriptor
+    from starlette.responses import Response
+    from starlette.types import Receive, Scope, Send
+
+    from cloudgrpc.actions.accounts.admin_keys import AdminKeys
+    from cloudgrpc.api.admin.service import AdminService
+    from cloudgrpc.api.http.console.cookie import AdminCookie
+    from cloudgrpc.api.http.http_calls import Endpoint, HttpCalls
+
+SERVICE = pb.DESCRIPTOR.services_by_name["AdminService"]
+PAGES = (PATH, PATH + "/{address:path}")
+
+
+def closed_routes() -> list[Route]:
+    """Return the routes of a gateway whose console is turned off."""
+
+    async def refuse(_request: Request) -> Response:
+        return PlainTextResponse("The console is turned off by [web] admin.\n", 404)
+
+    return [Route(path, refuse, methods=["GET", "POST"]) for path in PAGES]
+
+
+class ConsoleDoor:
+    """An ASGI app for the console's calls. `node_options`: what a node on this machine needs on its command line."""
+
+    def __init__(
+        self, calls: HttpCalls, cookie: AdminCookie, admins: AdminKeys, servicer: AdminService, node_options: str
+    ) -> None:
+        self._calls = calls
+        self._cookie = cookie
+        self._admins = admins
+        self._servicer = servicer
+        self._node_options = node_options
+        self._endpoints: dict[str, Endpoint] = {
+            **{method.name: partial(self._call, method) for method in SERVICE.methods if not method.client_streaming},
+            "RestoreMetadata": self._restore,
+            "SignIn": self._sign_in,
+            "SignOut": self._sign_out,
+            "WhoAmI": self._who_am_i,
+        }
+
+    def routes(self) -> list[Route]:
+        async def page(_request: Request) -> Response:
+            return StaticFiles().index({}, "admin.html")
+
+        return [Route(PATH + "/api/{method}", self, methods=["POST"]), *(Route(path, page) for path in PAGES)]
+
+    async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
+        request = Request(scope, receive, send)
+        name = request.path_params["method"]
+        if name in self._endpoints:
+            await self._calls.run(request, f"{SERVICE.name}/{name}", self._endpoints[name], send, self._report)
+        else:
+            await error_response(NotOffered(method=name[:100]))(scope, receive, send)
+
+    def _report(self, error: CloudError) -> Response:
+        response = error_response(error)
+        if isinstance(error, AdminKeyWrong):
+            self._cookie.clear(response)  # a revoked key would use up the tries of its address
+        return response
+
+    def _key_in(self, request: Request) -> str:
+        """Raises: AdminKeyWrong, without counting a try."""
+        if key := self._cookie.key_in(request):
+            return key
+        raise AdminKeyWrong
+
+    async def _sign_in(self, request: Request) -> Response:
+        message = await json_calls.message_in(request, pb.SystemStatusRequest)  # which has only the key
+        response = await self._operator(message.admin_key)
+        self._cookie.set(response, message.admin_key)
+        return response
+
+    async def _sign_out(self, _request: Request) -> Response:
+        response = JSONResponse({})
+        self._cookie.clear(response)
+        return response
+
+    async def _who_am_i(self, request: Request) -> Response:
+        key = self._cookie.key_in(request)
+        return await self._operator(key) if key else JSONResponse({})
+
+    async def _operator(self, key: str) -> Response:
+        operator = await self._admins.check(key, Role.VIEW)
+        return JSONResponse({"name": operator.name, "role": operator.role, "nodeOptions": self._node_options})
+
+    async def _call(self, method: MethodDescriptor, request: Request) -> Response:
+        key = self._key_in(request)
+        message: Any = await json_calls.message_in(request, GetMessageClass(method.input_type))
+        if message.admin_key:
+            raise InvalidField(field="adminKey", reason="is not allowed here, because the key is in a cookie")
+        message.admin_key = key
+        answer = getattr(self._servicer, method.name)
+        if method.server_streaming:
+            return AnswerStream(answer, message)
+        return await json_calls.response_to(request, await answer(message, None))
+
+    async def _restore(self, request: Request) -> Response:
+        context: Any = None  # the method does not use it
+        messages = _restoring(self._key_in(request), RequestBody(request))
+        return await json_calls.response_to(request, await self._servicer.RestoreMetadata(messages, context))
+
+
+async def _restoring(key: str, body: RequestBody) -> AsyncIterator[pb.RestoreMetadataRequest]:
+    """Yield a body as messages. The backup's own checksum shows whether it is complete. Raises: PeerSilent."""
+    yield pb.RestoreMetadataRequest(admin_key=key)
+    try:
+        while data := await asyncio.wait_for(body.read(), json_calls.PATIENCE_S):
+            yield pb.RestoreMetadataRequest(data=bytes(data))
+    except TimeoutError as error:
+        raise PeerSilent(seconds=json_calls.PATIENCE_S) from error
