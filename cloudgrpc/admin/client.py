@@ -6,7 +6,7 @@ from collections import deque
 from dataclasses import dataclass
 from datetime import datetime
 from itertools import islice
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import grpc
 
@@ -288,6 +288,46 @@ class AdminClient:
         self._gateway.call(self._admin.RevokeAdminKey, request)
 
     # Public links
+
+    def create_user(self, email: str, name: str, quota_bytes: int | None, *, notify: bool) -> pb.UserInfo:
+        request = pb.CreateUserRequest(
+            admin_key=self._key, email=email, full_name=name, quota_bytes=quota_bytes, notify=notify
+        )
+        return self._gateway.call(self._admin.CreateUser, request, VIEW_TIMEOUT_S).user
+
+    def rename_user(self, user: str, name: str, email: str) -> pb.UserInfo:
+        request = pb.RenameUserRequest(admin_key=self._key, user=user, full_name=name, new_email=email)
+        return self._gateway.call(self._admin.RenameUser, request, COUNT_TIMEOUT_S).user
+
+    def remove_user(self, user: pb.UserInfo) -> None:
+        request = pb.RemoveUserRequest(admin_key=self._key, user=user.user_id, confirmation=user.email)
+        self._gateway.call(self._admin.RemoveUser, request, COUNT_TIMEOUT_S)
+
+    def invite(self, emails: Sequence[str], *, notify: bool) -> pb.InviteUsersResponse:
+        request = pb.InviteUsersRequest(admin_key=self._key, emails=emails, notify=notify)
+        return self._gateway.call(self._admin.InviteUsers, request, COUNT_TIMEOUT_S)
+
+    def invitations(self) -> Iterator[pb.InvitationInfo]:
+        request = pb.ListInvitationsRequest(admin_key=self._key)
+        while True:
+            page = self._gateway.call(self._admin.ListInvitations, request, VIEW_TIMEOUT_S)
+            yield from page.invitations
+            if not page.next_page_token:
+                return
+            request.page_token = page.next_page_token
+
+    def revoke_invitation(self, email: str) -> None:
+        request = pb.RevokeInvitationRequest(admin_key=self._key, email=email)
+        self._gateway.call(self._admin.RevokeInvitation, request, VIEW_TIMEOUT_S)
+
+    def site(self) -> pb.SiteResponse:
+        return self._gateway.call(self._admin.GetSite, pb.GetSiteRequest(admin_key=self._key), VIEW_TIMEOUT_S)
+
+    def set_site(self, reset: Sequence[str] = (), **values: Any) -> pb.SiteResponse:
+        request = pb.SetSiteRequest(
+            admin_key=self._key, settings=pb.SiteSettings(**values), change=list(values), reset=reset
+        )
+        return self._gateway.call(self._admin.SetSite, request, VIEW_TIMEOUT_S)
 
     def links(self, user: str = "", link: str = "") -> Iterator[pb.LinkInfo]:
         request = pb.ListAllLinksRequest(admin_key=self._key, user=user, link=link)

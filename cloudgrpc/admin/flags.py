@@ -36,6 +36,13 @@ confirmation, unless --yes is given:
   user disable|enable WHO [--reason TEXT]
                                    disable an account and keep its files, or
                                    enable it again
+  user add EMAIL NAME              create an account
+  user rename WHO [--name NAME] [--email EMAIL]
+                                   change its name or its address
+  user remove WHO                  delete an account and its files now
+  invite [add|revoke EMAIL]        list, send or withdraw invitations
+  site [set|reset]                 who may join; name, logo, text and terms
+  price [set|remove|reset]         the storage tiers for sale
   links [--user WHO]               list public links
   links end LINK|--user WHO        end a link, or all links of an account
   node drain|undrain|remove ID     move all chunks off a node, or remove it

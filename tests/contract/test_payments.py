@@ -14,7 +14,8 @@ from cloudgrpc.actions.accounts.admin_keys import AdminKeys
 from cloudgrpc.actions.payments.payment_admin import filter_of
 from cloudgrpc.actions.payments.payment_reconciliation import FRESH_S
 from cloudgrpc.api.services.payment_serializers import words
-from cloudgrpc.core.nodes.peers import Visitor
+from cloudgrpc.core.accounts.site import DEFAULTS
+from cloudgrpc.core.nodes.peers import NOBODY, Visitor
 from cloudgrpc.core.payments.payment_states import GIVE_UP_US, UNKNOWN_AFTER_US, State
 from cloudgrpc.errors import (
     AdminKeyWrong,
@@ -25,6 +26,7 @@ from cloudgrpc.errors import (
     NotRefundable,
     OperatorWrong,
     PaymentEnded,
+    PaymentOpen,
     PaymentRefused,
     PaymentUnknown,
     PhoneWrong,
@@ -42,7 +44,7 @@ from cloudgrpc.errors import (
 )
 from cloudgrpc.integrations.campay import sandbox_scenarios
 from cloudgrpc.integrations.campay.sandbox_scenarios import Reply, Scenario
-from cloudgrpc.meta.accounts import closed_accounts, exports
+from cloudgrpc.meta.accounts import account_admin, closed_accounts, exports, site
 from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
 from cloudgrpc.meta.events import history
 from cloudgrpc.meta.models import Account
@@ -628,3 +630,13 @@ def test_a_recorded_amount_of_zero_completes_only_a_demo_payment(
     transaction = buying.campay.sandbox.transactions[payment.reference]
     transaction.status, transaction.amount = "SUCCESSFUL", amount_xaf
     assert (buying.look(payment).state == State.COMPLETED) == is_completed
+
+
+def test_an_open_payment_outlasts_its_tier_and_keeps_its_account_from_removal(buying: Buying) -> None:
+    payment, email = buying.buy(WAITING, request_id="once"), buying.alice.email
+    buying.database.run(site.change, DEFAULTS, {"tiers": []}, [], "ops")
+    assert buying.buy(WAITING, request_id="once").payment_id == payment.payment_id
+    with pytest.raises(TierUnknown):
+        buying.buy(WAITING, request_id="another")
+    with pytest.raises(PaymentOpen):
+        buying.database.run(account_admin.remove, email, email, "ops", NOBODY)

@@ -1,4 +1,4 @@
-"""`admin quota …` and `admin user …`: change the quota of an account, and disable or enable the account."""
+"""`admin quota …` and `admin user …`: create, change, disable and remove accounts."""
 
 from __future__ import annotations
 
@@ -14,6 +14,7 @@ from cloudgrpc.console.sizes import MOST, size
 from cloudgrpc.console.subcommands import Actions
 from cloudgrpc.console.terminal import shell_quoted
 from cloudgrpc.core.units import format_size
+from cloudgrpc.errors import UsageWrong
 from cloudgrpc.letters import plain_number
 
 if TYPE_CHECKING:
@@ -46,6 +47,14 @@ def room(word: str) -> QuotaChange:
         raise argparse.ArgumentTypeError(f"{text} has no unit; write {text}MB or {text}GB")
     bytes_ = size(amount)
     return QuotaChange(-bytes_ if sign == "-" else bytes_, bool(sign))
+
+
+def whole_size(word: str) -> int:
+    """Parse a size that has a unit and no sign. Raises: argparse.ArgumentTypeError."""
+    typed = room(word)
+    if typed.is_change:
+        raise argparse.ArgumentTypeError("needs a size without + or -, such as 2GB")
+    return typed.size
 
 
 def parsed(words: Sequence[str]) -> argparse.Namespace:
@@ -90,8 +99,9 @@ def _user_parser() -> Parser:
     prog = f"cloudgrpc admin {USER}"
     parser = Parser(
         prog,
-        "Disable an account, or enable it again. Its files are kept.",
+        "Create, rename, disable, enable or remove an account.",
         f"""
+        {prog} add alice@example.org "Alice Ndi" --quota 5GB
         {prog} disable alice@example.org --reason "unpaid bill"
         {prog} enable alice@example.org
         """,
@@ -104,6 +114,21 @@ def _user_parser() -> Parser:
     disable.add_argument("--reason", metavar="TEXT", default="", help="reason, which is shown to the user")
     enable = _add(actions, "enable", "Enable a disabled account.", f"{prog} enable alice@example.org")
     enable.set_defaults(act=_enable)
+    words = "Create an account, even if the drive is closed. Its owner signs in with a code."
+    create = actions.add("add", lambda _: None, words, f'{prog} add alice@example.org "Alice Ndi"')
+    create.set_defaults(act=_create)
+    create.add_argument("email", metavar="EMAIL", help="e-mail address of the person")
+    create.add_argument("name", metavar="NAME", nargs="+", help="name of the person")
+    create.add_argument("--quota", metavar="SIZE", type=whole_size, help="such as 5GB (default: as for new accounts)")
+    common.add_no_mail(create)
+    common.add_yes(create)
+    words = "Change the name or the address of an account."
+    rename = _add(actions, "rename", words, f"{prog} rename alice@example.org --email alice@example.cm")
+    rename.set_defaults(act=_rename)
+    rename.add_argument("--name", metavar="NAME", default="", help="new name")
+    rename.add_argument("--email", metavar="EMAIL", default="", help="new address; this ends all sessions")
+    words = "Delete an account and its files now. This cannot be undone."
+    _add(actions, "remove", words, f"{prog} remove alice@example.org").set_defaults(act=_remove)
     return parser
 
 
@@ -181,6 +206,37 @@ def _enable(client: AdminClient, args: argparse.Namespace) -> None:
     user = client.set_disabled(before.user_id, False, "").user
     common.print_status(f"{user.email} can sign in again.")
     print(f"See the account with: {_view_command(user)}")
+
+
+def _create(client: AdminClient, args: argparse.Namespace) -> None:
+    name = " ".join(args.name)
+    if common.confirm_unless_yes(args, [f"{args.email} ({name})"], "Create the account?"):
+        user = client.create_user(args.email, name, args.quota, notify=not args.no_mail)
+        common.print_status(f"Created {_who(user)} with {format_size(user.storage_allocated)}.")
+
+
+def _rename(client: AdminClient, args: argparse.Namespace) -> None:
+    if not args.name and not args.email:
+        raise UsageWrong(reason="give --name, --email or both")
+    terminal.check_can_ask(args)
+    before = client.account(args.who)
+    lines = [f"{_who(before)} -> {args.email or before.email} ({args.name or before.name})"]
+    if args.email:
+        lines.append(f"The owner of {args.email} gets all files. All sessions end, and both addresses get a mail.")
+    if common.confirm_unless_yes(args, lines, "Change the account?"):
+        common.print_status(f"The account is now {_who(client.rename_user(before.user_id, args.name, args.email))}.")
+
+
+def _remove(client: AdminClient, args: argparse.Namespace) -> None:
+    terminal.check_can_ask(args)
+    user = client.account(args.who)
+    if not args.yes:
+        common.print_status(f"{_who(user)}: {_used(user)}, {render.count(user.file_count, 'file')}")
+        print("Its files, shares, links and bought storage are deleted permanently. `user disable` would keep them.")
+        if not terminal.confirm_by_name("Type the address to remove the account: ", user.email):
+            return
+    client.remove_user(user)
+    common.print_status(f"Removed {user.email} and its files.")
 
 
 def _who(user: pb.UserInfo) -> str:

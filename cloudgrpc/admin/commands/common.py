@@ -25,6 +25,10 @@ def add_yes(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--yes", action="store_true", help="do not ask for confirmation; required without a terminal")
 
 
+def add_no_mail(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument("--no-mail", action="store_true", help="send no mail about it")
+
+
 def add_json(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--json", action="store_true", help="print as JSON")
 

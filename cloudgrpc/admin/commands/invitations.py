@@ -1,0 +1,75 @@
+"""`admin invite …`: list, send and withdraw invitations."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from cloudgrpc.admin.commands import common
+from cloudgrpc.console import render
+from cloudgrpc.console.parser import Parser
+from cloudgrpc.console.subcommands import Actions
+from cloudgrpc.core.accounts.site import OPEN
+
+if TYPE_CHECKING:
+    import argparse
+    from collections.abc import Sequence
+
+    from cloudgrpc.admin.client import AdminClient
+
+PROG = "cloudgrpc admin invite"
+
+
+def parsed(words: Sequence[str]) -> argparse.Namespace:
+    """Parse the words of a subcommand. Raises: UsageWrong; SystemExit for --help."""
+    args: argparse.Namespace = parser_of(words[0]).parse_args(words[1:])
+    return args
+
+
+def parser_of(_subcommand: str) -> Parser:
+    example = f"{PROG} add alice@example.org bob@example.org"
+    parser = Parser(PROG, "List the invitations that were not used yet, or change them.", f"{PROG}\n{example}")
+    parser.set_defaults(act=_list)
+    common.add_json(parser)
+    actions = Actions(parser, lambda _: None)
+    add = actions.add("add", lambda _: None, "Let people create an account, and tell them by mail.", example)
+    add.set_defaults(act=_add)
+    add.add_argument("emails", metavar="EMAIL", nargs="+", help="their e-mail addresses")
+    common.add_no_mail(add)
+    common.add_yes(add)
+    revoke = actions.add("revoke", lambda _: None, "Withdraw an invitation.", f"{PROG} revoke bob@example.org")
+    revoke.set_defaults(act=_revoke)
+    revoke.add_argument("email", metavar="EMAIL", help="the invited address")
+    common.add_yes(revoke)
+    return parser
+
+
+def _list(client: AdminClient, args: argparse.Namespace) -> None:
+    found = list(client.invitations())
+    if args.json:
+        render.print_json_list(
+            {"email": one.email, "created_at": one.created_at, "created_by": one.created_by} for one in found
+        )
+    elif found:
+        rows = [(render.printable(one.email), render.local_time(one.created_at), one.created_by) for one in found]
+        render.print_table(("address", "invited", "by"), rows)
+    else:
+        print(f"No invitation is open. Invite somebody with: {PROG} add EMAIL")
+
+
+def _add(client: AdminClient, args: argparse.Namespace) -> None:
+    emails = " ".join(args.emails).replace(",", " ").replace(";", " ").split()  # as pasted from a mail program
+    if not common.confirm_unless_yes(args, emails, "Invite them?"):
+        return
+    reply = client.invite(emails, notify=not args.no_mail)
+    for email in reply.invited:
+        common.print_status(f"Invited {email}.")
+    for email in reply.enrolled:
+        common.print_status(f"{email} already has an account.")
+    if client.site().settings.join == OPEN:
+        print("Anybody else may join too. Change that with: cloudgrpc admin site set --join invitation")
+
+
+def _revoke(client: AdminClient, args: argparse.Namespace) -> None:
+    if common.confirm_unless_yes(args, [], f"Withdraw the invitation of {args.email}?"):
+        client.revoke_invitation(args.email)
+        common.print_status(f"Withdrew the invitation of {args.email}.")

@@ -1,0 +1,114 @@
+"""`admin price …`: list and change the storage tiers for sale."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from cloudgrpc.admin.commands import common
+from cloudgrpc.admin.commands.accounts import whole_size
+from cloudgrpc.config import MIB, Tier
+from cloudgrpc.console import render
+from cloudgrpc.console.parser import Parser
+from cloudgrpc.console.subcommands import Actions
+from cloudgrpc.core.units import format_size
+from cloudgrpc.errors import TierUnknown, UsageWrong
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+
+if TYPE_CHECKING:
+    import argparse
+    from collections.abc import Sequence
+
+    from cloudgrpc.admin.client import AdminClient
+
+PROG = "cloudgrpc admin price"
+
+
+def parsed(words: Sequence[str]) -> argparse.Namespace:
+    """Parse the words of a subcommand. Raises: UsageWrong; SystemExit for --help."""
+    args: argparse.Namespace = parser_of(words[0]).parse_args(words[1:])
+    return args
+
+
+def parser_of(_subcommand: str) -> Parser:
+    examples = f"""
+        {PROG} set basic --xaf 1000
+        {PROG} set family --size 10GB --xaf 9000
+        """
+    parser = Parser(PROG, "List or change the storage tiers. Earlier purchases stay as they are.", examples)
+    parser.set_defaults(act=_list)
+    common.add_json(parser)
+    actions = Actions(parser, lambda _: None)
+    change = actions.add("set", lambda _: None, "Change a tier, or add one.", examples)
+    change.set_defaults(act=_set)
+    change.add_argument("tier", metavar="TIER", help="ID of the tier")
+    change.add_argument("--xaf", metavar="N", type=int, help="its price")
+    change.add_argument("--size", metavar="SIZE", type=whole_size, help="the storage that it adds, such as 10GB")
+    change.add_argument("--name", metavar="NAME", help="its name for buyers")
+    change.add_argument("--description", metavar="TEXT", help="one line about it")
+    remove = actions.add("remove", lambda _: None, "Stop selling a tier.", f"{PROG} remove starter")
+    remove.set_defaults(act=_remove)
+    remove.add_argument("tier", metavar="TIER", help="ID of the tier")
+    reset = actions.add("reset", lambda _: None, "Use the tiers of [payments] again.", f"{PROG} reset")
+    reset.set_defaults(act=_reset)
+    for each in (change, remove, reset):
+        common.add_yes(each)
+    return parser
+
+
+def _list(client: AdminClient, args: argparse.Namespace) -> None:
+    site = client.site()
+    if args.json:
+        render.print_json_list(map(_facts, site.settings.tiers))
+    else:
+        _print(site)
+
+
+def _set(client: AdminClient, args: argparse.Namespace) -> None:
+    size_mb = None if args.size is None else round(args.size / MIB)
+    typed = {"price_xaf": args.xaf, "storage_mb": size_mb, "name": args.name, "description": args.description}
+    given = {name: value for name, value in typed.items() if value is not None}
+    before = _tiers(client).get(args.tier)
+    if before is None and None in (args.xaf, args.size):
+        raise UsageWrong(reason=f"{args.tier!r} is a new tier, so it needs --size and --xaf")
+    if not given:
+        raise UsageWrong(reason="give at least one option, such as --xaf 1000")
+    try:
+        tier = pb.TierSetting(**_facts(before or pb.TierSetting(tier_id=args.tier, name=args.tier.title())) | given)
+    except ValueError as error:
+        raise UsageWrong(reason=str(error)) from error
+    if common.confirm_unless_yes(args, [f"{_words(before) if before else 'new'} -> {_words(tier)}"], "Sell this?"):
+        # Read again, because another operator may have changed other tiers during the question.
+        _print(client.set_site(tiers=(_tiers(client) | {args.tier: tier}).values()))
+
+
+def _remove(client: AdminClient, args: argparse.Namespace) -> None:
+    tiers = _tiers(client)
+    if args.tier not in tiers:
+        raise TierUnknown(tier_id=repr(args.tier), tiers=", ".join(tiers) or "none")
+    if common.confirm_unless_yes(args, [_words(tiers[args.tier])], "Stop selling it?"):
+        _print(client.set_site(tiers=[tier for tier in _tiers(client).values() if tier.tier_id != args.tier]))
+
+
+def _reset(client: AdminClient, args: argparse.Namespace) -> None:
+    if common.confirm_unless_yes(args, [], "Take the tiers from the configuration again?"):
+        _print(client.set_site(["tiers"]))
+
+
+def _tiers(client: AdminClient) -> dict[str, pb.TierSetting]:
+    return {tier.tier_id: tier for tier in client.site().settings.tiers}
+
+
+def _facts(tier: pb.TierSetting) -> dict[str, Any]:
+    return {name: getattr(tier, name) for name in Tier.__struct_fields__}
+
+
+def _words(tier: pb.TierSetting) -> str:
+    about = f" ({tier.description})" if tier.description else ""
+    return f"{tier.name}: {format_size(tier.storage_mb * MIB)} for {tier.price_xaf:,} XAF{about}"
+
+
+def _print(site: pb.SiteResponse) -> None:
+    for line in [f"{tier.tier_id:<10} {_words(tier)}" for tier in site.settings.tiers] or ["Nothing is for sale."]:
+        common.print_status(line)
+    if "tiers" in site.overridden:
+        print(f"This overrides [payments] tiers. Undo that with: {PROG} reset")

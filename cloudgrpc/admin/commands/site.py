@@ -1,0 +1,106 @@
+"""`admin site …`: choose who may join, and how the drive presents itself."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from cloudgrpc.admin.commands import common
+from cloudgrpc.console import render
+from cloudgrpc.console.parser import Parser
+from cloudgrpc.console.subcommands import Actions
+from cloudgrpc.core.accounts.site import LOGO_BYTES, RULES, logo_type
+from cloudgrpc.errors import LocalFile, UsageWrong
+
+if TYPE_CHECKING:
+    import argparse
+    from collections.abc import Sequence
+
+    from cloudgrpc.admin.client import AdminClient
+    from cloudgrpc.pb import cloud_storage_pb2 as pb
+
+PROG = "cloudgrpc admin site"
+SETTINGS = ("join", "domains", "name", "text", "terms_url", "logo")
+
+
+def parsed(words: Sequence[str]) -> argparse.Namespace:
+    """Parse the words of a subcommand. Raises: UsageWrong; SystemExit for --help."""
+    args: argparse.Namespace = parser_of(words[0]).parse_args(words[1:])
+    return args
+
+
+def parser_of(_subcommand: str) -> Parser:
+    examples = f"""
+        {PROG} set --join invitation
+        {PROG} set --join domain --domains example.org,example.cm
+        {PROG} set --name "Ndi Drive" --logo logo.png
+        """
+    parser = Parser(PROG, "Show or change who may join, and how the drive presents itself.", examples)
+    parser.set_defaults(act=_show)
+    common.add_json(parser)
+    actions = Actions(parser, lambda _: None)
+    change = actions.add("set", lambda _: None, 'Override [site] for all gateways. "" removes a value.', examples)
+    change.set_defaults(act=_set)
+    change.add_argument("--join", choices=RULES, help="who may create an account; existing accounts stay")
+    change.add_argument("--domains", metavar="LIST", help="e-mail domains for --join domain, with commas between")
+    change.add_argument("--name", metavar="NAME", help="name of the drive on its pages")
+    change.add_argument("--text", metavar="TEXT", help="plain text on the sign-in page")
+    change.add_argument("--terms-url", metavar="URL", help="address of your terms")
+    change.add_argument("--logo", metavar="FILE", help=f"PNG, JPEG, WebP or SVG of at most {LOGO_BYTES >> 10} KB")
+    common.add_yes(change)
+    reset = actions.add("reset", lambda _: None, "Use the values of [site] again.", f"{PROG} reset name logo")
+    reset.set_defaults(act=_reset)
+    reset.add_argument("names", metavar="SETTING", nargs="+", choices=SETTINGS, help=", ".join(SETTINGS))
+    common.add_yes(reset)
+    return parser
+
+
+def _show(client: AdminClient, args: argparse.Namespace) -> None:
+    site = client.site()
+    if args.json:
+        render.print_json({**_facts(site), "overridden": list(site.overridden)})
+    else:
+        _print(site)
+
+
+def _set(client: AdminClient, args: argparse.Namespace) -> None:
+    values = {name: getattr(args, name) for name in SETTINGS if getattr(args, name) is not None}
+    if not values:
+        raise UsageWrong(reason="give at least one option, such as --join invitation")
+    before = _facts(client.site())
+    lines = [f"{name}: {_words(before[name])} -> {_words(value)}" for name, value in values.items()]
+    if "domains" in values:
+        values["domains"] = args.domains.replace(",", " ").split()
+    if "logo" in values:
+        values["logo"] = _read_logo(Path(args.logo)) if args.logo else b""
+    if common.confirm_unless_yes(args, lines, "Change the site?"):
+        _print(client.set_site(**values))
+
+
+def _reset(client: AdminClient, args: argparse.Namespace) -> None:
+    if common.confirm_unless_yes(args, [], f"Take {', '.join(args.names)} from the configuration again?"):
+        _print(client.set_site(args.names))
+
+
+def _read_logo(path: Path) -> bytes:
+    try:
+        with path.open("rb") as file:
+            picture = file.read(LOGO_BYTES + 1)
+    except OSError as error:
+        raise LocalFile(path=path, reason=error.strerror or error) from error
+    logo_type(picture)  # an empty file would otherwise remove the logo
+    return picture
+
+
+def _facts(site: pb.SiteResponse) -> dict[str, str | list[str]]:
+    facts = {name: getattr(site.settings, name) for name in SETTINGS}
+    return facts | {"domains": list(site.settings.domains), "logo": site.logo_path}
+
+
+def _words(value: str | list[str]) -> str:
+    return (value.replace("\n", " ") if isinstance(value, str) else ", ".join(value)) or "none"
+
+
+def _print(site: pb.SiteResponse) -> None:
+    for name, value in _facts(site).items():
+        common.print_status(f"{name:<10} {_words(value)}{'  (set by an operator)' if name in site.overridden else ''}")
