@@ -91,6 +91,18 @@ class SignInFlow:
             except InvalidField as error:
                 self._user.tell(str(error).replace("full_name:", "The name"))
 
+    def change_email(self, session_token: str, email: str, new_email: str) -> SignIn:
+        """Prove both addresses, move the account, and store the session under its new address.
+
+        Raises: SignInLeft if the user cancelled, EmailTaken, and other errors of the gateway.
+        """
+        request = pb.ChangeEmailRequest(session_token=session_token, new_email=new_email)
+        self._user.tell(f"1 of 2: the code for {email}")
+        request.verification_token = self.prove(email)
+        self._user.tell(f"2 of 2: the code for {new_email}")
+        request.new_verification_token = self.prove(new_email)
+        return self._store_session(self._gateway.call(self._gateway.auth.ChangeEmail, request).email, session_token)
+
     def prove(self, email: str) -> str:
         """Send a code to `email`, let the user type it, and return a verification token for this address.
 
@@ -117,12 +129,17 @@ class SignInFlow:
 
     def _send_code(self, email: str, meanwhile: str) -> None:
         """Send a code. `meanwhile`: what to tell the user if the gateway refuses to send another code so soon."""
+        request = pb.SendOTPRequest(email=email, accept_recent=True)
         try:
-            reply = self._gateway.call(self._gateway.auth.SendOTP, pb.SendOTPRequest(email=email), MAIL_TIMEOUT_S)
+            reply = self._gateway.call(self._gateway.auth.SendOTP, request, MAIL_TIMEOUT_S)
         except TooManyCodes as error:
             self._user.tell(f"{error} {meanwhile}")
             return
-        if reply.is_printed:
+        if reply.wait_s:
+            how = "printed in the gateway's terminal or log" if reply.is_printed else f"sent to {email}"
+            self._user.tell(f"A code was {how} a moment ago.")
+            self._user.tell(f"The next one can be sent in {reply.wait_s} s. {meanwhile}")
+        elif reply.is_printed:
             self._user.tell(f"This gateway sends no mail. The {CODE_DIGITS}-digit code is in its terminal or log.")
             self._user.tell("Look there, or ask its operator. Press Enter to get a new one.")
         else:

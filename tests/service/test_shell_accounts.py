@@ -116,6 +116,20 @@ def test_a_code_that_was_asked_for_elsewhere_is_enough_to_enter(waiting: Person)
     told = waiting.shell("enroll", "elsewhere@example.org", "Somebody", said=f"{code}\n")
     assert re.search(r"sent in \d+ s. A code that you received earlier still works", told)
     assert "Welcome, Somebody" in told
+    assert "a moment ago" in told
+    assert "Too many" not in told
+    assert waiting.cluster.login("elsewhere@example.org")  # a used code delays no other
+
+
+def test_the_address_changes_after_a_code_to_both_and_the_shell_remembers_it(person: Person, alice: User) -> None:
+    person.here("account", "email", alice.email.upper(), exit_code=Exit.BAD_INPUT)
+    terminal = person.terminal("account", "email", "Moved@example.org")
+    for email in (alice.email, "moved@example.org"):
+        terminal.expect_exact(CODE)
+        terminal.sendline(person.codes(email)[-1])
+    terminal.expect_exact("Your address is now moved@example.org.")
+    assert terminal.left() == Exit.OK
+    assert "moved@example.org is signed out" in person.here("logout")
 
 
 def test_too_many_tries_keep_a_person_in_the_flow_and_end_a_script(waiting: Person) -> None:

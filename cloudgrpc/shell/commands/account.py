@@ -11,7 +11,8 @@ from cloudgrpc.client.session import write_private
 from cloudgrpc.console import render
 from cloudgrpc.console.parser import Command, Parser
 from cloudgrpc.console.subcommands import Actions, run_action
-from cloudgrpc.errors import AccountClosed, LocalFile, NameTaken
+from cloudgrpc.core.accounts.otp import check_email
+from cloudgrpc.errors import AccountClosed, InvalidField, LocalFile, NameTaken
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
@@ -57,6 +58,7 @@ class AccountCommands:
             account
             account --json
             account name "Alice Ndi"
+            account email alice@example.cm
             account export alice.json
             account close
             """,
@@ -65,6 +67,9 @@ class AccountCommands:
         actions = Actions(parser, self._show)
         name = actions.add("name", self._rename, "Change your name.", 'account name "Alice Ndi"')
         name.add_argument("full_name", metavar="NAME", nargs="+", help="your new name")
+        words = "Change your e-mail address, with a code to the old one and to the new one."
+        email = actions.add("email", self._change_email, words, "account email alice@example.cm")
+        email.add_argument("email", metavar="EMAIL", help="your new address")
         export = actions.add(
             "export",
             self._export,
@@ -94,6 +99,16 @@ class AccountCommands:
         request = pb.ChangeNameRequest(session_token=session.token, full_name=" ".join(args.full_name))
         reply = session.call(session.gateway.auth.ChangeName, request)
         print(f"Your name is now {render.printable(reply.full_name)}.")
+
+    def _change_email(self, args: argparse.Namespace) -> None:
+        session, email = self._session(), check_email(args.email)
+        me = self._me(session)
+        if me.closes_at:
+            raise AccountClosed(closes_at=render.local_time(me.closes_at))
+        if email == me.email:
+            raise InvalidField(field="email", reason="is already your address")
+        self._user.tell("Your files, links and shares stay. Your other sessions end. Press Ctrl-D to cancel.")
+        print(f"Your address is now {self._sign_in.change_email(session.token, me.email, email).email}.")
 
     def _export(self, args: argparse.Namespace) -> None:
         if args.file is None:
