@@ -10,7 +10,7 @@ from starlette.datastructures import Headers, MutableHeaders
 from starlette.routing import Route
 
 from cloudgrpc import __version__
-from cloudgrpc.api.http import json_calls
+from cloudgrpc.api.http import branding, json_calls
 from cloudgrpc.api.http.http_calls import error_response
 from cloudgrpc.api.http.static_files import StaticFiles
 from cloudgrpc.core.files import link_secrets
@@ -24,6 +24,7 @@ if TYPE_CHECKING:
     from starlette.routing import BaseRoute
     from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
+    from cloudgrpc.actions.accounts.site import SiteAdmin
     from cloudgrpc.api.http.http_calls import HttpCalls
 
 PAGE_POLICY = (
@@ -46,13 +47,14 @@ LINK_HEADERS = {
     "Cache-Control": "private, no-store",
 }
 HSTS = "max-age=31536000"
-ROOT_FILES = ("manifest.webmanifest", "favicon.ico", "robots.txt")
+ROOT_FILES = ("favicon.ico", "robots.txt")
 
 
 def build_app(
     calls: HttpCalls,
     servicers: Mapping[str, object],
     *,
+    site: SiteAdmin,
     new_account_bytes: int,
     public_url: str = "",
     has_tls: bool = False,
@@ -79,6 +81,7 @@ def build_app(
             "isSignedIn": bool(calls.cookie.token_in(request)),
             "newAccountBytes": str(new_account_bytes),
             "version": __version__,
+            "site": branding.public_facts(await site.for_pages()),
         }
         response = files.index(facts)
         calls.cookie.prolong(request, response)
@@ -89,6 +92,7 @@ def build_app(
             *json_calls.routes(calls, servicers),
             Route("/api/{method:path}", unknown_call, methods=["GET", "POST"]),
             *routes,
+            *branding.routes(calls, site),
             Route("/static/{name}", static),
             *(Route(f"/{name}", root_file) for name in ROOT_FILES),
             Route("/{address:path}", index),

@@ -106,7 +106,7 @@ def _page_listener(
     tls = trust.people if trust and has_tls(config, trust) else None
     if tls is None:
         rpc.check_listen(config.web_host, config.cluster.allow_plaintext)
-    from cloudgrpc.api.http import downloads, thumbnails, tus, uploads, zip_downloads
+    from cloudgrpc.api.http import account_export, downloads, thumbnails, tus, uploads, zip_downloads
     from cloudgrpc.api.http.http_calls import HttpCalls
     from cloudgrpc.api.http.links.door import LinkDoor
     from cloudgrpc.api.http.links.forms import Receiver
@@ -126,6 +126,7 @@ def _page_listener(
     links = LinkDoor(
         calls,
         components.visits,
+        site=components.site,
         pages=LinkPages(components.files, components.downloads, abuse_email),
         receiver=Receiver(components.visits, config.data_folder, config.drive.silence_s),
         files=downloads.FileDownload(calls, components.downloads),
@@ -134,6 +135,7 @@ def _page_listener(
     app = build_app(
         calls,
         people,
+        site=components.site,
         new_account_bytes=config.drive.new_account_mb * MIB,
         public_url=config.web.public_url,
         has_tls=is_secure,
@@ -142,6 +144,7 @@ def _page_listener(
             *downloads.routes(calls, components.downloads),
             *uploads.routes(calls, components.uploads),
             *thumbnails.routes(calls, components.thumbnails),
+            *account_export.routes(calls, components.accounts, components.care),
             *tus.routes(calls, components.sessions),
             *zip_downloads.routes(calls, components.archiving, components.downloads),
             *_console_routes(config, components, calls),

@@ -11,6 +11,10 @@ const SIMPLER: Record<string, (facts: ErrorFacts) => string> = {
   code_spent: () => t("The code is no longer valid. We can send a new one."),
   too_many_codes: (facts) => SIMPLER.too_many_tries(facts),
   too_many_tries: ({ seconds }) => t("Too many tries. Try again in {time}.", { time: duration(Number(seconds)) }),
+  not_invited: ({ email }) =>
+    t("{mail} is not admitted here. Check the address, or ask the operator for an invitation.", {
+      mail: String(email),
+    }),
   name_taken: ({ name }) => t("“{name}” exists here already.", { name: String(name) }),
   not_found: () => t("This file or folder no longer exists."),
   folder_cycle: () => t("You cannot move a folder into itself."),

@@ -12,6 +12,14 @@ export const french = {
     "Ce serveur n’envoie pas d’e-mail. Le code pour {mail} est dans son terminal ou son journal.",
   "We sent six digits to {mail}.": "Nous avons envoyé six chiffres à {mail}.",
   "Change": "Modifier",
+  "Terms": "Conditions",
+  "Prices of more storage": "Prix de l’espace supplémentaire",
+  "No password. New accounts need an invitation.": "Pas de mot de passe. Il faut une invitation pour créer un compte.",
+  "No password. New here? Use the address of your organization, or the one that was invited.":
+    "Pas de mot de passe. Nouveau ? Utilisez l’adresse de votre organisation, ou celle qui a été invitée.",
+  "No password. This drive takes no new accounts.": "Pas de mot de passe. Les inscriptions sont fermées.",
+  "{mail} is not admitted here. Check the address, or ask the operator for an invitation.":
+    "L’adresse {mail} n’est pas admise ici. Vérifiez-la, ou demandez une invitation au responsable.",
   "Code": "Code",
   "That is not the code. {n} tries left.": "Ce n’est pas le bon code. Encore {n} essais.",
   "Your name": "Votre nom",

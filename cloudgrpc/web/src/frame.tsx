@@ -1,6 +1,7 @@
 /** What surrounds every page: top bar, places, storage, notes, toasts and dialogs. */
 import type { ComponentChildren, JSX, TargetedKeyboardEvent } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
+import { BrandMarks, isBranded, siteName } from "./account/brand.tsx";
 import { Empty } from "./answers.tsx";
 import { call, isOnline, isReadOnly } from "./api.ts";
 import { Dialogs, toast, Toasts } from "./dialogs.tsx";
@@ -51,9 +52,8 @@ export function Frame({ children }: { children: ComponentChildren }): JSX.Elemen
 
 export function Brand(): JSX.Element {
   return (
-    <Link class="brand" href="/">
-      <img class="alone" src="/static/mark.svg" alt="CloudGrpc" width="28" height="28" />
-      <img class="word" src="/static/wordmark.svg" alt="CloudGrpc" width="134" height="28" />
+    <Link class={isBranded ? "brand own" : "brand"} href="/" aria-label={siteName}>
+      <BrandMarks />
     </Link>
   );
 }

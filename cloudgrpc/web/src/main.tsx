@@ -1,6 +1,7 @@
 /** The start of the page. docs/CONTRIBUTING.md says where its parts are. */
 import { effect, untracked } from "@preact/signals";
 import { type JSX, render } from "preact";
+import { showLogoInTab, siteName } from "./account/brand.tsx";
 import { askForSignInBy, isOnline, watchConnection } from "./api.ts";
 import { refresh, watchListing } from "./browse/listing.ts";
 import { FolderPage } from "./browse/folder.tsx";
@@ -43,6 +44,7 @@ async function look(): Promise<void> {
 }
 
 askForSignInBy(signInByDialog);
+showLogoInTab();
 followHistory();
 watchConnection();
 watchListing();
@@ -58,7 +60,7 @@ effect(() => {
 effect(() => {
   const { place, parts } = address.value;
   const name = place === "files" && parts.at(-1) || t(isSignedIn.value ? PLACE_NAMES[place] : "Sign in");
-  document.title = `${withoutMarks(name)} – CloudGrpc`;
+  document.title = `${withoutMarks(name)} – ${siteName}`;
 });
 effect(() => {
   if (isOnline.value && account.peek()) untracked(refresh);

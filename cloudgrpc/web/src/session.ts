@@ -6,6 +6,7 @@ interface Start {
   isSignedIn?: boolean;
   newAccountBytes?: string;
   version?: string;
+  site?: { name: string; logo: string; text: string; termsUrl: string; join: string };
 }
 
 /** What the gateway wrote into index.html. */

@@ -33,6 +33,7 @@ from cloudgrpc.meta.files.files import Folder
 if TYPE_CHECKING:
     from starlette.types import Receive, Scope, Send
 
+    from cloudgrpc.actions.accounts.site import SiteAdmin
     from cloudgrpc.actions.links.visits import Visit, Visits
     from cloudgrpc.api.http.downloads import FileDownload
     from cloudgrpc.api.http.http_calls import Endpoint, HttpCalls
@@ -54,6 +55,7 @@ class LinkDoor:
         calls: HttpCalls,
         visits: Visits,
         *,
+        site: SiteAdmin,
         pages: LinkPages,
         receiver: Receiver,
         files: FileDownload,
@@ -61,6 +63,7 @@ class LinkDoor:
     ) -> None:
         self._calls = calls
         self._visits = visits
+        self._site = site
         self._pages = pages
         self._receiver = receiver
         self._files = files
@@ -71,6 +74,7 @@ class LinkDoor:
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         request = Request(scope, receive, send)
+        request.state.site = await self._site.for_pages()  # the page of a failure needs it too
         method, endpoint = self._choose(request)
         await self._calls.run(request, method, endpoint, send, lambda error: self._pages.failure(request, error))
 

@@ -101,6 +101,7 @@ class LinkPages:
         report = f"mailto:{quote(self._abuse_email, safe='@')}?subject=Link%20{link_id}"
         text = self._templates.get_template(f"{template}.html").render(
             t=Words(request),
+            site=request.state.site,
             address=functools.partial(address_of, request),
             report=report if self._abuse_email and link_id else "",
             **facts,

@@ -52,6 +52,7 @@ FRENCH = {
     "the link ends on {day}": "lien valable jusqu’au {day}",
     "This link allows a limited number of downloads.": "Ce lien permet un nombre limité de téléchargements.",
     "Report this link": "Signaler ce lien",
+    "Terms": "Conditions",
     "Get your own storage": "Avoir son propre espace",
     "{n} file": "{n} fichier",
     "{n} files": "{n} fichiers",

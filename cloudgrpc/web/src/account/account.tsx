@@ -1,9 +1,10 @@
-/** The person's account: name, language, devices, and closing it. */
+/** The person's account: name, address, language, devices, history, export, and closing it. */
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
+import { follow } from "../actions/download.ts";
 import { Shown, useLoaded } from "../answers.tsx";
 import { type Answers, call } from "../api.ts";
-import { CodeField, codeLabel, NewCode, sendCode } from "./code_form.tsx";
+import { CodeField, codeLabel, NewCode, sendCode, verify } from "./code_form.tsx";
 import { deviceName, isPhone } from "./devices.ts";
 import { openDialog, toast } from "../dialogs.tsx";
 import { day, when } from "../format.ts";
@@ -11,13 +12,19 @@ import { submitted, useWork } from "../forms.ts";
 import { ReopenButton } from "../frame.tsx";
 import { Icon } from "../parts.tsx";
 import { account, refreshAccount, signOut } from "../session.ts";
-import { choose, errorText, type Language, language, t } from "../words.ts";
+import { choose, errorText, type Language, language } from "../words.ts";
+import { EmailDialog } from "./email_dialog.tsx";
+import { History } from "./history.tsx";
+import { Terms } from "./signin.tsx";
+import { t } from "./words.ts";
 
 export function AccountPage(): JSX.Element {
+  const { email, closesAt } = account.value ?? {};
   return (
     <div class="column">
       <section>
         <h1 class="title">{t("Account")}</h1>
+        {closesAt && <Closed at={closesAt} />}
         <Person />
       </section>
       <section>
@@ -25,12 +32,20 @@ export function AccountPage(): JSX.Element {
           <h2>{t("Devices")}</h2>
           <p class="hint">{t("Signed out automatically after 30 days without use.")}</p>
         </div>
-        <Devices />
+        <Devices key={`${email} ${closesAt}`} />
       </section>
+      {!closesAt && (
+        <section>
+          <h2>{t("History")}</h2>
+          {email && <History />}
+        </section>
+      )}
       <section>
         <h2>{t("Your data")}</h2>
-        {account.value?.closesAt ? <Closed at={account.value.closesAt} /> : <Close />}
+        <Downloads withFiles={!closesAt} />
+        {!closesAt && <Close />}
       </section>
+      <Terms />
     </div>
   );
 }
@@ -79,7 +94,18 @@ function Person(): JSX.Element {
       </div>
       <div class="field full">
         <span class="label">{t("E-mail address")}</span>
-        <span>{email}</span>
+        <div class="joined between">
+          <span class="address">{email}</span>
+          {email && !account.value?.closesAt && (
+            <button
+              type="button"
+              class="button plain"
+              onClick={() => openDialog((close) => <EmailDialog close={close} />)}
+            >
+              {t("Change")}
+            </button>
+          )}
+        </div>
       </div>
     </form>
   );
@@ -147,6 +173,31 @@ function Device({ session, end }: { session: Session; end: () => void }): JSX.El
   );
 }
 
+function Downloads({ withFiles }: { withFiles: boolean }): JSX.Element {
+  // The call comes first, because the browser would report an ended session only as "Failed".
+  const button = (label: string, href: string) => (
+    <button
+      type="button"
+      class="button"
+      onClick={() => refreshAccount().then(() => follow(href), (error) => toast(errorText(error)))}
+    >
+      <Icon name="download" />
+      {label}
+    </button>
+  );
+  return (
+    <>
+      <div class="buttons">
+        {withFiles && button(t("Download all files"), "/zip?id=")}
+        {button(t("Export account data"), "/account.json")}
+      </div>
+      <p class="hint">
+        {t("The export lists your files, shares, links, payments and history as JSON, without the content of files.")}
+      </p>
+    </>
+  );
+}
+
 function Closed({ at }: { at: string }): JSX.Element {
   return (
     <div class="note warn">
@@ -182,7 +233,7 @@ function CloseDialog({ close }: { close: () => void }): JSX.Element {
   useEffect(() => work.run(async () => setNextAt(await sendCode(email))), []);
   const submit = submitted(({ code }) =>
     work.run(async () => {
-      const { verificationToken = "" } = await call("AuthService/VerifyOTP", { email, otp: code });
+      const verificationToken = await verify(email, code);
       await call("AuthService/CloseAccount", { verificationToken });
       await refreshAccount();
       close();

@@ -1,8 +1,8 @@
-/** The field for a mailed code, and asking for a new one. Used to sign in and to close an account. */
+/** The field for a mailed code, and asking for a new one. */
 import { signal } from "@preact/signals";
 import type { JSX, TargetedClipboardEvent } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
-import { ApiError, call } from "../api.ts";
+import { call } from "../api.ts";
 import { countdown } from "../format.ts";
 import { Icon } from "../parts.tsx";
 import { errorText, t } from "../words.ts";
@@ -21,13 +21,14 @@ export function codeLabel(mail: string): string {
 
 /** Send a code, and return when the next one can be sent. A code that was sent just now still counts. */
 export async function sendCode(email: string): Promise<number> {
-  try {
-    isCodePrinted.value = (await call("AuthService/SendOTP", { email })).isPrinted ?? false;
-    return Date.now() + RESEND_S * 1000;
-  } catch (error) {
-    if (!(error instanceof ApiError) || error.code !== "too_many_codes" || error.retryAfterS > RESEND_S) throw error;
-    return Date.now() + Number(error.facts.seconds ?? RESEND_S) * 1000;
-  }
+  const { isPrinted = false, waitS = RESEND_S } = await call("AuthService/SendOTP", { email, acceptRecent: true });
+  isCodePrinted.value = isPrinted;
+  return Date.now() + waitS * 1000;
+}
+
+/** Return the proof that the person owns this address. */
+export async function verify(email: string, otp: string): Promise<string> {
+  return (await call("AuthService/VerifyOTP", { email, otp })).verificationToken ?? "";
 }
 
 export function CodeField(

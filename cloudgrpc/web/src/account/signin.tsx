@@ -2,16 +2,23 @@
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { ApiError, call } from "../api.ts";
-import { CodeField, codeLabel, FieldError, isCodePrinted, NewCode, sendCode } from "./code_form.tsx";
+import { CodeField, codeLabel, FieldError, isCodePrinted, NewCode, sendCode, verify } from "./code_form.tsx";
 import { openDialog } from "../dialogs.tsx";
 import { size } from "../format.ts";
 import { submitted, useWork } from "../forms.ts";
 import { Brand, LanguageSwitch } from "../frame.tsx";
 import { Filled } from "../parts.tsx";
 import { account, isSignedIn, signOut, start } from "../session.ts";
-import { t } from "../words.ts";
+import { PublicPrices } from "./public_prices.tsx";
+import { type Sentence, t } from "../words.ts";
 
 const STAYS = "stay-signed-in";
+const WHO_JOINS: Record<string, Sentence> = {
+  open: "No password. New here? The same code opens your account, with {free} free.",
+  invitation: "No password. New accounts need an invitation.",
+  domain: "No password. New here? Use the address of your organization, or the one that was invited.",
+  closed: "No password. This drive takes no new accounts.",
+};
 
 export function SignInPage(): JSX.Element {
   const [sent, setSent] = useState<{ email: string; nextAt: number } | undefined>(undefined);
@@ -32,12 +39,18 @@ export function SignInPage(): JSX.Element {
             }}
           />
         )}
+        {!sent && <PublicPrices />}
         <footer class="foot">
+          <Terms />
           <LanguageSwitch />
         </footer>
       </main>
     </>
   );
+}
+
+export function Terms(): JSX.Element | null {
+  return start.site?.termsUrl ? <a href={start.site.termsUrl} target="_blank" rel="noreferrer">{t("Terms")}</a> : null;
 }
 
 function MailStep({ email, next }: { email: string; next: (email: string, nextAt: number) => void }): JSX.Element {
@@ -46,6 +59,7 @@ function MailStep({ email, next }: { email: string; next: (email: string, nextAt
   return (
     <form onSubmit={submit}>
       <h1>{t("Your files, on every phone and computer")}</h1>
+      {start.site?.text && <p class="welcome" dir="auto">{start.site.text}</p>}
       <div class="field">
         <label for="mail">{t("E-mail address")}</label>
         <input
@@ -65,9 +79,7 @@ function MailStep({ email, next }: { email: string; next: (email: string, nextAt
       </div>
       <button type="submit" class="button main wide" aria-disabled={work.isBusy}>{t("Send me a code")}</button>
       <p class="hint">
-        {t("No password. New here? The same code opens your account, with {free} free.", {
-          free: size(start.newAccountBytes),
-        })}
+        {t(WHO_JOINS[start.site?.join ?? "open"], { free: size(start.newAccountBytes) })}
       </p>
     </form>
   );
@@ -160,7 +172,8 @@ function AgainDialog({ email, close }: { email: string; close: (isDone: boolean)
   }, []);
   const submit = submitted(({ code }) =>
     work.run(async () => {
-      await signIn(email, await verify(email, code), localStorage.getItem(STAYS) !== "no");
+      const staySignedIn = localStorage.getItem(STAYS) !== "no";
+      await call("AuthService/Login", { email, verificationToken: await verify(email, code), staySignedIn });
       close(true);
     })
   );
@@ -180,10 +193,6 @@ function AgainDialog({ email, close }: { email: string; close: (isDone: boolean)
       </footer>
     </form>
   );
-}
-
-async function verify(email: string, otp: string): Promise<string> {
-  return (await call("AuthService/VerifyOTP", { email, otp })).verificationToken ?? "";
 }
 
 /** Return whether the account exists. If not, the same proof can create it. */

@@ -26,7 +26,7 @@ export async function download(entries: Entry[]): Promise<void> {
   else post("/zip", fields);
 }
 
-function follow(href: string): void {
+export function follow(href: string): void {
   Object.assign(document.createElement("a"), { href, download: "" }).click();
 }
 

@@ -1,6 +1,7 @@
 /** The page that shows one file, with the way to the previous and the next one. */
 import type { JSX } from "preact";
 import { useEffect, useLayoutEffect, useRef } from "preact/hooks";
+import { siteName } from "../account/brand.tsx";
 import { remove } from "../actions/changes.ts";
 import { download } from "../actions/download.ts";
 import { beginRenaming, openActions } from "../actions/offered.tsx";
@@ -37,7 +38,7 @@ export function PreviewPage(): JSX.Element {
     last.current = { id, at };
     if (at >= 0) selection.value = { ...selection.value, current: id };
   }, [id, at]);
-  useEffect(() => void (entry && (document.title = `${withoutMarks(entry.name)} – CloudGrpc`)));
+  useEffect(() => void (entry && (document.title = `${withoutMarks(entry.name)} – ${siteName}`)));
   useKeys({
     ArrowLeft: () => step(-1),
     ArrowRight: () => step(1),

@@ -1,0 +1,33 @@
+"""Send everything that is stored about a person as a download: GET /account.json."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from cloudgrpc.api.http.content_headers import OTHER, content_headers
+from cloudgrpc.api.http.streamed_response import StreamedResponse
+
+if TYPE_CHECKING:
+    from starlette.requests import Request
+    from starlette.responses import Response
+    from starlette.routing import Route
+
+    from cloudgrpc.actions.accounts.accounts import Accounts
+    from cloudgrpc.actions.accounts.own_account import OwnAccount
+    from cloudgrpc.api.http.http_calls import HttpCalls
+    from cloudgrpc.api.http.streamed_response import Write
+
+NAME = "account.json"
+
+
+def routes(calls: HttpCalls, accounts: Accounts, own_account: OwnAccount) -> list[Route]:
+    async def export(request: Request) -> Response:
+        caller = await accounts.owner(calls.cookie.token_in(request))  # also of a closed account
+
+        async def write_body(write: Write) -> None:
+            async for piece in own_account.export(caller):
+                await write(piece.encode())
+
+        return StreamedResponse(write_body, {**content_headers(NAME, OTHER), "Cache-Control": "no-store"})
+
+    return [calls.route(f"/{NAME}", export, "AuthService/ExportAccount")]

@@ -1,0 +1,41 @@
+"""Give the pages the operator's name and logo."""
+
+from __future__ import annotations
+
+import json
+from typing import TYPE_CHECKING
+
+from starlette.responses import JSONResponse, Response
+from starlette.routing import Route
+
+from cloudgrpc.api.http.content_headers import content_headers
+from cloudgrpc.api.http.static_files import FOREVER, KINDS, REVALIDATED, STATIC
+from cloudgrpc.core.accounts.site import LOGO_PATH, logo_digest, logo_type
+
+if TYPE_CHECKING:
+    from starlette.requests import Request
+
+    from cloudgrpc.actions.accounts.site import SiteAdmin
+    from cloudgrpc.api.http.http_calls import HttpCalls
+    from cloudgrpc.core.accounts.site import SiteSettings
+
+MANIFEST = "manifest.webmanifest"
+
+
+def routes(calls: HttpCalls, site: SiteAdmin) -> list[Route]:
+    async def logo(request: Request) -> Response:
+        picture = await site.logo()
+        caching = FOREVER if request.query_params.get("v") == logo_digest(picture) else REVALIDATED
+        return Response(picture, headers={**content_headers("logo", logo_type(picture)), "Cache-Control": caching})
+
+    async def manifest(_request: Request) -> Response:
+        title = (await site.for_pages()).title
+        named = json.loads((STATIC / MANIFEST).read_bytes()) | {"name": title, "short_name": title}
+        return JSONResponse(named, headers={"Cache-Control": REVALIDATED}, media_type=KINDS[".webmanifest"])
+
+    return [calls.route(LOGO_PATH, logo, "AdminService/GetSite"), Route(f"/{MANIFEST}", manifest)]
+
+
+def public_facts(site: SiteSettings) -> dict[str, str]:
+    """Return what every visitor may know. The domains are left out, because they may name the operator's customers."""
+    return {"name": site.name, "logo": site.logo_path, "text": site.text, "termsUrl": site.terms_url, "join": site.join}

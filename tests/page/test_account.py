@@ -1,0 +1,86 @@
+"""The account's page, and the sign-in page of a drive with its own name and rules."""
+
+from __future__ import annotations
+
+import json
+import zipfile
+
+from playwright.sync_api import expect
+
+from cluster_harness import CALM
+from operating import admin
+from program import ROOT, free_port
+from sandbox import SandboxServer
+from service.files_fixture import someone
+
+
+def test_a_person_moves_exports_closes_and_reopens_the_account(visit, user):
+    link = user.link(user.upload("a.txt", b"mine").file_id, password="a secret")
+    taken, new = someone(user.cluster).email, f"new-{user.email}"
+    tab = visit(user, "/account")
+    tab.press("Change")
+    tab.field("New e-mail address").fill(taken)
+    tab.enter_code(taken, lambda: (tab.enter_code(user.email, lambda: tab.press("Continue")), tab.sees("Code 2 of 2")))
+    tab.sees("exists already")
+    tab.field("New e-mail address").fill(new)
+    tab.enter_code(new, lambda: tab.press("Continue"))
+    tab.sees(f"Address changed from {user.email} to {new}")
+    with zipfile.ZipFile(tab.download(lambda: tab.press("Download all files"))[1]) as archive:
+        assert [archive.read(name) for name in archive.namelist() if name.endswith("a.txt")] == [b"mine"]
+
+    tab.enter_code(new, lambda: tab.press("Close the account"))
+    tab.sees("Its files will be deleted")
+    name, path = tab.download(lambda: tab.press("Export account data"))
+    (listed,) = json.loads(path.read_bytes())["links"]
+    assert (name, listed["id"], listed["has_password"]) == ("account.json", link.link_id, True)
+    assert link.url.rpartition("/")[2].encode() not in path.read_bytes()
+    tab.page.locator(".note button").click()
+    tab.sees("Account opened again")
+
+
+def test_the_history_is_in_french_and_names_other_people(visit, user):
+    friend, folder = someone(user.cluster), user.mkdir("Été")
+    share = user.share(folder, friend.email, "write")
+    file = friend.upload("<b>.txt", b"x", folder=folder).file_id
+    user.end_link(user.link(file).link_id)
+    user.move(file)
+    user.delete(file)
+    user.unshare(share)
+    tab = visit(user, "/account", "phone", "fr")
+    tab.press("Show more")
+    expect(tab.page.locator(".history dd")).to_contain_text(
+        [
+            f"Fin du partage de /Été avec {friend.email}",
+            "Mise à la corbeille de /<b>.txt",
+            "Déplacement de /Été/<b>.txt vers /<b>.txt",
+            "Lien vers /Été/<b>.txt terminé",
+            "Lien vers /Été/<b>.txt créé",
+            f"Envoi de /Été/<b>.txtpar {friend.email}",
+            f"Partage de /Été avec {friend.email}",
+            "Dossier /Été créé",
+            "Connexion avec un code",
+            "Compte créé",
+        ]
+    )
+    tab.is_accessible()
+
+
+def test_the_sign_in_page_is_the_operators_and_admits_after_an_invitation(visit, make_cluster):
+    with SandboxServer() as campay:
+        cluster = make_cluster(nodes=1, web_port=free_port(), **CALM, **campay.variables())
+        logo, terms = ROOT / "cloudgrpc" / "web" / "static" / "mark-maskable.png", "https://example.org/terms"
+        admin(cluster, "site", "set", "--name", "Ndi & Fils", "--logo", logo, "--terms-url", terms, "--yes")
+        admin(cluster, "site", "set", "--join", "invitation", "--text", "<i>Members</i> only.\nAsk us.", "--yes")
+        tab = visit(cluster, "/", "phone")
+        tab.page.get_by_text("Prices of more storage").tap()
+        for words in ("Ndi & Fils", "<i>Members</i> only.", "need an invitation", "2,500"):
+            tab.sees(words)
+        expect(tab.page.get_by_role("link", name="Terms")).to_have_attribute("href", terms)
+        tab.field("E-mail address").fill("guest@example.org")
+        tab.enter_code("guest@example.org", lambda: tab.press("Send me a code"))
+        tab.sees("is not admitted here")
+        admin(cluster, "invite", "add", "guest@example.org", "--yes")
+        tab.press("Change")
+        tab.enrol("guest@example.org")
+        assert tab.page.title().endswith("Ndi & Fils")
+        expect(tab.page.locator(".top .brand img")).to_have_js_property("naturalWidth", 512)
