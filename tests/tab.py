@@ -34,7 +34,7 @@ SCREENS: dict[str, dict[str, Any]] = {
     "desktop": {"viewport": {"width": 1366, "height": 768}},
     "phone": {"viewport": {"width": 390, "height": 844}, "is_mobile": True, "has_touch": True},
 }
-SENTENCES = (ROOT / "cloudgrpc" / "web" / "src" / "fr.ts").read_text(encoding="utf-8")
+SENTENCES = "".join(path.read_text(encoding="utf-8") for path in (ROOT / "cloudgrpc" / "web" / "src").rglob("fr.ts"))
 FRENCH: dict[str, str] = dict(re.findall(r'^  "(.*)":\s*"(.*)",$', SENTENCES, re.MULTILINE))
 
 

@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 02402fe0b4da0f8c9281847dd756424294ab96b2be62d4f335217e902c121d0d
+# sha256 of the proto: a3fe3b2208066bbff6e2ab22e1e7d36ba6f9d0fdc8061fb7f510404093474f33

@@ -3687,6 +3687,8 @@ class GetStorageTiersResponse(_message.Message):
     QUOTA_BYTES_FIELD_NUMBER: _builtins.int
     USED_BYTES_FIELD_NUMBER: _builtins.int
     MODE_FIELD_NUMBER: _builtins.int
+    MTN_PREFIXES_FIELD_NUMBER: _builtins.int
+    ORANGE_PREFIXES_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     quota_bytes: _builtins.int
     """the caller's"""
@@ -3695,6 +3697,12 @@ class GetStorageTiersResponse(_message.Message):
     """"production", "demo" or "sandbox"; "" if nothing can be bought now"""
     @_builtins.property
     def tiers(self) -> _containers.RepeatedCompositeFieldContainer[Global___StorageTier]: ...
+    @_builtins.property
+    def mtn_prefixes(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """how the nine digits of its numbers begin: "67", "650-654" """
+
+    @_builtins.property
+    def orange_prefixes(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
         self,
         *,
@@ -3703,10 +3711,12 @@ class GetStorageTiersResponse(_message.Message):
         quota_bytes: _builtins.int = ...,
         used_bytes: _builtins.int = ...,
         mode: _builtins.str = ...,
+        mtn_prefixes: _abc.Iterable[_builtins.str] | None = ...,
+        orange_prefixes: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["mode", b"mode", "quota_bytes", b"quota_bytes", "success", b"success", "tiers", b"tiers", "used_bytes", b"used_bytes"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["mode", b"mode", "mtn_prefixes", b"mtn_prefixes", "orange_prefixes", b"orange_prefixes", "quota_bytes", b"quota_bytes", "success", b"success", "tiers", b"tiers", "used_bytes", b"used_bytes"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -3984,6 +3994,8 @@ class PaymentRecord(_message.Message):
     USER_ID_FIELD_NUMBER: _builtins.int
     ATTENTION_FIELD_NUMBER: _builtins.int
     LOOKS_AGAIN_AT_FIELD_NUMBER: _builtins.int
+    REQUEST_ID_FIELD_NUMBER: _builtins.int
+    REASON_FIELD_NUMBER: _builtins.int
     payment_id: _builtins.str
     tier_name: _builtins.str
     amount_xaf: _builtins.int
@@ -4018,6 +4030,10 @@ class PaymentRecord(_message.Message):
     """why it needs an operator; "" if it does not; only for operators"""
     looks_again_at: _builtins.str
     """next automatic check with Campay; "" for never; only for operators"""
+    request_id: _builtins.str
+    """of the request that started it"""
+    reason: _builtins.str
+    """why it failed, in English; "" in every other state"""
     def __init__(
         self,
         *,
@@ -4044,10 +4060,12 @@ class PaymentRecord(_message.Message):
         user_id: _builtins.str = ...,
         attention: _builtins.str = ...,
         looks_again_at: _builtins.str = ...,
+        request_id: _builtins.str = ...,
+        reason: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["amount_xaf", b"amount_xaf", "attention", b"attention", "completed_at", b"completed_at", "created_at", b"created_at", "email", b"email", "is_unclear", b"is_unclear", "looks_again_at", b"looks_again_at", "message", b"message", "mode", b"mode", "payment_id", b"payment_id", "phone_number", b"phone_number", "price_xaf", b"price_xaf", "provider", b"provider", "refund_reason", b"refund_reason", "refunded_at", b"refunded_at", "status", b"status", "storage_added", b"storage_added", "storage_bytes", b"storage_bytes", "tier_id", b"tier_id", "tier_name", b"tier_name", "transaction_ref", b"transaction_ref", "user_id", b"user_id", "ussd_code", b"ussd_code"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["amount_xaf", b"amount_xaf", "attention", b"attention", "completed_at", b"completed_at", "created_at", b"created_at", "email", b"email", "is_unclear", b"is_unclear", "looks_again_at", b"looks_again_at", "message", b"message", "mode", b"mode", "payment_id", b"payment_id", "phone_number", b"phone_number", "price_xaf", b"price_xaf", "provider", b"provider", "reason", b"reason", "refund_reason", b"refund_reason", "refunded_at", b"refunded_at", "request_id", b"request_id", "status", b"status", "storage_added", b"storage_added", "storage_bytes", b"storage_bytes", "tier_id", b"tier_id", "tier_name", b"tier_name", "transaction_ref", b"transaction_ref", "user_id", b"user_id", "ussd_code", b"ussd_code"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

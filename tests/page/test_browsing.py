@@ -230,3 +230,17 @@ def test_another_device_is_signed_out_and_then_this_one(visit, user):
     for ended in (other, user):
         with refused("UNAUTHENTICATED"):
             ended.ls()
+
+
+def test_the_trash_loads_after_a_lost_line_and_counts_days_by_the_servers_clock(visit, user):
+    user.delete(*store(user, "old.txt"))
+    tab = visit(user, "about:blank")
+    tab.page.clock.set_system_time("2040-01-01")
+    tab.page.goto("/")
+    tab.sees("This folder is empty")
+    tab.context.set_offline(True)
+    tab.press("Trash", "link")
+    tab.sees("This did not load")
+    tab.context.set_offline(False)
+    tab.sees("30 days left")
+    expect(tab.page.get_by_role("heading", name="Trash")).to_be_focused()

@@ -78,7 +78,7 @@ class Payments:
         self._site = configured(config)
         self._promise = promise
         self._answer_us = int(config.campay.timeout_s * TIMEOUTS_OF_ONE * 1_000_000)
-        self._prefixes = {"mtn_momo": config.payments.mtn_prefixes, "orange_money": config.payments.orange_prefixes}
+        self.prefixes = {"mtn_momo": config.payments.mtn_prefixes, "orange_money": config.payments.orange_prefixes}
         self._demo_max_xaf = config.campay.demo_max_xaf
         self._collecting: set[asyncio.Task[None]] = set()
 
@@ -120,10 +120,10 @@ class Payments:
         # A retry must find its payment, even if an operator has changed or removed the tier since.
         accepted = await self._db.read(payments.accepted_offer, caller, tier_id, _checked_request_id(request_id))
         offer = accepted or await self._offer(tier_id)
-        if provider not in self._prefixes:
-            raise InvalidField(field="provider", reason=f"must be {' or '.join(self._prefixes)}")
+        if provider not in self.prefixes:
+            raise InvalidField(field="provider", reason=f"must be {' or '.join(self.prefixes)}")
         number = phones.normalised(phone)
-        phones.check_operator(number, provider, self._prefixes)
+        phones.check_operator(number, provider, self.prefixes)
         if agreed_xaf not in (0, offer.amount_xaf):
             raise PriceChanged(now=f"{offer.amount_xaf:,}", expected=f"{agreed_xaf:,}")
         order = Order(offer, self.mode, provider, phones.masked(number), _checked_request_id(request_id))

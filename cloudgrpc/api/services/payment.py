@@ -27,20 +27,22 @@ class PaymentService(PaymentServiceServicer):
     async def GetStorageTiers(
         self, request: pb.GetStorageTiersRequest, _context: Context
     ) -> pb.GetStorageTiersResponse:
-        mode = self._payments.mode
-        if not request.session_token:
-            return pb.GetStorageTiersResponse(success=True, tiers=map(_tier, await self._payments.offers()), mode=mode)
-        offering = await self._payments.shelf(await self._accounts.caller(request.session_token))
-        return pb.GetStorageTiersResponse(
+        reply = pb.GetStorageTiersResponse(
             success=True,
-            tiers=[
-                _tier(offer, offering.bought.get(offer.tier_id, 0), offering.under_way.get(offer.tier_id, ""))
-                for offer in offering.offers
-            ],
-            quota_bytes=offering.quota_bytes,
-            used_bytes=offering.used_bytes,
-            mode=mode,
+            mode=self._payments.mode,
+            mtn_prefixes=self._payments.prefixes["mtn_momo"],
+            orange_prefixes=self._payments.prefixes["orange_money"],
         )
+        if not request.session_token:
+            reply.tiers.extend(map(_tier, await self._payments.offers()))
+            return reply
+        offering = await self._payments.shelf(await self._accounts.caller(request.session_token))
+        reply.tiers.extend(
+            _tier(offer, offering.bought.get(offer.tier_id, 0), offering.under_way.get(offer.tier_id, ""))
+            for offer in offering.offers
+        )
+        reply.quota_bytes, reply.used_bytes = offering.quota_bytes, offering.used_bytes
+        return reply
 
     async def InitiatePayment(
         self, request: pb.InitiatePaymentRequest, _context: Context

@@ -69,6 +69,8 @@ def record(payment: Payment) -> pb.PaymentRecord:
         storage_added=added(payment),
         refunded_at=rfc3339(payment.refunded_at),
         refund_reason=payment.refund_reason,
+        request_id=payment.request_id or "",
+        reason=payment.reason if payment.state == State.FAILED else "",
     )
 
 

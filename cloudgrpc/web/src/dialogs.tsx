@@ -32,9 +32,9 @@ export function openDialog<T>(render: (close: (result?: T) => void) => JSX.Eleme
   });
 }
 
-/** Ask before something is lost. `button` names it. */
+/** Ask before something is lost. `button` names it, `back` the way out. */
 export async function ask(
-  { title, text = "", button }: { title: string; text?: string; button: string },
+  { title, text = "", button, back = t("Cancel") }: { title: string; text?: string; button: string; back?: string },
 ): Promise<boolean> {
   const answer = await openDialog<boolean>((close) => (
     <form
@@ -50,7 +50,7 @@ export async function ask(
         <p>{text}</p>
       </div>
       <footer>
-        <button type="button" class="button" onClick={() => close()}>{t("Cancel")}</button>
+        <button type="button" class="button" onClick={() => close()}>{back}</button>
         <button type="submit" class="button bad">{button}</button>
       </footer>
     </form>

@@ -58,7 +58,7 @@ function once<T>(options: unknown, create: () => T): T {
 }
 
 /** Whole days until a date, at least 0. */
-export function daysLeft(date: string | undefined, now = Date.now()): number {
+export function daysLeft(date: string | undefined, now: number): number {
   return Math.max(0, Math.ceil((Date.parse(date ?? "") - now) / DAY_MS)) || 0;
 }
 

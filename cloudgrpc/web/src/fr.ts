@@ -146,6 +146,11 @@ export const french = {
   "Empty the trash": "Vider la corbeille",
   "Deleted permanently": "Suppression définitive",
   // Storage
+  "Buy storage": "Acheter de l’espace",
+  "Payment": "Paiement",
+  "Hide this note": "Masquer ce message",
+  "No storage is left. You can still download and delete.":
+    "Il ne reste plus d’espace. Vous pouvez encore télécharger et supprimer.",
   "Videos": "Vidéos",
   "Pictures": "Photos",
   "Archives": "Archives",

@@ -8,10 +8,10 @@ import { Dialogs, toast, Toasts } from "./dialogs.tsx";
 import { confirmedAt, refresh } from "./browse/listing.ts";
 import { day, size, time } from "./format.ts";
 import { submitted, useWork } from "./forms.ts";
-import { later } from "./lazy.tsx";
 import { Icon } from "./parts.tsx";
+import { FullNote } from "./payments/full_note.tsx";
 import { address, go, Link, type Place } from "./router.tsx";
-import { account, refreshAccount, refreshStorage, storage } from "./session.ts";
+import { account, isSelling, refreshAccount, refreshSelling, refreshStorage, storage } from "./session.ts";
 import { openAddMenu } from "./uploads/add.tsx";
 import { CutOffNote } from "./uploads/cut_off_note.tsx";
 import { Queue } from "./uploads/queue_view.tsx";
@@ -20,26 +20,23 @@ import { choose, errorText, language, type Sentence, t } from "./words.ts";
 export function Frame({ children }: { children: ComponentChildren }): JSX.Element {
   const { place } = address.value;
   const closesAt = account.value?.closesAt;
-  const lastPlace = useRef<Place | undefined>(place);
+  const content = closesAt && place !== "account" ? <Closed at={closesAt} /> : children;
+  const lastPlace = useRef(place);
   useLayoutEffect(() => {
     if (place === lastPlace.current) return;
-    const heading = document.querySelector<HTMLElement>("h1");
-    lastPlace.current = heading ? place : undefined; // without one, the page is still loading
-    // The new page begins at its heading, also for a screen reader.
-    if (document.activeElement?.closest("main, dialog")) return;
-    if (heading) heading.tabIndex = -1;
-    heading?.focus({ preventScroll: true });
-  }, [place, later.value]);
+    lastPlace.current = place;
+    return focusHeading();
+  }, [place]);
   return (
     <>
-      {place === "preview" ? children : (
+      {place === "preview" ? children : !hasPlaces(place) ? <Purchase>{content}</Purchase> : (
         <>
           <a class="skip" href="#main">{t("Skip to the content")}</a>
           <TopBar />
           <Places />
           <main class="page" id="main" tabIndex={-1}>
             <Notes />
-            {closesAt && place !== "account" ? <Closed at={closesAt} /> : children}
+            {content}
           </main>
         </>
       )}
@@ -64,6 +61,44 @@ export function LanguageSwitch(): JSX.Element {
     <button type="button" class="button plain who" lang={next} aria-label={name} onClick={() => choose(next)}>
       {next.toUpperCase()}
     </button>
+  );
+}
+
+/** Begin a new page at its heading once that has loaded, also for a screen reader. Return how to stop waiting. */
+function focusHeading(): () => void {
+  const before = document.activeElement;
+  const look = () => {
+    const heading = document.querySelector<HTMLElement>("h1");
+    if (!heading) return;
+    observer.disconnect();
+    if (document.activeElement !== before || before?.closest("main, dialog")) return;
+    heading.tabIndex = -1;
+    heading.focus({ preventScroll: true });
+  };
+  const observer = new MutationObserver(look);
+  observer.observe(document.body, { childList: true, subtree: true });
+  look();
+  return () => observer.disconnect();
+}
+
+/** A preview and a purchase have the screen to themselves. */
+export function hasPlaces(place: Place): boolean {
+  return place !== "preview" && place !== "buy" && place !== "payment";
+}
+
+function Purchase({ children }: { children: ComponentChildren }): JSX.Element {
+  return (
+    <>
+      <header class="top">
+        <Brand />
+        <LanguageSwitch />
+        <Link class="button plain" href="/storage">
+          {t("Close")}
+          <Icon name="close" />
+        </Link>
+      </header>
+      <main class="single purchase">{children}</main>
+    </>
   );
 }
 
@@ -95,6 +130,8 @@ export const PLACE_NAMES: Record<Place, Sentence> = {
   shared: "Shared",
   trash: "Trash",
   storage: "Storage",
+  buy: "Buy storage",
+  payment: "Payment",
   account: "Account",
   search: "Results",
   preview: "Details",
@@ -163,6 +200,11 @@ function Used(): JSX.Element | null {
         <line x2={`${percent}%`} y1="50%" y2="50%" />
       </svg>
       <span>{t("{used} of {quota} used", { used: size(usedBytes), quota: size(quotaBytes) })}</span>
+      {isSelling.value && (
+        <span>
+          <Link href="/buy">{t("Buy storage")}</Link>
+        </span>
+      )}
     </div>
   );
 }
@@ -180,6 +222,7 @@ function Notes(): JSX.Element {
       )}
       {isReadOnly.value && <Note icon="info">{t("The server is read-only for now. You can look and download.")}</Note>}
       <CutOffNote />
+      <FullNote />
     </div>
   );
 }
@@ -209,7 +252,7 @@ export function ReopenButton(): JSX.Element {
   const reopen = async () => {
     await call("AuthService/ReopenAccount", {});
     await refreshAccount();
-    await Promise.all([refreshStorage(), refresh()]);
+    await Promise.all([refreshStorage(), refreshSelling(), refresh()]);
     toast(t("Your account is open again."));
   };
   return (

@@ -9,7 +9,7 @@ import { errorText } from "./words.ts";
 
 type Later = typeof import("./later.ts");
 
-export const later = signal<Later | undefined>(undefined);
+const later = signal<Later | undefined>(undefined);
 let failures = 0;
 
 async function load(): Promise<Later> {

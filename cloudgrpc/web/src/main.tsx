@@ -5,16 +5,17 @@ import { showLogoInTab, siteName } from "./account/brand.tsx";
 import { askForSignInBy, isOnline, watchConnection } from "./api.ts";
 import { refresh, watchListing } from "./browse/listing.ts";
 import { FolderPage } from "./browse/folder.tsx";
-import { Frame, PLACE_NAMES } from "./frame.tsx";
+import { Frame, hasPlaces, PLACE_NAMES } from "./frame.tsx";
 import { Lazy } from "./lazy.tsx";
 import { withoutMarks } from "./marks.ts";
 import { PreviewPage } from "./preview/preview.tsx";
 import { address, followHistory, type Place } from "./router.tsx";
 import { SearchPage } from "./browse/search.tsx";
-import { account, isSignedIn, refreshAccount, refreshStorage } from "./session.ts";
+import { account, isSignedIn, refreshAccount, refreshSelling, refreshStorage } from "./session.ts";
 import { signInByDialog, SignInPage } from "./account/signin.tsx";
 import { language, t } from "./words.ts";
 
+const LOOK_AGAIN_MS = 5000;
 const PAGES: Record<Place, () => JSX.Element> = {
   files: FolderPage,
   shared: () => address.value.parts.length ? <FolderPage /> : <Lazy page="SharedPage" />,
@@ -22,6 +23,8 @@ const PAGES: Record<Place, () => JSX.Element> = {
   search: SearchPage,
   trash: () => <Lazy page="TrashPage" />,
   storage: () => <Lazy page="StoragePage" />,
+  buy: () => <Lazy page="BuyPage" />,
+  payment: () => <Lazy page="PaymentPage" />,
   account: () => <Lazy page="AccountPage" />,
 };
 
@@ -40,7 +43,11 @@ async function look(): Promise<void> {
   const before = account.value?.userId;
   await refreshAccount();
   if (before && before !== account.value?.userId) location.reload();
-  if (!account.value?.closesAt) await refreshStorage();
+  if (!account.value?.closesAt) await Promise.all([refreshStorage(), refreshSelling()]);
+}
+
+function lookUntilKnown(): void {
+  look().catch(() => isSignedIn.value && setTimeout(lookUntilKnown, LOOK_AGAIN_MS));
 }
 
 askForSignInBy(signInByDialog);
@@ -52,10 +59,10 @@ effect(() => {
   document.documentElement.lang = language.value;
 });
 effect(() => {
-  document.body.className = isSignedIn.value && address.value.place !== "preview" ? "app" : "";
+  document.body.className = isSignedIn.value && hasPlaces(address.value.place) ? "app" : "";
 });
 effect(() => {
-  if (isSignedIn.value) untracked(look).catch(() => {});
+  if (isSignedIn.value) untracked(lookUntilKnown);
 });
 effect(() => {
   const { place, parts } = address.value;

@@ -2,7 +2,9 @@
 import { signal } from "@preact/signals";
 import type { JSX, TargetedMouseEvent } from "preact";
 
-export type Place = "files" | "shared" | "preview" | "search" | "trash" | "storage" | "account";
+const PLACES = ["files", "shared", "preview", "search", "trash", "storage", "buy", "payment", "account"] as const;
+
+export type Place = typeof PLACES[number];
 
 export interface Address {
   place: Place;
@@ -13,8 +15,6 @@ export interface Address {
   path: string;
 }
 
-const PLACES: readonly string[] = ["files", "shared", "preview", "search", "trash", "storage", "account"];
-
 /** The gateway takes this for the address of a file's bytes, but a folder may have such a name, too. */
 const DOWNLOAD = /^\/files\/[0-9a-f]{32}\/[^/]+$/;
 
@@ -23,7 +23,7 @@ export const address = signal<Address>(parse(globalThis.location ? location.path
 export function parse(path: string): Address {
   const [pathname, search] = path.split(/\?(.*)/);
   const [first = "files", ...parts] = pathname.split("/").filter(Boolean).map(decoded);
-  const place = PLACES.includes(first) ? first as Place : "files";
+  const place = PLACES.find((each) => each === first) ?? "files";
   return { place, parts: place === first ? parts : [], query: new URLSearchParams(search), path };
 }
 

@@ -649,6 +649,8 @@ export interface GetStorageTiersResponse {
   quotaBytes?: string;
   usedBytes?: string;
   mode?: string;
+  mtnPrefixes?: string[];
+  orangePrefixes?: string[];
 }
 
 export interface StorageTier {
@@ -706,6 +708,8 @@ export interface PaymentRecord {
   userId?: string;
   attention?: string;
   looksAgainAt?: string;
+  requestId?: string;
+  reason?: string;
 }
 
 export interface CheckPaymentStatusRequest {

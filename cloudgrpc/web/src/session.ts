@@ -17,8 +17,24 @@ export const isSignedIn = signal(start.isSignedIn ?? false);
 export const account = signal<Answers["AuthService/WhoAmI"] | undefined>(undefined);
 export const storage = signal<{ usedBytes: number; quotaBytes: number } | undefined>(undefined);
 
+/** Whether storage can be bought here. */
+export const isSelling = signal(false);
+const clockLagMs = signal(0);
+
 export async function refreshAccount(): Promise<void> {
-  account.value = await call("AuthService/WhoAmI", {});
+  const answer = await call("AuthService/WhoAmI", {});
+  clockLagMs.value = Date.parse(answer.askedAt ?? "") - Date.now() || 0;
+  account.value = answer;
+}
+
+/** Like `Date.now`, but by the cluster's clock: that of a phone may be wrong by years. */
+export function serverNow(): number {
+  return Date.now() + clockLagMs.value;
+}
+
+export async function refreshSelling(): Promise<void> {
+  const { mode, tiers } = await call("PaymentService/GetStorageTiers", {});
+  isSelling.value = !!mode && !!tiers;
 }
 
 /** Read the used storage again: after uploads, deletions and purchases. */

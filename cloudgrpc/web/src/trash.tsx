@@ -7,7 +7,7 @@ import { daysBetween, daysLeft, size } from "./format.ts";
 import { useWork } from "./forms.ts";
 import { kindOf } from "./kinds.ts";
 import { FileName, Icon, KindIcon } from "./parts.tsx";
-import { refreshStorage } from "./session.ts";
+import { refreshStorage, serverNow } from "./session.ts";
 import { errorText, t } from "./words.ts";
 
 type Trashed = NonNullable<Answers["HistoryService/ListTrash"]["entries"]>[number];
@@ -111,6 +111,7 @@ function Table({ entries, change }: { entries: Trashed[]; change: Change }): JSX
 
 function Row({ entry, change }: { entry: Trashed; change: Change }): JSX.Element {
   const { fileId, name = "", isFolder = false, path = "", endsAt, fileSize } = entry;
+  const days = Math.min(daysLeft(endsAt, serverNow()), daysLeft(endsAt, Date.parse(entry.deletedAt ?? "")));
   const restore = () =>
     change(async () => {
       const { path: place = "" } = await call("HistoryService/RestoreFile", { fileId, makeRoom: true });
@@ -129,7 +130,7 @@ function Row({ entry, change }: { entry: Trashed; change: Change }): JSX.Element
           <FileName name={name} isFolder={isFolder} />
         </span>
       </th>
-      <td role="cell">{t("{n} days left", { n: daysLeft(endsAt) })}</td>
+      <td role="cell">{t("{n} days left", { n: days })}</td>
       <td role="cell" class="num">{isFolder ? "" : size(fileSize)}</td>
       <td role="cell" class="num">
         <button type="button" class="button plain" onClick={restore}>

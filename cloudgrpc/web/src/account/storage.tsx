@@ -6,9 +6,12 @@ import { type Answers, call } from "../api.ts";
 import { size } from "../format.ts";
 import { type Kind, kindOf } from "../kinds.ts";
 import { Icon, KindIcon } from "../parts.tsx";
+import { shortage } from "../payments/full_note.tsx";
+import { History, Prices } from "../payments/history.tsx";
+import { t } from "../payments/words.ts";
 import { Link } from "../router.tsx";
-import { refreshStorage, storage } from "../session.ts";
-import { type Sentence, t } from "../words.ts";
+import { isSelling, refreshStorage, storage } from "../session.ts";
+import type { Sentence } from "../words.ts";
 
 type Usage = Answers["StorageService/GetStorageUsage"];
 
@@ -22,7 +25,6 @@ const NAMES: Record<Exclude<Kind, "folder">, Sentence> = {
   audio: "Audio",
   other: "Other files",
 };
-const NEARLY_FULL = 0.9;
 const GAP = 0.3; // percent of the bar, between two kinds
 
 export function StoragePage(): JSX.Element {
@@ -34,6 +36,8 @@ export function StoragePage(): JSX.Element {
         <h1 class="title">{t("Storage")}</h1>
         <Shown of={usage}>{(data) => <Used usage={data} />}</Shown>
       </section>
+      <Prices />
+      <History />
     </div>
   );
 }
@@ -42,21 +46,13 @@ function Used({ usage }: { usage: Usage }): JSX.Element | null {
   if (!storage.value) return null;
   const { usedBytes, quotaBytes } = storage.value;
   const kinds = byKind(usage);
-  const isFull = usedBytes >= NEARLY_FULL * quotaBytes;
   return (
     <>
       <p class="figure">
         <b>{size(usedBytes)}</b> {t("of {quota} used", { quota: size(quotaBytes) })}
       </p>
       <Bar kinds={kinds} quotaBytes={Math.max(quotaBytes, usedBytes)} />
-      {isFull && (
-        <div class="note warn">
-          <Icon name="warning" />
-          <p>
-            {t("Only {size} left. Uploads stop when it is full.", { size: size(Math.max(0, quotaBytes - usedBytes)) })}
-          </p>
-        </div>
-      )}
+      <WayOut />
       <ul class="legend">
         {kinds.map(([kind, bytes]) => (
           <li key={kind}>
@@ -87,6 +83,18 @@ function Used({ usage }: { usage: Usage }): JSX.Element | null {
         )}
       </ul>
     </>
+  );
+}
+
+function WayOut(): JSX.Element | null {
+  const buy = isSelling.value ? <Link class="button main" href="/buy">{t("Buy storage")}</Link> : null;
+  if (!shortage()) return buy && <div class="buttons">{buy}</div>;
+  return (
+    <div class="note warn">
+      <Icon name="warning" />
+      <p>{shortage()} {!buy && t("Empty the trash or delete files to make room.")}</p>
+      {buy}
+    </div>
   );
 }
 

@@ -7,7 +7,7 @@ import { duration, size } from "../format.ts";
 import { kindOf } from "../kinds.ts";
 import { FileName, Icon, IconButton, KindIcon } from "../parts.tsx";
 import { Link } from "../router.tsx";
-import { storage } from "../session.ts";
+import { isSelling, storage } from "../session.ts";
 import { language, type Sentence, t } from "../words.ts";
 import { clear, pause, remove, resume, retry } from "./controls.ts";
 import { DropPlace } from "./drop.tsx";
@@ -54,7 +54,9 @@ function List({ uploads }: { uploads: readonly Upload[] }): JSX.Element {
         </button>
       </header>
       {sum.full > 0 && !sum.active && (
-        <Link class="button main wide" href="/storage">{t("See what uses your storage")}</Link>
+        isSelling.value
+          ? <Link class="button main wide" href={`/buy?need=${missingBytes(sum)}`}>{t("Buy storage")}</Link>
+          : <Link class="button main wide" href="/storage">{t("See what uses your storage")}</Link>
       )}
       {sum.done < sum.all && <Stitches kept={sum.kept} sent={sum.sent} isWaiting={!sum.active} />}
       <ul tabIndex={0} aria-label={t("Uploads")}>
@@ -85,16 +87,19 @@ function headline(sum: Summary): [title: string, text: string] {
   if (active && !isOnline.value) return [t("Uploads wait for the connection"), kept];
   if (active) return [t("Uploading {n} of {all}", { n: done + 1, all }), pacing(sum)];
   if (full) {
-    const { quotaBytes = 0, usedBytes = 0 } = storage.value ?? {};
-    const missing = Math.max(1, sum.fullBytes - Math.max(0, quotaBytes - usedBytes));
     return [
       t("Your storage is full"),
-      t("{n} files are waiting. You need {size} more.", { n: full, size: size(missing) }),
+      t("{n} files are waiting. You need {size} more.", { n: full, size: size(missingBytes(sum)) }),
     ];
   }
   if (sum.paused) return [t("Paused"), kept];
   if (failed) return [t("{n} files were not uploaded", { n: failed }), t("{done} of {all}", { done, all })];
   return [t("{n} files uploaded", { n: done }), ""];
+}
+
+function missingBytes({ fullBytes }: Summary): number {
+  const { quotaBytes = 0, usedBytes = 0 } = storage.value ?? {};
+  return Math.max(1, fullBytes + usedBytes - quotaBytes);
 }
 
 /** 64% · 0.4 MB/s · 3 min left. Without the rest until it is known. */

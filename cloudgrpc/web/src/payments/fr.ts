@@ -1,0 +1,127 @@
+/** The sentences of buying storage with their French. They load with later.js. */
+export const french = {
+  // The default offers
+  "A shelf for documents": "Une étagère pour les documents",
+  "Documents and some photos": "Des documents et quelques photos",
+  "A family's photos": "Les photos d’une famille",
+  "Photos and videos": "Photos et vidéos",
+  // All steps
+  "{size} more": "{size} de plus",
+  "Step {n} of 4": "Étape {n} sur 4",
+  "Do not pay again.": "Ne payez pas une deuxième fois.",
+  "Back to my files": "Retour à mes fichiers",
+  "Demo: a small test amount is charged instead of the price.":
+    "Démo : un petit montant d’essai est prélevé à la place du prix.",
+  "Sandbox: payments are simulated with a test amount. No money moves.":
+    "Mode d’essai : les paiements sont simulés avec un montant fictif. Rien n’est prélevé.",
+  "For": "Pour",
+  "Amount": "Montant",
+  "Paid with": "Payé avec",
+  "Number": "Numéro",
+  "When": "Quand",
+  "Refunded": "Remboursé",
+  "Reference": "Référence",
+  // Ordering
+  "Storage is not sold here": "L’espace n’est pas en vente ici",
+  "Ask the operator of this drive for more storage.": "Demandez plus d’espace à l’exploitant de ce service.",
+  "How much more?": "Combien de plus ?",
+  "You have {quota}, {size} of it free.": "Vous avez {quota}, dont {size} libres.",
+  "Your uploads need {size} more.": "Il manque {size} pour vos envois.",
+  "You pay once. There is no subscription.": "Vous payez une seule fois, sans abonnement.",
+  "Your payment for {size} is still open.": "Votre paiement pour {size} est encore en cours.",
+  "Which number pays?": "Quel numéro paie ?",
+  "MTN MoMo or Orange Money": "MTN MoMo ou Orange Money",
+  "This is an {operator} number.": "C’est un numéro {operator}.",
+  "That is no MTN or Orange number in Cameroon.": "Ce n’est pas un numéro MTN ou Orange du Cameroun.",
+  "Nine digits that begin with 6.": "Neuf chiffres, en commençant par 6.",
+  "Pay {amount}": "Payer {amount}",
+  "Nothing is charged until you confirm on that phone.":
+    "Rien n’est prélevé avant votre confirmation sur ce téléphone.",
+  "We do not know yet whether the payment started": "Nous ne savons pas encore si le paiement a commencé",
+  "The server has not answered. This page keeps asking, and you are not charged twice.":
+    "Le serveur n’a pas répondu. Cette page continue de demander, et rien ne sera prélevé deux fois.",
+  "If your phone asks for {amount}, you can confirm. The storage is added then.":
+    "Si votre téléphone demande {amount}, vous pouvez confirmer. L’espace sera alors ajouté.",
+  "Contacting {operator}": "Nous contactons {operator}",
+  "Keep your phone at hand.": "Gardez votre téléphone à portée de main.",
+  // States
+  "This account has no such payment": "Ce paiement n’existe pas dans ce compte",
+  "No answer from the server. You see this payment as it was at {time}.":
+    "Le serveur ne répond pas. Vous voyez ce paiement tel qu’il était à {time}.",
+  "Your phone was not asked yet. If this takes long, cancel and start again.":
+    "La demande n’est pas encore partie. Si cela dure, annulez et recommencez.",
+  "Confirm on your phone": "Confirmez sur votre téléphone",
+  "{operator} asks {phone} for {amount}. Enter your secret code there.":
+    "{operator} demande {amount} au {phone}. Entrez-y votre code secret.",
+  "Nothing on the phone? Dial": "Rien sur le téléphone ? Composez",
+  "Dial": "Composer",
+  "Waiting for your confirmation": "En attente de votre confirmation",
+  "You may close this page. The storage is added as soon as you have paid.":
+    "Vous pouvez fermer cette page. L’espace est ajouté dès que vous avez payé.",
+  "This payment must be checked": "Ce paiement doit être vérifié",
+  "We do not know yet whether you paid": "Nous ne savons pas encore si vous avez payé",
+  "{operator} gave no answer that fits your order, so no storage was added yet. If money left your phone, give the reference below to the operator of this drive.":
+    "{operator} n’a pas donné de réponse conforme à votre commande : aucun espace n’a encore été ajouté. Si l’argent est parti, donnez la référence ci-dessous à l’exploitant de ce service.",
+  "{operator} has not answered. We keep asking, and this page shows the answer.":
+    "{operator} n’a pas répondu. Nous continuons de demander, et cette page affichera la réponse.",
+  "If the money left your phone, the storage is added without further steps.":
+    "Si l’argent est parti de votre téléphone, l’espace est ajouté sans autre démarche.",
+  "If you are sure that it did not, cancel the purchase. Then you can buy again.":
+    "S’il est certain qu’il n’est pas parti, annulez l’achat. Vous pourrez alors racheter.",
+  "You cancelled the purchase. Buy again only if you are sure that no money left your phone.":
+    "Vous avez annulé l’achat. Ne rachetez que s’il est certain que l’argent n’est pas parti.",
+  "Last asked at {time}": "Dernière demande à {time}",
+  "Should money still arrive, the storage is added.": "Si l’argent arrive quand même, l’espace sera ajouté.",
+  "Use another number": "Utiliser un autre numéro",
+  "If you have confirmed on the phone, keep it: with a new purchase you would pay twice.":
+    "Si vous avez confirmé sur le téléphone, gardez-le : avec un nouvel achat, vous paieriez deux fois.",
+  "Cancel the purchase?": "Annuler l’achat ?",
+  "Cancel the purchase": "Annuler l’achat",
+  "Keep it": "Le garder",
+  "The server did not answer. The purchase may still be open.":
+    "Le serveur n’a pas répondu. L’achat est peut-être encore en cours.",
+  // Receipt
+  "This payment was refunded": "Ce paiement a été remboursé",
+  "Receipt": "Reçu",
+  "You have {quota} now": "Vous avez maintenant {quota}",
+  "The money arrived after all.": "L’argent est finalement arrivé.",
+  "Thank you. Your payment has arrived.": "Merci. Votre paiement est arrivé.",
+  "Its storage was taken back.": "L’espace correspondant a été retiré.",
+  "Print or save": "Imprimer ou enregistrer",
+  // Storage page
+  "More storage": "Plus d’espace",
+  "Payments": "Paiements",
+  "You have not bought storage yet.": "Vous n’avez pas encore acheté d’espace.",
+  "What": "Quoi",
+  "State": "État",
+  "unclear": "incertain",
+  "waiting": "en attente",
+  "paid": "payé",
+  "refunded": "remboursé",
+  "cancelled": "annulé",
+  "not paid": "non payé",
+  "Empty the trash or delete files to make room.":
+    "Videz la corbeille ou supprimez des fichiers pour faire de la place.",
+  // Refusals and failures
+  "This number belongs to another operator. Try again.": "Ce numéro appartient à un autre opérateur. Réessayez.",
+  "The price has changed. Check the new one.": "Le prix a changé. Vérifiez le nouveau.",
+  "This offer has ended.": "Cette offre n’existe plus.",
+  "This much storage is not available now. Choose less, or try again later.":
+    "Il n’y a pas autant d’espace disponible. Choisissez-en moins, ou réessayez plus tard.",
+  "There was not enough money on {phone}": "Il n’y avait pas assez d’argent sur le {phone}",
+  "Nothing was charged. Top up, or pay with another number.":
+    "Rien n’a été prélevé. Rechargez, ou payez avec un autre numéro.",
+  "Not paid": "Non payé",
+  "You refused on the phone. Nothing was charged.": "Vous avez refusé sur le téléphone. Rien n’a été prélevé.",
+  "The payment was not confirmed on the phone.": "Le paiement n’a pas été confirmé sur le téléphone.",
+  "There were too many requests. Nothing was charged. Try again in a few minutes.":
+    "Il y a eu trop de demandes. Rien n’a été prélevé. Réessayez dans quelques minutes.",
+  "Mobile money could not be reached. Nothing was charged. Try again in a few minutes.":
+    "Le service de paiement est injoignable. Rien n’a été prélevé. Réessayez dans quelques minutes.",
+  "Nothing was charged.": "Rien n’a été prélevé.",
+  "Your order did not reach the server.": "Votre commande n’est pas arrivée au serveur.",
+  "The purchase was cancelled": "L’achat est annulé",
+  "Do not confirm it on your phone.": "Ne le confirmez pas sur votre téléphone.",
+  "No storage was added": "Aucun espace n’a été ajouté",
+  "Reason: {reason}": "Motif : {reason}",
+};

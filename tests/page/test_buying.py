@@ -1,0 +1,269 @@
+"""Buy storage in the page: each of the sandbox's numbers, through lost lines and killed gateways, exactly once."""
+
+from __future__ import annotations
+
+import re
+from datetime import UTC, datetime, timedelta
+
+import pytest
+from playwright.sync_api import expect
+
+from cloudgrpc.integrations.campay.sandbox_scenarios import PLAYS
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+from cluster_harness import CALM, Cluster
+from every_rpc import admin_key
+from program import HOST, ROOT, free_port
+from sandbox import SandboxServer
+from service.files_fixture import MIB, content, someone
+from user import CALL_S
+
+BEGIN = "**/InitiatePayment"
+QUOTA, STARTER = 1024 * MIB, 250 * MIB
+FORM = "Which number pays?"
+UNANSWERED = "We do not know yet whether the payment started"
+CONFIRM = "Confirm on your phone"
+UNCLEAR = "We do not know yet whether you paid"
+TO_CHECK = "This payment must be checked"
+NOT_PAID = "Not paid"
+PAID = "You have 1.24 GB now"
+# The headings that may follow the order, in this sequence. The last one must come.
+STORIES = {
+    **dict.fromkeys(PLAYS, (CONFIRM, PAID)),
+    **dict.fromkeys((16, 18, 22), (UNCLEAR, CONFIRM, PAID)),
+    11: (CONFIRM, NOT_PAID),
+    12: (CONFIRM,),
+    17: (UNCLEAR,),
+    19: (CONFIRM, NOT_PAID, PAID),
+    20: ("There was not enough money",),
+    21: (CONFIRM, TO_CHECK),
+    23: (NOT_PAID,),
+}
+RECORD_HEADINGS = """new MutationObserver(() => {
+    const heading = document.querySelector("h1")?.textContent.replaceAll("\\xa0", " ");
+    if (!heading) return;
+    const seen = JSON.parse(sessionStorage.headings ?? "[]");
+    if (heading !== seen.at(-1)) sessionStorage.headings = JSON.stringify([...seen, heading]);
+}).observe(document, { subtree: true, childList: true, characterData: true })"""
+
+
+@pytest.fixture(scope="module")
+def campay():
+    with SandboxServer(pace=0.25) as campay:
+        yield campay
+
+
+@pytest.fixture(scope="module")
+def shop(campay, tmp_path_factory):
+    port = free_port()
+    campay.sandbox.webhook_url = f"http://{HOST}:{port}/webhooks/campay"
+    sells = {**campay.variables(timeout_s=5), "http_port": port, "web_port": free_port()}
+    cluster = Cluster(tmp_path_factory.mktemp("shop"), nodes=2, capacity_gb=500, **CALM, **sells)
+    try:
+        yield cluster.start()
+    finally:
+        cluster.close()
+
+
+@pytest.fixture
+def buyer(shop, campay):
+    campay.told.clear()
+    return someone(shop)
+
+
+def collections(campay):
+    return sum(line.startswith("collect ") for line in campay.told)
+
+
+def pay(tab, phone):
+    tab.field("MTN MoMo or Orange Money").fill(phone)
+    tab.press("Pay {amount}", amount="10 XAF")
+
+
+def payment_id(tab):
+    return re.search("/payment/([0-9a-f]+)", tab.page.url)[1]
+
+
+def good_line(tab, phone):
+    pay(tab, phone)
+
+
+def lost_request(tab, phone):
+    tab.page.route(BEGIN, lambda route: route.abort())
+    pay(tab, phone)
+    tab.sees(UNANSWERED)
+    tab.page.reload()
+    tab.sees(UNANSWERED)
+    tab.page.unroute(BEGIN)
+
+
+def killed_gateway(tab, phone):
+    """The gateway carries out the order, and dies before its answer arrives."""
+
+    def lose_answer(route):
+        route.fetch()
+        tab.cluster.kill_gateway()
+        route.abort()
+
+    tab.page.route(BEGIN, lose_answer, times=1)
+    try:
+        pay(tab, phone)
+        tab.sees(UNANSWERED)
+        tab.page.goto("about:blank")
+    finally:
+        tab.cluster.start_gateway()
+    tab.page.goto("/buy/starter")
+
+
+SHORT_RUN = {(18, killed_gateway), (20, lost_request)}
+
+
+@pytest.mark.parametrize(
+    ("number", "line"),
+    [
+        pytest.param(number, line, marks=[] if (number, line) in SHORT_RUN else [pytest.mark.soak])
+        for line in (good_line, lost_request, killed_gateway)
+        for number in PLAYS
+    ],
+)
+def test_no_number_of_the_sandbox_shows_a_wrong_state_or_is_asked_twice(visit, campay, buyer, number, line):
+    tab = visit(buyer, "about:blank", "phone")
+    tab.page.add_init_script(RECORD_HEADINGS)
+    tab.page.goto("/buy/starter")
+    line(tab, f"6{7 if number % 2 else 9}0 00 00 {number:02}")
+    story = (FORM, "Contacting", UNANSWERED, *STORIES[number])
+    tab.sees(story[-1])
+    tab.page.reload()
+    tab.sees(story[-1])
+    headings = tab.page.evaluate("JSON.parse(sessionStorage.headings)")
+    assert re.fullmatch("".join(f"({re.escape(step)}.*\n)*" for step in story), "\n".join([*headings, ""]))
+    assert collections(campay) == 1
+    assert buyer.quota() == QUOTA + STARTER * (story[-1] == PAID)
+
+
+@pytest.mark.soak
+@pytest.mark.parametrize(
+    ("moment", "end", "asked"),
+    [
+        ("after begin 1", PAID, 1),
+        ("after claim 1", UNCLEAR, 0),
+        ("after collect 1", PAID, 1),
+        ("before complete 1", PAID, 1),
+    ],
+)
+def test_a_gateway_may_die_within_a_payment(visit, campay, shop, buyer, monkeypatch, moment, end, asked):
+    monkeypatch.setenv("CRASH_ORDERS", "orders")
+    shop.kill_gateway()
+    shop.start_gateway(ROOT / "tests" / "cluster" / "crash_launcher.py")
+    tab = visit(buyer, "/buy/starter")
+    (shop.logs / "orders").write_text(moment)
+    pay(tab, "670000015")
+    shop.wait(lambda: not shop.gateway.is_running, what="the gateway to be dead")
+    (shop.logs / "orders").unlink()
+    shop.start_gateway()
+    tab.sees(end)
+    assert (collections(campay), buyer.quota()) == (asked, QUOTA + asked * STARTER)
+
+
+def test_a_full_queue_leads_to_a_purchase_and_a_receipt_and_then_goes_on(visit, shop, campay, buyer, tmp_path):
+    shop.change(f"UPDATE account SET quota_bytes = {MIB} WHERE account_id = '{buyer.user_id}'")
+    (tmp_path / "film").write_bytes(content(2 * MIB))
+    tab = visit(buyer, "/", "phone", "fr", color_scheme="dark")
+    tab.give(tmp_path / "film")
+    tab.press("Buy storage", "link")
+    tab.sees("Your uploads need {size} more.", size="1 Mo")
+    tab.press("Continue")
+    pay(tab, "620000001")
+    tab.sees("That is no MTN or Orange number in Cameroon.")
+    tab.is_accessible()
+    tab.field("MTN MoMo or Orange Money").fill("+237 690 00 00 01")
+    tab.sees("This is an {operator} number.", operator="Orange Money")
+    tab.page.evaluate("for (const tap of [1, 2]) document.querySelector('[type=submit]').click()")
+    tab.sees("You have {quota} now", quota="251 Mo")
+    tab.is_accessible()
+    tab.press("Back to my files", "link")
+    tab.lists("film")
+    assert collections(campay) == 1
+
+    tab.press("Storage", "link")
+    tab.press("Receipt", "link")
+    tab.page.emulate_media(media="print")
+    for fact in (buyer.email, payment_id(tab), "10 XAF", "Orange Money", "Reçu", "simulés"):
+        expect(tab.page.locator("main")).to_contain_text(fact, use_inner_text=True)
+    expect(tab.page.get_by_role("button")).to_have_count(0)
+    assert tab.page.evaluate("getComputedStyle(document.body).color") == "rgb(24, 33, 47)"  # dark ink, also at night
+    refund = pb.RefundPaymentRequest(admin_key=admin_key(shop), payment_id=payment_id(tab), reason="<b>Erreur</b>")
+    shop.admin.RefundPayment(refund, timeout=CALL_S)
+    tab.page.reload()
+    tab.sees("This payment was refunded")
+    expect(tab.page.locator("main")).to_contain_text("<b>Erreur</b>")
+
+
+def test_a_payment_of_another_device_is_continued_and_can_be_cancelled(visit, campay, buyer):
+    tab = visit(buyer, "/storage")
+    tab.press("{size} more", "link", size="250 MB")
+    tab.sees(FORM)
+    begun = buyer.buy("237670000012")
+    pay(tab, "690000001")
+    tab.sees("MTN MoMo asks 67* ** ** 12 for 10 XAF")
+    expect(tab.page.get_by_role("link", name="Dial")).to_have_attribute("href", "tel:*126%23")
+    tab.context.set_offline(True)
+    tab.sees("You see this payment as it was at")
+    tab.context.set_offline(False)
+    tab.press("Cancel the purchase")
+    tab.sees("you would pay twice")
+    tab.press("Cancel the purchase")
+    tab.sees("The purchase was cancelled")
+    assert (buyer.payment(begun.payment_id).status, collections(campay)) == ("cancelled", 1)
+
+
+def test_money_that_does_not_fit_is_never_called_uncharged(visit, shop, buyer):
+    tab = visit(buyer, f"/payment/{buyer.buy('237670000021').payment_id}")
+    tab.sees(TO_CHECK)
+    tab.sees("Do not pay again.")
+    assert not tab.page.locator("[href^='/buy']").count()
+    close = pb.ClosePaymentRequest(admin_key=admin_key(shop), payment_id=payment_id(tab), reason="Paid back by hand")
+    shop.admin.ClosePayment(close, timeout=CALL_S)
+    tab.sees("Paid back by hand")
+    assert "Nothing was charged" not in tab.page.inner_text("main")
+
+
+def test_nobody_is_charged_for_a_forgotten_order_or_at_another_price(visit, shop, campay, buyer):
+    tab = visit(buyer, "/buy/starter")
+    tab.page.route(BEGIN, lambda route: route.abort())
+    pay(tab, "670000001")
+    tab.sees(UNANSWERED)
+    tab.page.clock.set_system_time(datetime.now(UTC) + timedelta(hours=1))
+    tab.page.unroute(BEGIN)
+    tab.sees("Your order did not reach the server. Nothing was charged.")
+    tab.sees(FORM)
+    cheaper = {"tiers": [{"tier_id": "starter", "name": "Starter", "storage_mb": 250, "price_xaf": 7}]}
+    shop.admin.SetSite(pb.SetSiteRequest(admin_key=admin_key(shop), settings=cheaper, change=["tiers"]), timeout=CALL_S)
+    try:
+        pay(tab, "670000001")
+        tab.sees("The price has changed.")
+        tab.sees("Pay 7 XAF")
+    finally:
+        shop.admin.SetSite(pb.SetSiteRequest(admin_key=admin_key(shop), reset=["tiers"]), timeout=CALL_S)
+    assert collections(campay) == 0
+
+
+def test_nearly_full_is_said_once_and_again_after_there_was_room(visit, shop, buyer):
+    def notes_at(used_bytes):
+        shop.change(f"UPDATE account SET quota_bytes = 1000, used_bytes = {used_bytes} WHERE email = '{buyer.email}'")
+        tab.page.goto("/")
+        tab.sees("Buy storage")
+        tab.sees(f"{used_bytes} B of")
+        return tab.page.get_by_text("Uploads stop when it is full.").count()
+
+    tab = visit(buyer, "about:blank")
+    assert notes_at(900) == 1
+    tab.press("Hide this note")
+    assert [notes_at(950), notes_at(899), notes_at(900)] == [0, 0, 1]
+
+
+def test_without_campay_nothing_is_offered(visit, user):
+    tab = visit(user, "/buy")
+    tab.sees("Storage is not sold here")
+    tab.press("Close", "link")
+    tab.sees("Older versions")
+    assert not tab.page.locator("[href^='/buy']").count()
