@@ -296,6 +296,12 @@ class CertificateUnknown(Missing):
     hint = "List the certificates with: cloudgrpc certs list"
 
 
+class AccessKeyUnknown(Missing):
+    code = "access_key_unknown"
+    words = "There is no access key named {name}."
+    hint = "List the keys with: cloudgrpc shell keys"
+
+
 class AdminKeyUnknown(Missing):
     code = "admin_key_unknown"
     words = "There is no admin key named {name}."
@@ -329,6 +335,12 @@ class ReferenceTaken(Exists):
     code = "reference_taken"
     words = "Campay reference {reference} belongs to another payment."
     hint = "Look up the correct reference in Campay's list of transactions."
+
+
+class AccessKeyTaken(Exists):
+    code = "access_key_taken"
+    words = "An access key named {name} already exists."
+    hint = "Choose another name, or end that key first."
 
 
 class AdminKeyTaken(Exists):
@@ -406,6 +418,12 @@ class LinkFull(Limit):
     code = "link_full"
     words = "There is not enough storage left for this file."
     hint = "Ask the link's owner to raise its limit or to free some storage."
+
+
+class TooManyAccessKeys(Limit):
+    code = "too_many_access_keys"
+    words = "The account has {most} access keys, which is the limit."
+    hint = "End some with: cloudgrpc shell keys end NAME"
 
 
 class TooManyLinks(Limit):
@@ -524,6 +542,12 @@ class AccountClosed(NotNow):
     code = "account_closed"
     words = "This account is closed. Its files will be deleted on {closes_at}."
     hint = "Reopen it with: cloudgrpc shell account reopen"
+
+
+class AccessKeyFolderGone(NotNow):
+    code = "access_key_folder_gone"
+    words = "The folder of the access key {name} was deleted."
+    hint = "Its owner can restore the folder from the trash, or create another key."
 
 
 class JoiningClosed(NotNow):
@@ -891,6 +915,30 @@ class ReadOnlyShare(NotAllowed):
     hint = "Ask the owner to share it with --write, or change a copy: cloudgrpc shell cp PATH /"
 
 
+class AccessKeyReadOnly(NotAllowed):
+    code = "access_key_read_only"
+    words = "This access key can only read."
+    hint = "Use a key that can write."
+
+
+class AccessKeyConfined(NotAllowed):
+    code = "access_key_confined"
+    words = "This access key opens only its folder, not the trash."
+    hint = "Sign in, or use a key for the whole drive."
+
+
+class SessionNeeded(NotAllowed):
+    code = "session_needed"
+    words = "An access key opens only files, not the account, its history, keys, shares or payments."
+    hint = "Leave the key out, and sign in with: cloudgrpc shell login"
+
+
+class NoServiceAccount(NotAllowed):
+    code = "no_service_account"
+    words = "A person has signed in as {email}, so only they can create its access keys."
+    hint = "Create a separate account for the program."
+
+
 class LinksOff(NotAllowed):
     code = "links_off"
     words = "Public links are turned off on this server."
@@ -1031,6 +1079,18 @@ class ProofMissing(NotSignedIn):
     code = "proof_missing"
     words = "{email} has not been verified."
     hint = "Request a code, verify it, and send the verification_token."
+
+
+class AccessKeyWrong(NotSignedIn):
+    code = "access_key_wrong"
+    words = "The access key is wrong, or it was ended."
+    hint = "Its owner can create another with: cloudgrpc shell keys add NAME"
+
+
+class AccessKeyExpired(NotSignedIn):
+    code = "access_key_expired"
+    words = "The access key {name} expired on {until}."
+    hint = "Its owner can create another with: cloudgrpc shell keys add NAME"
 
 
 class AdminKeyWrong(NotSignedIn):

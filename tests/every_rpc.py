@@ -90,6 +90,7 @@ class Person:
     given_token: str = ""  # shares a folder of another user with this one
     given_id: str = ""
     link_id: str = ""  # a public link to `folder_id`
+    access_key_id: str = ""
     session_id: str = ""  # another session than the one that `user` uses
     payment_id: str = ""  # an open payment
     key_name: str = ""  # name of an admin key
@@ -126,6 +127,7 @@ class Person:
             "a share with them": self.given_token,
             "what is shared with them": self.given_id,
             "a link": self.link_id,
+            "an access key": self.access_key_id,
             "a session": self.session_id,
             "a payment": self.payment_id,
             "the account": self.user.user_id,
@@ -162,6 +164,7 @@ def settle(cluster: Cluster, name: str, giver: User) -> Person:
     pay_again(person)
     give_key_again(person)
     person.link_id = user.link(person.folder_id, label=f"{name}-link").link_id
+    person.access_key_id = user.add_key(f"{name}-key").info.key_id
     return person
 
 
@@ -276,6 +279,13 @@ RPCS: dict[str, Rpc] = {
         lambda p: pb.CloseAccountRequest(session_token=p.token, verification_token=p.proof), "UNAUTHENTICATED"
     ),
     "AuthService/ReopenAccount": _session(lambda p: pb.ReopenAccountRequest(session_token=p.token)),
+    "AuthService/AddAccessKey": _session(
+        lambda p: pb.AddAccessKeyRequest(session_token=p.token, options={"name": secrets.token_hex(8)})
+    ),
+    "AuthService/ListAccessKeys": _session(lambda p: pb.ListAccessKeysRequest(session_token=p.token)),
+    "AuthService/EndAccessKey": _ones_own(
+        lambda p: pb.EndAccessKeyRequest(session_token=p.token, key_id=p.access_key_id)
+    ),
     "FileService/UploadFile": Rpc(
         Needs.SESSION,
         lambda p: list(upload_messages(p.token, "new", CONTENT, folder=p.folder_id, request_id="new")),
@@ -484,6 +494,10 @@ RPCS: dict[str, Rpc] = {
             settings=pb.SiteSettings(name="A drive"), change=["name", "text", "terms_url", "logo"]
         )
     ),
+    # Refused, because the person has signed in.
+    "AdminService/AddUserKey": _admins(lambda p: pb.AddUserKeyRequest(user=p.email, options={"name": "robot"})),
+    "AdminService/ListUserKeys": _admins(lambda p: pb.ListUserKeysRequest(user=p.email)),
+    "AdminService/EndUserKey": _admins(lambda p: pb.EndUserKeyRequest(user=p.email, key_id=p.access_key_id)),
     "AdminService/ListAllLinks": _admins(lambda p: pb.ListAllLinksRequest(user=p.user.user_id)),
     "AdminService/EndLinks": _admins(lambda p: pb.EndLinksRequest(user=p.user.user_id)),
     "AdminService/SetUserDisabled": _admins(

@@ -122,6 +122,14 @@ class User:
         request = pb.ListSharesRequest(session_token=self.token, file_id=file_id)
         return list(self.cluster.sharing.ListShares(request, timeout=CALL_S).shares)
 
+    def add_key(self, name: str = "program", **options: Any) -> pb.AddAccessKeyResponse:
+        """Create an access key. `options`: folder, read_only, until."""
+        asked = pb.AddAccessKeyRequest(session_token=self.token, options=pb.AccessKeyOptions(name=name, **options))
+        return self.cluster.auth.AddAccessKey(asked, timeout=CALL_S)
+
+    def end_key(self, name: str = "program") -> None:
+        self.cluster.auth.EndAccessKey(pb.EndAccessKeyRequest(session_token=self.token, key_id=name), timeout=CALL_S)
+
     def link(self, entry_id: str, **options: Any) -> pb.LinkInfo:
         request = pb.CreateLinkRequest(session_token=self.token, file_id=entry_id, options=pb.LinkOptions(**options))
         return self.cluster.sharing.CreateLink(request, timeout=CALL_S).link

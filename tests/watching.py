@@ -29,6 +29,7 @@ UNWATCHED_COLUMNS = {"inventory_at", "last_used_at"}
 CODES = {"AuthService/EndSession": "session_unknown", "HistoryService/RestoreFile": "not_in_trash"}
 CODES |= dict.fromkeys(["SharingService/OpenShare", "SharingService/UnshareFile"], "share_unknown")
 CODES |= dict.fromkeys(["SharingService/ChangeLink", "SharingService/EndLink"], "link_unknown")
+CODES["AuthService/EndAccessKey"] = "access_key_unknown"
 CODES |= {
     f"UploadService/{name}": "upload_unknown" for name in ("PutChunks", "GetUpload", "FinishUpload", "CancelUpload")
 }

@@ -32,6 +32,7 @@ NODE_SERVICE = f"{PREFIX}NodeService/"
 REFUSED = frozenset(
     {
         *(f"AuthService/{name}" for name in ("Enroll", "ChangeName", "ChangeEmail", "CloseAccount", "ReopenAccount")),
+        "AuthService/AddAccessKey",
         *(
             f"FileService/{name}"
             for name in ("UploadFile", "UploadFiles", "CreateFolder", "MoveFile", "RenameFile", "CopyFile")
@@ -47,7 +48,10 @@ REFUSED = frozenset(
 OFFERED = frozenset(
     {
         *(f"AuthService/{name}" for name in ("SendOTP", "VerifyOTP", "Login", "Logout", "EndSession")),
-        *(f"AuthService/{name}" for name in ("WhoAmI", "ListSessions", "ExportAccount")),
+        *(
+            f"AuthService/{name}"
+            for name in ("WhoAmI", "ListSessions", "ExportAccount", "ListAccessKeys", "EndAccessKey")
+        ),
         *(f"FileService/{name}" for name in ("DownloadFile", "ListFiles", "GetFileMetadata", "GetSharedFiles")),
         *(f"FileService/{name}" for name in ("ResolvePath", "SearchFiles")),
         *(f"HistoryService/{name}" for name in ("ListTrash", "ListVersions", "ListHistory")),

@@ -23,6 +23,8 @@ REFUSAL = "refused."  # begins the type of each event about a refused call, foll
 REFUSALS = (NotSignedIn, Limit, CodeSpent, AdminRoleTooLow)
 
 KINDS = {
+    "access_key.added": "an access key was created",
+    "access_key.ended": "an access key was ended by its owner or an operator",
     "account.enrolled": "a person or an operator created an account",
     "account.renamed": "the name of an account was changed",
     "account.moved": "an account got another e-mail address",

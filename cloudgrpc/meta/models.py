@@ -462,6 +462,7 @@ class Upload(Table):
     # The size of the old versions that its commit is expected to delete. If it is not 0, entry_id is their file.
     credit_bytes = BigIntegerField(default=0)
     link_id = TextField(default="")  # of the public link through which a visitor sends it; the actor is then the owner
+    key_id = TextField(default="")  # of the access key with which it was begun
     modified_ns = BigIntegerField(null=True)  # the commit copies this column and the next two to Version
     mode = IntegerField(null=True)
     link_target = TextField(default="")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from cloudgrpc.meta.key_models import AccessKey
 from cloudgrpc.meta.link_models import Link, LinkDownload, Notice
 from cloudgrpc.meta.models import (
     Account,
@@ -47,6 +48,7 @@ TABLES: list[type[Table]] = [
     OtpChallenge,
     Proof,
     Session,
+    AccessKey,
     Entry,
     Version,
     Thumbnail,

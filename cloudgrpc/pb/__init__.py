@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: a3fe3b2208066bbff6e2ab22e1e7d36ba6f9d0fdc8061fb7f510404093474f33
+# sha256 of the proto: 5c8961dcf745799daba6b2f9655aa138c0e2a6596bd7978a8b4bdabcc67d42a1

@@ -99,6 +99,21 @@ class AuthServiceStub:
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ChangeEmailRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ChangeEmailResponse.FromString,
                 _registered_method=True)
+        self.AddAccessKey = channel.unary_unary(
+                '/cloudstorage.AuthService/AddAccessKey',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.AddAccessKeyRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.AddAccessKeyResponse.FromString,
+                _registered_method=True)
+        self.ListAccessKeys = channel.unary_unary(
+                '/cloudstorage.AuthService/ListAccessKeys',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListAccessKeysRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListAccessKeysResponse.FromString,
+                _registered_method=True)
+        self.EndAccessKey = channel.unary_unary(
+                '/cloudstorage.AuthService/EndAccessKey',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.EndAccessKeyRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.EndAccessKeyResponse.FromString,
+                _registered_method=True)
 
 
 class AuthServiceServicer:
@@ -190,6 +205,27 @@ class AuthServiceServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def AddAccessKey(self, request, context):
+        """Added: create a key that a program sends in place of a session token. It opens only files.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def ListAccessKeys(self, request, context):
+        """Added: list the caller's access keys, the newest first.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def EndAccessKey(self, request, context):
+        """Added: end an access key, and the transfers that use it.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
 
 def add_AuthServiceServicer_to_server(servicer, server):
     rpc_method_handlers = {
@@ -257,6 +293,21 @@ def add_AuthServiceServicer_to_server(servicer, server):
                     servicer.ChangeEmail,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ChangeEmailRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ChangeEmailResponse.SerializeToString,
+            ),
+            'AddAccessKey': grpc.unary_unary_rpc_method_handler(
+                    servicer.AddAccessKey,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.AddAccessKeyRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.AddAccessKeyResponse.SerializeToString,
+            ),
+            'ListAccessKeys': grpc.unary_unary_rpc_method_handler(
+                    servicer.ListAccessKeys,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListAccessKeysRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListAccessKeysResponse.SerializeToString,
+            ),
+            'EndAccessKey': grpc.unary_unary_rpc_method_handler(
+                    servicer.EndAccessKey,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.EndAccessKeyRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.EndAccessKeyResponse.SerializeToString,
             ),
     }
     generic_handler = grpc.method_handlers_generic_handler(
@@ -610,6 +661,87 @@ class AuthService:
             '/cloudstorage.AuthService/ChangeEmail',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.ChangeEmailRequest.SerializeToString,
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.ChangeEmailResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def AddAccessKey(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.AuthService/AddAccessKey',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.AddAccessKeyRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.AddAccessKeyResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ListAccessKeys(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.AuthService/ListAccessKeys',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListAccessKeysRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListAccessKeysResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def EndAccessKey(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.AuthService/EndAccessKey',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.EndAccessKeyRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.EndAccessKeyResponse.FromString,
             options,
             channel_credentials,
             insecure,
@@ -3381,6 +3513,21 @@ class AdminServiceStub:
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetSiteRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SiteResponse.FromString,
                 _registered_method=True)
+        self.AddUserKey = channel.unary_unary(
+                '/cloudstorage.AdminService/AddUserKey',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.AddUserKeyRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.AddAccessKeyResponse.FromString,
+                _registered_method=True)
+        self.ListUserKeys = channel.unary_unary(
+                '/cloudstorage.AdminService/ListUserKeys',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListUserKeysRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListAccessKeysResponse.FromString,
+                _registered_method=True)
+        self.EndUserKey = channel.unary_unary(
+                '/cloudstorage.AdminService/EndUserKey',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.EndUserKeyRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.EndAccessKeyResponse.FromString,
+                _registered_method=True)
         self.ListAllLinks = channel.unary_unary(
                 '/cloudstorage.AdminService/ListAllLinks',
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListAllLinksRequest.SerializeToString,
@@ -3575,7 +3722,7 @@ class AdminServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def RenameUser(self, request, context):
-        """Change the name or the address of an account. A new address ends its sessions.
+        """Change the name or the address of an account. A new address ends its sessions and access keys.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -3618,6 +3765,27 @@ class AdminServiceServicer:
 
     def SetSite(self, request, context):
         """Change some of these settings for all gateways. They then override the gateways' configuration.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def AddUserKey(self, request, context):
+        """Create an access key for a service account, which is one that nobody has signed in to.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def ListUserKeys(self, request, context):
+        """List the access keys of any account.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def EndUserKey(self, request, context):
+        """End an access key of any account.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -3860,6 +4028,21 @@ def add_AdminServiceServicer_to_server(servicer, server):
                     servicer.SetSite,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetSiteRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SiteResponse.SerializeToString,
+            ),
+            'AddUserKey': grpc.unary_unary_rpc_method_handler(
+                    servicer.AddUserKey,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.AddUserKeyRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.AddAccessKeyResponse.SerializeToString,
+            ),
+            'ListUserKeys': grpc.unary_unary_rpc_method_handler(
+                    servicer.ListUserKeys,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListUserKeysRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListAccessKeysResponse.SerializeToString,
+            ),
+            'EndUserKey': grpc.unary_unary_rpc_method_handler(
+                    servicer.EndUserKey,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.EndUserKeyRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.EndAccessKeyResponse.SerializeToString,
             ),
             'ListAllLinks': grpc.unary_unary_rpc_method_handler(
                     servicer.ListAllLinks,
@@ -4524,6 +4707,87 @@ class AdminService:
             '/cloudstorage.AdminService/SetSite',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetSiteRequest.SerializeToString,
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.SiteResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def AddUserKey(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.AdminService/AddUserKey',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.AddUserKeyRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.AddAccessKeyResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ListUserKeys(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.AdminService/ListUserKeys',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListUserKeysRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListAccessKeysResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def EndUserKey(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.AdminService/EndUserKey',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.EndUserKeyRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.EndAccessKeyResponse.FromString,
             options,
             channel_credentials,
             insecure,

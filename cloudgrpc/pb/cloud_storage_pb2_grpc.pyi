@@ -61,6 +61,12 @@ class AuthServiceStub:
     """Added: reopen a closed account."""
     ChangeEmail: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ChangeEmailRequest, _cloud_storage_pb2.ChangeEmailResponse]
     """Added: move the account to another address, and end its other sessions. This needs a verified code for both."""
+    AddAccessKey: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.AddAccessKeyRequest, _cloud_storage_pb2.AddAccessKeyResponse]
+    """Added: create a key that a program sends in place of a session token. It opens only files."""
+    ListAccessKeys: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListAccessKeysRequest, _cloud_storage_pb2.ListAccessKeysResponse]
+    """Added: list the caller's access keys, the newest first."""
+    EndAccessKey: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.EndAccessKeyRequest, _cloud_storage_pb2.EndAccessKeyResponse]
+    """Added: end an access key, and the transfers that use it."""
 
 @_typing.type_check_only
 class AuthServiceAsyncStub(AuthServiceStub):
@@ -86,6 +92,12 @@ class AuthServiceAsyncStub(AuthServiceStub):
     """Added: reopen a closed account."""
     ChangeEmail: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ChangeEmailRequest, _cloud_storage_pb2.ChangeEmailResponse]  # type: ignore[assignment]
     """Added: move the account to another address, and end its other sessions. This needs a verified code for both."""
+    AddAccessKey: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.AddAccessKeyRequest, _cloud_storage_pb2.AddAccessKeyResponse]  # type: ignore[assignment]
+    """Added: create a key that a program sends in place of a session token. It opens only files."""
+    ListAccessKeys: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListAccessKeysRequest, _cloud_storage_pb2.ListAccessKeysResponse]  # type: ignore[assignment]
+    """Added: list the caller's access keys, the newest first."""
+    EndAccessKey: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.EndAccessKeyRequest, _cloud_storage_pb2.EndAccessKeyResponse]  # type: ignore[assignment]
+    """Added: end an access key, and the transfers that use it."""
 
 class AuthServiceServicer(metaclass=_abc_1.ABCMeta):
     @_abc_1.abstractmethod
@@ -186,6 +198,30 @@ class AuthServiceServicer(metaclass=_abc_1.ABCMeta):
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ChangeEmailResponse, _abc.Awaitable[_cloud_storage_pb2.ChangeEmailResponse]]:
         """Added: move the account to another address, and end its other sessions. This needs a verified code for both."""
+
+    @_abc_1.abstractmethod
+    def AddAccessKey(
+        self,
+        request: _cloud_storage_pb2.AddAccessKeyRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.AddAccessKeyResponse, _abc.Awaitable[_cloud_storage_pb2.AddAccessKeyResponse]]:
+        """Added: create a key that a program sends in place of a session token. It opens only files."""
+
+    @_abc_1.abstractmethod
+    def ListAccessKeys(
+        self,
+        request: _cloud_storage_pb2.ListAccessKeysRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.ListAccessKeysResponse, _abc.Awaitable[_cloud_storage_pb2.ListAccessKeysResponse]]:
+        """Added: list the caller's access keys, the newest first."""
+
+    @_abc_1.abstractmethod
+    def EndAccessKey(
+        self,
+        request: _cloud_storage_pb2.EndAccessKeyRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.EndAccessKeyResponse, _abc.Awaitable[_cloud_storage_pb2.EndAccessKeyResponse]]:
+        """Added: end an access key, and the transfers that use it."""
 
 def add_AuthServiceServicer_to_server(servicer: AuthServiceServicer, server: _typing.Union[_grpc.Server, _aio.Server]) -> None: ...
 
@@ -955,7 +991,7 @@ class AdminServiceStub:
     CreateUser: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.CreateUserRequest, _cloud_storage_pb2.CreateUserResponse]
     """Create an account, whatever the rule for joining says. Its owner signs in with a code."""
     RenameUser: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RenameUserRequest, _cloud_storage_pb2.RenameUserResponse]
-    """Change the name or the address of an account. A new address ends its sessions."""
+    """Change the name or the address of an account. A new address ends its sessions and access keys."""
     RemoveUser: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RemoveUserRequest, _cloud_storage_pb2.RemoveUserResponse]
     """Delete an account and its files at once and permanently. Its payments are kept."""
     InviteUsers: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.InviteUsersRequest, _cloud_storage_pb2.InviteUsersResponse]
@@ -968,6 +1004,12 @@ class AdminServiceStub:
     """Return who may join, how the drive presents itself, and the prices."""
     SetSite: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetSiteRequest, _cloud_storage_pb2.SiteResponse]
     """Change some of these settings for all gateways. They then override the gateways' configuration."""
+    AddUserKey: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.AddUserKeyRequest, _cloud_storage_pb2.AddAccessKeyResponse]
+    """Create an access key for a service account, which is one that nobody has signed in to."""
+    ListUserKeys: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListUserKeysRequest, _cloud_storage_pb2.ListAccessKeysResponse]
+    """List the access keys of any account."""
+    EndUserKey: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.EndUserKeyRequest, _cloud_storage_pb2.EndAccessKeyResponse]
+    """End an access key of any account."""
     ListAllLinks: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListAllLinksRequest, _cloud_storage_pb2.ListAllLinksResponse]
     """List public links without their addresses, the newest first."""
     EndLinks: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.EndLinksRequest, _cloud_storage_pb2.EndLinksResponse]
@@ -1031,7 +1073,7 @@ class AdminServiceAsyncStub(AdminServiceStub):
     CreateUser: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.CreateUserRequest, _cloud_storage_pb2.CreateUserResponse]  # type: ignore[assignment]
     """Create an account, whatever the rule for joining says. Its owner signs in with a code."""
     RenameUser: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RenameUserRequest, _cloud_storage_pb2.RenameUserResponse]  # type: ignore[assignment]
-    """Change the name or the address of an account. A new address ends its sessions."""
+    """Change the name or the address of an account. A new address ends its sessions and access keys."""
     RemoveUser: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RemoveUserRequest, _cloud_storage_pb2.RemoveUserResponse]  # type: ignore[assignment]
     """Delete an account and its files at once and permanently. Its payments are kept."""
     InviteUsers: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.InviteUsersRequest, _cloud_storage_pb2.InviteUsersResponse]  # type: ignore[assignment]
@@ -1044,6 +1086,12 @@ class AdminServiceAsyncStub(AdminServiceStub):
     """Return who may join, how the drive presents itself, and the prices."""
     SetSite: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetSiteRequest, _cloud_storage_pb2.SiteResponse]  # type: ignore[assignment]
     """Change some of these settings for all gateways. They then override the gateways' configuration."""
+    AddUserKey: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.AddUserKeyRequest, _cloud_storage_pb2.AddAccessKeyResponse]  # type: ignore[assignment]
+    """Create an access key for a service account, which is one that nobody has signed in to."""
+    ListUserKeys: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListUserKeysRequest, _cloud_storage_pb2.ListAccessKeysResponse]  # type: ignore[assignment]
+    """List the access keys of any account."""
+    EndUserKey: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.EndUserKeyRequest, _cloud_storage_pb2.EndAccessKeyResponse]  # type: ignore[assignment]
+    """End an access key of any account."""
     ListAllLinks: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListAllLinksRequest, _cloud_storage_pb2.ListAllLinksResponse]  # type: ignore[assignment]
     """List public links without their addresses, the newest first."""
     EndLinks: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.EndLinksRequest, _cloud_storage_pb2.EndLinksResponse]  # type: ignore[assignment]
@@ -1194,7 +1242,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.RenameUserRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.RenameUserResponse, _abc.Awaitable[_cloud_storage_pb2.RenameUserResponse]]:
-        """Change the name or the address of an account. A new address ends its sessions."""
+        """Change the name or the address of an account. A new address ends its sessions and access keys."""
 
     @_abc_1.abstractmethod
     def RemoveUser(
@@ -1243,6 +1291,30 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.SiteResponse, _abc.Awaitable[_cloud_storage_pb2.SiteResponse]]:
         """Change some of these settings for all gateways. They then override the gateways' configuration."""
+
+    @_abc_1.abstractmethod
+    def AddUserKey(
+        self,
+        request: _cloud_storage_pb2.AddUserKeyRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.AddAccessKeyResponse, _abc.Awaitable[_cloud_storage_pb2.AddAccessKeyResponse]]:
+        """Create an access key for a service account, which is one that nobody has signed in to."""
+
+    @_abc_1.abstractmethod
+    def ListUserKeys(
+        self,
+        request: _cloud_storage_pb2.ListUserKeysRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.ListAccessKeysResponse, _abc.Awaitable[_cloud_storage_pb2.ListAccessKeysResponse]]:
+        """List the access keys of any account."""
+
+    @_abc_1.abstractmethod
+    def EndUserKey(
+        self,
+        request: _cloud_storage_pb2.EndUserKeyRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.EndAccessKeyResponse, _abc.Awaitable[_cloud_storage_pb2.EndAccessKeyResponse]]:
+        """End an access key of any account."""
 
     @_abc_1.abstractmethod
     def ListAllLinks(

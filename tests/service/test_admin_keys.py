@@ -24,6 +24,7 @@ LOOKING = {
     "StreamSystemEvents",
     "ListAllUsers",
     "ListAllLinks",
+    "ListUserKeys",
     "GetSite",
     "ListInvitations",
     "ListAllNodes",

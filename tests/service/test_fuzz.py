@@ -189,6 +189,7 @@ REAL = [
         "request_id",
     ),
     *("upload_id", "whole_upload_id", "share_token", "given_token", "given_id", "payment_id", "link_id"),
+    "access_key_id",
     *("token", "proof", "email", "name", "user_id", "other_token", "code"),
 ]
 EMAILS = st.one_of(
@@ -424,6 +425,8 @@ class World:
             self._is_worn = True
         elif name in {"AdminService/DrainNode", "AdminService/RemoveNode"}:
             call(self.gateway, "AdminService/DrainNode", RPCS["AdminService/DrainNode"].ask(person))
+        elif name in {"AuthService/EndAccessKey", "AdminService/EndUserKey"}:
+            person.access_key_id = person.user.add_key(f"after {person.access_key_id}").info.key_id
         elif name in {"SharingService/EndLink", "AdminService/EndLinks"}:
             person.link_id = person.user.link(person.folder_id).link_id
         elif name == "AdminService/RevokeAdminKey":

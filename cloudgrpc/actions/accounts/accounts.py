@@ -16,11 +16,13 @@ from typing import TYPE_CHECKING
 import pyotp
 
 from cloudgrpc.actions.accounts.rate_limiter import RateLimiter
+from cloudgrpc.core.accounts.access_keys import is_access_key
 from cloudgrpc.core.accounts.otp import Verdict, check_email
 from cloudgrpc.core.accounts.rate_limit import RateLimit, in_seconds, per_hour
 from cloudgrpc.core.nodes.peers import VISITOR
 from cloudgrpc.core.units import day
 from cloudgrpc.errors import (
+    AccessKeyReadOnly,
     AccountClosed,
     CloudError,
     CodeSpent,
@@ -29,9 +31,10 @@ from cloudgrpc.errors import (
     MailBudgetSpent,
     ProofMissing,
     SessionEnded,
+    SessionNeeded,
 )
 from cloudgrpc.letters import is_one_line
-from cloudgrpc.meta.accounts import accounts, addresses, mail_budget, rate_limits, sessions
+from cloudgrpc.meta.accounts import accounts, addresses, key_holders, mail_budget, rate_limits, sessions
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
@@ -81,7 +84,7 @@ class Accounts:
         self._budget = budget
         self._site = site
         self._rate_limiter = RateLimiter(limits.calls_per_second)
-        self._touched: dict[str, float] = {}  # session digest -> when its last use was recorded
+        self._touched: dict[str, float] = {}  # session, or key and address -> when its last use was recorded
         self._touching: set[asyncio.Task[None]] = set()
 
     @property
@@ -189,6 +192,25 @@ class Accounts:
     async def log_out(self, session_token: str) -> None:
         await self._db.run(sessions.log_out, self._session_digest(session_token), VISITOR.get())
 
+    async def reader(self, token: str) -> Caller:
+        """Return who reads files with this session token or access key. Only this and `writer` accept both."""
+        return await (self.key_holder(token) if is_access_key(token) else self.caller(token))
+
+    async def writer(self, token: str) -> Caller:
+        """Return who changes files with this session token or access key. Raises: also AccessKeyReadOnly."""
+        caller = await self.reader(token)
+        if caller.key and caller.key.is_read_only:
+            raise AccessKeyReadOnly
+        return caller
+
+    async def key_holder(self, key: str) -> Caller:
+        """Return who calls with this access key. Raises: TooManyCalls, and see `key_holders.find`."""
+        digest, visitor = self.key_digest(key), VISITOR.get()
+        caller = await self._db.read(key_holders.find, digest)
+        self._rate_limiter.take(digest)
+        self._touch(f"{digest} {visitor.host}", key_holders.touch, digest, visitor)
+        return caller
+
     async def caller(self, session_token: str) -> Caller:
         """Return the owner of a session, if the account is open.
 
@@ -207,21 +229,21 @@ class Accounts:
         digest = self._session_digest(session_token)
         caller = await self._db.read(accounts.find_caller, digest)
         self._rate_limiter.take(digest)
-        self._touch(digest)
+        self._touch(digest, sessions.touch, digest)
         return caller
 
     async def close(self) -> None:
         await asyncio.gather(*self._touching, return_exceptions=True)
 
-    def _touch(self, digest: str) -> None:
-        """Record the session's use, at most once a minute, because each write costs as much as the call itself."""
+    def _touch(self, used: str, record: Callable[..., None], *arguments: object) -> None:
+        """Record the use of a session or key at most once a minute, because each write costs as much as the call."""
         moment = time.monotonic()
-        if moment - self._touched.get(digest, -TOUCH_S) < TOUCH_S:
+        if moment - self._touched.get(used, -TOUCH_S) < TOUCH_S:
             return
         if len(self._touched) >= MOST_TOUCHED:
             self._touched.clear()
-        self._touched[digest] = moment
-        task = asyncio.create_task(self._db.run(sessions.touch, digest))
+        self._touched[used] = moment
+        task = asyncio.create_task(self._db.run(record, *arguments))
         self._touching.add(task)
         task.add_done_callback(self._touched_done)
 
@@ -238,7 +260,12 @@ class Accounts:
     def _session_digest(self, token: str) -> str:
         if not token:
             raise SessionEnded
+        if is_access_key(token):
+            raise SessionNeeded
         return self._digest("session", token)
+
+    def key_digest(self, key: str) -> str:
+        return self._digest("access key", key)
 
     def proof_digest(self, token: str) -> str:
         return self._digest("proof", token) if token else ""

@@ -24,7 +24,7 @@ from cloudgrpc.errors import (
     NodeUnavailable,
     PeerSilent,
 )
-from cloudgrpc.meta.accounts import accounts
+from cloudgrpc.meta.accounts import key_holders
 from cloudgrpc.meta.files import files
 from cloudgrpc.meta.replication import copies
 from cloudgrpc.network.rpc import PIECE_BYTES
@@ -55,7 +55,7 @@ PATIENCE_S = 0.5  # a client that takes nothing between two checks this far apar
 class Opened:
     """A part of a file that is ready to be sent."""
 
-    reader_id: str  # the caller's account
+    reader: Person  # the caller's account
     file: File
     offset: int
     length: int
@@ -150,7 +150,7 @@ class Downloads:
         left = file.size_bytes - offset
         if left < 0:
             raise InvalidField(field="offset", reason=f"is past the end of the file, which has {file.size_bytes} bytes")
-        return Opened(person.account_id, file, offset, left if length is None else min(length, left))
+        return Opened(person, file, offset, left if length is None else min(length, left))
 
     async def send(self, opened: Opened, write: Write) -> None:
         """Send the bytes in pieces to `write`, which returns when the client can take more.
@@ -158,7 +158,7 @@ class Downloads:
         A client that takes nothing for a moment gives its slots of the budget to others. When it continues, the next
         chunks are fetched again. So stalled clients delay no other transfer and take no memory.
         Raises: DataLost (no good copy of a chunk exists), CopiesUnreachable, Missing (purged meanwhile), PeerSilent,
-            AccountDisabled (meanwhile).
+            AccountDisabled or AccessKeyWrong (meanwhile).
         """
         file = opened.file
         page = functools.partial(files.pieces, file.version_id, seal=file.seal)
@@ -170,18 +170,18 @@ class Downloads:
             self._count(len(piece.data))
 
         while not place.is_at_end:
-            stalled = await self._send_until_stalled(opened.reader_id, chunks, place, counted)
+            stalled = await self._send_until_stalled(opened.reader, chunks, place, counted)
             if stalled is not None:
                 await self._wait_for_reader(stalled)
 
     async def _send_until_stalled(
-        self, reader_id: str, chunks: Chunks, place: _ReadPosition, write: Write
+        self, reader: Person, chunks: Chunks, place: _ReadPosition, write: Write
     ) -> asyncio.Task[None] | None:
         """Send chunks until the client stalls. Return the unfinished write then, or None once everything was sent."""
         async with contextlib.aclosing(self.read(chunks, place.position)) as chunks_read:
             async for piece, chunk in chunks_read:
                 if piece.position % CHUNKS_PER_LOOK == CHUNKS_PER_LOOK - 1:
-                    await self._db.read(accounts.check_still_enabled, reader_id)
+                    await self._db.read(key_holders.check_still_allowed, reader)
                 place.hold(chunk)
                 writing = asyncio.create_task(place.write_chunk(write))
                 while not await _done_within(writing, PATIENCE_S):

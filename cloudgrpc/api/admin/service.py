@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from cloudgrpc.api.admin.access_keys import AdminAccessKeys
 from cloudgrpc.api.admin.certificates import AdminCertificates
 from cloudgrpc.api.admin.database import AdminCare
 from cloudgrpc.api.admin.events import AdminEvents
@@ -17,6 +18,7 @@ from cloudgrpc.api.admin.upkeep import AdminUpkeep
 from cloudgrpc.api.admin.users import AdminUsers
 
 if TYPE_CHECKING:
+    from cloudgrpc.actions.accounts.access_keys import AccessKeys
     from cloudgrpc.actions.accounts.admin_keys import AdminKeys
     from cloudgrpc.actions.accounts.site import SiteAdmin
     from cloudgrpc.actions.accounts.user_admin import UserAdmin
@@ -47,6 +49,7 @@ class AdminService(
     AdminCertificates,
     AdminUpkeep,
     AdminLinks,
+    AdminAccessKeys,
 ):
     """Serve all RPCs for operators. `mode`: of the Campay account, as in config.Campay.mode."""
 
@@ -70,6 +73,7 @@ class AdminService(
         clock: ClockWatch,
         reclaiming: Reclaiming,
         links: Links,
+        access_keys: AccessKeys,
     ) -> None:
         self._admins = admins
         self._payment_admin = payment_admin
@@ -88,3 +92,4 @@ class AdminService(
         self._reclaiming = reclaiming
         self._master_keys = master_keys
         self._links = links
+        self._access_keys = access_keys

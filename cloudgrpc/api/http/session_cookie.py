@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from cloudgrpc.core.accounts.access_keys import is_access_key
+
 if TYPE_CHECKING:
     from starlette.requests import Request
     from starlette.responses import Response
@@ -21,8 +23,9 @@ class SessionCookie:
         self.name = "__Host-cloudgrpc" if secure else f"cloudgrpc-{port}"
 
     def token_in(self, request: Request) -> str:
-        """Return the session token, or "" if there is none."""
-        return request.cookies.get(self.name, "").removeprefix(STAYS)
+        """Return the session token, or "" if there is none. An access key does not open the page."""
+        token = request.cookies.get(self.name, "").removeprefix(STAYS)
+        return "" if is_access_key(token) else token
 
     def set(self, response: Response, token: str, *, stays: bool) -> None:
         """Store a session. `stays`: also after the browser was closed."""

@@ -4,24 +4,27 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
+from cloudgrpc.api.services.access_keys import AccessKeyCalls
+from cloudgrpc.core.accounts.access_keys import is_access_key
 from cloudgrpc.core.units import day, rfc3339
 from cloudgrpc.network.rpc import PIECE_BYTES
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.pb.cloud_storage_pb2_grpc import AuthServiceServicer
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
 
     import grpc
 
+    from cloudgrpc.actions.accounts.access_keys import AccessKeys
     from cloudgrpc.actions.accounts.accounts import Accounts
     from cloudgrpc.actions.accounts.own_account import OwnAccount
 
     Context = grpc.aio.ServicerContext[Any, Any]
 
 
-class AuthService(AuthServiceServicer):
-    def __init__(self, accounts: Accounts, own_account: OwnAccount) -> None:
+class AuthService(AccessKeyCalls):
+    def __init__(self, accounts: Accounts, own_account: OwnAccount, access_keys: AccessKeys) -> None:
+        self._access_keys = access_keys
         self._accounts = accounts
         self._own_account = own_account
 
@@ -60,7 +63,8 @@ class AuthService(AuthServiceServicer):
         return pb.LogoutResponse(success=True, message="You are signed out.")
 
     async def WhoAmI(self, request: pb.WhoAmIRequest, _context: Context) -> pb.WhoAmIResponse:
-        caller = await self._accounts.owner(request.session_token)
+        token = request.session_token
+        caller = await (self._accounts.key_holder(token) if is_access_key(token) else self._accounts.owner(token))
         return pb.WhoAmIResponse(
             success=True,
             user_id=caller.account_id,
@@ -70,6 +74,8 @@ class AuthService(AuthServiceServicer):
             session_expires_at=rfc3339(caller.session_expires_at),
             closes_at=rfc3339(caller.closes_at),
             asked_at=rfc3339(caller.read_at),
+            key_name=caller.key.name if caller.key else "",
+            key_read_only=caller.key is not None and caller.key.is_read_only,
         )
 
     async def ListSessions(self, request: pb.ListSessionsRequest, _context: Context) -> pb.ListSessionsResponse:

@@ -55,7 +55,7 @@ class FileService(FileServiceServicer):
         """Store the file that a stream brings. Its messages are still serialized: see add_file_service."""
         messages = upload_stream.MessageStream(context, self._silence_s, pb.UploadFileRequest, "metadata")
         metadata = await messages.head()
-        caller = await self._accounts.caller(metadata.session_token)
+        caller = await self._accounts.writer(metadata.session_token)
         answer = await self._uploads.upload(upload_stream.wish(caller, metadata), messages.data)
         return pb.UploadFileResponse(
             success=True,
@@ -67,7 +67,7 @@ class FileService(FileServiceServicer):
         )
 
     async def UploadFiles(self, request: pb.UploadFilesRequest, _context: Context) -> pb.UploadFilesResponse:
-        caller = await self._accounts.caller(request.session_token)
+        caller = await self._accounts.writer(request.session_token)
         small_files.check(request)
         files = [small_files.small_file(caller, file) for file in request.files]
         outcomes = await self._small_uploads.upload(caller.account_id, files)
@@ -76,7 +76,7 @@ class FileService(FileServiceServicer):
     async def DownloadFile(  # type: ignore[override]  # it writes to the context, to notice a reader that stalls
         self, request: pb.DownloadFileRequest, context: Context
     ) -> None:
-        caller = await self._accounts.caller(request.session_token)
+        caller = await self._accounts.reader(request.session_token)
         length = request.length if request.HasField("length") else None
         file_id = serializers.file_id(request.file_id)
         opened = await self._downloads.open(caller, file_id, request.version, request.offset, length)
@@ -85,7 +85,7 @@ class FileService(FileServiceServicer):
         await self._downloads.send(opened, lambda piece: context.write(piece.packed()))
 
     async def ListFiles(self, request: pb.ListFilesRequest, _context: Context) -> pb.ListFilesResponse:
-        caller = await self._accounts.caller(request.session_token)
+        caller = await self._accounts.reader(request.session_token)
         folder_id = serializers.folder_id(request.folder_id)
         # The stamp is read first. After a change in between, the next stamp then differs.
         stamp = await self._files.stamp(caller, folder_id) if request.with_stamp else ""
@@ -107,14 +107,14 @@ class FileService(FileServiceServicer):
         return _check_size(response)
 
     async def GetFileMetadata(self, request: pb.FileMetadataRequest, _context: Context) -> pb.FileMetadataResponse:
-        caller = await self._accounts.caller(request.session_token)
+        caller = await self._accounts.reader(request.session_token)
         file = await self._files.find(caller, serializers.file_id(request.file_id))
         return pb.FileMetadataResponse(
             success=True, file=serializers.file_entry(file), chunk_count=file.chunk_count, checksum=file.digest
         )
 
     async def CreateFolder(self, request: pb.CreateFolderRequest, _context: Context) -> pb.CreateFolderResponse:
-        caller = await self._accounts.caller(request.session_token)
+        caller = await self._accounts.writer(request.session_token)
         folder = await self._files.make_folder(
             caller,
             serializers.folder_id(request.parent_folder_id),
@@ -124,20 +124,20 @@ class FileService(FileServiceServicer):
         return pb.CreateFolderResponse(success=True, message=f"{folder.name} was created.", folder_id=folder.folder_id)
 
     async def DeleteFile(self, request: pb.DeleteFileRequest, _context: Context) -> pb.DeleteFileResponse:
-        caller = await self._accounts.caller(request.session_token)
+        caller = await self._accounts.writer(request.session_token)
         how = Removal(expected_version=serializers.expected_version(request))
         await self._files.delete(caller, serializers.file_id(request.file_id), how, permanent=request.permanent)
         return pb.DeleteFileResponse(success=True, message=_deletion_message(request))
 
     async def DeleteFolder(self, request: pb.DeleteFolderRequest, _context: Context) -> pb.DeleteFolderResponse:
-        caller = await self._accounts.caller(request.session_token)
+        caller = await self._accounts.writer(request.session_token)
         how = Removal(is_of_folder=True, only_empty=not request.recursive)
         folder_id = serializers.file_id(request.folder_id, how.what)
         await self._files.delete(caller, folder_id, how, permanent=request.permanent)
         return pb.DeleteFolderResponse(success=True, message=_deletion_message(request))
 
     async def MoveFile(self, request: pb.MoveFileRequest, _context: Context) -> pb.MoveFileResponse:
-        caller = await self._accounts.caller(request.session_token)
+        caller = await self._accounts.writer(request.session_token)
         to = Move(
             serializers.folder_id(request.target_folder_id), request.new_name, serializers.expected_version(request)
         )
@@ -145,19 +145,19 @@ class FileService(FileServiceServicer):
         return pb.MoveFileResponse(success=True, message=f"Moved to {path}.")
 
     async def RenameFile(self, request: pb.RenameFileRequest, _context: Context) -> pb.RenameFileResponse:
-        caller = await self._accounts.caller(request.session_token)
+        caller = await self._accounts.writer(request.session_token)
         to = Move(None, request.new_name, serializers.expected_version(request))
         path = await self._files.move(caller, serializers.file_id(request.file_id), to)
         return pb.RenameFileResponse(success=True, message=f"Renamed to {path}.")
 
     async def SetAttributes(self, request: pb.SetAttributesRequest, _context: Context) -> pb.SetAttributesResponse:
-        caller = await self._accounts.caller(request.session_token)
+        caller = await self._accounts.writer(request.session_token)
         entry_id, attributes = serializers.file_id(request.file_id), serializers.attributes(request)
         await self._files.set_attributes(caller, entry_id, attributes, serializers.expected_version(request))
         return pb.SetAttributesResponse(success=True, message="The attributes are stored.")
 
     async def CopyFile(self, request: pb.CopyFileRequest, _context: Context) -> pb.CopyFileResponse:
-        caller = await self._accounts.caller(request.session_token)
+        caller = await self._accounts.writer(request.session_token)
         to = CopyTo(
             serializers.folder_id(request.target_folder_id),
             request.new_name,
@@ -175,7 +175,7 @@ class FileService(FileServiceServicer):
         )
 
     async def ResolvePath(self, request: pb.ResolvePathRequest, _context: Context) -> pb.ResolvePathResponse:
-        caller = await self._accounts.caller(request.session_token)
+        caller = await self._accounts.reader(request.session_token)
         found = await self._files.resolve(
             caller, serializers.folder_id(request.folder_id), request.path, loosely=request.loosely
         )
@@ -189,7 +189,7 @@ class FileService(FileServiceServicer):
         )
 
     async def SearchFiles(self, request: pb.SearchFilesRequest, _context: Context) -> pb.SearchFilesResponse:
-        caller = await self._accounts.caller(request.session_token)
+        caller = await self._accounts.reader(request.session_token)
         query = Question(request.name, request.kind, request.mime_type, request.larger_than, request.newer_than)
         found, token = await self._searching.search(
             caller, serializers.folder_id(request.folder_id), query, request.page_size, request.page_token
@@ -209,7 +209,7 @@ class FileService(FileServiceServicer):
         return pb.ShareFileResponse(success=True, message=f"Shared with {request.share_with_email}.", share_token=token)
 
     async def GetSharedFiles(self, request: pb.GetSharedFilesRequest, _context: Context) -> pb.GetSharedFilesResponse:
-        caller = await self._accounts.caller(request.session_token)
+        caller = await self._accounts.reader(request.session_token)
         found, token = await self._sharing.with_me(caller, request.page_size, request.page_token)
         return _check_size(
             pb.GetSharedFilesResponse(

@@ -32,33 +32,33 @@ class HistoryService(HistoryServiceServicer):
         self._history = history
 
     async def ListTrash(self, request: pb.ListTrashRequest, _context: Context) -> pb.ListTrashResponse:
-        caller = await self._accounts.caller(request.session_token)
+        caller = await self._accounts.reader(request.session_token)
         entries, token = await self._trash.list(caller, request.page_size, request.page_token)
         return pb.ListTrashResponse(success=True, entries=map(_trash_entry, entries), next_page_token=token)
 
     async def RestoreFile(self, request: pb.RestoreFileRequest, _context: Context) -> pb.RestoreFileResponse:
-        caller = await self._accounts.caller(request.session_token)
+        caller = await self._accounts.writer(request.session_token)
         folder_id = serializers.folder_id(request.target_folder_id) if request.HasField("target_folder_id") else None
         place = RestoreTarget(folder_id, request.new_name, request.make_room)
         path = await self._trash.restore(caller, serializers.file_id(request.file_id), place)
         return pb.RestoreFileResponse(success=True, message=f"Restored to {path}.", path=path)
 
     async def EmptyTrash(self, request: pb.EmptyTrashRequest, _context: Context) -> pb.EmptyTrashResponse:
-        caller = await self._accounts.caller(request.session_token)
+        caller = await self._accounts.writer(request.session_token)
         emptied = await self._trash.empty(caller)
         return pb.EmptyTrashResponse(
             success=True, message="The trash is empty.", entries=emptied.entries, bytes=emptied.size_bytes
         )
 
     async def ListVersions(self, request: pb.ListVersionsRequest, _context: Context) -> pb.ListVersionsResponse:
-        caller = await self._accounts.caller(request.session_token)
+        caller = await self._accounts.reader(request.session_token)
         contents, token = await self._versions.list(
             caller, serializers.file_id(request.file_id), request.page_size, request.page_token
         )
         return pb.ListVersionsResponse(success=True, versions=map(_version_entry, contents), next_page_token=token)
 
     async def RestoreVersion(self, request: pb.RestoreVersionRequest, _context: Context) -> pb.RestoreVersionResponse:
-        caller = await self._accounts.caller(request.session_token)
+        caller = await self._accounts.writer(request.session_token)
         version = await self._versions.restore(
             caller, serializers.file_id(request.file_id), request.version, serializers.expected_version(request)
         )
@@ -69,7 +69,7 @@ class HistoryService(HistoryServiceServicer):
         )
 
     async def DeleteVersion(self, request: pb.DeleteVersionRequest, _context: Context) -> pb.DeleteVersionResponse:
-        caller = await self._accounts.caller(request.session_token)
+        caller = await self._accounts.writer(request.session_token)
         await self._versions.delete(caller, serializers.file_id(request.file_id), request.version)
         return pb.DeleteVersionResponse(success=True, message=f"Version {request.version} was permanently deleted.")
 

@@ -52,6 +52,6 @@ class SharingService(LinkCalls):
         return pb.UnshareFileResponse(success=True, message="The share was ended.")
 
     async def OpenShare(self, request: pb.OpenShareRequest, _context: Context) -> pb.OpenShareResponse:
-        caller = await self._accounts.caller(request.session_token)
+        caller = await self._accounts.reader(request.session_token)
         found = await self._sharing.open(caller, serializers.share_token(request.share_token))
         return pb.OpenShareResponse(success=True, shared_file=serializers.shared_file(found))

@@ -22,7 +22,7 @@ class StorageService(StorageServiceServicer):
         self._files = files
 
     async def GetStorageInfo(self, request: pb.StorageInfoRequest, _context: Context) -> pb.StorageInfoResponse:
-        caller = await self._accounts.caller(request.session_token)
+        caller = await self._accounts.reader(request.session_token)
         storage = await self._files.room(caller)
         return pb.StorageInfoResponse(
             success=True,
@@ -33,7 +33,7 @@ class StorageService(StorageServiceServicer):
         )
 
     async def GetStorageUsage(self, request: pb.StorageUsageRequest, _context: Context) -> pb.StorageUsageResponse:
-        caller = await self._accounts.caller(request.session_token)
+        caller = await self._accounts.reader(request.session_token)
         usage = await self._files.usage(caller)
         return pb.StorageUsageResponse(
             success=True,

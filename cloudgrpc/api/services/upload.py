@@ -33,7 +33,7 @@ class UploadService(UploadServiceServicer):
         self._silence_s = settings.silence_s
 
     async def BeginUpload(self, request: pb.BeginUploadRequest, _context: Context) -> pb.BeginUploadResponse:
-        caller = await self._accounts.caller(request.metadata.session_token)
+        caller = await self._accounts.writer(request.metadata.session_token)
         upload_request = upload_stream.wish(caller, request.metadata)
         session = await self._sessions.begin(upload_request, valid_fingerprint(request.fingerprint))
         return pb.BeginUploadResponse(success=True, upload=_status(session))
@@ -42,23 +42,23 @@ class UploadService(UploadServiceServicer):
         """Store the chunks that a stream brings. Its messages are still serialized: see add_upload_service."""
         messages = upload_stream.MessageStream(context, self._silence_s, pb.PutChunksRequest, "header")
         header = await messages.head()
-        caller = await self._accounts.caller(header.session_token)
+        caller = await self._accounts.writer(header.session_token)
         upload_id = valid_upload_id(header.upload_id)
         stored = await self._sessions.put(caller, upload_id, header.first, header.count, messages.data)
         return pb.PutChunksResponse(success=True, chunks_stored=stored)
 
     async def GetUpload(self, request: pb.GetUploadRequest, _context: Context) -> pb.GetUploadResponse:
-        caller = await self._accounts.caller(request.session_token)
+        caller = await self._accounts.reader(request.session_token)
         session = await self._sessions.find(caller, valid_upload_id(request.upload_id))
         return pb.GetUploadResponse(success=True, upload=_status(session))
 
     async def ListUploads(self, request: pb.ListUploadsRequest, _context: Context) -> pb.ListUploadsResponse:
-        caller = await self._accounts.caller(request.session_token)
+        caller = await self._accounts.reader(request.session_token)
         page, token = await self._sessions.list(caller, request.page_size, request.page_token)
         return pb.ListUploadsResponse(success=True, uploads=map(_status, page), next_page_token=token)
 
     async def FinishUpload(self, request: pb.FinishUploadRequest, _context: Context) -> pb.FinishUploadResponse:
-        caller = await self._accounts.caller(request.session_token)
+        caller = await self._accounts.writer(request.session_token)
         upload_id, checksum = valid_upload_id(request.upload_id), _checksum(request.checksum)
         expected_version, attributes = serializers.expected_version(request), serializers.attributes(request)
         answer = await self._sessions.finish(caller, upload_id, checksum, expected_version, attributes)
@@ -72,7 +72,7 @@ class UploadService(UploadServiceServicer):
         )
 
     async def CancelUpload(self, request: pb.CancelUploadRequest, _context: Context) -> pb.CancelUploadResponse:
-        caller = await self._accounts.caller(request.session_token)
+        caller = await self._accounts.writer(request.session_token)
         await self._sessions.cancel(caller, valid_upload_id(request.upload_id))
         return pb.CancelUploadResponse(success=True, message="The upload was cancelled.")
 

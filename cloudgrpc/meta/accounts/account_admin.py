@@ -8,7 +8,7 @@ from cloudgrpc.core.accounts.notices import CREATED, REMOVED
 from cloudgrpc.core.payments.payment_states import OPEN
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import InvalidField, PaymentOpen, PoolPromised, QuotaMoved, UserUnknown
-from cloudgrpc.meta.accounts import accounts, addresses, closed_accounts, notices, overcommit, users
+from cloudgrpc.meta.accounts import access_keys, accounts, addresses, closed_accounts, notices, overcommit, users
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.events.events import OPERATOR
@@ -49,6 +49,7 @@ def rename(user: str, full_name: str, email: str, operator: str, visitor: Visito
     if email not in {"", account.email}:
         addresses.check_free(email)
         Session.delete().where(Session.account == account.account_id).execute()
+        access_keys.end_all(account.account_id, **cause)
         addresses.move(account, email, **cause)
     return str(account.account_id)
 

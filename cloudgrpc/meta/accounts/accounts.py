@@ -32,6 +32,7 @@ from cloudgrpc.meta.prepared import Prepared, blank
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
+    from cloudgrpc.core.accounts.access_keys import KeyScope
     from cloudgrpc.core.accounts.rate_limit import RateLimit
     from cloudgrpc.core.nodes.peers import Visitor
     from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
@@ -47,9 +48,10 @@ class Caller:
     root_id: str
     created_at: int
     session_id: str
-    session_expires_at: int
+    session_expires_at: int | None  # None for an access key without an end
     closes_at: int | None  # when the files of a closed account are deleted; None if the account is open
     read_at: int = field(default=0, compare=False)  # when the session was checked
+    key: KeyScope | None = None  # with an access key, `root_id` is its folder and `session_id` is ""
 
 
 _DISABLED = Prepared(

@@ -11,6 +11,7 @@ from cloudgrpc.meta.accounts.accounts import use_proof
 from cloudgrpc.meta.clock.confirmed import confirmed_now
 from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.events import events
+from cloudgrpc.meta.key_models import AccessKey
 from cloudgrpc.meta.models import Account, Entry, Session, Upload
 from cloudgrpc.meta.transfers import uploads
 
@@ -82,6 +83,7 @@ def erase(account: Account, **cause: Any) -> None:
     tops = (Entry.entry_id == account.root_id) | ((Entry.account == account_id) & Entry.trashed_at.is_null(False))
     Entry.update(trashed_at=None, trashed_from_id=None, purged_at=now()).where(tops).execute()
     Session.delete().where(Session.account == account_id).execute()
+    AccessKey.delete().where(AccessKey.account == account_id).execute()
     # Clearing the key makes all encrypted contents of the account unreadable, wherever copies of them remain.
     cleared = {"full_name": "", "root_id": "", "quota_bytes": 0, "used_bytes": 0, "wrapped_key": ""}
     Account.update(email=f"removed {account_id}", closes_at=account.closes_at or now(), **cleared).where(

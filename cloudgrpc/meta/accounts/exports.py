@@ -6,6 +6,7 @@ from collections.abc import Callable
 from typing import Any
 
 from cloudgrpc.core.units import rfc3339
+from cloudgrpc.meta.accounts import access_keys
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.events import history
 from cloudgrpc.meta.files import sharing
@@ -22,7 +23,7 @@ Section = Callable[[Person, After, int], Page]
 
 
 def person(account_id: str) -> Row:
-    """Return the account and its sessions."""
+    """Return the account, its sessions and its access keys."""
     account = Account.get_by_id(account_id)
     sessions = Session.select().where(Session.account == account_id).order_by(Session.created_at)
     return {
@@ -46,6 +47,20 @@ def person(account_id: str) -> Row:
                 "client": session.client,
             }
             for session in sessions
+        ],
+        "access_keys": [
+            {
+                "id": key.key_id,
+                "name": key.name,
+                "folder": key.folder,
+                "read_only": key.is_read_only,
+                "created_at": rfc3339(key.created_at),
+                "until": rfc3339(key.until_at),
+                "last_used_at": rfc3339(key.last_used_at),
+                "from": key.peer,
+                "client": key.client,
+            }
+            for key in access_keys.list_all(account_id)
         ],
     }
 

@@ -52,12 +52,13 @@ class Details:
 
 
 @dataclass(frozen=True)
-class _Owner:
+class Owner:
     """An account's owner as a `tree.Person`, for functions that are made for signed-in people."""
 
     account_id: str
     email: str
     root_id: str
+    key: None = None
 
 
 def page(search: str, after: Place | None, limit: int) -> tuple[list[User], Place | None]:
@@ -102,7 +103,7 @@ def details(user: str, most_files: int, most_payments: int, most_events: int) ->
         sessions=sessions.list_active(account_id),
         payments=list(payments.order_by(Payment.created_at.desc(), Payment.payment_id.desc()).limit(most_payments)),
         events=event_lists.newest_about(account_id, most_events),
-        usage=files.usage(_Owner(account_id, account.email, account.root_id)),
+        usage=files.usage(Owner(account_id, account.email, account.root_id)),
     )
 
 

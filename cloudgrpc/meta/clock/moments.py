@@ -12,6 +12,7 @@ from peewee import SQL, Select, fn
 
 from cloudgrpc.core.accounts import otp
 from cloudgrpc.core.clock import DAY_US
+from cloudgrpc.meta.key_models import AccessKey
 from cloudgrpc.meta.link_models import Link, LinkDownload, Notice
 from cloudgrpc.meta.models import (
     DATABASE,
@@ -92,7 +93,7 @@ class Moments:
     def limit_promised(self, now: int) -> None:
         """Bring back the dates that people were told. Only a clock that was ahead justifies that, no new setting."""
         self._closing.enforce(now)
-        for table in (Share, Link):
+        for table in (Share, Link, AccessKey):
             early = table.created_at > now + SLACK_US
             table.update(until_at=table.until_at - table.created_at + now, created_at=now).where(early).execute()
 

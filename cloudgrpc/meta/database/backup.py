@@ -11,6 +11,7 @@ from cloudgrpc.core.database.backup_format import FORMAT, Counts, Header, Headin
 from cloudgrpc.meta import schema
 from cloudgrpc.meta.db import is_postgres, now
 from cloudgrpc.meta.files.tree import below
+from cloudgrpc.meta.key_models import AccessKey
 from cloudgrpc.meta.link_models import Notice
 from cloudgrpc.meta.models import (
     DATABASE,
@@ -39,9 +40,9 @@ BATCH = 2_000  # how many rows are in memory at once
 # These tables are not backed up. A restore must not bring back sessions, sign-in codes, join codes, leases and rate
 # limits. Strays are unknown files on nodes. The next inventory of each node finds them again. Browsers make
 # thumbnails again, which would be most of a backup. What is known about the clock and other backups would be outdated.
-# Waiting mails would be sent twice.
+# Waiting mails would be sent twice. An access key may have been ended since the backup, because it was stolen.
 LEFT_OUT: frozenset[type[Table]] = frozenset(
-    {Pace, Lease, Invite, OtpChallenge, Proof, Session, Stray, Thumbnail, MailedCode, Clock, Backup, Notice}
+    {Pace, Lease, Invite, OtpChallenge, Proof, Session, AccessKey, Stray, Thumbnail, MailedCode, Clock, Backup, Notice}
 )
 KEPT = [table for table in TABLES if table not in LEFT_OUT]
 

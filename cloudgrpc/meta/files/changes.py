@@ -146,7 +146,7 @@ def purge(person: Person, entry_id: str, conditions: Removal = ANY) -> int:
     """
     tree.lock([person.account_id])
     if tree.trashed_top(person, entry_id) is None:
-        path = tree.reach(person, entry_id, conditions.what).check_own().check_movable("file_id").path
+        path = tree.reach(person, entry_id, conditions.what).check_own().check_movable("file_id").owner_path
     else:
         path = tree.visible_path(entry_id)
     _check_removal(Entry.get_by_id(entry_id), conditions)
@@ -202,6 +202,8 @@ def record(kind: str, message: str, person: Person, owner_id: str, *, seen: str 
     actor_id = person.account_id if person.account_id != owner_id else ""
     if actor_id:
         details |= {"by": person.email, "seen": seen or message}
+    elif person.key:
+        details["access_key"] = person.key.name
     events.record(kind, message, account_id=owner_id, actor_id=actor_id, **details)
 
 

@@ -187,7 +187,7 @@ def page(
     """
     folder = tree.reach_folder(person, folder_id)
     places = [Entry.parent == folder.entry_id]
-    if with_trash and folder.is_own:
+    if with_trash and folder.is_own and not tree.is_confined(person):
         places.append((Entry.trashed_from_id == folder.entry_id) & Entry.trashed_at.is_null(False))
     found: list[dict[str, Any]] = []
     for kind in KINDS[KINDS.index(after[0]) if after else 0 :]:
@@ -254,8 +254,10 @@ def room(account_id: str) -> StorageUsage:
 
 
 def usage(person: Person) -> Usage:
-    """Calculate the use of the account's storage. This reads every entry of the account."""
-    found = tree.below((Entry.account == person.account_id) & Entry.parent.is_null() & Entry.purged_at.is_null())
+    """Calculate the use of the account's storage. This reads every entry that the person owns and reaches."""
+    is_confined = tree.is_confined(person)
+    tops = (Entry.account == person.account_id) & Entry.parent.is_null() & Entry.purged_at.is_null()
+    found = tree.below(Entry.entry_id == person.root_id if is_confined else tops)
     is_live = Case(None, [(found.c.top_id == person.root_id, 1)], 0)
     is_newest = Case(None, [(Version.version_id == Entry.version_id, 1)], 0)
     query = (
@@ -287,7 +289,7 @@ def usage(person: Person) -> Usage:
         live_bytes=counts["live"],
         trash_bytes=counts["trash"],
         version_bytes=counts["versions"],
-        reserved_bytes=Account.get_by_id(person.account_id).reserved_bytes,
+        reserved_bytes=0 if is_confined else Account.get_by_id(person.account_id).reserved_bytes,
     )
 
 
@@ -339,6 +341,8 @@ def _locate(reached: Reached) -> LocatedEntry:
     row = listed().where(Entry.entry_id == reached.entry_id).get()
     shared = _shared_ids([reached.entry_id]) if reached.is_own else set()
     if reached.is_folder:
+        if reached.path == "/":
+            row["name"] = ""  # the folder of an access key looks like any root folder
         counts = _child_counts([reached.entry_id])
         return LocatedEntry(_folder(row, counts, shared, is_top=reached.is_top), reached)
     count = _chunk_count(row["version_id"])

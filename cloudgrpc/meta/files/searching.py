@@ -64,7 +64,7 @@ def _parts(folder: Reached, after: str) -> tuple[list[Any], str]:
     Each condition on Entry matches a few hundred entries. If the folder contains few entries, only those are read.
     Otherwise the call reads the next entries of the whole drive, so that its duration is limited.
     """
-    below = None if folder.is_own and folder.is_top else _ids_below(folder.entry_id)
+    below = None if folder.depth == 0 else _ids_below(folder.entry_id)
     if below is not None:
         return [Entry.entry_id.in_(batch) for batch in tree.batches(sorted(one for one in below if one > after))], ""
     in_drive = Entry.account == folder.owner_id

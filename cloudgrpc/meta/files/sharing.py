@@ -140,6 +140,8 @@ def with_me(person: Person, after: Place | None, limit: int) -> tuple[list[WithM
     The latter is None at the end. A page may be short, because entries in the trash and shares of closed accounts are
     left out.
     """
+    if tree.is_confined(person):
+        return [], None
     found = rows(_page(_with_me(person), after, limit))
     ancestry = Ancestry()
     ancestry.learn(row[2] for row in found)
@@ -152,7 +154,7 @@ def find_with_me(person: Person, share_id: str) -> WithMe:
     row = next(iter(rows(_with_me(person).where(Share.share_id == share_id))), None)
     ancestry = Ancestry()
     ancestry.learn([row[2]] if row else [])
-    if row is None or ancestry.names_below(row[2], row[-1]) is None:
+    if row is None or tree.is_confined(person) or ancestry.names_below(row[2], row[-1]) is None:
         raise ShareUnknown(what=f"Share {share_id}")
     return _view(row)
 

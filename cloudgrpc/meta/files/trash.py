@@ -9,7 +9,7 @@ from peewee import JOIN, fn
 
 from cloudgrpc.core.files import paths
 from cloudgrpc.core.paging import how_many_fit
-from cloudgrpc.errors import Missing, NameTaken, NotInTrash, OtherDrive, PlaceGone
+from cloudgrpc.errors import AccessKeyConfined, Missing, NameTaken, NotInTrash, OtherDrive, PlaceGone
 from cloudgrpc.meta.clock.confirmed import confirmed_now
 from cloudgrpc.meta.db import rows
 from cloudgrpc.meta.events import events
@@ -54,6 +54,7 @@ def page(person: Person, after: tuple[int, str] | None, limit: int) -> tuple[lis
 
     The second value is the `after` of the next page: the last entry's time of deletion and ID. It is None at the end.
     """
+    _check_unconfined(person)
     query = (
         Entry.select(Entry.entry_id, Entry.name, Entry.kind, Entry.trashed_path, Entry.trashed_at, Version.size_bytes)
         .join(Version, JOIN.LEFT_OUTER, on=(Version.version_id == Entry.version_id))
@@ -80,6 +81,7 @@ def restore(person: Person, entry_id: str, place: RestoreTarget, limits: Limits)
 
     Raises: NotInTrash, PlaceGone, Missing (the target folder), OtherDrive, NameTaken, TooDeep, PathTooLong.
     """
+    _check_unconfined(person)
     tree.lock([person.account_id])
     if tree.trashed_top(person, entry_id) is None:
         raise NotInTrash(name=entry_id)
@@ -111,6 +113,7 @@ def last_trashed_at(person: Person) -> int:
 
 def empty(person: Person, until: int, limit: int) -> Emptied:
     """Permanently delete up to `limit` entries that were moved to the person's trash by the time `until`."""
+    _check_unconfined(person)
     tree.lock([person.account_id])
     mine = (Entry.account == person.account_id) & (Entry.trashed_at <= until)
     ids = [one for (one,) in rows(Entry.select(Entry.entry_id).where(mine).order_by(Entry.trashed_at).limit(limit))]
@@ -156,6 +159,11 @@ def end(found: Sequence[tuple[str, str]], age_us: int) -> int:
             )
         deleted += len(names)
     return deleted
+
+
+def _check_unconfined(person: Person) -> None:
+    if tree.is_confined(person):
+        raise AccessKeyConfined
 
 
 def _folder_for(person: Person, entry: Entry, place: RestoreTarget) -> Reached:

@@ -15,13 +15,24 @@ from typing import TYPE_CHECKING, Any, Protocol
 from peewee import JOIN, Join, Value, fn
 
 from cloudgrpc.core.files import paths
-from cloudgrpc.errors import InvalidField, Missing, NameTaken, OwnerOnly, PathTooLong, ReadOnlyShare, TooDeep
+from cloudgrpc.errors import (
+    AccessKeyReadOnly,
+    InvalidField,
+    Missing,
+    NameTaken,
+    OwnerOnly,
+    PathTooLong,
+    ReadOnlyShare,
+    TooDeep,
+)
 from cloudgrpc.meta.db import is_postgres, locked, now, rows
 from cloudgrpc.meta.models import Account, Entry, Share, Version
 from cloudgrpc.meta.prepared import Prepared, blank
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
+
+    from cloudgrpc.core.accounts.access_keys import KeyScope
 
 IDS_PER_STATEMENT = 500
 MOST_STEPS = 1000  # more than any max_depth; ends the recursion if damaged rows form a cycle
@@ -36,6 +47,17 @@ class Person(Protocol):
     def email(self) -> str: ...
     @property
     def root_id(self) -> str: ...
+    @property
+    def key(self) -> KeyScope | None: ...
+
+
+def is_confined(person: Person) -> bool:
+    """Return whether the person calls with an access key for one folder, which opens neither trash nor shares."""
+    return person.key is not None and person.key.is_confined
+
+
+def key_id_of(person: Person) -> str:
+    return person.key.key_id if person.key else ""
 
 
 @dataclass(frozen=True)
@@ -65,6 +87,7 @@ class Reached:
     is_top: bool  # the root folder or the shared entry itself, which the person cannot move
     owner_names: tuple[str, ...]  # names on the path from the owner's root folder
     hidden: int  # how many of these names are above the shared entry, so that the person may not see them
+    is_key_read_only: bool = False
 
     @property
     def path(self) -> str:
@@ -99,7 +122,9 @@ class Reached:
         return self.permission == "own"
 
     def check_writable(self) -> Reached:
-        """Check that the person may write to the entry. Raises: ReadOnlyShare."""
+        """Check that the person may write to the entry. Raises: AccessKeyReadOnly, ReadOnlyShare."""
+        if self.is_key_read_only:
+            raise AccessKeyReadOnly
         if self.permission == "read":
             raise ReadOnlyShare(name=self.name)
         return self
@@ -231,7 +256,8 @@ def reach(person: Person, entry_id: str, what: str = "File") -> Reached:
         share_id=share,
         is_top=top == 0,
         owner_names=tuple(reversed(names)),
-        hidden=len(names) - len(names[: top + 1]),
+        hidden=len(names) - len(names[: top if is_confined(person) else top + 1]),
+        is_key_read_only=person.key is not None and person.key.is_read_only,
     )
 
 
@@ -241,7 +267,7 @@ def trashed_top(person: Person, entry_id: str) -> str | None:
     Return None if the entry is not in the person's trash.
     """
     chain = _REACH.all(entry_id=sound(entry_id), email="", now=0)
-    if not chain or chain[0][7] != person.account_id:
+    if not chain or chain[0][7] != person.account_id or is_confined(person):
         return None
     top_id: str = chain[-1][0]
     in_trash = Entry.select().where((Entry.entry_id == top_id) & Entry.trashed_at.is_null(False)).exists()
@@ -426,10 +452,10 @@ def _best_permission(person: Person, owner_id: str, chain: list[tuple[Any, ...]]
     The level is the number of steps from the entry up to the shared entry, or to the person's own root folder.
     """
     if owner_id == person.account_id:
-        # The root of a link's visitor is the linked entry, and they reach nothing outside it.
+        # A link's visitor and a key for one folder have that entry as their root, and reach nothing outside it.
         return next((("own", "", step) for step, row in enumerate(chain) if row[0] == person.root_id), ("", "", 0))
     shares = [(row[12] == "write", step, row[11]) for step, row in enumerate(chain) if row[11] is not None]
-    if not shares:
+    if not shares or is_confined(person):
         return "", "", 0
     # Prefer a share that allows writing. Among equal shares, prefer the one highest in the tree, because the person
     # then sees the longest path.

@@ -31,6 +31,7 @@ class Guest:
     account_id: str
     root_id: str
     email: str = ""
+    key: None = None
 
 
 @dataclass(frozen=True)

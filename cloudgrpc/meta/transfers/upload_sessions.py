@@ -13,6 +13,7 @@ from cloudgrpc.errors import RequestIdReused, UploadBusy, UploadDiffers, UploadE
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.files.files import Holder, Piece
+from cloudgrpc.meta.files.tree import key_id_of
 from cloudgrpc.meta.models import Receipt, Upload, UploadChunk
 from cloudgrpc.meta.prepared import Prepared, blank
 from cloudgrpc.meta.transfers import uploads
@@ -107,7 +108,7 @@ def find(person: Person, upload_id: str, quorum: int) -> Session:
 
 def page(person: Person, after: str, limit: int, quorum: int) -> list[Session]:
     """Return up to `limit` unfinished uploads of the person, in the order of their IDs, beginning after `after`."""
-    found = _PAGE.all(actor_id=person.account_id, after=after, now=now(), limit=limit)
+    found = _PAGE.all(actor_id=person.account_id, key_id=key_id_of(person), after=after, now=now(), limit=limit)
     return [_session(row, quorum) for row in found]
 
 
@@ -204,6 +205,7 @@ def _find_same(request: UploadRequest, fingerprint: str) -> str | None:
     """Return the ID of the newest unfinished upload that `begin` can continue, or None."""
     row = _SAME.one(
         actor_id=request.person.account_id,
+        key_id=key_id_of(request.person),
         now=now(),
         fingerprint=fingerprint,
         name=request.name,
@@ -219,7 +221,7 @@ def _check_target(person: Person, session: Session, expected_version: int | None
 
 
 def _load(query: Prepared, person: Person, upload_id: str, quorum: int) -> Session:
-    row = query.one(upload_id=upload_id, actor_id=person.account_id)
+    row = query.one(upload_id=upload_id, actor_id=person.account_id, key_id=key_id_of(person))
     if row is None:
         raise UploadUnknown(upload_id=upload_id)
     session = _session(row, quorum)
@@ -270,14 +272,20 @@ def _sessions() -> Any:
     )
 
 
+def _is_visible() -> Any:
+    """Return the condition for the person's uploads. An access key sees only those that it began."""
+    is_of_key = Upload.key_id == fn.COALESCE(fn.NULLIF(blank("key_id"), ""), Upload.key_id)
+    return (Upload.actor_id == blank("actor_id")) & is_of_key
+
+
 def _one_session() -> Any:
-    is_it = (Upload.upload_id == blank("upload_id")) & (Upload.actor_id == blank("actor_id"))
+    is_it = (Upload.upload_id == blank("upload_id")) & _is_visible()
     return _sessions().where(is_it & Upload.is_resumable)
 
 
 def _is_unfinished() -> Any:
     return (
-        (Upload.actor_id == blank("actor_id"))
+        _is_visible()
         & (Upload.state == SQL("'open'"))  # a literal as in the partial index, or SQLite would not use it
         & Upload.is_resumable
         & (Upload.lease_until_at > blank("now"))

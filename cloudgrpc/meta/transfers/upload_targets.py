@@ -62,11 +62,11 @@ class Reaching:
     """
 
     def __init__(self) -> None:
-        self._reached: dict[tuple[str, str], Reached] = {}
+        self._reached: dict[tuple[str, str, str], Reached] = {}
 
     def __call__(self, person: Person, parent_id: str) -> Reached:
         """Return the cached or new result of `reach`. Raises: Missing."""
-        key = person.account_id, parent_id
+        key = person.account_id, tree.key_id_of(person), parent_id
         if key not in self._reached:
             self._reached[key] = reach(person, parent_id)
         return self._reached[key]

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any
 from cloudgrpc.core.files import paths
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, Attributes
 from cloudgrpc.errors import Missing, RequestIdReused, UploadEnded
-from cloudgrpc.meta.accounts import quota
+from cloudgrpc.meta.accounts import key_holders, quota
 from cloudgrpc.meta.accounts.accounts import check_enabled
 from cloudgrpc.meta.clock.confirmed import confirmed_now
 from cloudgrpc.meta.db import is_postgres, locked, now, rows
@@ -31,6 +31,7 @@ from cloudgrpc.meta.transfers.upload_targets import find_target, reach
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from cloudgrpc.core.accounts.access_keys import KeyScope
     from cloudgrpc.core.encryption.sealing import Seal
     from cloudgrpc.meta.files.tree import Limits, Person
     from cloudgrpc.meta.transfers.upload_targets import Reach, Target
@@ -49,6 +50,12 @@ class UploadRequest:
     expected_version: int | None = None  # required newest version, now and at the commit; 0: no file may exist
     attributes: Attributes = NO_ATTRIBUTES
     link_id: str = ""  # of the public link through which a visitor sends the file
+
+    @property
+    def stored_request_id(self) -> str:
+        """Return `request_id` in a form that keeps the requests of each access key apart."""
+        key = self.person.key
+        return f"{key.key_id} {self.request_id}" if key and self.request_id else self.request_id
 
 
 @dataclass(frozen=True)
@@ -89,14 +96,16 @@ class _OpenUpload:
     expected_version: int | None
     credit_bytes: int
     link_id: str
+    key_id: str
     modified_ns: int | None
     mode: int | None
     link_target: str
     wrapped_key: str
     owners_key: str
-    account_id: str  # of the person who uploads, like the next two fields
+    account_id: str  # of the person who uploads, like the following fields
     email: str
     root_id: str
+    key: KeyScope | None = None
 
 
 @dataclass(frozen=True)
@@ -166,7 +175,7 @@ def look_back(request: UploadRequest) -> Earlier | None:
     Raises: RequestIdReused if the earlier upload had another name, size or folder.
     """
     row = (
-        queries.EARLIER.one(actor_id=request.person.account_id, request_id=request.request_id)
+        queries.EARLIER.one(actor_id=request.person.account_id, request_id=request.stored_request_id)
         if request.request_id
         else None
     )
@@ -219,7 +228,7 @@ def make(
         name=request.name,
         mime_type=request.mime_type,
         size_bytes=request.size_bytes,
-        request_id=request.request_id or None,
+        request_id=request.stored_request_id or None,
         lease_until_at=moment + lease_us,
         created_at=moment,
         expected_version=request.expected_version,
@@ -227,6 +236,7 @@ def make(
         fingerprint=fingerprint,
         credit_bytes=credit,
         link_id=request.link_id,
+        key_id=tree.key_id_of(person),
         modified_ns=request.attributes.modified_ns,
         mode=request.attributes.mode,
         link_target=request.attributes.link_target,
@@ -302,6 +312,9 @@ def commit_locked(
     *columns, disabled_at, disabled_reason = row
     check_enabled(disabled_at, disabled_reason)
     upload = _OpenUpload(*columns)
+    if upload.key_id:
+        holder = key_holders.find_by_id(upload.key_id)
+        upload = replace(upload, root_id=holder.root_id, key=holder.key)
     if upload.link_id:
         name = drops.admit(upload.link_id, upload_id, upload.parent_id, upload.name, upload.size_bytes)
         upload = replace(upload, name=name, email="")  # the owner is not its author

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 import grpc
 
+from cloudgrpc.actions.accounts.access_keys import AccessKeys
 from cloudgrpc.actions.accounts.accounts import Accounts
 from cloudgrpc.actions.accounts.admin_keys import AdminKeys
 from cloudgrpc.actions.accounts.notices import Notices
@@ -25,7 +26,7 @@ from cloudgrpc.actions.events.audit import Audit
 from cloudgrpc.actions.events.event_feed import EventFeed
 from cloudgrpc.actions.events.history import History
 from cloudgrpc.actions.files.archiving import Archiving
-from cloudgrpc.actions.files.files import Files
+from cloudgrpc.actions.files.files import Files, limits_of
 from cloudgrpc.actions.files.searching import Searching
 from cloudgrpc.actions.files.sharing import Sharing
 from cloudgrpc.actions.files.thumbnails import Thumbnails
@@ -136,6 +137,7 @@ class GatewayComponents:
     versions: Versions
     history: History
     sharing: Sharing
+    access_keys: AccessKeys
     links: Links
     visits: Visits
     searching: Searching
@@ -273,6 +275,7 @@ def build_components(
         versions=versions,
         history=History(database),
         sharing=sharing,
+        access_keys=AccessKeys(database, accounts.key_digest, limits_of(config.drive)),
         links=Links(database, config.links, link_key, passwords, page),
         visits=Visits(database, link_key, passwords, uploads, is_enabled=config.links.enabled),
         searching=Searching(database),
@@ -349,7 +352,7 @@ def build_services(components: GatewayComponents, config: Config) -> dict[str, A
         settings=config.drive,
     )
     return {
-        "AuthService": AuthService(accounts, components.care),
+        "AuthService": AuthService(accounts, components.care, components.access_keys),
         "FileService": files,
         "UploadService": UploadService(accounts, components.sessions, config.drive),
         "HistoryService": HistoryService(accounts, components.trash, components.versions, components.history),
@@ -419,6 +422,7 @@ def build_admin_service(components: GatewayComponents) -> AdminService:
         clock=components.clock,
         reclaiming=components.reclaiming,
         links=components.links,
+        access_keys=components.access_keys,
         master_keys=components.master_keys,
     )
 

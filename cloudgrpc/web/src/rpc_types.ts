@@ -66,6 +66,8 @@ export interface WhoAmIResponse {
   sessionExpiresAt?: string;
   closesAt?: string;
   askedAt?: string;
+  keyName?: string;
+  keyReadOnly?: boolean;
 }
 
 export type ListSessionsRequest = object;
@@ -133,6 +135,52 @@ export interface ChangeEmailResponse {
   success?: boolean;
   message?: string;
   email?: string;
+}
+
+export interface AddAccessKeyRequest {
+  options?: AccessKeyOptions;
+}
+
+export interface AccessKeyOptions {
+  name?: string;
+  folder?: string;
+  readOnly?: boolean;
+  until?: string;
+}
+
+export interface AddAccessKeyResponse {
+  success?: boolean;
+  key?: string;
+  info?: AccessKeyInfo;
+}
+
+export interface AccessKeyInfo {
+  keyId?: string;
+  name?: string;
+  folder?: string;
+  readOnly?: boolean;
+  until?: string;
+  state?: string;
+  createdAt?: string;
+  lastUsedAt?: string;
+  peer?: string;
+  client?: string;
+  byOperator?: boolean;
+}
+
+export type ListAccessKeysRequest = object;
+
+export interface ListAccessKeysResponse {
+  success?: boolean;
+  keys?: AccessKeyInfo[];
+}
+
+export interface EndAccessKeyRequest {
+  keyId?: string;
+}
+
+export interface EndAccessKeyResponse {
+  success?: boolean;
 }
 
 export interface ListFilesRequest {
@@ -1221,6 +1269,20 @@ export interface SetSiteRequest {
   reset?: string[];
 }
 
+export interface AddUserKeyRequest {
+  user?: string;
+  options?: AccessKeyOptions;
+}
+
+export interface ListUserKeysRequest {
+  user?: string;
+}
+
+export interface EndUserKeyRequest {
+  user?: string;
+  keyId?: string;
+}
+
 export interface ListAllLinksRequest {
   user?: string;
   link?: string;
@@ -1497,6 +1559,9 @@ export interface Requests {
   "AuthService/CloseAccount": CloseAccountRequest;
   "AuthService/ReopenAccount": ReopenAccountRequest;
   "AuthService/ChangeEmail": ChangeEmailRequest;
+  "AuthService/AddAccessKey": AddAccessKeyRequest;
+  "AuthService/ListAccessKeys": ListAccessKeysRequest;
+  "AuthService/EndAccessKey": EndAccessKeyRequest;
   "FileService/ListFiles": ListFilesRequest;
   "FileService/DeleteFile": DeleteFileRequest;
   "FileService/GetFileMetadata": FileMetadataRequest;
@@ -1552,6 +1617,9 @@ export interface Answers {
   "AuthService/CloseAccount": CloseAccountResponse;
   "AuthService/ReopenAccount": ReopenAccountResponse;
   "AuthService/ChangeEmail": ChangeEmailResponse;
+  "AuthService/AddAccessKey": AddAccessKeyResponse;
+  "AuthService/ListAccessKeys": ListAccessKeysResponse;
+  "AuthService/EndAccessKey": EndAccessKeyResponse;
   "FileService/ListFiles": ListFilesResponse;
   "FileService/DeleteFile": DeleteFileResponse;
   "FileService/GetFileMetadata": FileMetadataResponse;
@@ -1618,6 +1686,9 @@ export interface AdminCalls {
   RevokeInvitation: [RevokeInvitationRequest, RevokeInvitationResponse];
   GetSite: [GetSiteRequest, SiteResponse];
   SetSite: [SetSiteRequest, SiteResponse];
+  AddUserKey: [AddUserKeyRequest, AddAccessKeyResponse];
+  ListUserKeys: [ListUserKeysRequest, ListAccessKeysResponse];
+  EndUserKey: [EndUserKeyRequest, EndAccessKeyResponse];
   ListAllLinks: [ListAllLinksRequest, ListAllLinksResponse];
   EndLinks: [EndLinksRequest, EndLinksResponse];
   DrainNode: [DrainNodeRequest, DrainNodeResponse];

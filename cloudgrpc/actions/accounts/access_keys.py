@@ -1,0 +1,47 @@
+"""Manage access keys, as their owner or as an operator. The database stores only their keyed digests."""
+
+from __future__ import annotations
+
+import secrets
+from typing import TYPE_CHECKING, Any
+
+from cloudgrpc.core.accounts.access_keys import KEY_BYTES, PREFIX
+from cloudgrpc.core.nodes.peers import VISITOR
+from cloudgrpc.meta.accounts import access_keys
+from cloudgrpc.meta.events.events import OPERATOR
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from cloudgrpc.core.accounts.access_keys import KeyTerms
+    from cloudgrpc.meta.accounts.access_keys import ListedKey
+    from cloudgrpc.meta.db import Database
+    from cloudgrpc.meta.files.tree import Limits
+
+
+class AccessKeys:
+    """`user` is an account's ID or address. `operator` is the name of an admin key, or "" if the owner acts."""
+
+    def __init__(self, database: Database, digest: Callable[[str], str], limits: Limits) -> None:
+        self._db = database
+        self._digest = digest
+        self._limits = limits
+
+    async def add(self, user: str, terms: KeyTerms, operator: str = "") -> tuple[str, ListedKey]:
+        """Create a key, and return it with its description. Raises: see `access_keys.create`."""
+        key = PREFIX + secrets.token_hex(KEY_BYTES)
+        listed = await self._db.run(
+            access_keys.create, user, terms, self._digest(key), self._limits, **_cause(operator)
+        )
+        return key, listed
+
+    async def list(self, user: str) -> list[ListedKey]:
+        return await self._db.read(access_keys.list_all, user)
+
+    async def end(self, user: str, name: str, operator: str = "") -> None:
+        """End the key with this ID or name. Raises: UserUnknown, AccessKeyUnknown."""
+        await self._db.run(access_keys.end, user, name, **_cause(operator))
+
+
+def _cause(operator: str) -> dict[str, Any]:
+    return {"visitor": VISITOR.get(), **({"by": OPERATOR, "operator": operator} if operator else {})}

@@ -1,0 +1,65 @@
+"""Serve AuthService's RPCs for access keys."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from cloudgrpc.core.accounts.access_keys import KeyTerms, check_key_name
+from cloudgrpc.core.files import paths
+from cloudgrpc.core.units import micros_of, rfc3339
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+from cloudgrpc.pb.cloud_storage_pb2_grpc import AuthServiceServicer
+
+if TYPE_CHECKING:
+    import grpc
+
+    from cloudgrpc.actions.accounts.access_keys import AccessKeys
+    from cloudgrpc.actions.accounts.accounts import Accounts
+    from cloudgrpc.meta.accounts.access_keys import ListedKey
+
+    Context = grpc.aio.ServicerContext[Any, Any]
+
+
+class AccessKeyCalls(AuthServiceServicer):
+    _accounts: Accounts
+    _access_keys: AccessKeys
+
+    async def AddAccessKey(self, request: pb.AddAccessKeyRequest, _context: Context) -> pb.AddAccessKeyResponse:
+        caller = await self._accounts.caller(request.session_token)
+        key, listed = await self._access_keys.add(caller.account_id, key_terms(request.options))
+        return pb.AddAccessKeyResponse(success=True, key=key, info=key_info(listed))
+
+    async def ListAccessKeys(self, request: pb.ListAccessKeysRequest, _context: Context) -> pb.ListAccessKeysResponse:
+        caller = await self._accounts.caller(request.session_token)
+        found = await self._access_keys.list(caller.account_id)
+        return pb.ListAccessKeysResponse(success=True, keys=map(key_info, found))
+
+    async def EndAccessKey(self, request: pb.EndAccessKeyRequest, _context: Context) -> pb.EndAccessKeyResponse:
+        caller = await self._accounts.caller(request.session_token)
+        await self._access_keys.end(caller.account_id, request.key_id)
+        return pb.EndAccessKeyResponse(success=True)
+
+
+def key_terms(options: pb.AccessKeyOptions) -> KeyTerms:
+    """Check the options of a new key. Raises: InvalidField."""
+    folder = tuple(filter(None, options.folder.split("/")))
+    for name in folder:
+        paths.check_name(name, "folder")
+    until_at = micros_of(options.until, "until") if options.until else None
+    return KeyTerms(check_key_name(options.name), folder, options.read_only, until_at)
+
+
+def key_info(key: ListedKey) -> pb.AccessKeyInfo:
+    return pb.AccessKeyInfo(
+        key_id=key.key_id,
+        name=key.name,
+        folder=key.folder,
+        read_only=key.is_read_only,
+        until=rfc3339(key.until_at),
+        state=key.state,
+        created_at=rfc3339(key.created_at),
+        last_used_at=rfc3339(key.last_used_at),
+        peer=key.peer,
+        client=key.client,
+        by_operator=key.is_by_operator,
+    )

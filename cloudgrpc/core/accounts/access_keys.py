@@ -1,0 +1,46 @@
+"""The form of access keys, and what one allows."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from cloudgrpc.errors import InvalidField
+from cloudgrpc.letters import is_one_line
+
+PREFIX = "cgk_"  # lets people and scanners for secrets recognize a key
+KEY_BYTES = 16  # written as hexadecimal digits, which are safe in URLs and can be typed on a phone
+SESSION_TOKEN_LETTERS = 43
+NAME_LETTERS = 60
+
+
+@dataclass(frozen=True)
+class KeyScope:
+    """The access key with which a call is made. `is_confined`: to one folder, which is the caller's root."""
+
+    key_id: str
+    name: str
+    is_confined: bool
+    is_read_only: bool
+
+
+@dataclass(frozen=True)
+class KeyTerms:
+    """What a new key allows. `folder`: the names on the path of its folder, none for the whole drive."""
+
+    name: str
+    folder: tuple[str, ...] = ()
+    is_read_only: bool = False
+    until_at: int | None = None
+
+
+def is_access_key(token: str) -> bool:
+    """Return whether a token is meant as an access key. That of a session may have the prefix by chance."""
+    return token.startswith(PREFIX) and len(token) != SESSION_TOKEN_LETTERS
+
+
+def check_key_name(typed: str) -> str:
+    """Return the name in its stored form. Raises: InvalidField."""
+    name = typed.strip()
+    if not name or len(name) > NAME_LETTERS or not is_one_line(name):
+        raise InvalidField(field="name", reason=f"must be 1 to {NAME_LETTERS} printable characters")
+    return name

@@ -1,0 +1,156 @@
+"""Create, list and end access keys. `user` is an account's ID or address, and `cause` goes into the event."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any
+
+from cloudgrpc.core.units import minute, rfc3339
+from cloudgrpc.errors import AccessKeyTaken, AccessKeyUnknown, InvalidField, NoServiceAccount, TooManyAccessKeys
+from cloudgrpc.meta.accounts import users
+from cloudgrpc.meta.db import now, rows
+from cloudgrpc.meta.events import events
+from cloudgrpc.meta.files import changes, tree
+from cloudgrpc.meta.key_models import AccessKey
+from cloudgrpc.meta.models import Account, Upload, new_id
+from cloudgrpc.meta.transfers import uploads
+
+if TYPE_CHECKING:
+    from cloudgrpc.core.accounts.access_keys import KeyTerms
+    from cloudgrpc.meta.files.tree import Limits
+
+KEYS_MOST = 100  # of one account
+
+
+@dataclass(frozen=True)
+class ListedKey:
+    """A key with its last use. `state`: "active", or why it does not work: "expired", "folder_gone", "blocked"."""
+
+    key_id: str
+    name: str
+    folder: str  # its present path; "" if it was deleted
+    is_read_only: bool
+    is_by_operator: bool
+    state: str
+    created_at: int
+    until_at: int | None
+    last_used_at: int | None
+    peer: str
+    client: str
+
+
+def create(user: str, terms: KeyTerms, digest: str, limits: Limits, **cause: Any) -> ListedKey:
+    """Create a key, and its folder if that is missing and the key can write.
+
+    Raises: UserUnknown, NoServiceAccount, InvalidField, AccessKeyTaken, TooManyAccessKeys, TooDeep, PathTooLong.
+    """
+    account_id, is_by_operator = users.find(user).account_id, cause.get("by") == events.OPERATOR
+    tree.lock([account_id])
+    account = users.find(account_id)
+    if is_by_operator and account.last_login_at is not None:  # an admin key must not open a person's files
+        raise NoServiceAccount(email=account.email)
+    if terms.until_at is not None and terms.until_at <= now():
+        raise InvalidField(field="until", reason="must be in the future")
+    names = [key.name for key in _of(account_id)]
+    if terms.name in names:
+        raise AccessKeyTaken(name=terms.name)
+    if len(names) >= KEYS_MOST:
+        raise TooManyAccessKeys(most=KEYS_MOST)
+    key = AccessKey.create(
+        key_id=new_id(),
+        account=account_id,
+        digest=digest,
+        name=terms.name,
+        folder_id=_folder_id(account, terms, limits),
+        is_read_only=terms.is_read_only,
+        is_by_operator=is_by_operator,
+        created_at=now(),
+        until_at=terms.until_at,
+    )
+    listed = _view(account, key)
+    allowed = "read" if terms.is_read_only else "read and write"
+    until = "" if terms.until_at is None else f" until {minute(terms.until_at)}"
+    events.record(
+        "access_key.added",
+        f"the access key {key.name} was created to {allowed} {listed.folder}{until}",
+        account_id=account_id,
+        key_id=key.key_id,
+        read_only=terms.is_read_only,
+        until=rfc3339(terms.until_at),
+        **cause,
+    )
+    return listed
+
+
+def list_all(user: str) -> list[ListedKey]:
+    """Return the keys of an account, the newest first. Raises: UserUnknown."""
+    account = users.find(user)
+    return [_view(account, key) for key in _of(account.account_id)]
+
+
+def end(user: str, name: str, **cause: Any) -> None:
+    """End the key with this ID or name. Raises: UserUnknown, AccessKeyUnknown."""
+    keys = _of(users.find(user).account_id)
+    key = ({key.name: key for key in keys} | {key.key_id: key for key in keys}).get(name.strip())
+    if key is None:
+        raise AccessKeyUnknown(name=name)
+    _end(key, cause)
+
+
+def end_all(account_id: str, **cause: Any) -> None:
+    for key in _of(account_id):
+        _end(key, cause)
+
+
+def _end(key: AccessKey, cause: dict[str, Any]) -> None:
+    """Delete a key, and free the quota that its unfinished uploads have reserved."""
+    is_its = (Upload.actor_id == key.account_id) & (Upload.state == "open") & (Upload.key_id == key.key_id)
+    owners = dict(rows(Upload.select(Upload.upload_id, Upload.account).where(is_its)))
+    tree.lock([key.account_id, *owners.values()])
+    for upload_id in owners:
+        uploads.abandon(upload_id)
+    if key.delete_instance():
+        message = f"the access key {key.name} was ended"
+        events.record("access_key.ended", message, account_id=key.account_id, key_id=key.key_id, **cause)
+
+
+def _of(account_id: str) -> list[AccessKey]:
+    return list(AccessKey.select().where(AccessKey.account == account_id).order_by(AccessKey.created_at.desc()))
+
+
+def _folder_id(account: Account, terms: KeyTerms, limits: Limits) -> str:
+    owner, folder_id = users.Owner(account.account_id, account.email, account.root_id), ""
+    for name in terms.folder:
+        child = tree.live_child(folder_id or account.root_id, name)
+        if child is None and terms.is_read_only:
+            raise InvalidField(field="folder", reason="must exist for a key that can only read")
+        if child is not None and child.kind != "folder":
+            raise InvalidField(field="folder", reason=f"{name} is a file")
+        folder_id = child.entry_id if child else changes.make_folder(owner, folder_id, name, limits).folder_id
+    return folder_id
+
+
+def _view(account: Account, key: AccessKey) -> ListedKey:
+    folder_id = key.folder_id or account.root_id
+    has_folder = tree.is_within(account.root_id, folder_id)
+    return ListedKey(
+        key_id=key.key_id,
+        name=key.name,
+        folder=tree.visible_path(folder_id) if has_folder else "",
+        is_read_only=key.is_read_only,
+        is_by_operator=key.is_by_operator,
+        state=_state(account, key, has_folder=has_folder),
+        created_at=key.created_at,
+        until_at=key.until_at,
+        last_used_at=key.last_used_at,
+        peer=key.peer,
+        client=key.client,
+    )
+
+
+def _state(account: Account, key: AccessKey, *, has_folder: bool) -> str:
+    if key.until_at is not None and key.until_at <= now():
+        return "expired"
+    if account.closes_at is not None or account.disabled_at is not None:
+        return "blocked"
+    return "active" if has_folder else "folder_gone"

@@ -1,0 +1,85 @@
+"""Find out who calls with an access key. Nothing is cached, so an ended key stops at once on every gateway."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from cloudgrpc.core.accounts.access_keys import KeyScope
+from cloudgrpc.core.units import day, minute
+from cloudgrpc.errors import AccessKeyExpired, AccessKeyFolderGone, AccessKeyWrong, AccountClosed
+from cloudgrpc.meta.accounts.accounts import Caller, check_enabled, check_still_enabled
+from cloudgrpc.meta.db import now
+from cloudgrpc.meta.files import tree
+from cloudgrpc.meta.key_models import AccessKey
+from cloudgrpc.meta.models import Account
+from cloudgrpc.meta.prepared import Prepared, blank
+
+if TYPE_CHECKING:
+    from cloudgrpc.core.nodes.peers import Visitor
+    from cloudgrpc.meta.files.tree import Person
+
+
+def find(digest: str) -> Caller:
+    """Return the caller whose key has this digest.
+
+    Raises: AccessKeyWrong, AccessKeyExpired, AccountDisabled, AccountClosed, AccessKeyFolderGone.
+    """
+    return _holder(_BY_DIGEST.one(digest=digest))
+
+
+def find_by_id(key_id: str) -> Caller:
+    """Check a key again during a long call. Raises: as `find`."""
+    return _holder(_BY_ID.one(key_id=key_id))
+
+
+def check_still_allowed(person: Person) -> None:
+    """Check during a long call that the account is enabled, and that the key works if there is one."""
+    if person.key:
+        find_by_id(person.key.key_id)
+    else:
+        check_still_enabled(person.account_id)
+
+
+def touch(digest: str, visitor: Visitor) -> None:
+    """Record that the key was used now."""
+    use = AccessKey.update(last_used_at=now(), peer=visitor.host, client=visitor.client)
+    use.where(AccessKey.digest == digest).execute()
+
+
+def _holder(row: tuple[Any, ...] | None) -> Caller:
+    if row is None:
+        raise AccessKeyWrong
+    key_id, name, folder_id, is_read_only, until_at, *account = row
+    account_id, email, full_name, root_id, created_at, closes_at, disabled_at, disabled_reason = account
+    moment = now()
+    if until_at is not None and until_at <= moment:
+        raise AccessKeyExpired(name=name, until=minute(until_at))
+    check_enabled(disabled_at, disabled_reason)
+    if closes_at is not None:
+        raise AccountClosed(closes_at=day(closes_at))
+    if folder_id and not tree.is_within(root_id, folder_id):
+        raise AccessKeyFolderGone(name=name)
+    scope = KeyScope(key_id, name, bool(folder_id), bool(is_read_only))
+    return Caller(account_id, email, full_name, folder_id or root_id, created_at, "", until_at, None, moment, scope)
+
+
+def _holders() -> Any:
+    return AccessKey.select(
+        AccessKey.key_id,
+        AccessKey.name,
+        AccessKey.folder_id,
+        AccessKey.is_read_only,
+        AccessKey.until_at,
+        Account.account_id,
+        Account.email,
+        Account.full_name,
+        Account.root_id,
+        Account.created_at,
+        Account.closes_at,
+        Account.disabled_at,
+        Account.disabled_reason,
+    ).join(Account)
+
+
+_BY_DIGEST = Prepared(lambda: _holders().where(AccessKey.digest == blank("digest")))
+_BY_ID = Prepared(lambda: _holders().where(AccessKey.key_id == blank("key_id")))

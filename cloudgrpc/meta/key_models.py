@@ -1,0 +1,29 @@
+"""Define the table of access keys. `models` explains the conventions."""
+
+from __future__ import annotations
+
+from peewee import BigIntegerField, BooleanField, ForeignKeyField, TextField
+
+from cloudgrpc.meta.models import Account, Table
+
+
+class AccessKey(Table):
+    """A program's permission to use a drive. An expired key stays, so that its owner sees why the program fails."""
+
+    account_id: str
+    key_id = TextField(primary_key=True)  # identifies the key in lists and events, but gives no access
+    account = ForeignKeyField(Account, on_delete="CASCADE")
+    digest = TextField(unique=True)  # keyed digest of the key
+    name = TextField()
+    folder_id = TextField()  # "" for the whole drive; the folder may have been deleted since
+    is_read_only = BooleanField()
+    is_by_operator = BooleanField()
+    created_at = BigIntegerField()
+    until_at = BigIntegerField(null=True)  # null if the key does not expire
+    last_used_at = BigIntegerField(null=True)
+    peer = TextField(default="")  # of the last use, like `client`
+    client = TextField(default="")
+
+    class Meta:
+        table_name = "access_key"
+        indexes = ((("account", "name"), True),)
