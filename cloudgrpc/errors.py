@@ -68,6 +68,10 @@ class CloudError(Exception):
         super().__init__(self.words.format(**facts))
         self.facts = facts
 
+    def __reduce__(self) -> tuple[object, ...]:
+        """Let pickle carry the error out of a worker process. By default it would call the constructor wrongly."""
+        return type(self).told, (str(self),), vars(self)
+
     @property
     def advice(self) -> str:
         """The hint for the user. A placeholder without a value, as after `told`, appears in capital letters."""

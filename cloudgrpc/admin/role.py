@@ -10,9 +10,9 @@ from cloudgrpc.admin.client import AdminClient
 from cloudgrpc.admin.key import admin_key
 from cloudgrpc.admin.views import selection
 from cloudgrpc.console import render
+from cloudgrpc.console.gateway_choice import gateway_address
 from cloudgrpc.console.trusted_gateways import connect
 from cloudgrpc.errors import CloudError, Exit, UsageWrong
-from cloudgrpc.shell.shell import gateway_address
 
 if TYPE_CHECKING:
     import argparse

@@ -94,6 +94,7 @@ class Places:
 
     session: Session
     working: WorkingFolder
+    is_loose: bool = True  # also find a name that differs only in its kinds of spaces or in direction marks
     _shares: Shares | None = field(default=None, init=False)
 
     def find(self, word: str) -> RemotePlace:
@@ -102,7 +103,7 @@ class Places:
         A word that looks like an ID is a path only if nothing has that ID.
         Raises: Missing; InvalidField if it cannot be a path.
         """
-        _check_word(word)
+        check_word(word)
         if ID.fullmatch(word):
             with suppress(Missing):
                 return self.by_id(word)
@@ -126,7 +127,7 @@ class Places:
         Something with that name may exist already.
         Raises: Missing, InvalidField; UsageWrong if it would lie in a file or in a list of shares.
         """
-        _check_word(word)
+        check_word(word)
         address = self.address(word)
         last = word.rstrip("/").rpartition("/")[2]
         if last in {"", ".", ".."} or not address.names:
@@ -230,11 +231,13 @@ class Places:
         return _place(reply, str(_as_stored(address, reply.path, len(names))))
 
     def _resolved(self, path: str, start_id: str) -> pb.ResolvePathResponse:
-        request = pb.ResolvePathRequest(session_token=self.session.token, path=path, folder_id=start_id, loosely=True)
+        request = pb.ResolvePathRequest(
+            session_token=self.session.token, path=path, folder_id=start_id, loosely=self.is_loose
+        )
         return self.session.call(self.session.gateway.files.ResolvePath, request)
 
     def _expand(self, word: str) -> list[RemotePlace]:
-        _check_word(word)
+        check_word(word)
         address = self.address(word)
         # The names of the current folder are never patterns, even if it no longer exists.
         typed = set(word.removeprefix(SHARED).split("/"))
@@ -289,7 +292,7 @@ class Places:
         owner, top, *_ = address.names
         shares = self._shared().get(owner.lower(), {})
         alike = [share for name, share in shares.items() if loose_key(name) == loose_key(top)]
-        share = alike[0] if len(alike) == 1 else shares.get(name_key(top))
+        share = alike[0] if self.is_loose and len(alike) == 1 else shares.get(name_key(top))
         if share is None:
             raise Missing(what=address)
         return share
@@ -300,7 +303,7 @@ class Places:
         return self._shares
 
 
-def _check_word(word: str) -> None:
+def check_word(word: str) -> None:
     """Refuse an empty word: a script's unset variable must not mean the current folder. Raises: InvalidField."""
     if not word:
         raise InvalidField(field="path", reason="must not be empty")

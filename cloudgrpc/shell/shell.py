@@ -17,6 +17,7 @@ from cloudgrpc import text_files
 from cloudgrpc.client.session import Gateway, Session, SessionStore, config_folder
 from cloudgrpc.console import render
 from cloudgrpc.console.completion_hints import COMMAND
+from cloudgrpc.console.gateway_choice import gateway_address, usual_address
 from cloudgrpc.console.parser import Command, Parser
 from cloudgrpc.console.sign_in import SignInFlow
 from cloudgrpc.console.terminal import AtStdin
@@ -28,7 +29,6 @@ from cloudgrpc.errors import (
     Exit,
     GatewayUnreachable,
     InvalidField,
-    LocalFile,
     NotOffered,
     SessionEnded,
     Unexpected,
@@ -76,30 +76,6 @@ def run(config: Config, args: argparse.Namespace) -> int:
         shell.is_prompting = True
         Prompt(shell, PastLines(config_folder())).cmdloop()
         return Exit.OK
-
-
-def usual_address(store: SessionStore, default: str, *, is_terminal: bool) -> str:
-    """Return the gateway to use if neither a flag nor a setting names one: that of the last sign-in.
-
-    A script that is signed in at the default gateway stays there. A sign-in elsewhere must not redirect a nightly
-    `sync --delete` to another drive.
-    """
-    try:
-        last = store.last_address() or default
-        if last == default or is_terminal or not store.known(default):
-            return last
-    except LocalFile:  # commands that need a session report this
-        return default
-    print(f"Using {default}. For the gateway of your last sign-in, add --gateway {last}", file=sys.stderr)
-    return default
-
-
-def gateway_address(address: str) -> str:
-    """Return `address` if it is HOST:PORT. Raises: UsageWrong."""
-    host, _, port = address.rpartition(":")
-    if not host or not port.isdecimal() or not 1 <= int(port) <= 65535 or any(letter.isspace() for letter in address):
-        raise UsageWrong(reason=f"--gateway needs HOST:PORT, not {address!r}")
-    return address
 
 
 class Shell:

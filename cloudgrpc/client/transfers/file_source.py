@@ -50,6 +50,7 @@ class Source:
     def __init__(self, path: Path, handle: int, on_grown: OnGrown | None = None) -> None:
         """With `on_grown`, other programs may append to the file. Without it, the file must not change at all."""
         self.path = path
+        self.name = path.name  # in the drive
         self._on_grown = on_grown
         self.state = os.fstat(handle)
         self.attributes = local_attributes(self.state)
@@ -66,9 +67,9 @@ class Source:
     def metadata(self, folder_id: str) -> pb.FileMetadata:
         """Describe a new upload of the file into a folder. Raises: LocalFile if the drive cannot keep its name."""
         return pb.FileMetadata(
-            filename=check_local_name(self.path, self.path.name),
+            filename=check_local_name(self.path, self.name),
             file_size=self.size,
-            mime_type=mime_type(self.path.name),
+            mime_type=mime_type(self.name),
             parent_folder_id=folder_id,
             request_id=uuid.uuid4().hex,
             attributes=message_of(self.attributes),
@@ -122,7 +123,7 @@ class Source:
 
     def fingerprint(self, folder_id: str) -> str:
         """Return the key by which an unfinished upload of this content into a folder is recognized."""
-        return fingerprint(self.path, self.state, folder_id, self.path.name)
+        return fingerprint(self.path, self.state, folder_id, self.name)
 
     def check_unchanged(self) -> None:
         """Check, after everything was read, that the file had this content at one moment. Raises: FileChanged."""
@@ -158,7 +159,7 @@ class Spool(Source):
     """A temporary copy of a content whose size is known only at its end, such as that of a pipe."""
 
     def fingerprint(self, folder_id: str) -> str:
-        return blake3(os.fsencode(f"{self.whole_checksum()}/{folder_id}/{self.path.name}")).hexdigest()
+        return blake3(os.fsencode(f"{self.whole_checksum()}/{folder_id}/{self.name}")).hexdigest()
 
 
 class Pieces:

@@ -22,7 +22,8 @@ from cloudgrpc.errors import CloudError
 from cloudgrpc.network.rpc import SMALL_FILE_BYTES
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Callable, Sequence
+    from contextlib import AbstractContextManager
 
     from cloudgrpc.client.progress import Meter
     from cloudgrpc.client.session import Session
@@ -183,6 +184,44 @@ def delete(way: Up | Down, comparison: Comparison, act: Act) -> Deletions:
             except CloudError as error:
                 deletions.failures.append(error)
     return deletions
+
+
+@dataclass
+class Done:
+    """The result of a sync."""
+
+    outcome: Outcome
+    reused: Counter[Act]  # files that needed no transfer
+    deleted: int
+    failures: list[CloudError]
+
+
+def carry_out(
+    way: Up | Down, comparison: Comparison, metered: Callable[[str, int, int], AbstractContextManager[Meter]]
+) -> Done:
+    """Run all steps, but after a failure keep what only the target has. `metered` gets a title, bytes and files."""
+    cleared = delete(way, comparison, Act.CLEAR)
+    files = [step.item for step in comparison.steps if step.act is Act.SEND]
+    with metered(way.doing, sum(file.size for file in files), len(files)) as meter:
+        outcome, reused = way.apply(comparison.steps, meter)
+    failures = [*way.source.failures, *way.target.failures, *cleared.failures, *outcome.failures]
+    if failures:
+        return Done(outcome, reused, cleared.done, failures)
+    deleted = delete(way, comparison, Act.DELETE)
+    try:
+        way.update_folders()  # last, because a deletion changes the time of its folder
+    except CloudError as error:
+        deleted.failures.append(error)
+    return Done(outcome, reused, cleared.done + deleted.done, deleted.failures)
+
+
+def would_empty(way: Up | Down) -> bool:
+    """Return whether a sync that deletes would leave nothing of its target, as with a disk that is not mounted."""
+    return _is_empty(way.source) and not _is_empty(way.target)
+
+
+def _is_empty(side: LocalSide | DriveSide) -> bool:
+    return not any(item.names and item.kind in {Kind.FILE, Kind.FOLDER} for item in side.items)
 
 
 def _compared_by_digest(way: Up | Down) -> list[Item]:

@@ -42,14 +42,23 @@ class Transfers:
     `cancel` ends all transfers that were started with the same object.
     """
 
-    def __init__(self, session: Session, *, limit_bytes_s: int | None = None, on_grown: OnGrown | None = None) -> None:
+    def __init__(
+        self,
+        session: Session,
+        *,
+        limit_bytes_s: int | None = None,
+        on_grown: OnGrown | None = None,
+        owns_process: bool = True,
+    ) -> None:
         """Prepare transfers; this sends nothing yet.
 
         `limit_bytes_s`: the highest speed of all transfers together.
         `on_grown`: if given, a file that only grows during its upload, such as a log, is stored as it was when it was
         opened, and this function gets its path and that size. Otherwise such a file raises FileChanged.
+        `owns_process`: False within another program, whose memory allocator must stay as it is.
         """
-        rpc.tune_allocator()
+        if owns_process:
+            rpc.tune_allocator()
         self._session = session
         self._calls = Calls(limit_bytes_s)
         self.limit_bytes_s = limit_bytes_s

@@ -6,6 +6,7 @@ import json
 from itertools import islice
 from typing import TYPE_CHECKING
 
+from cloudgrpc.client.storage import storage_info, storage_usage
 from cloudgrpc.console import render
 from cloudgrpc.console.parser import Command, Parser, whole_number
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -63,9 +64,7 @@ class OverviewCommands:
         from cloudgrpc.shell.files import storage_bar
 
         session = self._session()
-        token, storage = session.token, session.gateway.storage
-        info = session.call(storage.GetStorageInfo, pb.StorageInfoRequest(session_token=token))
-        usage = session.call(storage.GetStorageUsage, pb.StorageUsageRequest(session_token=token))
+        info, usage = storage_info(session), storage_usage(session)
         if args.json:
             render.print_json(storage_bar.facts(info, usage))
         else:

@@ -2,16 +2,15 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from cloudgrpc.client import changes
 from cloudgrpc.client.address import ID
-from cloudgrpc.client.session import TREE_TIMEOUT_S
+from cloudgrpc.client.changes import Target
 from cloudgrpc.console import render
 from cloudgrpc.core.files.paths import name_key
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import Missing, NameTaken, UsageWrong
-from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.shell.files.attempts import Attempts
 
 if TYPE_CHECKING:
@@ -20,17 +19,7 @@ if TYPE_CHECKING:
     from cloudgrpc.client.places import Places, RemotePlace
     from cloudgrpc.client.session import Session
     from cloudgrpc.errors import CloudError
-
-
-@dataclass(frozen=True)
-class Target:
-    """The folder and the name that a moved or copied item gets."""
-
-    folder: RemotePlace
-    name: str  # "" keeps the old name
-
-    def path(self, source: RemotePlace) -> str:
-        return inside(self.folder, self.name or source.name)
+    from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 
 class Changes:
@@ -38,7 +27,6 @@ class Changes:
 
     def __init__(self, session: Session, places: Places) -> None:
         self._session = session
-        self._files = session.gateway.files
         self._places = places
 
     def make_folders(self, words: Sequence[str], with_parents: bool) -> None:
@@ -47,9 +35,9 @@ class Changes:
         for word in words:
             with attempts.one():
                 if with_parents:
-                    self._make_all(word)
+                    changes.make_folders(self._places, word, _print_made)
                 else:
-                    self._make(word)
+                    _print_made(changes.make_folder(self._places, word))
         attempts.finish("created")
 
     def move(self, words: Sequence[str], to: str, if_version: int | None) -> None:
@@ -59,17 +47,7 @@ class Changes:
         """
 
         def move(source: RemotePlace, target: Target) -> None:
-            request = pb.MoveFileRequest(
-                session_token=self._session.token,
-                file_id=changeable(source),
-                target_folder_id=target.folder.entry_id,
-                new_name=target.name,
-                expected_version=if_version,
-            )
-            try:
-                self._session.call(self._files.MoveFile, request, TREE_TIMEOUT_S)
-            except NameTaken as error:
-                raise NameTaken(name=target.path(source)) from error
+            changes.move(self._session, source, target, if_version)
             print(f"Moved {words_of(source)} to {render.path_words(target.path(source), source.is_folder)}")
 
         self._each(words, to, if_version, move, "moved")
@@ -87,16 +65,8 @@ class Changes:
         def copy(source: RemotePlace, target: Target) -> None:
             if source.is_folder and not is_recursive:
                 raise UsageWrong(reason=f"{source.path} is a folder; add -r to copy it with its contents")
-            request = pb.CopyFileRequest(
-                session_token=self._session.token,
-                file_id=changeable(source),
-                target_folder_id=target.folder.entry_id,
-                new_name=target.name or source.name,
-                replace=may_replace,
-                expected_version=if_version,
-            )
             try:
-                copied = self._session.call(self._files.CopyFile, request, TREE_TIMEOUT_S)
+                copied = changes.copy(self._session, source, target, may_replace, if_version)
             except NameTaken as error:
                 raise _taken(target.path(source), source.is_folder or may_replace) from error
             there = render.path_words(target.path(source), source.is_folder)
@@ -142,33 +112,9 @@ class Changes:
         is_exact = ID.fullmatch(word) or name_key(self._places.address(word).name) == name_key(found.name)
         return Target(*self._places.new(found.path if is_exact else word))
 
-    def _make(self, word: str) -> None:
-        folder, name = self._places.new(word)
-        request = pb.CreateFolderRequest(
-            session_token=self._session.token, folder_name=name, parent_folder_id=folder.entry_id
-        )
-        path = inside(folder, name)
-        try:
-            made = self._session.call(self._files.CreateFolder, request)
-        except NameTaken as error:
-            raise NameTaken(name=path) from error
-        print(f"Created {render.path_words(path, True)}, ID {made.folder_id}")
 
-    def _make_all(self, word: str) -> None:
-        """Create a folder and all missing folders above it.
-
-        Raises: the errors of `Places.new`; UsageWrong if a file has one of the names.
-        """
-        try:
-            self._places.folder(word)
-        except Missing:
-            holder, slash, _ = word.rstrip("/").rpartition("/")
-            if slash and holder:
-                self._make_all(holder)
-            try:
-                self._make(word)
-            except NameTaken:
-                self._places.folder(word)  # succeeds if another client has just created the folder
+def _print_made(folder: RemotePlace) -> None:
+    print(f"Created {words_of(folder)}, ID {folder.entry_id}")
 
 
 def check_if_version(number: int | None, places: Sequence[RemotePlace]) -> None:
@@ -177,21 +123,8 @@ def check_if_version(number: int | None, places: Sequence[RemotePlace]) -> None:
         raise UsageWrong(reason="--if-version works with one file only")
 
 
-def inside(folder: RemotePlace, name: str) -> str:
-    return f"{folder.path.rstrip('/')}/{name}"
-
-
 def words_of(place: RemotePlace) -> str:
     return render.path_words(place.path, place.is_folder)
-
-
-def changeable(place: RemotePlace) -> str:
-    """Return the ID of a file or folder. Raises: UsageWrong if it cannot be moved, copied or deleted."""
-    if not place.entry_id:
-        raise UsageWrong(reason="the root folder cannot be moved, copied or deleted")
-    if place.is_shared_list:
-        raise UsageWrong(reason=f"{place.path} lists what others share; it cannot be moved, copied or deleted")
-    return place.entry_id
 
 
 def _taken(path: str, is_final: bool) -> CloudError:

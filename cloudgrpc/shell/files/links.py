@@ -4,15 +4,14 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from cloudgrpc.client import sharing
 from cloudgrpc.console import link_text, render, terminal
 from cloudgrpc.errors import LinkUnknown, Missing, UsageWrong
-from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-
     from cloudgrpc.client.places import Places, RemotePlace
     from cloudgrpc.client.session import Session
+    from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 ID_LETTERS = 8
 
@@ -20,14 +19,10 @@ ID_LETTERS = 8
 class OwnLinks:
     def __init__(self, session: Session, places: Places) -> None:
         self._session = session
-        self._sharing = session.gateway.sharing
         self._places = places
 
     def create(self, place: RemotePlace, options: pb.LinkOptions, *, is_json: bool) -> None:
-        if not place.entry_id or place.is_shared_list:
-            raise UsageWrong(reason=f"{place.path} cannot have a link; link to the files and folders in it")
-        request = pb.CreateLinkRequest(session_token=self._session.token, file_id=place.entry_id, options=options)
-        link = self._session.call(self._sharing.CreateLink, request).link
+        link = sharing.create_link(self._session, place, options)
         _print(link, render.printable(link.url), is_json=is_json)
         if not is_json:
             terminal.hint(
@@ -37,25 +32,26 @@ class OwnLinks:
     def change(self, link: pb.LinkInfo, options: pb.LinkOptions, *, is_json: bool) -> None:
         if not options.ListFields():
             raise UsageWrong(reason="give an option to change, such as --until 7d")
-        request = pb.ChangeLinkRequest(session_token=self._session.token, link_id=link.link_id, options=options)
-        changed = self._session.call(self._sharing.ChangeLink, request).link
+        changed = sharing.change_link(self._session, link.link_id, options)
         _print(changed, _block(changed), is_json=is_json)
 
     def end(self, link: pb.LinkInfo, *, is_json: bool) -> None:
-        request = pb.EndLinkRequest(session_token=self._session.token, link_id=link.link_id)
-        self._session.call(self._sharing.EndLink, request)
+        sharing.end_link(self._session, link.link_id)
         link.state = "ended"
         _print(link, f"Ended the link to {link_text.title(link)}", is_json=is_json)
 
     def print_all(self, *, is_json: bool) -> None:
         if is_json:
-            render.print_json_list(map(link_text.facts, self._all()))
+            render.print_json_list(map(link_text.facts, sharing.links(self._session)))
         else:
-            print("\n".join(map(_block, self._all())) or "You have no public links. Create one with: link PATH")
+            print(
+                "\n".join(map(_block, sharing.links(self._session)))
+                or "You have no public links. Create one with: link PATH"
+            )
 
     def find(self, word: str) -> pb.LinkInfo:
         """Return the link with this ID, address or path. Raises: LinkUnknown, UsageWrong if several match."""
-        links = list(self._all())
+        links = list(sharing.links(self._session))
         found = [link for link in links if _is_named(link, word)]
         if not found:
             try:
@@ -68,15 +64,6 @@ class OwnLinks:
         if len(found) > 1:
             raise UsageWrong(reason=f"{word} has several links: {', '.join(one.link_id[:ID_LETTERS] for one in found)}")
         return found[0]
-
-    def _all(self) -> Iterator[pb.LinkInfo]:
-        request = pb.ListLinksRequest(session_token=self._session.token)
-        while True:
-            page = self._session.call(self._sharing.ListLinks, request)
-            yield from page.links
-            if not page.next_page_token:
-                return
-            request.page_token = page.next_page_token
 
 
 def _is_named(link: pb.LinkInfo, word: str) -> bool:

@@ -6,8 +6,10 @@ import codecs
 import sys
 from typing import TYPE_CHECKING
 
+from cloudgrpc.client.remote_file import RemoteFile
+from cloudgrpc.client.transfers.transfer import Transfers
 from cloudgrpc.errors import UsageWrong
-from cloudgrpc.pb import cloud_storage_pb2 as pb
+from cloudgrpc.network.rpc import PIECE_BYTES
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -26,8 +28,8 @@ def print_file(session: Session, place: RemotePlace, *, is_checked: bool) -> Non
     """
     if place.is_folder:
         raise UsageWrong(reason=f"{place.path} is a folder; cat takes files")
-    request = pb.DownloadFileRequest(session_token=session.token, file_id=place.entry_id)
-    pieces = (reply.chunk_data for reply in session.gateway.stream(session.gateway.files.DownloadFile, request))
+    file = RemoteFile(Transfers(session), place)
+    pieces = iter(lambda: file.read(PIECE_BYTES) or b"", b"")
     sys.stdout.flush()
     last = b"\n"
     for piece in checked(pieces, place.path) if is_checked else pieces:

@@ -6,14 +6,13 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from cloudgrpc.client import changes, history
 from cloudgrpc.client.address import ID
 from cloudgrpc.client.places import RemotePlace
-from cloudgrpc.client.session import TREE_TIMEOUT_S
 from cloudgrpc.console import render, terminal
 from cloudgrpc.errors import CloudError
-from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.shell.files.attempts import Attempts
-from cloudgrpc.shell.files.changes import changeable, check_if_version, words_of
+from cloudgrpc.shell.files.changes import check_if_version, words_of
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -33,7 +32,6 @@ class Manner:
 class Removal:
     def __init__(self, session: Session, places: Places) -> None:
         self._session = session
-        self._files = session.gateway.files
         self._places = places
 
     def remove(self, words: Sequence[str], manner: Manner) -> None:
@@ -60,10 +58,7 @@ class Removal:
         Do not look up an ID first, because an item in the trash has an ID but no path.
         """
         place = RemotePlace(word.lower(), word, word) if ID.fullmatch(word) else self._places.find(word)
-        request = pb.DeleteFileRequest(
-            session_token=self._session.token, file_id=changeable(place), permanent=is_permanent
-        )
-        self._session.call(self._files.DeleteFile, request, TREE_TIMEOUT_S)
+        changes.delete(self._session, changes.changeable(place), is_permanent=is_permanent)
         # The user may have typed the ID of a folder. Only the gateway knows whether it is one.
         words = words_of(place) if place.folder else render.printable(place.path)
         if is_permanent:
@@ -73,23 +68,13 @@ class Removal:
             self._hint([place])
 
     def _remove(self, place: RemotePlace, manner: Manner) -> None:
-        token, place_id = self._session.token, changeable(place)
-        if place.is_folder:
-            folder = pb.DeleteFolderRequest(
-                session_token=token,
-                folder_id=place_id,
-                permanent=manner.is_permanent,
-                recursive=manner.is_recursive,
-            )
-            self._session.call(self._files.DeleteFolder, folder, TREE_TIMEOUT_S)
-        else:
-            file = pb.DeleteFileRequest(
-                session_token=token,
-                file_id=place_id,
-                permanent=manner.is_permanent,
-                expected_version=manner.if_version,
-            )
-            self._session.call(self._files.DeleteFile, file, TREE_TIMEOUT_S)
+        changes.remove(
+            self._session,
+            place,
+            is_recursive=manner.is_recursive,
+            is_permanent=manner.is_permanent,
+            if_version=manner.if_version,
+        )
         if manner.is_permanent:
             print(f"Permanently deleted {words_of(place)}.")
         else:
@@ -106,10 +91,9 @@ class Removal:
         if gone[-1].permission != "own":
             terminal.hint("Only the owner can restore it from there.")
             return
-        request = pb.ListTrashRequest(session_token=self._session.token, page_size=1)
         # Ignore errors: the deletion has succeeded, and only the hint is missing.
         with suppress(CloudError, IndexError):
-            newest = self._session.call(self._session.gateway.history.ListTrash, request).entries[0]
+            newest = next(history.trash_pages(self._session, size=1))[0]
             name = terminal.shell_quoted(gone[-1].path) if len(gone) == 1 else "NAME"
             terminal.hint(f"You can restore it until {render.local_time(newest.ends_at)} with: restore {name}")
 

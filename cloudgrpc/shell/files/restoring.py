@@ -8,10 +8,9 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
-from cloudgrpc.client.session import TREE_TIMEOUT_S
+from cloudgrpc.client import history
 from cloudgrpc.console import render, terminal
 from cloudgrpc.errors import NameTaken, PlaceGone, UsageWrong
-from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.shell.files.attempts import Attempts
 from cloudgrpc.shell.files.trash import Trash, words_of
 
@@ -21,6 +20,7 @@ if TYPE_CHECKING:
     from cloudgrpc.client.places import Places, RemotePlace
     from cloudgrpc.client.session import Session
     from cloudgrpc.errors import CloudError
+    from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 
 @dataclass(frozen=True)
@@ -54,7 +54,7 @@ class Restoring:
         """
         while True:
             try:
-                path = self._call(entry, options)
+                path = history.restore(self._session, entry.file_id, options.folder, options.name, options.is_anyway)
             except (NameTaken, PlaceGone) as error:
                 other = self._other(entry, options, error)
             else:
@@ -64,17 +64,6 @@ class Restoring:
                 print(f"{words_of(entry)} stays in the trash.")
                 return
             options = other
-
-    def _call(self, entry: pb.TrashEntry, options: RestoreOptions) -> str:
-        """Restore one item, and return its new path. Raises: NameTaken, PlaceGone."""
-        request = pb.RestoreFileRequest(
-            session_token=self._session.token,
-            file_id=entry.file_id,
-            target_folder_id=options.folder.entry_id if options.folder else None,
-            new_name=options.name,
-            make_room=options.is_anyway,
-        )
-        return self._session.call(self._session.gateway.history.RestoreFile, request, TREE_TIMEOUT_S).path
 
     def _other(self, entry: pb.TrashEntry, options: RestoreOptions, error: CloudError) -> RestoreOptions | None:
         """Ask the user for another name or folder. Return None to leave the item in the trash.

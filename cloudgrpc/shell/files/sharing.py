@@ -4,21 +4,22 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from cloudgrpc.client import sharing
 from cloudgrpc.client.address import ID, SHARED
 from cloudgrpc.client.shared_by_me import shared_by_me
 from cloudgrpc.client.shared_with_me import shared_with_me
 from cloudgrpc.console import render, terminal
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import InvalidField, ShareUnknown, UsageWrong
-from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.shell.files.changes import words_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from cloudgrpc.client.places import Places, RemotePlace
+    from cloudgrpc.client.places import Places
     from cloudgrpc.client.session import Session
     from cloudgrpc.errors import CloudError
+    from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 PERMISSIONS = {"read": "read-only", "write": "for reading and writing"}
 
@@ -26,7 +27,6 @@ PERMISSIONS = {"read": "read-only", "write": "for reading and writing"}
 class Sharing:
     def __init__(self, session: Session, places: Places) -> None:
         self._session = session
-        self._sharing = session.gateway.sharing
         self._places = places
 
     def share(self, who: str, word: str, permission: str, until: str, *, notify: bool = False) -> None:
@@ -35,21 +35,13 @@ class Sharing:
         `permission`: "read" or "write". `until`: an RFC 3339 time in UTC, or "" for no end.
         """
         _check_email(who)
-        place = self._sharable(word)
-        request = pb.ShareFileRequest(
-            session_token=self._session.token,
-            file_id=place.entry_id,
-            share_with_email=who,
-            permission=permission,
-            until=until,
-            notify=notify,
-        )
+        place = self._places.find(word)
         try:
-            reply = self._session.call(self._session.gateway.files.ShareFile, request)
+            token = sharing.share(self._session, place, who, permission, until, notify=notify)
         except InvalidField as error:
             raise _naming_address(error, who) from error
         print(f"Shared {words_of(place)} with {render.printable(who)} {PERMISSIONS[permission]}{_ending(until)}")
-        print(f"Token {render.printable(reply.share_token)}")
+        print(f"Token {render.printable(token)}")
         terminal.hint(
             "They can see it with: shared",
             f"Stop sharing it with: unshare {terminal.shell_quoted(who)} {terminal.shell_quoted(place.path)}",
@@ -58,14 +50,8 @@ class Sharing:
     def end_mine(self, who: str, word: str) -> None:
         """Stop sharing one of the user's own files or folders with the user `who`."""
         _check_email(who)
-        place = self._sharable(word)
-        request = pb.UnshareFileRequest(
-            session_token=self._session.token, file_id=place.entry_id, shared_with_email=who
-        )
-        try:
-            self._session.call(self._sharing.UnshareFile, request)
-        except ShareUnknown as error:
-            raise ShareUnknown.told(f"{place.path} is not shared with {who}.") from error
+        place = self._places.find(word)
+        sharing.unshare(self._session, place, who)
         print(f"{render.printable(who)} can no longer use {words_of(place)}")
 
     def end(self, word: str) -> None:
@@ -73,14 +59,14 @@ class Sharing:
         if not word.startswith(SHARED):
             if "@" in word:
                 raise UsageWrong(reason=f"name what to stop sharing with {word}, or give only a token")
-            self._end(_token(word))
+            sharing.end_share(self._session, _token(word))
             print("That share has ended.")
             return
         place = self._places.find(word)
         entry = next((entry for _, entry in self._with_me() if entry.file_id == place.entry_id), None)
         if entry is None:
             raise UsageWrong(reason=f"{place.path} was not shared separately; name the folder that was shared")
-        self._end(entry.share_token)
+        sharing.end_share(self._session, entry.share_token)
         print(f"{words_of(place)} is no longer shared with you.")
 
     def print_mine(self, word: str | None) -> None:
@@ -105,8 +91,7 @@ class Sharing:
 
     def open(self, token: str, is_json: bool) -> None:
         """Print the file or folder that is shared by this token. Raises: ShareUnknown if the user has no such share."""
-        request = pb.OpenShareRequest(session_token=self._session.token, share_token=_token(token))
-        opened = self._session.call(self._sharing.OpenShare, request).shared_file
+        opened = sharing.open_share(self._session, _token(token))
         # Find the path in the list of all shares, because it depends on the names of the others. Two shares with the
         # same name get different paths.
         entries = ((path, entry) for path, entry in self._with_me() if entry.share_token == opened.share_token)
@@ -121,20 +106,8 @@ class Sharing:
             print(f"It is {words}, shared with you {PERMISSIONS[entry.permission]}{_ending(entry.until)}")
             terminal.hint(f"See it with: {'ls' if entry.is_folder else 'stat'} {terminal.shell_quoted(path)}")
 
-    def _sharable(self, word: str) -> RemotePlace:
-        """Return the file or folder at the path `word`. Raises: Missing; UsageWrong if it cannot be shared."""
-        place = self._places.find(word)
-        if not place.entry_id or place.is_shared_list:
-            raise UsageWrong(reason=f"{place.path} cannot be shared; share the files and folders in it")
-        return place
-
-    def _end(self, token: str) -> None:
-        self._session.call(
-            self._sharing.UnshareFile, pb.UnshareFileRequest(session_token=self._session.token, share_token=token)
-        )
-
     def _mine(self, word: str | None) -> Iterator[pb.ShareEntry]:
-        return shared_by_me(self._session, "" if word is None else self._sharable(word).entry_id)
+        return shared_by_me(self._session, "" if word is None else sharing.sharable(self._places.find(word)).entry_id)
 
     def _with_me(self) -> Iterator[tuple[str, pb.SharedFileEntry]]:
         """Yield everything that others share with the user, with the path that the user types for it."""

@@ -5,13 +5,13 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING
 
-from cloudgrpc.client.session import TREE_TIMEOUT_S
+from cloudgrpc.client import changes, history
+from cloudgrpc.client.storage import storage_usage
 from cloudgrpc.console import render, terminal
 from cloudgrpc.console.stream_table import StreamTable
 from cloudgrpc.core.files.paths import loose_key, name_key
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import NotInTrash, SeveralInTrash
-from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.shell.files.attempts import Attempts
 from cloudgrpc.shell.files.removal import agreed_to_delete
 
@@ -21,6 +21,7 @@ if TYPE_CHECKING:
     from cloudgrpc.client.places import Places
     from cloudgrpc.client.session import Session
     from cloudgrpc.errors import CloudError
+    from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 SHOWN_ID = 8  # digits of an ID to show, enough to tell the items in a user's trash apart
 SOME_OF_ID = re.compile(r"[0-9a-fA-F]{8,32}")
@@ -30,13 +31,12 @@ MOST_CHOICES = 9
 class Trash:
     def __init__(self, session: Session, places: Places) -> None:
         self._session = session
-        self._history = session.gateway.history
         self._places = places
 
     def print(self) -> None:
         table = StreamTable(["ID", "Size", "Deleted", "Expires", "Path"], right=["Size"])
         is_empty = True
-        for page in self._pages():
+        for page in history.trash_pages(self._session):
             table.add([_row(entry) for entry in page])
             is_empty = is_empty and not page
         if is_empty:
@@ -57,8 +57,7 @@ class Trash:
             if number and not terminal.confirm(f"Permanently delete {_items(number)} ({format_size(self._bytes())})?"):
                 print("Nothing was deleted.")
                 return
-        request = pb.EmptyTrashRequest(session_token=self._session.token)
-        emptied = self._session.call(self._history.EmptyTrash, request, TREE_TIMEOUT_S)
+        emptied = history.empty_trash(self._session)
         if emptied.entries:
             print(f"Permanently deleted {_items(emptied.entries)} and freed {format_size(emptied.bytes)}.")
         else:
@@ -78,8 +77,7 @@ class Trash:
             with attempts.one():
                 if entry.file_id not in still:
                     raise NotInTrash(name=entry.path)
-                request = pb.DeleteFileRequest(session_token=self._session.token, file_id=entry.file_id, permanent=True)
-                self._session.call(self._session.gateway.files.DeleteFile, request, TREE_TIMEOUT_S)
+                changes.delete(self._session, entry.file_id, is_permanent=True)
                 print(f"Permanently deleted {words_of(entry)}.")
         attempts.finish("deleted")
 
@@ -96,16 +94,7 @@ class Trash:
 
     def entries(self) -> Iterator[pb.TrashEntry]:
         """Yield the items in the trash, newest first."""
-        return (entry for page in self._pages() for entry in page)
-
-    def _pages(self) -> Iterator[Sequence[pb.TrashEntry]]:
-        request = pb.ListTrashRequest(session_token=self._session.token)
-        while True:
-            page = self._session.call(self._history.ListTrash, request)
-            yield page.entries
-            if not page.next_page_token:
-                return
-            request.page_token = page.next_page_token
+        return (entry for page in history.trash_pages(self._session) for entry in page)
 
     def _named(self, word: str, entries: Sequence[pb.TrashEntry]) -> pb.TrashEntry | None:
         """Return the item to which `word` refers. If several match, ask the user. Return None if the user chooses none.
@@ -143,8 +132,7 @@ class Trash:
         return NotInTrash.told(f"{word} may be in {around}, which is in the trash as one item.")
 
     def _bytes(self) -> int:
-        request = pb.StorageUsageRequest(session_token=self._session.token)
-        return self._session.call(self._session.gateway.storage.GetStorageUsage, request).trash_bytes
+        return storage_usage(self._session).trash_bytes
 
 
 def facts(entry: pb.TrashEntry) -> dict[str, object]:

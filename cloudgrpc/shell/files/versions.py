@@ -4,47 +4,44 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from cloudgrpc.client import history
 from cloudgrpc.console import render, terminal
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import UsageWrong
-from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.shell.files.attempts import Attempts
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Sequence
 
     from cloudgrpc.client.places import Places, RemotePlace
     from cloudgrpc.client.session import Session
+    from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 
 class Versions:
     def __init__(self, session: Session, places: Places) -> None:
         self._session = session
-        self._history = session.gateway.history
         self._places = places
 
     def print(self, word: str) -> None:
         file = self._file(word)
-        versions = list(self._all(file))
+        versions = list(history.versions(self._session, file))
         columns = ["Version", "Size", "Made", "By"]
         render.print_table(columns, [_row(version) for version in versions], right=["Version", "Size"])
         if len(versions) > 1:
             terminal.hint(f"To restore one: versions restore {terminal.shell_quoted(file.path)} N")
 
     def print_json(self, word: str) -> None:
-        render.print_json_list(_facts(version) for version in self._all(self._file(word)))
+        render.print_json_list(_facts(version) for version in history.versions(self._session, self._file(word)))
 
     def restore(self, word: str, number: int, if_version: int | None) -> None:
         file = self._file(word)
-        request = pb.RestoreVersionRequest(
-            session_token=self._session.token, file_id=file.entry_id, version=number, expected_version=if_version
-        )
-        restored = self._session.call(self._history.RestoreVersion, request)
+        newest = history.restore_version(self._session, file, number, if_version)
         path = render.printable(file.path)
-        if file.file is not None and file.file.version == restored.version:
+        if file.file is not None and file.file.version == newest:
             print(f"{path} already has the content of version {number}.")
         else:
-            print(f"Restored version {number} of {path} as version {restored.version}")
+            print(f"Restored version {number} of {path} as version {newest}")
 
     def remove(self, word: str, numbers: Sequence[int]) -> None:
         """Permanently delete versions of a file. Raises: one error for all failures."""
@@ -52,22 +49,9 @@ class Versions:
         attempts = Attempts()
         for number in dict.fromkeys(numbers):
             with attempts.one():
-                request = pb.DeleteVersionRequest(
-                    session_token=self._session.token, file_id=file.entry_id, version=number
-                )
-                self._session.call(self._history.DeleteVersion, request)
+                history.delete_version(self._session, file, number)
                 print(f"Permanently deleted version {number} of {render.printable(file.path)}.")
         attempts.finish("deleted")
-
-    def _all(self, file: RemotePlace) -> Iterator[pb.VersionEntry]:
-        """Yield the versions of a file, newest first."""
-        request = pb.ListVersionsRequest(session_token=self._session.token, file_id=file.entry_id)
-        while True:
-            page = self._session.call(self._history.ListVersions, request)
-            yield from page.versions
-            if not page.next_page_token:
-                return
-            request.page_token = page.next_page_token
 
     def _file(self, word: str) -> RemotePlace:
         found = self._places.find(word)

@@ -14,13 +14,13 @@ from cloudgrpc.client.address import SHARED
 from cloudgrpc.client.transfers.attributes import (
     keeps_attributes,
 )
-from cloudgrpc.client.transfers.sync import Down, Up, compared, delete, doubts
+from cloudgrpc.client.transfers.sync import Done, Down, Up, carry_out, compared, doubts, would_empty
 from cloudgrpc.client.transfers.sync_sides import DriveSide, LocalSide
 from cloudgrpc.console import render
 from cloudgrpc.console.progress_bar import metered
 from cloudgrpc.core.files.sync import Act, Kind
 from cloudgrpc.core.units import format_size
-from cloudgrpc.errors import CloudError, LocalFile, SyncClash, UsageWrong
+from cloudgrpc.errors import LocalFile, SyncClash, UsageWrong
 from cloudgrpc.shell.transfers.interrupted import going_on_words, line_of, resumable
 from cloudgrpc.shell.transfers.outcomes import many_words, raise_failures
 
@@ -29,7 +29,6 @@ if TYPE_CHECKING:
 
     from cloudgrpc.client.places import Places
     from cloudgrpc.client.session import Session
-    from cloudgrpc.client.transfers.parallel import Outcome
     from cloudgrpc.core.files.sync import Comparison, Step
     from cloudgrpc.shell.transfers.options import CommonOptions
 
@@ -50,14 +49,6 @@ class SyncOptions:
     is_checking: bool = False  # read the local files even if their digests are known
     is_sure: bool = False  # delete files in the target even if the source is empty
     is_json: bool = False
-
-
-@dataclass
-class Done:
-    outcome: Outcome
-    reused: Counter[Act]  # files that needed no transfer
-    deleted: int
-    failures: list[CloudError]
 
 
 class Syncing:
@@ -95,7 +86,7 @@ class Syncing:
                 print(_line(way, step), file=sys.stderr)
         with resumable(self._transfers, self._command(source, target), goes_on=True):
             started = time.monotonic()
-            done = self._do(way, comparison)
+            done = carry_out(way, comparison, metered)
         if self._options.is_json:
             render.print_json(self._document((source, target), way, comparison, done))
         else:
@@ -130,28 +121,12 @@ class Syncing:
             comparison = compared(way, meter, doubtful, is_deleting=self._options.is_deleting)
         if not self._keeps_attributes:
             comparison.steps = [step for step in comparison.steps if step.act is not Act.UPDATE]
-        is_emptied = _is_empty(way.source) and not _is_empty(way.target)
-        if self._options.is_deleting and is_emptied and not (self._options.is_sure or self._options.is_dry):
+        if self._options.is_deleting and would_empty(way) and not (self._options.is_sure or self._options.is_dry):
             reason = (
                 f"{way.source.path} is empty, so --delete would delete all of {way.target.path}; add --yes to do that"
             )
             raise UsageWrong(reason=reason)
         return comparison
-
-    def _do(self, way: Up | Down, comparison: Comparison) -> Done:
-        cleared = delete(way, comparison, Act.CLEAR)
-        files = [step.item for step in comparison.steps if step.act is Act.SEND]
-        with metered(way.doing, sum(file.size for file in files), len(files)) as meter:
-            outcome, reused = way.apply(comparison.steps, meter)
-        failures = [*way.source.failures, *way.target.failures, *cleared.failures, *outcome.failures]
-        if failures:
-            return Done(outcome, reused, cleared.done, failures)
-        deleted = delete(way, comparison, Act.DELETE)
-        try:
-            way.update_folders()  # last, because a deletion changes the time of its folder
-        except CloudError as error:
-            deleted.failures.append(error)
-        return Done(outcome, reused, cleared.done + deleted.done, deleted.failures)
 
     def _print_plan(self, way: Up | Down, comparison: Comparison) -> None:
         for step in comparison.steps:
@@ -215,10 +190,6 @@ class Syncing:
 
 def _is_drive(word: str) -> bool:
     return word.startswith((DRIVE, SHARED))
-
-
-def _is_empty(side: LocalSide | DriveSide) -> bool:
-    return not any(item.names and item.kind in {Kind.FILE, Kind.FOLDER} for item in side.items)
 
 
 def _word(word: str) -> str:

@@ -1,0 +1,123 @@
+"""Create, move, copy and delete files and folders."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from cloudgrpc.client.places import RemotePlace
+from cloudgrpc.client.session import TREE_TIMEOUT_S
+from cloudgrpc.errors import Missing, NameTaken, UsageWrong
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from cloudgrpc.client.places import Places
+    from cloudgrpc.client.session import Session
+
+
+@dataclass(frozen=True)
+class Target:
+    """The folder and the name that a moved or copied item gets."""
+
+    folder: RemotePlace
+    name: str  # "" keeps the old name
+
+    def path(self, source: RemotePlace) -> str:
+        return inside(self.folder, self.name or source.name)
+
+
+def make_folder(places: Places, word: str) -> RemotePlace:
+    """Create a folder. Raises: the errors of `Places.new`; NameTaken."""
+    session = places.session
+    folder, name = places.new(word)
+    request = pb.CreateFolderRequest(session_token=session.token, folder_name=name, parent_folder_id=folder.entry_id)
+    try:
+        made = session.call(session.gateway.files.CreateFolder, request)
+    except NameTaken as error:
+        raise NameTaken(name=inside(folder, name)) from error
+    return RemotePlace(made.folder_id, name, inside(folder, name), permission=folder.permission)
+
+
+def make_folders(places: Places, word: str, on_made: Callable[[RemotePlace], None] = lambda _: None) -> RemotePlace:
+    """Return a folder. If it is missing, create it and all missing folders above it.
+
+    Raises: the errors of `Places.new`; UsageWrong if a file has one of the names.
+    """
+    try:
+        return places.folder(word)
+    except Missing:
+        holder = word.rstrip("/").rpartition("/")[0]
+    if holder:
+        make_folders(places, holder, on_made)
+    try:
+        made = make_folder(places, word)
+    except NameTaken:
+        return places.folder(word)  # succeeds if another client has just created the folder
+    on_made(made)
+    return made
+
+
+def move(session: Session, source: RemotePlace, target: Target, if_version: int | None) -> None:
+    """Move or rename a file or folder. Raises: NameTaken, VersionMoved."""
+    request = pb.MoveFileRequest(
+        session_token=session.token,
+        file_id=changeable(source),
+        target_folder_id=target.folder.entry_id,
+        new_name=target.name,
+        expected_version=if_version,
+    )
+    try:
+        session.call(session.gateway.files.MoveFile, request, TREE_TIMEOUT_S)
+    except NameTaken as error:
+        raise NameTaken(name=target.path(source)) from error
+
+
+def copy(
+    session: Session, source: RemotePlace, target: Target, may_replace: bool, if_version: int | None = None
+) -> pb.CopyFileResponse:
+    """Copy a file or a whole folder. `if_version` refers to the replaced file. Raises: NameTaken, VersionMoved."""
+    request = pb.CopyFileRequest(
+        session_token=session.token,
+        file_id=changeable(source),
+        target_folder_id=target.folder.entry_id,
+        new_name=target.name or source.name,
+        replace=may_replace,
+        expected_version=if_version,
+    )
+    return session.call(session.gateway.files.CopyFile, request, TREE_TIMEOUT_S)
+
+
+def remove(
+    session: Session, place: RemotePlace, *, is_recursive: bool, is_permanent: bool, if_version: int | None
+) -> None:
+    """Delete a file or folder. Raises: FolderNotEmpty, VersionMoved."""
+    if not place.is_folder:
+        delete(session, place.entry_id, is_permanent=is_permanent, if_version=if_version)
+        return
+    request = pb.DeleteFolderRequest(
+        session_token=session.token, folder_id=changeable(place), permanent=is_permanent, recursive=is_recursive
+    )
+    session.call(session.gateway.files.DeleteFolder, request, TREE_TIMEOUT_S)
+
+
+def delete(session: Session, entry_id: str, *, is_permanent: bool, if_version: int | None = None) -> None:
+    """Delete whatever has this ID with all that it contains, even if it is in the trash."""
+    request = pb.DeleteFileRequest(
+        session_token=session.token, file_id=entry_id, permanent=is_permanent, expected_version=if_version
+    )
+    session.call(session.gateway.files.DeleteFile, request, TREE_TIMEOUT_S)
+
+
+def inside(folder: RemotePlace, name: str) -> str:
+    return f"{folder.path.rstrip('/')}/{name}"
+
+
+def changeable(place: RemotePlace) -> str:
+    """Return the ID of a file or folder. Raises: UsageWrong if it cannot be moved, copied or deleted."""
+    if not place.entry_id:
+        raise UsageWrong(reason="the root folder cannot be moved, copied or deleted")
+    if place.is_shared_list:
+        raise UsageWrong(reason=f"{place.path} lists what others share; it cannot be moved, copied or deleted")
+    return place.entry_id

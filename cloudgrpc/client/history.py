@@ -1,0 +1,70 @@
+"""List, restore and delete what the drive keeps of the past: older versions and the trash."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from cloudgrpc.client.session import TREE_TIMEOUT_S
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from cloudgrpc.client.places import RemotePlace
+    from cloudgrpc.client.session import Session
+
+
+def versions(session: Session, file: RemotePlace) -> Iterator[pb.VersionEntry]:
+    """Yield the versions of a file, newest first."""
+    request = pb.ListVersionsRequest(session_token=session.token, file_id=file.entry_id)
+    while True:
+        page = session.call(session.gateway.history.ListVersions, request)
+        yield from page.versions
+        if not page.next_page_token:
+            return
+        request.page_token = page.next_page_token
+
+
+def restore_version(session: Session, file: RemotePlace, number: int, if_version: int | None) -> int:
+    """Make the content of a version the newest again, and return the number of the newest version."""
+    request = pb.RestoreVersionRequest(
+        session_token=session.token, file_id=file.entry_id, version=number, expected_version=if_version
+    )
+    return session.call(session.gateway.history.RestoreVersion, request).version
+
+
+def delete_version(session: Session, file: RemotePlace, number: int) -> None:
+    request = pb.DeleteVersionRequest(session_token=session.token, file_id=file.entry_id, version=number)
+    session.call(session.gateway.history.DeleteVersion, request)
+
+
+def trash_pages(session: Session, size: int = 0) -> Iterator[Sequence[pb.TrashEntry]]:
+    """Yield the items in the trash page by page, newest first. `size`: 0 leaves it to the gateway."""
+    request = pb.ListTrashRequest(session_token=session.token, page_size=size)
+    while True:
+        page = session.call(session.gateway.history.ListTrash, request)
+        yield page.entries
+        if not page.next_page_token:
+            return
+        request.page_token = page.next_page_token
+
+
+def restore(session: Session, entry_id: str, folder: RemotePlace | None, name: str, is_anyway: bool = False) -> str:
+    """Restore an item from the trash, and return its new path.
+
+    `folder`, `name`: None and "" for the former ones. `is_anyway`: choose another place instead of failing.
+    Raises: NameTaken, PlaceGone.
+    """
+    request = pb.RestoreFileRequest(
+        session_token=session.token,
+        file_id=entry_id,
+        target_folder_id=folder.entry_id if folder else None,
+        new_name=name,
+        make_room=is_anyway,
+    )
+    return session.call(session.gateway.history.RestoreFile, request, TREE_TIMEOUT_S).path
+
+
+def empty_trash(session: Session) -> pb.EmptyTrashResponse:
+    request = pb.EmptyTrashRequest(session_token=session.token)
+    return session.call(session.gateway.history.EmptyTrash, request, TREE_TIMEOUT_S)

@@ -1,0 +1,88 @@
+"""Read a file of the drive as a Python file object."""
+
+from __future__ import annotations
+
+import errno
+import io
+import operator
+from typing import TYPE_CHECKING
+
+from blake3 import blake3
+
+from cloudgrpc.client.transfers.file_download import Extent
+from cloudgrpc.errors import ContentDiffers
+
+if TYPE_CHECKING:
+    from _typeshed import WriteableBuffer
+
+    from cloudgrpc.client.places import RemotePlace
+    from cloudgrpc.client.transfers.transfer import Transfers
+
+# Blocks double while a file is read in order, and are small again after a jump.
+LEAST_BLOCK_BYTES, MOST_BLOCK_BYTES = 256 << 10, 16 << 20
+
+
+class RemoteFile(io.RawIOBase):
+    """Reads one version of a file in blocks. No call stays open in between, so a program may pause at will.
+
+    A file that is read from start to end is verified before its last block is returned.
+    """
+
+    mode = "rb"
+
+    def __init__(self, transfers: Transfers, place: RemotePlace, version: int = 0) -> None:
+        self._transfers = transfers
+        known = place.file if place.file and place.file.checksum and not version else None
+        self._reader = transfers.reader(place.entry_id, known.version if known else version)
+        self._info = known or self._reader.info()
+        self.name = place.path
+        self.size = self._info.file_size
+        self._position = self._block_start = self._hashed = 0
+        self._block = b""
+        self._digest = blake3()
+
+    def readable(self) -> bool:
+        return True
+
+    def seekable(self) -> bool:
+        return True
+
+    def seek(self, offset: int, whence: int = io.SEEK_SET) -> int:
+        origin = {io.SEEK_SET: 0, io.SEEK_CUR: self._position, io.SEEK_END: self.size}.get(whence)
+        if origin is None or origin + offset < 0:
+            raise OSError(errno.EINVAL, "The file has no such position", self.name)
+        self._position = origin + operator.index(offset)
+        return self._position
+
+    def readinto(self, buffer: WriteableBuffer) -> int:
+        if self._position >= self.size:
+            return 0
+        view, start = memoryview(buffer).cast("B"), self._position - self._block_start
+        if not 0 <= start < len(self._block):
+            ahead = 2 * start if start == len(self._block) else 0
+            self._block = self._fetch(min(max(len(view), ahead, LEAST_BLOCK_BYTES), MOST_BLOCK_BYTES))
+            self._block_start, start = self._position, 0
+        piece = memoryview(self._block)[start : start + len(view)]
+        view[: len(piece)] = piece
+        self._position += len(piece)
+        return len(piece)
+
+    def readall(self) -> bytes:
+        rest = self._fetch(self.size) if self._position < self.size else b""
+        self._position += len(rest)
+        return rest
+
+    def close(self) -> None:
+        self._block = b""
+        super().close()
+
+    def _fetch(self, most_bytes: int) -> bytes:
+        start, out = self._position, io.BytesIO()
+        self._transfers.copy_out(self._reader, out, Extent(start, min(most_bytes, self.size - start)))
+        block = out.getvalue()
+        if start <= self._hashed < start + len(block):
+            self._digest.update(memoryview(block)[self._hashed - start :])
+            self._hashed = start + len(block)
+        if self._hashed == self.size and self._info.checksum != f"blake3:{self._digest.hexdigest()}":
+            raise ContentDiffers(name=self.name)
+        return block

@@ -1,0 +1,81 @@
+"""Give others access to files and folders, by shares and public links, and end it."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from cloudgrpc.errors import ShareUnknown, UsageWrong
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from cloudgrpc.client.places import RemotePlace
+    from cloudgrpc.client.session import Session
+
+
+def sharable(place: RemotePlace) -> RemotePlace:
+    """Return the place. Raises: UsageWrong if it cannot be shared."""
+    if not place.entry_id or place.is_shared_list:
+        raise UsageWrong(reason=f"{place.path} cannot be shared; share the files and folders in it")
+    return place
+
+
+def share(session: Session, place: RemotePlace, email: str, permission: str, until: str, *, notify: bool) -> str:
+    """Share a file or folder, and return the share's token. `until`: an RFC 3339 time, or "" for no end."""
+    request = pb.ShareFileRequest(
+        session_token=session.token,
+        file_id=sharable(place).entry_id,
+        share_with_email=email,
+        permission=permission,
+        until=until,
+        notify=notify,
+    )
+    return session.call(session.gateway.files.ShareFile, request).share_token
+
+
+def unshare(session: Session, place: RemotePlace, email: str) -> None:
+    """Stop sharing a file or folder with one person. Raises: ShareUnknown."""
+    request = pb.UnshareFileRequest(
+        session_token=session.token, file_id=sharable(place).entry_id, shared_with_email=email
+    )
+    try:
+        session.call(session.gateway.sharing.UnshareFile, request)
+    except ShareUnknown as error:
+        raise ShareUnknown.told(f"{place.path} is not shared with {email}.") from error
+
+
+def end_share(session: Session, token: str) -> None:
+    request = pb.UnshareFileRequest(session_token=session.token, share_token=token)
+    session.call(session.gateway.sharing.UnshareFile, request)
+
+
+def open_share(session: Session, token: str) -> pb.SharedFileEntry:
+    request = pb.OpenShareRequest(session_token=session.token, share_token=token)
+    return session.call(session.gateway.sharing.OpenShare, request).shared_file
+
+
+def create_link(session: Session, place: RemotePlace, options: pb.LinkOptions) -> pb.LinkInfo:
+    if not place.entry_id or place.is_shared_list:
+        raise UsageWrong(reason=f"{place.path} cannot have a link; link to the files and folders in it")
+    request = pb.CreateLinkRequest(session_token=session.token, file_id=place.entry_id, options=options)
+    return session.call(session.gateway.sharing.CreateLink, request).link
+
+
+def change_link(session: Session, link_id: str, options: pb.LinkOptions) -> pb.LinkInfo:
+    request = pb.ChangeLinkRequest(session_token=session.token, link_id=link_id, options=options)
+    return session.call(session.gateway.sharing.ChangeLink, request).link
+
+
+def end_link(session: Session, link_id: str) -> None:
+    session.call(session.gateway.sharing.EndLink, pb.EndLinkRequest(session_token=session.token, link_id=link_id))
+
+
+def links(session: Session) -> Iterator[pb.LinkInfo]:
+    request = pb.ListLinksRequest(session_token=session.token)
+    while True:
+        page = session.call(session.gateway.sharing.ListLinks, request)
+        yield from page.links
+        if not page.next_page_token:
+            return
+        request.page_token = page.next_page_token

@@ -1,0 +1,18 @@
+"""Ask how much storage an account has, and what fills it."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+
+if TYPE_CHECKING:
+    from cloudgrpc.client.session import Session
+
+
+def storage_info(session: Session) -> pb.StorageInfoResponse:
+    return session.call(session.gateway.storage.GetStorageInfo, pb.StorageInfoRequest(session_token=session.token))
+
+
+def storage_usage(session: Session) -> pb.StorageUsageResponse:
+    return session.call(session.gateway.storage.GetStorageUsage, pb.StorageUsageRequest(session_token=session.token))

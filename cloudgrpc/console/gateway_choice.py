@@ -1,0 +1,35 @@
+"""Choose the gateway that a client talks to."""
+
+from __future__ import annotations
+
+import sys
+from typing import TYPE_CHECKING
+
+from cloudgrpc.errors import LocalFile, UsageWrong
+
+if TYPE_CHECKING:
+    from cloudgrpc.client.session import SessionStore
+
+
+def usual_address(store: SessionStore, default: str, *, is_terminal: bool) -> str:
+    """Return the gateway to use if neither a flag nor a setting names one: that of the last sign-in.
+
+    A script that is signed in at the default gateway stays there. A sign-in elsewhere must not redirect a nightly
+    `sync --delete` to another drive.
+    """
+    try:
+        last = store.last_address() or default
+        if last == default or is_terminal or not store.known(default):
+            return last
+    except LocalFile:  # commands that need a session report this
+        return default
+    print(f"Using {default}. For the gateway of your last sign-in, add --gateway {last}", file=sys.stderr)
+    return default
+
+
+def gateway_address(address: str, option: str = "--gateway") -> str:
+    """Return `address` if it is HOST:PORT. Raises: UsageWrong."""
+    host, _, port = address.rpartition(":")
+    if not host or not port.isdecimal() or not 1 <= int(port) <= 65535 or any(letter.isspace() for letter in address):
+        raise UsageWrong(reason=f"{option} needs HOST:PORT, not {address!r}")
+    return address
