@@ -264,6 +264,7 @@ class Share(Table):
     """Another person's permission to use an entry and everything below it."""
 
     account_id: str
+    entry_id: str
     share_id = TextField(primary_key=True)  # the receiver of the share also uses it as a token to open the share
     entry = ForeignKeyField(Entry, on_delete="CASCADE")
     account = ForeignKeyField(Account, on_delete="CASCADE")  # owner of the entry

@@ -15,7 +15,7 @@ from cloudgrpc.actions.payments.payment_admin import filter_of
 from cloudgrpc.actions.payments.payment_reconciliation import FRESH_S
 from cloudgrpc.api.services.payment_serializers import words
 from cloudgrpc.core.accounts.site import DEFAULTS
-from cloudgrpc.core.nodes.peers import NOBODY, Visitor
+from cloudgrpc.core.nodes.peers import Visitor
 from cloudgrpc.core.payments.payment_states import GIVE_UP_US, UNKNOWN_AFTER_US, State
 from cloudgrpc.errors import (
     AdminKeyWrong,
@@ -49,8 +49,8 @@ from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
 from cloudgrpc.meta.events import history
 from cloudgrpc.meta.models import Account
 from cloudgrpc.meta.payment_models import Payment, StorageGrant
-from cloudgrpc.meta.payments import payments
-from contract.payment_fixture import BOSS, TIER, TIER_BYTES, Crash, Shop
+from cloudgrpc.meta.payments import payment_lists, payments
+from contract.payment_fixture import BOSS, NOBODY, TIER, TIER_BYTES, Crash, Shop
 from sandbox import SandboxServer
 
 if TYPE_CHECKING:
@@ -640,3 +640,10 @@ def test_an_open_payment_outlasts_its_tier_and_keeps_its_account_from_removal(bu
         buying.buy(WAITING, request_id="another")
     with pytest.raises(PaymentOpen):
         buying.database.run(account_admin.remove, email, email, "ops", NOBODY)
+
+
+def test_operators_find_earlier_payments_by_the_new_address(buying: Buying) -> None:
+    payment = buying.buy(AT_ONCE)
+    buying.database.run(account_admin.rename, buying.alice.email, "", "new@example.org", "ops", NOBODY)
+    found, _ = buying.database.run(payment_lists.page, payment_lists.Filter(user="new@example.org"), None, 10)
+    assert [one.payment_id for one in found] == [payment.payment_id]

@@ -6,6 +6,7 @@ from cloudgrpc.errors import Exit
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from operating import admin, admin_key
 from service.files_fixture import someone
+from smtp import Certificate, MailServer
 from user import refused
 
 
@@ -77,3 +78,15 @@ def test_a_removed_account_leaves_no_access_and_no_reserved_storage(calm_on_eith
     assert (bob.shares(), bob.shared_with_me()) == ([], [])
     assert cluster.rows(f"SELECT reserved_bytes FROM account WHERE account_id = '{bob.user_id}'") == [(0,)]
     assert cluster.enroll(alice.email).names() == []
+
+
+def test_people_get_their_mails_and_the_rows_of_a_removed_account_go(make_cluster, tmp_path):
+    with MailServer(Certificate.make(tmp_path)) as server:
+        cluster = make_cluster(nodes=1, web_public_url="https://drive.example.org", **server.variables())
+        admin(cluster, "invite", "add", "invited@example.org", "--yes")
+        admin(cluster, "user", "add", "old@example.org", "Somebody", "--yes")
+        admin(cluster, "user", "rename", "old@example.org", "--email", "new@example.org", "--yes")
+        admin(cluster, "user", "remove", "new@example.org", "--yes")
+        cluster.wait(lambda: not cluster.rows("SELECT email FROM notice UNION SELECT email FROM account"))
+        assert "https://drive.example.org/" in server.mail_to("invited@example.org").part("plain")
+        assert len(server.received) == 5

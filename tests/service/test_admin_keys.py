@@ -42,7 +42,9 @@ FOR_OPERATORS = names(Needs.ADMIN_KEY)
 
 @pytest.fixture(scope="module")
 def gateway(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
-    cluster = Cluster(tmp_path_factory.mktemp("keys"), nodes=1, capacity_gb=100, **CALM)
+    cluster = Cluster(
+        tmp_path_factory.mktemp("keys"), nodes=1, capacity_gb=100, web_public_url="http://drive.example.org", **CALM
+    )
     try:
         yield cluster.start()
     finally:

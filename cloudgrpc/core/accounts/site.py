@@ -20,6 +20,13 @@ RULES = OPEN, INVITATION, DOMAIN, CLOSED = ("open", "invitation", "domain", "clo
 LOGO_PATH = "/logo"
 LOGO_BYTES = 128 << 10
 TIERS_MOST = 50
+TIER_RULES = {
+    "tier_id": "must be 1 to 32 small letters, digits, - or _",
+    "name": "must be 1 to 40 characters",
+    "storage_mb": "must be 1 to 1,000,000,000",
+    "price_xaf": "must be 1 to 100,000,000",
+    "description": "must be at most 200 characters",
+}
 SIGNATURES = {
     "image/png": rb"\x89PNG\r\n\x1a\n",
     "image/jpeg": rb"\xff\xd8\xff",
@@ -56,7 +63,8 @@ class SiteSettings(Site, frozen=True):
             return msgspec.convert({**msgspec.to_builtins(self), **values}, SiteSettings)
         except msgspec.ValidationError as error:
             reason, _, place = str(error).rpartition(" - at `$.")
-            raise InvalidField(field=place.rstrip("`"), reason=reason) from error
+            field = place.rstrip("`")
+            raise InvalidField(field=field, reason=TIER_RULES.get(field.rpartition(".")[2], reason)) from error
 
     def check(self) -> None:
         """Apply the rules that hold for the configuration. Raises: InvalidField."""

@@ -34,7 +34,9 @@ class Filter:
         if self.account_id:
             wanted &= Payment.account_id == self.account_id
         if self.user:
-            wanted &= (Payment.account_id == self.user) | (Payment.email == self.user.lower())
+            # A payment keeps the address of its time, and the account may have another one now.
+            owner_id = Account.select(Account.account_id).where(Account.email == self.user.lower()).scalar()
+            wanted &= (Payment.account_id == (owner_id or self.user)) | (Payment.email == self.user.lower())
         if self.state:
             wanted &= Payment.state == self.state
         if self.since is not None:

@@ -202,7 +202,10 @@ function Closed({ at }: { at: string }): JSX.Element {
   return (
     <div class="note warn">
       <Icon name="warning" />
-      <p>{t("Its files will be deleted on {day}. Until then you can open it again.", { day: day(at) })}</p>
+      <p>
+        <b>{t("This account is closed")}.</b>{" "}
+        {t("Its files will be deleted on {day}. Until then you can open it again.", { day: day(at) })}
+      </p>
       <ReopenButton />
     </div>
   );
