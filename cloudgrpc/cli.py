@@ -308,6 +308,9 @@ def _add_shell(roles: argparse._SubParsersAction[argparse.ArgumentParser], commo
     )
     shell.add_argument("--gateway", metavar="HOST:PORT", help=GATEWAY_HELP)
     add_trust_flags(shell)
+    shell.add_argument(
+        "--key-file", metavar="FILE", help="use the access key in FILE, not a sign-in (default: $CLOUDGRPC_KEY)"
+    )
     shell.add_argument("words", metavar="COMMAND …", nargs=argparse.REMAINDER)
 
 

@@ -76,6 +76,7 @@ FAMILIAR = {
 }
 PREFIX = "CLOUDGRPC_"
 OUTSIDE_SECTIONS = frozenset({"CLOUDGRPC_CONFIG"})  # variables with this prefix that are no settings; cli.py reads them
+KEY_VARIABLES = frozenset({"CLOUDGRPC_KEY", "CLOUDGRPC_KEY_FILE"})  # client/access_key.py reads them
 
 
 class Data(Struct, frozen=True, forbid_unknown_fields=True):
@@ -503,6 +504,9 @@ def _from_environment(variables: Mapping[str, str | None], source: str, faults: 
             continue
         if name in FAMILIAR:
             raw[FAMILIAR[name]] = (f"{source}: {name}", value)
+        elif name in KEY_VARIABLES:
+            if source == ".env":  # ignoring it would run a command with the rights of a session
+                faults.append(f"{source}: {name}: is read only from the environment; export it, or use --key-file")
         elif name.startswith(PREFIX) and name not in OUTSIDE_SECTIONS:
             section, _, key = name.removeprefix(PREFIX).lower().partition("_")
             if _is_known(section, key):

@@ -76,7 +76,7 @@ class Person:
         """
         told = io.StringIO()
         with Gateway(self.cluster.address) as gateway, redirect_stdout(told), redirect_stderr(told):
-            shell = Shell(gateway, self.store)
+            shell = Shell(gateway, self.store, self.environment.get("CLOUDGRPC_KEY", ""))
             if words:
                 shell.run(list(words))
             else:

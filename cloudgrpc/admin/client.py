@@ -341,3 +341,17 @@ class AdminClient:
     def end_links(self, user: str, link: str) -> int:
         request = pb.EndLinksRequest(admin_key=self._key, user=user, link=link)
         return self._gateway.call(self._admin.EndLinks, request, COUNT_TIMEOUT_S).ended
+
+    # Access keys
+
+    def add_user_key(self, user: str, options: pb.AccessKeyOptions) -> pb.AddAccessKeyResponse:
+        request = pb.AddUserKeyRequest(admin_key=self._key, user=user, options=options)
+        return self._gateway.call(self._admin.AddUserKey, request, VIEW_TIMEOUT_S)
+
+    def user_keys(self, user: str) -> list[pb.AccessKeyInfo]:
+        request = pb.ListUserKeysRequest(admin_key=self._key, user=user)
+        return list(self._gateway.call(self._admin.ListUserKeys, request, VIEW_TIMEOUT_S).keys)
+
+    def end_user_key(self, user: str, name: str) -> None:
+        request = pb.EndUserKeyRequest(admin_key=self._key, user=user, key_id=name)
+        self._gateway.call(self._admin.EndUserKey, request, VIEW_TIMEOUT_S)

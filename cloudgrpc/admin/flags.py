@@ -43,6 +43,7 @@ confirmation, unless --yes is given:
   invite [add|revoke EMAIL]        list, send or withdraw invitations
   site [set|reset]                 who may join; name, logo, text and terms
   price [set|remove|reset]         the storage tiers for sale
+  access-key add|list|end WHO      keys with which programs use an account
   links [--user WHO]               list public links
   links end LINK|--user WHO        end a link, or all links of an account
   node drain|undrain|remove ID     move all chunks off a node, or remove it

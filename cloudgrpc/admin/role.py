@@ -31,6 +31,7 @@ ACTS: dict[str, str] = {
     "invite": "cloudgrpc.admin.commands.invitations",
     "clock": "cloudgrpc.admin.commands.clock",
     "reclaim": "cloudgrpc.admin.commands.reclaim",
+    "access-key": "cloudgrpc.admin.commands.access_keys",
     "links": "cloudgrpc.admin.commands.links",
     "key": "cloudgrpc.admin.commands.keys",
     "payment": "cloudgrpc.admin.commands.payments",

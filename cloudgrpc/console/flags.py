@@ -10,7 +10,7 @@ if TYPE_CHECKING:
 
 # The flags that users may also type after a nested subcommand, as in `cloudgrpc shell ls --tls`. `VALUED` take a value,
 # `ALONE` do not. No nested subcommand may have an option with one of these names.
-VALUED = {"--config", "--data-dir", "--log-level", "--gateway", "--ca"}
+VALUED = {"--config", "--data-dir", "--log-level", "--gateway", "--ca", "--key-file"}
 ALONE = {"--tls"}
 
 

@@ -18,6 +18,7 @@ if TYPE_CHECKING:
 NAMES = {
     "session": ("enroll", "login", "logout", "sessions"),
     "account": ("whoami", "account"),
+    "keys": ("keys",),
     "look": ("cd", "pwd", "ls", "list", "tree", "stat", "cat"),
     "find": ("find", "du"),
     "overview": ("storage", "history"),

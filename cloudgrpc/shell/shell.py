@@ -14,7 +14,8 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from cloudgrpc import text_files
-from cloudgrpc.client.session import Gateway, Session, SessionStore, config_folder
+from cloudgrpc.client.access_key import given_key
+from cloudgrpc.client.session import Gateway, Session, SessionStore, SignIn, config_folder
 from cloudgrpc.console import render
 from cloudgrpc.console.completion_hints import COMMAND
 from cloudgrpc.console.gateway_choice import gateway_address, usual_address
@@ -31,6 +32,8 @@ from cloudgrpc.errors import (
     InvalidField,
     NotOffered,
     SessionEnded,
+    SessionNeeded,
+    TransferStopped,
     Unexpected,
     UsageWrong,
 )
@@ -43,13 +46,15 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
 
     from cloudgrpc.client.places import Places, WorkingFolder
-    from cloudgrpc.client.session import SignIn
     from cloudgrpc.config import Config
 
 log = logging.getLogger(__name__)
 
 PROBE_TIMEOUT_S = 5.0
 PROMPT_LETTERS = 40  # the prompt shortens longer paths of the current folder
+# These would send a code or use the stored sign-in before the gateway could refuse the key.
+NOT_FOR_KEYS = (*NAMES["session"], "account", "pay")
+KEY_HOLDER = "access key"  # stands in the prompt in place of an e-mail address
 
 
 def run(config: Config, args: argparse.Namespace) -> int:
@@ -58,12 +63,14 @@ def run(config: Config, args: argparse.Namespace) -> int:
         signal.signal(number, once(_end_on_signal))
     store = SessionStore(config_folder().absolute())
     address = gateway_address(args.gateway) if args.gateway else config.gateway_address
-    if not args.gateway and not args.is_gateway_set:
+    key = given_key(getattr(args, "key_file", None))
+    # A sign-in elsewhere must not send the key to that gateway.
+    if not args.gateway and not args.is_gateway_set and not key:
         address = usual_address(store, address, is_terminal=sys.stdin.isatty())
     # `gateways` makes no call, and must also work for a gateway to which no connection is allowed.
     is_offline = args.words[:1] == ["gateways"]
     with Gateway(address) if is_offline else connect(config, address, wants_system=args.tls) as gateway:
-        shell = Shell(gateway, store)
+        shell = Shell(gateway, store, key)
         if args.words:
             shell.run(args.words)
             return shell.exit_code
@@ -79,14 +86,15 @@ def run(config: Config, args: argparse.Namespace) -> int:
 
 
 class Shell:
-    """Run commands for users of one gateway."""
+    """Run commands for users of one gateway. An access `key` replaces the sign-in of `store`."""
 
-    def __init__(self, gateway: Gateway, store: SessionStore) -> None:
+    def __init__(self, gateway: Gateway, store: SessionStore, key: str = "") -> None:
         self.gateway = gateway
         self.exit_code: int = Exit.OK  # exit code of the last command
         self.is_prompting = False  # the user types commands at the prompt; False for a script and a single command
         self._line = 0  # number of the script's current line; 0 if no script runs
         self._store = store
+        self._key = SignIn(KEY_HOLDER, key) if key else None
         self._user = AtStdin()
         self._sign_in = SignInFlow(gateway, store, self._user)
         self._folders: dict[str, WorkingFolder] = {}  # current folder of each user, by e-mail address
@@ -111,7 +119,7 @@ class Shell:
         """
         from cloudgrpc.client.places import Places
 
-        sign_in = self._store.signed_in(self.gateway.address)
+        sign_in = self._signed_in()
         return Places(Session(self.gateway, sign_in.session_token), self._working(sign_in.email))
 
     def _working(self, email: str) -> WorkingFolder:
@@ -119,9 +127,12 @@ class Shell:
 
         return self._folders.setdefault(email, WorkingFolder())
 
+    def _signed_in(self) -> SignIn:
+        return self._key or self._store.signed_in(self.gateway.address)
+
     def _known(self) -> SignIn | None:
         try:
-            return self._store.known(self.gateway.address)
+            return self._key or self._store.known(self.gateway.address)
         except CloudError:
             return None
 
@@ -184,6 +195,15 @@ class Shell:
     def fail(self, error: CloudError) -> None:
         self.exit_code = error.exit_code
         where = f"line {self._line}: " if self._line else ""
+        if self._key and isinstance(error, TransferStopped) and not self.is_prompting:
+            # The usual hint is a command without the key, in which / would be the whole drive.
+            print(
+                render.printable(f"{where}{error}"),
+                "Repeat the command with its key to resume.",
+                sep="\n",
+                file=sys.stderr,
+            )
+            return
         render.print_failure(error, self.is_prompting, where)
 
     def _run_signed_in(self, words: list[str]) -> None:
@@ -198,6 +218,8 @@ class Shell:
                 self._check_gateway()
             raise
         except SessionEnded as error:
+            if self._key:
+                raise SessionEnded.told("This gateway is too old for access keys.") from error
             known = self._store.known(self.gateway.address)
             if known is None:
                 self._check_gateway()
@@ -220,6 +242,8 @@ class Shell:
             args = command.parser.parse_args(words[1:])
         except SystemExit:
             return  # argparse printed the --help text; for wrong arguments `Parser` raises UsageWrong instead
+        if self._key and command.name in NOT_FOR_KEYS:
+            raise SessionNeeded
         command.run(args)
 
     def _command(self, name: str) -> Command:
@@ -233,12 +257,13 @@ class Shell:
 
     def _session(self) -> Session:
         """Return the current session. Raises: SessionEnded if nobody is signed in."""
-        return Session(self.gateway, self._store.signed_in(self.gateway.address).session_token)
+        return Session(self.gateway, self._signed_in().session_token)
 
     def _parts(self) -> list[CommandGroup]:
         return [
             CommandGroup("Your account", NAMES["session"], self._session_commands),
             CommandGroup("Your account", NAMES["account"], self._account_commands),
+            CommandGroup("Your account", NAMES["keys"], self._key_commands),
             CommandGroup("Browse", NAMES["look"], self._look_commands),
             CommandGroup("Browse", NAMES["find"], self._find_commands),
             CommandGroup("Browse", NAMES["overview"], self._overview_commands),
@@ -262,6 +287,11 @@ class Shell:
         from cloudgrpc.shell.commands.account import AccountCommands
 
         return AccountCommands(self._session, self._sign_in, self._user).commands()
+
+    def _key_commands(self) -> list[Command]:
+        from cloudgrpc.shell.commands.keys import KeyCommands
+
+        return KeyCommands(self._session).commands()
 
     def _look_commands(self) -> list[Command]:
         from cloudgrpc.shell.commands.look import LookCommands

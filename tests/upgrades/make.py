@@ -55,6 +55,7 @@ SINCE = {
     "sealing": 6,
     "attributes": 10,
     "links": 11,
+    "access_keys": 13,
 }
 CHUNK = 4 << 20
 YEARS_S = 50 * 365 * 86400
@@ -159,6 +160,8 @@ def fill(cluster: OldCluster, step: int) -> dict[str, Any]:
         )
     if has["links"]:
         truth["links"] = [alice.link(folder).link_id]
+    if has["access_keys"]:
+        truth["access_key"] = alice.add_key(folder="/photos").key
     if has["payments"]:
         truth["payments"] = _buy(cluster, alice)
     if has["operators"]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import hashlib
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -79,6 +80,8 @@ def _check_sharing(alice: User, bob: User, truth: dict[str, Any]) -> None:
         assert len(alice.shares()) == 2
     links = alice.cluster.sharing.ListLinks(pb.ListLinksRequest(session_token=alice.token), timeout=CALL_S).links
     assert [link.link_id for link in links] == truth.get("links", [])
+    if "access_key" in truth:
+        assert replace(alice, token=truth["access_key"]).names() == ["café \U0001f40d.bin"]
     if "unfinished" in truth:
         begun = alice.cluster.uploads.ListUploads(pb.ListUploadsRequest(session_token=alice.token), timeout=CALL_S)
         (upload,) = begun.uploads

@@ -16,6 +16,7 @@ from google.protobuf.message_factory import GetMessageClass
 from starlette.responses import Response
 
 from cloudgrpc.api.http.http_calls import body_of
+from cloudgrpc.core.accounts.access_keys import is_access_key
 from cloudgrpc.errors import InvalidField, SessionEnded
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
@@ -68,7 +69,7 @@ class JsonCall:
 
     async def respond(self, request: Request) -> Response:
         message = await message_in(request, self._request)
-        if getattr(message, TOKEN, ""):
+        if getattr(message, TOKEN, "") or is_access_key(getattr(getattr(message, "metadata", None), TOKEN, "")):
             raise InvalidField(field="sessionToken", reason="is not allowed here, because the session is in a cookie")
         if self._has_token:
             setattr(message, TOKEN, self._calls.cookie.token_in(request))

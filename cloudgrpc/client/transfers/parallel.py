@@ -12,7 +12,15 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import TYPE_CHECKING, Protocol, TypeVar
 
-from cloudgrpc.errors import CloudError, GatewayUnreachable, LocalFile, NodesTooFew, NotSignedIn
+from cloudgrpc.errors import (
+    AccessKeyFolderGone,
+    AccessKeyReadOnly,
+    CloudError,
+    GatewayUnreachable,
+    LocalFile,
+    NodesTooFew,
+    NotSignedIn,
+)
 from cloudgrpc.network.rpc import BATCH_FILES, PIECE_BYTES, SMALL_FILE_BYTES
 
 if TYPE_CHECKING:
@@ -27,7 +35,7 @@ WORKERS = 32  # small files mostly wait: 16 threads moved about 163 of them per 
 BATCHES = 4  # concurrent batches: the gateway works on two, and the next two arrive meanwhile
 LARGE_WORKERS = 4  # threads that also transfer large files; each needs about 16 MiB of memory, and four fill most lines
 # After these errors every further file would fail in the same way, each after its own long wait.
-HOPELESS = (GatewayUnreachable, NodesTooFew, NotSignedIn)
+HOPELESS = (GatewayUnreachable, NodesTooFew, NotSignedIn, AccessKeyReadOnly, AccessKeyFolderGone)
 
 
 class Sized(Protocol):

@@ -90,7 +90,9 @@ class AccountCommands:
             return
         print(f"{render.printable(me.full_name)} <{render.printable(me.email)}>")
         print(f"at {session.gateway.address}, enrolled {render.local_time(me.created_at)}")
-        print(f"signed in until {render.local_time(me.session_expires_at)}")
+        until = f" until {render.local_time(me.session_expires_at)}" if me.session_expires_at else ""
+        key = f"with the {'read-only ' if me.key_read_only else ''}access key {render.printable(me.key_name)}"
+        print(f"{key if me.key_name else 'signed in'}{until}")
         if me.closes_at:
             print(f"closed: the files are deleted on {render.local_time(me.closes_at)}; to keep them: account reopen")
 
@@ -157,7 +159,8 @@ def _facts(me: pb.WhoAmIResponse, gateway: str) -> dict[str, object]:
     user_id email full_name
     gateway                the gateway's address
     created_at             when the account was created
-    session_expires_at     when the current session expires
+    session_expires_at     when the current session or key expires; null for a key without an end
+    key_name key_read_only only with an access key
     closes_at              when the files of a closed account are deleted; null if the account is open
     """
     return {
@@ -166,8 +169,9 @@ def _facts(me: pb.WhoAmIResponse, gateway: str) -> dict[str, object]:
         "full_name": me.full_name,
         "gateway": gateway,
         "created_at": me.created_at,
-        "session_expires_at": me.session_expires_at,
+        "session_expires_at": me.session_expires_at or None,
         "closes_at": me.closes_at or None,
+        **({"key_name": me.key_name, "key_read_only": me.key_read_only} if me.key_name else {}),
     }
 
 

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.client.shared_by_me import shared_by_me
 from cloudgrpc.console import render
+from cloudgrpc.core.accounts.access_keys import is_access_key
 from cloudgrpc.core.files.paths import name_key
 from cloudgrpc.core.units import format_size
 from cloudgrpc.shell.files.entries import facts, mode_cell, modified_cell
@@ -26,6 +27,7 @@ class Details:
     def __init__(self, session: Session, places: Places) -> None:
         self._session = session
         self._places = places
+        self._is_key = is_access_key(session.token)
 
     def facts(self, place: RemotePlace) -> dict[str, object]:
         """Return the details as JSON data: the fields of `entries.facts` and these two.
@@ -33,7 +35,7 @@ class Details:
         owner        an e-mail address; null for the folders that list what other users share
         shared_with  a list of {"email", "permission", "shared_at", "until", "through"}. `until` is null if the share
                      never expires. `through` is the path of the shared folder that contains this item, or null if the
-                     item itself is shared.
+                     item itself is shared. The list is null with an access key, which cannot see shares.
         """
         whole = self._places.whole(place)
         shares = [
@@ -46,7 +48,7 @@ class Details:
             }
             for share, through in self._shares(whole)
         ]
-        return {**facts(whole), "owner": whole.owner_email or None, "shared_with": shares}
+        return {**facts(whole), "owner": whole.owner_email or None, "shared_with": None if self._is_key else shares}
 
     def show(self, place: RemotePlace) -> None:
         for label, words in self._lines(self._places.whole(place)):
@@ -72,7 +74,8 @@ class Details:
         if mode := mode_cell(place):
             yield "Mode", mode
         yield "Owner", place.owner_email
-        yield "You may", MAY.get(place.permission, place.permission)
+        if not self._is_key:  # the permission is that of the account, and a key may allow less
+            yield "You may", MAY.get(place.permission, place.permission)
         for share, through in self._shares(place):
             may = f"may {MAY.get(share.permission, share.permission)}"
             end = f", until {render.local_time(share.until)}" if share.until else ""
@@ -85,7 +88,7 @@ class Details:
         The shares of the item itself come first, then those of the folders above it, the nearest first. Each share
         comes with the path of the shared folder, or with "" if the item itself is shared.
         """
-        if place.permission != "own" or not place.entry_id:
+        if self._is_key or place.permission != "own" or not place.entry_id:
             return []
         own = [(share, "") for share in self._all_shares if share.file_id == place.entry_id]
         above = [share for share in self._all_shares if _is_above(share, place.path)]

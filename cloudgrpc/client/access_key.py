@@ -1,0 +1,43 @@
+"""Find the access key that a program was given."""
+
+from __future__ import annotations
+
+import os
+from pathlib import Path
+
+from cloudgrpc import text_files
+from cloudgrpc.core.accounts.access_keys import PREFIX, is_access_key
+from cloudgrpc.errors import InvalidField, LocalFile
+
+KEY_VARIABLE = "CLOUDGRPC_KEY"
+FILE_VARIABLE = "CLOUDGRPC_KEY_FILE"
+
+
+def given_key(file: str | Path | None = None) -> str:
+    """Return the key in `file`, or else that of CLOUDGRPC_KEY or CLOUDGRPC_KEY_FILE, or "" if none is given.
+
+    An empty variable is an error. A script that is meant for one folder must not fall back to a session, whose root
+    is the whole drive.
+
+    Raises: LocalFile, InvalidField.
+    """
+    if file is None and KEY_VARIABLE in os.environ:
+        return _checked(os.environ[KEY_VARIABLE], KEY_VARIABLE)
+    file = os.environ.get(FILE_VARIABLE) if file is None else file
+    if file is None:
+        return ""
+    if not file:
+        raise InvalidField(field="key file", reason="its name is empty")
+    try:
+        return _checked(text_files.read(Path(file).expanduser()), str(file))
+    except OSError as error:
+        raise LocalFile(path=file, reason=error.strerror or error) from error
+    except (ValueError, RuntimeError) as error:  # RuntimeError: ~ of a user without a home
+        raise LocalFile(path=file, reason=error) from error
+
+
+def _checked(text: str, source: str) -> str:
+    key = text.strip()
+    if not (is_access_key(key) and key.isascii() and key.removeprefix(PREFIX).isalnum()):
+        raise InvalidField(field=source, reason=f"must contain only an access key, which begins with {PREFIX}")
+    return key

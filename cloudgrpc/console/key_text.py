@@ -1,0 +1,73 @@
+"""The options and descriptions of access keys, for their owners and for operators."""
+
+from __future__ import annotations
+
+import sys
+from typing import TYPE_CHECKING
+
+from cloudgrpc.console import dates, render
+from cloudgrpc.console.completion_hints import REMOTE
+from cloudgrpc.errors import UsageWrong
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+
+if TYPE_CHECKING:
+    import argparse
+    from collections.abc import Callable, Sequence
+    from datetime import datetime
+
+STATES = {"expired": "expired", "blocked": "the account is closed or disabled"}
+
+
+def add_options(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument("name", metavar="NAME", help="what the key is for")
+    words = "open only this folder, as the key's root; it is created if the key can write"
+    REMOTE.on(parser.add_argument("--folder", metavar="PATH", default="/", help=words))
+    parser.add_argument("--read-only", action="store_true", help="allow no changes")
+    parser.add_argument(
+        "--until", metavar="DATE", default="never", help="when it ends: 2027-12-31, 90d, never (default)"
+    )
+    parser.add_argument("--json", action="store_true", help="print as JSON")
+
+
+def options(args: argparse.Namespace, now: Callable[[], datetime]) -> pb.AccessKeyOptions:
+    """Return what `add_options` has parsed. Raises: UsageWrong."""
+    if not args.folder.startswith("/"):  # an empty variable in a script must not open the whole drive
+        raise UsageWrong(reason="--folder needs a path that begins with /, such as /backup")
+    until = "" if args.until == "never" else dates.end(args.until, now())
+    return pb.AccessKeyOptions(name=args.name, folder=args.folder, read_only=args.read_only, until=until)
+
+
+def print_added(added: pb.AddAccessKeyResponse, *, is_json: bool) -> None:
+    """Print a new key. Only the key goes to stdout, so that it can be redirected to a file."""
+    if is_json:
+        render.print_json({**_facts(added.info), "key": added.key})
+        return
+    print(render.printable(added.key))
+    print(f"This key is shown only once. It can {_terms(added.info)}.", file=sys.stderr)
+    print("Give it to the shell in CLOUDGRPC_KEY, or with --key-file FILE.", file=sys.stderr)
+
+
+def print_all(keys: Sequence[pb.AccessKeyInfo], otherwise: str, *, is_json: bool) -> None:
+    if is_json:
+        render.print_json_list(map(_facts, keys))
+    else:
+        print("\n".join(map(_block, keys)) or otherwise)
+
+
+def _facts(key: pb.AccessKeyInfo) -> dict[str, object]:
+    found = {name: getattr(key, name) for name in key.DESCRIPTOR.fields_by_name}
+    return {name: None if value == "" else value for name, value in found.items()}
+
+
+def _terms(key: pb.AccessKeyInfo) -> str:
+    place = {"/": "the whole drive", "": "a folder that was deleted"}.get(key.folder, render.printable(key.folder))
+    until = f" until {render.local_time(key.until)}" if key.until else ""
+    return f"{'read' if key.read_only else 'read and write'} {place}{until}"
+
+
+def _block(key: pb.AccessKeyInfo) -> str:
+    state = f" ({STATES[key.state]})" if key.state in STATES else ""
+    made = f"created {render.local_time(key.created_at)}{' by an operator' if key.by_operator else ''}"
+    source = f" from {render.printable(key.peer)}" if key.peer else ""
+    used = f"last used {render.local_time(key.last_used_at)}{source}" if key.last_used_at else "never used"
+    return f"{render.printable(key.name)}{state}: {_terms(key)}\n  {made}, {used}"

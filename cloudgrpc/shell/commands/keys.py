@@ -1,0 +1,55 @@
+"""The shell's command for access keys: keys."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from cloudgrpc.console import key_text, render
+from cloudgrpc.console.parser import Command, Parser
+from cloudgrpc.console.subcommands import Actions, run_action
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+
+if TYPE_CHECKING:
+    import argparse
+    from collections.abc import Callable
+
+    from cloudgrpc.client.session import Session
+
+
+class KeyCommands:
+    def __init__(self, session: Callable[[], Session]) -> None:
+        self._session = session
+
+    def commands(self) -> list[Command]:
+        parser = Parser(
+            "keys",
+            "List, create or end access keys. With one, a program uses your files without a sign-in.",
+            """
+            keys
+            keys add nightly --folder /backup
+            keys end nightly
+            """,
+        )
+        parser.add_argument("--json", action="store_true", help="print as JSON")
+        actions = Actions(parser, self._list)
+        example = "keys add frame --folder /photos --read-only --until 90d"
+        key_text.add_options(actions.add("add", self._add, "Create a key, and show it once.", example))
+        end = actions.add("end", self._end, "End a key at once, wherever it is used.", "keys end nightly")
+        end.add_argument("name", metavar="NAME", help="its name or ID")
+        return [Command("Manage access keys for programs.", parser, run_action)]
+
+    def _list(self, args: argparse.Namespace) -> None:
+        session = self._session()
+        found = session.call(session.gateway.auth.ListAccessKeys, pb.ListAccessKeysRequest(session_token=session.token))
+        key_text.print_all(found.keys, "You have no access keys. Create one with: keys add NAME", is_json=args.json)
+
+    def _add(self, args: argparse.Namespace) -> None:
+        session = self._session()
+        request = pb.AddAccessKeyRequest(session_token=session.token, options=key_text.options(args, session.now))
+        key_text.print_added(session.call(session.gateway.auth.AddAccessKey, request), is_json=args.json)
+
+    def _end(self, args: argparse.Namespace) -> None:
+        session = self._session()
+        request = pb.EndAccessKeyRequest(session_token=session.token, key_id=args.name)
+        session.call(session.gateway.auth.EndAccessKey, request)
+        print(f"Ended the access key {render.printable(args.name)}.")
