@@ -37,7 +37,9 @@ def cluster(tmp_path_factory):
         "cluster_replication_factor": 1,
         "cluster_write_quorum": 1,
     }
-    with closing(Cluster(tmp_path_factory.mktemp("keys"), nodes=1, **CALM | UNLIMITED | still)) as cluster:
+    with closing(
+        Cluster(tmp_path_factory.mktemp("keys"), nodes=1, capacity_gb=500, **CALM | UNLIMITED | still)
+    ) as cluster:
         yield cluster.start()
 
 
