@@ -446,6 +446,8 @@ RPCS: dict[str, Rpc] = {
     "AdminService/ListAllNodes": _admins(lambda p: pb.ListNodesRequest()),
     "AdminService/ListPayments": _admins(lambda p: pb.ListPaymentsRequest(user=p.email, page_size=1)),
     "AdminService/GetPaymentTotals": _admins(lambda p: pb.PaymentTotalsRequest(user=p.email)),
+    "AdminService/GetPaymentStats": _admins(lambda p: pb.PaymentStatsRequest()),
+    "AdminService/GetAllPayments": _admins(lambda p: pb.GetAllPaymentsRequest(limit=1)),
     "AdminService/ReconcilePayment": _admins(lambda p: pb.ReconcilePaymentRequest(payment_id=p.payment_id)),
     "AdminService/SetPaymentReference": _admins(
         lambda p: pb.SetPaymentReferenceRequest(payment_id=p.payment_id, transaction_ref="a-reference")

@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 5c8961dcf745799daba6b2f9655aa138c0e2a6596bd7978a8b4bdabcc67d42a1
+# sha256 of the proto: f6f1c59cd77e6234629b50a6716d7ee52671bcdd504be0475ceb9900ac670d60

@@ -4047,6 +4047,7 @@ class InitiatePaymentResponse(_message.Message):
     PAYMENT_ID_FIELD_NUMBER: _builtins.int
     TRANSACTION_REF_FIELD_NUMBER: _builtins.int
     AMOUNT_XAF_FIELD_NUMBER: _builtins.int
+    CHARGED_XAF_FIELD_NUMBER: _builtins.int
     PAYMENT_FIELD_NUMBER: _builtins.int
     IS_REPEAT_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
@@ -4054,6 +4055,8 @@ class InitiatePaymentResponse(_message.Message):
     payment_id: _builtins.str
     transaction_ref: _builtins.str
     amount_xaf: _builtins.int
+    charged_xaf: _builtins.int
+    """the same amount, for clients that read it from this number"""
     is_repeat: _builtins.bool
     """the payment already existed; no new one was started"""
     @_builtins.property
@@ -4066,12 +4069,13 @@ class InitiatePaymentResponse(_message.Message):
         payment_id: _builtins.str = ...,
         transaction_ref: _builtins.str = ...,
         amount_xaf: _builtins.int = ...,
+        charged_xaf: _builtins.int = ...,
         payment: Global___PaymentRecord | None = ...,
         is_repeat: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["payment", b"payment"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["amount_xaf", b"amount_xaf", "is_repeat", b"is_repeat", "message", b"message", "payment", b"payment", "payment_id", b"payment_id", "success", b"success", "transaction_ref", b"transaction_ref"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["amount_xaf", b"amount_xaf", "charged_xaf", b"charged_xaf", "is_repeat", b"is_repeat", "message", b"message", "payment", b"payment", "payment_id", b"payment_id", "success", b"success", "transaction_ref", b"transaction_ref"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -7150,6 +7154,114 @@ class ListPaymentsResponse(_message.Message):
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___ListPaymentsResponse: _TypeAlias = ListPaymentsResponse  # noqa: Y015
+
+@_typing.final
+class PaymentStatsRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    ADMIN_KEY_FIELD_NUMBER: _builtins.int
+    admin_key: _builtins.str
+    def __init__(
+        self,
+        *,
+        admin_key: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___PaymentStatsRequest: _TypeAlias = PaymentStatsRequest  # noqa: Y015
+
+@_typing.final
+class PaymentStatsResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    TOTAL_PAYMENTS_FIELD_NUMBER: _builtins.int
+    COMPLETED_PAYMENTS_FIELD_NUMBER: _builtins.int
+    PENDING_PAYMENTS_FIELD_NUMBER: _builtins.int
+    FAILED_PAYMENTS_FIELD_NUMBER: _builtins.int
+    TOTAL_REVENUE_XAF_FIELD_NUMBER: _builtins.int
+    TOTAL_STORAGE_SOLD_BYTES_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    total_payments: _builtins.int
+    completed_payments: _builtins.int
+    pending_payments: _builtins.int
+    """pending or processing"""
+    failed_payments: _builtins.int
+    """failed or cancelled"""
+    total_revenue_xaf: _builtins.int
+    total_storage_sold_bytes: _builtins.int
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+        total_payments: _builtins.int = ...,
+        completed_payments: _builtins.int = ...,
+        pending_payments: _builtins.int = ...,
+        failed_payments: _builtins.int = ...,
+        total_revenue_xaf: _builtins.int = ...,
+        total_storage_sold_bytes: _builtins.int = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["completed_payments", b"completed_payments", "failed_payments", b"failed_payments", "pending_payments", b"pending_payments", "success", b"success", "total_payments", b"total_payments", "total_revenue_xaf", b"total_revenue_xaf", "total_storage_sold_bytes", b"total_storage_sold_bytes"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___PaymentStatsResponse: _TypeAlias = PaymentStatsResponse  # noqa: Y015
+
+@_typing.final
+class GetAllPaymentsRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    ADMIN_KEY_FIELD_NUMBER: _builtins.int
+    LIMIT_FIELD_NUMBER: _builtins.int
+    STATUS_FIELD_NUMBER: _builtins.int
+    admin_key: _builtins.str
+    limit: _builtins.int
+    """0 for 100; at most 1000 are returned"""
+    status: _builtins.str
+    """"" for all"""
+    def __init__(
+        self,
+        *,
+        admin_key: _builtins.str = ...,
+        limit: _builtins.int = ...,
+        status: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key", "limit", b"limit", "status", b"status"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___GetAllPaymentsRequest: _TypeAlias = GetAllPaymentsRequest  # noqa: Y015
+
+@_typing.final
+class GetAllPaymentsResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    PAYMENTS_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    @_builtins.property
+    def payments(self) -> _containers.RepeatedCompositeFieldContainer[Global___PaymentRecord]: ...
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+        payments: _abc.Iterable[Global___PaymentRecord] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["payments", b"payments", "success", b"success"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___GetAllPaymentsResponse: _TypeAlias = GetAllPaymentsResponse  # noqa: Y015
 
 @_typing.final
 class PaymentTotalsRequest(_message.Message):

@@ -3443,6 +3443,16 @@ class AdminServiceStub:
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.PaymentTotalsRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.PaymentTotalsResponse.FromString,
                 _registered_method=True)
+        self.GetPaymentStats = channel.unary_unary(
+                '/cloudstorage.AdminService/GetPaymentStats',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.PaymentStatsRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.PaymentStatsResponse.FromString,
+                _registered_method=True)
+        self.GetAllPayments = channel.unary_unary(
+                '/cloudstorage.AdminService/GetAllPayments',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetAllPaymentsRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetAllPaymentsResponse.FromString,
+                _registered_method=True)
         self.ReconcilePayment = channel.unary_unary(
                 '/cloudstorage.AdminService/ReconcilePayment',
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ReconcilePaymentRequest.SerializeToString,
@@ -3667,6 +3677,20 @@ class AdminServiceServicer:
 
     def GetPaymentTotals(self, request, context):
         """Return the number of payments by status, and the revenue.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def GetPaymentStats(self, request, context):
+        """The main figures of GetPaymentTotals, under the name that other admin clients call.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def GetAllPayments(self, request, context):
+        """The newest payments of ListPayments, under the name that other admin clients call.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -3958,6 +3982,16 @@ def add_AdminServiceServicer_to_server(servicer, server):
                     servicer.GetPaymentTotals,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.PaymentTotalsRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.PaymentTotalsResponse.SerializeToString,
+            ),
+            'GetPaymentStats': grpc.unary_unary_rpc_method_handler(
+                    servicer.GetPaymentStats,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.PaymentStatsRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.PaymentStatsResponse.SerializeToString,
+            ),
+            'GetAllPayments': grpc.unary_unary_rpc_method_handler(
+                    servicer.GetAllPayments,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetAllPaymentsRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetAllPaymentsResponse.SerializeToString,
             ),
             'ReconcilePayment': grpc.unary_unary_rpc_method_handler(
                     servicer.ReconcilePayment,
@@ -4329,6 +4363,60 @@ class AdminService:
             '/cloudstorage.AdminService/GetPaymentTotals',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.PaymentTotalsRequest.SerializeToString,
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.PaymentTotalsResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def GetPaymentStats(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.AdminService/GetPaymentStats',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.PaymentStatsRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.PaymentStatsResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def GetAllPayments(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.AdminService/GetAllPayments',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetAllPaymentsRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetAllPaymentsResponse.FromString,
             options,
             channel_credentials,
             insecure,

@@ -976,6 +976,10 @@ class AdminServiceStub:
     """List the payments of all accounts, the newest first."""
     GetPaymentTotals: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.PaymentTotalsRequest, _cloud_storage_pb2.PaymentTotalsResponse]
     """Return the number of payments by status, and the revenue."""
+    GetPaymentStats: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.PaymentStatsRequest, _cloud_storage_pb2.PaymentStatsResponse]
+    """The main figures of GetPaymentTotals, under the name that other admin clients call."""
+    GetAllPayments: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetAllPaymentsRequest, _cloud_storage_pb2.GetAllPaymentsResponse]
+    """The newest payments of ListPayments, under the name that other admin clients call."""
     ReconcilePayment: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ReconcilePaymentRequest, _cloud_storage_pb2.ReconcilePaymentResponse]
     """Check a payment with Campay now."""
     SetPaymentReference: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetPaymentReferenceRequest, _cloud_storage_pb2.SetPaymentReferenceResponse]
@@ -1058,6 +1062,10 @@ class AdminServiceAsyncStub(AdminServiceStub):
     """List the payments of all accounts, the newest first."""
     GetPaymentTotals: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.PaymentTotalsRequest, _cloud_storage_pb2.PaymentTotalsResponse]  # type: ignore[assignment]
     """Return the number of payments by status, and the revenue."""
+    GetPaymentStats: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.PaymentStatsRequest, _cloud_storage_pb2.PaymentStatsResponse]  # type: ignore[assignment]
+    """The main figures of GetPaymentTotals, under the name that other admin clients call."""
+    GetAllPayments: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetAllPaymentsRequest, _cloud_storage_pb2.GetAllPaymentsResponse]  # type: ignore[assignment]
+    """The newest payments of ListPayments, under the name that other admin clients call."""
     ReconcilePayment: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ReconcilePaymentRequest, _cloud_storage_pb2.ReconcilePaymentResponse]  # type: ignore[assignment]
     """Check a payment with Campay now."""
     SetPaymentReference: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetPaymentReferenceRequest, _cloud_storage_pb2.SetPaymentReferenceResponse]  # type: ignore[assignment]
@@ -1179,6 +1187,22 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.PaymentTotalsResponse, _abc.Awaitable[_cloud_storage_pb2.PaymentTotalsResponse]]:
         """Return the number of payments by status, and the revenue."""
+
+    @_abc_1.abstractmethod
+    def GetPaymentStats(
+        self,
+        request: _cloud_storage_pb2.PaymentStatsRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.PaymentStatsResponse, _abc.Awaitable[_cloud_storage_pb2.PaymentStatsResponse]]:
+        """The main figures of GetPaymentTotals, under the name that other admin clients call."""
+
+    @_abc_1.abstractmethod
+    def GetAllPayments(
+        self,
+        request: _cloud_storage_pb2.GetAllPaymentsRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.GetAllPaymentsResponse, _abc.Awaitable[_cloud_storage_pb2.GetAllPaymentsResponse]]:
+        """The newest payments of ListPayments, under the name that other admin clients call."""
 
     @_abc_1.abstractmethod
     def ReconcilePayment(

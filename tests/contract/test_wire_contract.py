@@ -17,6 +17,7 @@ HERE = Path(__file__).resolve().parent
 CONTRACT = HERE / "cloud_storage.proto"
 OURS = HERE.parents[1] / "proto" / "cloudgrpc" / "pb" / "cloud_storage.proto"
 FIRST_FREE_NUMBER = 16
+READ_BY_CLIENTS = {("InitiatePaymentResponse", "charged_xaf", 6)}  # existing clients already use this reserved number
 
 Facts = dict[str, object]  # from a path such as "field FileInfo.filename" to its number, type and so on
 
@@ -72,6 +73,7 @@ def squatters(contract: descriptors.FileDescriptorProto, ours: descriptors.FileD
         if message.name in theirs
         and f"field {message.name}.{field.name}" not in known
         and field.number < FIRST_FREE_NUMBER
+        and (message.name, field.name, field.number) not in READ_BY_CLIENTS
     ]
 
 

@@ -31,6 +31,8 @@ LOOKING = {
     "GetUserDetails",
     "ListPayments",
     "GetPaymentTotals",
+    "GetPaymentStats",
+    "GetAllPayments",
     "ListAdminKeys",
     "ListCertificates",
     "CheckCluster",

@@ -145,6 +145,21 @@ def test_what_is_sold_out_is_told_to_operators(shop: AnyCluster, alice: User) ->
     assert alice.buy(WAITING).success
 
 
+def test_other_clients_get_the_amount_the_totals_and_the_list(shop: AnyCluster, alice: User) -> None:
+    key = admin_key(shop)
+    before = shop.admin.GetPaymentStats(pb.PaymentStatsRequest(admin_key=key))
+    paid = alice.buy(AT_ONCE)
+    assert {field.number: value for field, value in paid.ListFields()}.items() >= {(5, 10), (6, 10)}
+    shop.wait(lambda: state_of(shop, paid.payment_id) == "completed")
+    waiting = alice.buy(WAITING)
+    after = shop.admin.GetPaymentStats(pb.PaymentStatsRequest(admin_key=key))
+    grown = [getattr(after, field.name) - getattr(before, field.name) for field in after.DESCRIPTOR.fields[1:]]
+    assert grown == [2, 1, 1, 0, 10, ROOM]
+    for status, newest in [("", waiting), ("completed", paid)]:
+        (listed,) = shop.admin.GetAllPayments(pb.GetAllPaymentsRequest(admin_key=key, limit=1, status=status)).payments
+        assert (listed.payment_id, listed.email) == (newest.payment_id, alice.email)
+
+
 def test_who_guesses_the_admin_key_is_soon_not_heard_at_all(shop: AnyCluster) -> None:
     def ask(key: str) -> None:
         shop.admin.GetPaymentTotals(pb.PaymentTotalsRequest(admin_key=key), timeout=CALL_S)

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc.actions.payments.payment_admin import filter_of
+from cloudgrpc.actions.payments.payment_admin import PAGE_MOST, filter_of
 from cloudgrpc.api.services import payment_serializers as views
 from cloudgrpc.core.accounts.operators import Role
-from cloudgrpc.core.payments.payment_states import State
+from cloudgrpc.core.payments.payment_states import OPEN, State
 from cloudgrpc.core.units import day, format_size
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import AdminServiceServicer
@@ -50,6 +50,26 @@ class AdminPayments(AdminServiceServicer):
         if balance is not None:
             reply.balance_xaf = balance
         return reply
+
+    async def GetPaymentStats(self, request: pb.PaymentStatsRequest, _context: Context) -> pb.PaymentStatsResponse:
+        await self._admins.check(request.admin_key, Role.VIEW)
+        totals = await self._payment_admin.totals(filter_of("", "", "", ""))
+        return pb.PaymentStatsResponse(
+            success=True,
+            total_payments=sum(totals.by_state.values()),
+            completed_payments=totals.by_state.get(State.COMPLETED, 0),
+            pending_payments=sum(totals.by_state.get(state, 0) for state in OPEN),
+            failed_payments=sum(totals.by_state.get(state, 0) for state in (State.FAILED, State.CANCELLED)),
+            total_revenue_xaf=totals.revenue_xaf,
+            total_storage_sold_bytes=totals.sold_bytes,
+        )
+
+    async def GetAllPayments(self, request: pb.GetAllPaymentsRequest, _context: Context) -> pb.GetAllPaymentsResponse:
+        await self._admins.check(request.admin_key, Role.VIEW)
+        found, _ = await self._payment_admin.list(
+            filter_of(request.status, "", "", ""), min(request.limit, PAGE_MOST), ""
+        )
+        return pb.GetAllPaymentsResponse(success=True, payments=map(views.full_record, found))
 
     async def ReconcilePayment(
         self, request: pb.ReconcilePaymentRequest, _context: Context

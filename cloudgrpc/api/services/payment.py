@@ -62,6 +62,7 @@ class PaymentService(PaymentServiceServicer):
             payment_id=payment.payment_id,
             transaction_ref=payment.reference or "",
             amount_xaf=payment.amount_xaf,
+            charged_xaf=payment.amount_xaf,
             payment=views.record(payment),
             is_repeat=is_repeat,
         )
