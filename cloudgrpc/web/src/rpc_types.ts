@@ -728,6 +728,7 @@ export interface InitiatePaymentResponse {
   paymentId?: string;
   transactionRef?: string;
   amountXaf?: number;
+  chargedXaf?: number;
   payment?: PaymentRecord;
   isRepeat?: boolean;
 }
@@ -1096,6 +1097,28 @@ export interface RevenueDay {
   day?: string;
   amountXaf?: string;
   payments?: number;
+}
+
+export type PaymentStatsRequest = object;
+
+export interface PaymentStatsResponse {
+  success?: boolean;
+  totalPayments?: string;
+  completedPayments?: string;
+  pendingPayments?: string;
+  failedPayments?: string;
+  totalRevenueXaf?: string;
+  totalStorageSoldBytes?: string;
+}
+
+export interface GetAllPaymentsRequest {
+  limit?: number;
+  status?: string;
+}
+
+export interface GetAllPaymentsResponse {
+  success?: boolean;
+  payments?: PaymentRecord[];
 }
 
 export interface ReconcilePaymentRequest {
@@ -1672,6 +1695,8 @@ export interface AdminCalls {
   GetUserDetails: [UserDetailsRequest, UserDetailsResponse];
   ListPayments: [ListPaymentsRequest, ListPaymentsResponse];
   GetPaymentTotals: [PaymentTotalsRequest, PaymentTotalsResponse];
+  GetPaymentStats: [PaymentStatsRequest, PaymentStatsResponse];
+  GetAllPayments: [GetAllPaymentsRequest, GetAllPaymentsResponse];
   ReconcilePayment: [ReconcilePaymentRequest, ReconcilePaymentResponse];
   SetPaymentReference: [SetPaymentReferenceRequest, SetPaymentReferenceResponse];
   RefundPayment: [RefundPaymentRequest, RefundPaymentResponse];

@@ -10,6 +10,7 @@ import { openDialog, toast } from "../dialogs.tsx";
 import { day, when } from "../format.ts";
 import { submitted, useWork } from "../forms.ts";
 import { ReopenButton } from "../frame.tsx";
+import { AccessKeys } from "../keys/keys.tsx";
 import { Icon } from "../parts.tsx";
 import { account, refreshAccount, signOut } from "../session.ts";
 import { choose, errorText, type Language, language } from "../words.ts";
@@ -34,6 +35,7 @@ export function AccountPage(): JSX.Element {
         </div>
         <Devices key={`${email} ${closesAt}`} />
       </section>
+      {email && !closesAt && <AccessKeys />}
       {!closesAt && (
         <section>
           <h2>{t("History")}</h2>

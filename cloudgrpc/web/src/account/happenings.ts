@@ -16,6 +16,8 @@ const SENTENCES: Record<string, [english: string, french: string, paths?: RegExp
   "session.started": ["Signed in with a code", "Connexion avec un code"],
   "session.ended": ["Signed out", "Déconnexion"],
   "session.expired": ["Signed out automatically", "Déconnexion automatique"],
+  "access_key.added": ["Access key {1} created", "Clé d’accès {1} créée", /^the access key (.+?) was created to/s],
+  "access_key.ended": ["Access key {1} ended", "Clé d’accès {1} révoquée", /^the access key (.+) was ended$/s],
   "file.uploaded": ["{1} uploaded", "Envoi de {1}", /^(.+) was uploaded$/s],
   "upload.abandoned": ["Upload of {1} abandoned", "Envoi de {1} abandonné", /^an upload of (.+) was abandoned$/s],
   "folder.made": ["Folder {1} created", "Dossier {1} créé", /^folder (.+) was created$/s],
