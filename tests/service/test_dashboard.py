@@ -96,6 +96,10 @@ class Seen:
             assert time.monotonic() < deadline, f"{words!r} stayed:\n{self.text}"
             await self.pilot.pause(0.02)
 
+    async def choose(self, shown: str, down: int = 0) -> None:
+        await self.wait(shown)
+        await self.press(*["down"] * down, "enter")
+
     def fits(self) -> None:
         width, height = self.app.size
         lines = self.text.split("\n")
@@ -332,3 +336,34 @@ def test_it_ends_with_its_terminal_though_no_signal_tells_of_it(drive: Cluster, 
 def _make_folders(person: User, name: str) -> None:
     for number in range(3):
         person.mkdir(f"{name}-{number}")
+
+
+def test_the_node_and_the_account_under_the_cursor_are_changed_only_after_a_yes(drive: Cluster) -> None:
+    async def script(seen: Seen) -> None:
+        await seen.wait("node3")
+        await seen.press("n", "down")
+        for question, down, draining in [
+            ("Drain the node?", 0, []),
+            ("Drain the node?", 1, [("node2",)]),
+            ("Cancel the drain?", 1, []),
+        ]:
+            await seen.press("a")
+            await seen.choose("node2 at")
+            await seen.choose(question, down)
+            await seen.wait_gone("Esc closes")
+            assert drive.rows("SELECT node_id FROM node WHERE draining_at IS NOT NULL") == draining
+        await seen.press("u")
+        await seen.wait("Bob Baker")
+        await seen.press("slash")
+        await seen.type("baker")
+        await seen.wait_gone("Alice Miller")
+        await seen.press("enter", "a")
+        await seen.choose("Change the quota")
+        for typed, shown in [("5", "5 has no unit"), ("-512MB", "(Bob Baker): 1.0 GB -> 512")]:
+            await seen.type(typed)
+            await seen.press("enter")
+            await seen.wait(shown)
+        await seen.choose("Change the quota?", 1)
+        await seen.wait("0 B of 512")
+
+    assert watched(drive, script) is None

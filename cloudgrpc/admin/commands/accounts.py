@@ -147,7 +147,7 @@ def _set_quota(client: AdminClient, args: argparse.Namespace) -> None:
     terminal.check_can_ask(args)
     before = client.account(args.who)
     quota = args.room.after(before.storage_allocated)
-    preview = [] if args.yes else _quota_preview(before, quota, client.status())
+    preview = [] if args.yes else quota_preview(before, quota, client.status())
     if not common.confirm_unless_yes(args, preview, "Change the quota?"):
         return
     reply = client.set_quota(before.user_id, quota, before.storage_allocated)
@@ -162,7 +162,7 @@ def _set_quota(client: AdminClient, args: argparse.Namespace) -> None:
     print(f"See the account with: {_view_command(reply.user)}")
 
 
-def _quota_preview(user: pb.UserInfo, quota: int, status: pb.SystemStatusResponse) -> list[str]:
+def quota_preview(user: pb.UserInfo, quota: int, status: pb.SystemStatusResponse) -> list[str]:
     more = quota - user.storage_allocated
     return [
         f"{_who(user)}: {format_size(user.storage_allocated)} -> {format_size(quota)}, {_used(user)}",
@@ -182,15 +182,18 @@ def _disable(client: AdminClient, args: argparse.Namespace) -> None:
     if before.disabled_at and args.reason in {"", before.disabled_reason}:
         common.print_status(f"{_who(before)} is already disabled since {render.local_time(before.disabled_at)}.")
         return
-    lines = [
-        f"{_who(before)}: {format_size(before.storage_used)} in {render.count(before.file_count, 'file')}",
-        f"Disabling ends {render.count(before.sessions, 'session')} and blocks sign-in. The files are kept.",
-    ]
-    if not common.confirm_unless_yes(args, lines, "Disable the account?"):
+    if not common.confirm_unless_yes(args, disable_preview(before), "Disable the account?"):
         return
     user = client.set_disabled(before.user_id, True, args.reason).user
     common.print_status(f"Disabled {user.email} and ended its sessions. Its files are kept.")
     common.print_status(f"Enable it again with: cloudgrpc admin user enable {shell_quoted(user.email)}")
+
+
+def disable_preview(user: pb.UserInfo) -> list[str]:
+    return [
+        f"{_who(user)}: {format_size(user.storage_used)} in {render.count(user.file_count, 'file')}",
+        f"Disabling ends {render.count(user.sessions, 'session')} and blocks sign-in. The files are kept.",
+    ]
 
 
 def _enable(client: AdminClient, args: argparse.Namespace) -> None:

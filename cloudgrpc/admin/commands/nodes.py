@@ -98,12 +98,7 @@ def _drain(client: AdminClient, args: argparse.Namespace) -> None:
     terminal.check_can_ask(args)
     nodes = {node.node_id: node for node in client.nodes()}
     node = nodes.get(args.node_id) or client.node(args.node_id)
-    others = [each for each in nodes.values() if each.node_id != node.node_id and not each.draining_since]
-    accepting = sum(1 for each in others if not each.reason and each.status != node_text.OFFLINE)
-    lines = [
-        _line(node),
-        f"Its copies move to the other nodes, of which {accepting} accept chunks now. Files stay readable.",
-    ]
+    lines = drain_preview(node, list(nodes.values()))
     if not node.draining_since:
         if not common.confirm_unless_yes(args, lines, "Drain the node?"):
             return
@@ -123,6 +118,15 @@ def _drain(client: AdminClient, args: argparse.Namespace) -> None:
         common.print_status(
             f"Follow it with: cloudgrpc admin node drain {node.node_id} --wait   or: cloudgrpc admin --nodes"
         )
+
+
+def drain_preview(node: pb.NodeInfo, nodes: Sequence[pb.NodeInfo]) -> list[str]:
+    others = [each for each in nodes if each.node_id != node.node_id and not each.draining_since]
+    accepting = sum(1 for each in others if not each.reason and each.status != node_text.OFFLINE)
+    return [
+        node_line(node),
+        f"Its copies move to the other nodes, of which {accepting} accept chunks now. Files stay readable.",
+    ]
 
 
 def _drain_words(client: AdminClient, node_id: str) -> str:
@@ -154,7 +158,7 @@ def _undrain(client: AdminClient, args: argparse.Namespace) -> None:
         common.print_status(f"{node.node_id} is not being drained.")
         return
     lines = [
-        _line(node),
+        node_line(node),
         f"It has been draining since {render.local_time(node.draining_since)}: {node_text.drain(node)}.",
     ]
     if not common.confirm_unless_yes(args, lines, "Cancel the drain?"):
@@ -171,7 +175,7 @@ def _remove(client: AdminClient, args: argparse.Namespace) -> None:
     if preview.copies and not args.lost:
         raise NodeNotEmpty(node_id=node.node_id, copies=f"{preview.copies:,}")
     if not common.confirm_unless_yes(
-        args, [_line(node), *_loss(preview)], "Permanently remove the node from the cluster?"
+        args, [node_line(node), *loss_lines(preview)], "Permanently remove the node from the cluster?"
     ):
         return
     question = f"The files above will be permanently lost. Type {node.node_id} to continue: "
@@ -182,12 +186,12 @@ def _remove(client: AdminClient, args: argparse.Namespace) -> None:
     if not done.copies:
         print("You can now stop its process and delete its folder.")
         return
-    for line in _loss(done):
+    for line in loss_lines(done):
         common.print_status(line)
     print("Its copies are restored on other nodes. See the progress with: cloudgrpc admin --status")
 
 
-def _loss(reply: pb.RemoveNodeResponse) -> list[str]:
+def loss_lines(reply: pb.RemoveNodeResponse) -> list[str]:
     """Describe which files are lost if the node is removed."""
     if not reply.copies:
         return ["The node has no chunks."]
@@ -218,7 +222,7 @@ def _repair(client: AdminClient, args: argparse.Namespace) -> None:
 def _scrub(client: AdminClient, args: argparse.Namespace) -> None:
     terminal.check_can_ask(args)
     before = {node.node_id: node for node in ([client.node(args.node_id)] if args.node_id else client.nodes())}
-    lines = [_line(node) for node in before.values()]
+    lines = [node_line(node) for node in before.values()]
     if not common.confirm_unless_yes(args, lines, "Read all chunks there and verify their checksums?"):
         return
     started = client.scrub(args.node_id)
@@ -254,7 +258,7 @@ def _scrub_words(client: AdminClient, waited: Sequence[str], before: dict[str, p
     return ", ".join(f"{node.node_id} {node.scrub_progress:.0%}" for node in going)
 
 
-def _line(node: pb.NodeInfo) -> str:
+def node_line(node: pb.NodeInfo) -> str:
     used = f"{format_size(node.storage_used)} of {format_size(node.storage_capacity)}"
     state = node.reason or node_text.state(node)
     return f"{node.node_id} at {node.host}:{node.port}: {state}; {used}, {render.count(node.chunk_count, 'chunk')}"

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import sys
 from datetime import datetime
+from functools import partial
 from typing import TYPE_CHECKING, ClassVar
 
 from textual.app import App
@@ -12,6 +13,7 @@ from textual.binding import Binding
 from textual.message import Message
 from textual.widgets import ContentSwitcher
 
+from cloudgrpc.admin.dashboard.act_dialog import ActDialog
 from cloudgrpc.admin.dashboard.dialogs import AskWho, Help
 from cloudgrpc.admin.dashboard.events_page import EventsPage
 from cloudgrpc.admin.dashboard.header import Link, Sight, banner, keys, warnings
@@ -41,6 +43,7 @@ KEYS = [
     ("d", "details of one user, by e-mail address or ID"),
     ("p", "payments of today, and those that need an operator"),
     ("e", "events; / filters by type"),
+    ("a", "act on the node, user, payments or cluster shown"),
     ("m", "pause or resume monitoring"),
     ("r", "refresh now"),
     ("Esc", "back"),
@@ -77,6 +80,7 @@ class Dashboard(App[CloudError | None]):
         Binding("d", "ask_who", "User"),
         Binding("p", "page('payments')", "Payments"),
         Binding("e", "page('events')", "Events"),
+        Binding("a", "act", "Act"),
         Binding("m", "monitor", "Monitor"),
         Binding("r", "refresh_now", "Refresh"),
         Binding("question_mark", "explain", "Help", key_display="?"),
@@ -158,6 +162,10 @@ class Dashboard(App[CloudError | None]):
 
     def action_ask_who(self) -> None:
         self.push_screen(AskWho(), self._show_user)
+
+    def action_act(self) -> None:
+        if offer := self.page.offer():
+            self.push_screen(ActDialog(partial(offer, self._client)), lambda _: self._poller.look_again())
 
     def action_monitor(self) -> None:
         self._is_paused = not self._is_paused

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 from datetime import UTC, datetime
+from functools import partial
 from typing import TYPE_CHECKING
 
 from rich.text import Text
 from textual.containers import VerticalScroll
 from textual.message import Message
 
+from cloudgrpc.admin.dashboard import acts
 from cloudgrpc.admin.dashboard.page import Drawn, Page, Table, Title
 from cloudgrpc.admin.dashboard.text import WARN, event_line, labelled, lines, section
 from cloudgrpc.admin.views import node_text
@@ -38,7 +40,7 @@ class NodesPage(Page):
         self._table = Table()
 
     def compose(self) -> ComposeResult:
-        yield Title("Nodes", [("Enter", "details")])
+        yield Title("Nodes", [("Enter", "details"), ("a", "drain, scrub, remove")])
         yield self._table
 
     def entered(self) -> None:
@@ -50,6 +52,9 @@ class NodesPage(Page):
         rows = node_text.rows(snapshot.nodes, bar)
         cells = {node.node_id: [*row, node_text.why(node, now)] for node, row in zip(snapshot.nodes, rows, strict=True)}
         self._table.show_rows([*node_text.titles(snapshot.nodes, bar), WHY], cells, node_text.RIGHT)
+
+    def offer(self) -> acts.Offer | None:
+        return partial(acts.of_node, self._table.chosen) if self._table.chosen else None
 
     def on_data_table_row_selected(self, event: DataTable.RowSelected) -> None:
         self.post_message(self.Chosen(str(event.row_key.value)))
@@ -63,7 +68,7 @@ class NodePage(Page):
         self.node_id = ""
         self._events: list[pb.SystemEvent] = []
         self._snapshot: ClusterSnapshot | None = None
-        self._title = Title("Node", [("Esc", "back to all nodes")])
+        self._title = Title("Node", [("Esc", "back to all nodes"), ("a", "drain, scrub, remove")])
         self._drawn = Drawn(is_long=True)
         self._scroll = VerticalScroll(self._drawn)
 
@@ -80,6 +85,9 @@ class NodePage(Page):
     def pulsed(self, snapshot: ClusterSnapshot) -> None:
         self._snapshot = snapshot
         self._draw()
+
+    def offer(self) -> acts.Offer | None:
+        return partial(acts.of_node, self.node_id)
 
     def happened(self, events: Sequence[pb.SystemEvent]) -> None:
         self._events = [*self._events, *(event for event in events if event.node_id)][-1000:]

@@ -9,6 +9,7 @@ from textual.containers import Vertical
 from textual.message import Message
 from textual.widgets import DataTable, Static
 
+from cloudgrpc.admin.dashboard import acts
 from cloudgrpc.admin.dashboard.text import WARN
 from cloudgrpc.console.stream_table import cells
 
@@ -53,6 +54,10 @@ class Page(Vertical):
         All pages also get the snapshot of the cluster.
         """
         return None
+
+    def offer(self) -> acts.Offer | None:
+        """Return the changes for what the page shows, or None if it shows nothing."""
+        return acts.of_cluster
 
     def entered(self) -> None:
         """Called when the page is opened."""

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from datetime import UTC, datetime
+from functools import partial
 from typing import TYPE_CHECKING
 
 from rich.text import Text
 from textual.containers import VerticalScroll
 
 from cloudgrpc.admin.client import PaymentFilter
+from cloudgrpc.admin.dashboard import acts
 from cloudgrpc.admin.dashboard.page import Drawn, Page, Title
 from cloudgrpc.admin.dashboard.poller import Question
 from cloudgrpc.admin.dashboard.text import FAINT, WARN, labelled, lines, section, table
@@ -45,21 +47,26 @@ class PaymentsPage(Page):
     def __init__(self, client: AdminClient) -> None:
         super().__init__(id="payments")
         self._client = client
+        self._shown: list[pb.PaymentRecord] = []
         self._drawn = Drawn("Loading …", is_long=True)
         self._scroll = VerticalScroll(self._drawn)
 
     def compose(self) -> ComposeResult:
-        yield Title("Payments", [("r", "refresh")])
+        yield Title("Payments", [("r", "refresh"), ("a", "ask Campay, refund, close")])
         yield self._scroll
 
     def question(self) -> Question:
         return Question(self._ask, EVERY_S)
+
+    def offer(self) -> acts.Offer | None:
+        return partial(acts.of_payments, self._shown)
 
     def entered(self) -> None:
         self._scroll.focus()
 
     def answered(self, answer: object) -> None:
         if isinstance(answer, Sales):
+            self._shown = [*answer.waiting, *answer.newest]
             self._drawn.draw(lines(sales(answer, self.width)))
 
     def _ask(self) -> Sales:
@@ -73,7 +80,7 @@ class PaymentsPage(Page):
 
 def sales(answer: Sales, width: int) -> list[Text]:
     shown = labelled(_today(answer.today), width)
-    shown.append(section("Needs an operator: cloudgrpc admin payment", width))
+    shown.append(section("Needs an operator", width))
     if answer.waiting:
         rows = [
             [short(each), render.printable(each.email), render.printable(each.attention)] for each in answer.waiting

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from datetime import UTC, datetime
+from functools import partial
 from typing import TYPE_CHECKING, ClassVar
 
 from rich.text import Text
@@ -11,6 +12,7 @@ from textual.containers import VerticalScroll
 from textual.message import Message
 from textual.widgets import Input
 
+from cloudgrpc.admin.dashboard import acts
 from cloudgrpc.admin.dashboard.page import Drawn, Page, Table, Title
 from cloudgrpc.admin.dashboard.poller import Question
 from cloudgrpc.admin.dashboard.text import WARN, event_line, labelled, lines, section, table
@@ -49,7 +51,7 @@ class UsersPage(Page):
         self._client = client
         self._search = Input(placeholder="part of the address or name", compact=True)
         self._table = Table()
-        self._title = Title("Users", [("/", "search"), ("Enter", "details")])
+        self._title = Title("Users", [("/", "search"), ("Enter", "details"), ("a", "act")])
 
     def compose(self) -> ComposeResult:
         self._search.display = False
@@ -73,6 +75,9 @@ class UsersPage(Page):
         self._table.show_rows(user_text.titles(bar), rows, user_text.RIGHT)
         cut = f"first {MOST}; search for others" if len(answer) == MOST else ""
         self._title.say("Users", cut if answer else "no user found" if self._search.value else "no users yet")
+
+    def offer(self) -> acts.Offer | None:
+        return partial(acts.of_user, self._table.chosen) if self._table.chosen else None
 
     def action_search(self) -> None:
         self._search.display = True
@@ -104,7 +109,7 @@ class UserPage(Page):
         super().__init__(id="user")
         self._client = client
         self.who = ""
-        self._title = Title("User", [("Esc", "back to all users")])
+        self._title = Title("User", [("Esc", "back"), ("a", "act")])
         self._drawn = Drawn(is_long=True)
         self._scroll = VerticalScroll(self._drawn)
 
@@ -126,6 +131,9 @@ class UserPage(Page):
         if isinstance(answer, pb.UserDetailsResponse):
             self._title.say(f"User {render.printable(answer.user.email)}")
             self._drawn.draw(lines(_details(answer, self.width)))
+
+    def offer(self) -> acts.Offer | None:
+        return partial(acts.of_user, self.who)
 
     def refused(self, error: CloudError) -> None:
         self._title.say("User", render.printable(f"{error} Press d to enter another one."))

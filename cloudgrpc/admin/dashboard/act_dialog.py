@@ -1,0 +1,99 @@
+"""The dialog that leads through the steps of a change."""
+
+from __future__ import annotations
+
+import threading
+from functools import partial
+from typing import TYPE_CHECKING, ClassVar
+
+from rich.text import Text
+from textual.binding import Binding
+from textual.containers import Vertical
+from textual.message import Message
+from textual.screen import ModalScreen
+from textual.widgets import Input, OptionList, Static
+from textual.widgets.option_list import Option
+
+from cloudgrpc.admin.dashboard.acts import Choice, Prompt, Step
+from cloudgrpc.admin.dashboard.dialogs import CSS
+from cloudgrpc.console.render import printable
+from cloudgrpc.errors import CloudError
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from textual.app import ComposeResult
+    from textual.binding import BindingType
+
+WAITING = Choice(["Asking the gateway …"], {})
+
+
+class ActDialog(ModalScreen[None]):
+    DEFAULT_CSS = (
+        CSS.format(name="ActDialog")
+        + """
+    ActDialog > Vertical { width: 78; max-height: 100%; overflow-y: auto; }
+    ActDialog OptionList { margin-top: 1; max-height: 14; }
+    """
+    )
+    BINDINGS: ClassVar[list[BindingType]] = [Binding("escape", "dismiss", "Back")]
+
+    class Reached(Message):
+        def __init__(self, step: Step) -> None:
+            super().__init__()
+            self.step = step
+
+    def __init__(self, first: Callable[[], Step]) -> None:
+        super().__init__()
+        self._first = first
+        self._step: Choice | Prompt = WAITING
+
+    def compose(self) -> ComposeResult:
+        with Vertical() as box:
+            box.border_subtitle = "Enter continues, Esc closes"
+            yield Static()
+            yield OptionList(compact=True)
+            yield Input(compact=True)
+
+    def on_mount(self) -> None:
+        self._take(self._first)
+
+    def on_option_list_option_selected(self, event: OptionList.OptionSelected) -> None:
+        if isinstance(self._step, Choice) and (chosen := self._step.options.get(event.option_id or "")):
+            self._take(chosen)
+
+    def on_input_submitted(self, event: Input.Submitted) -> None:
+        if isinstance(self._step, Prompt):
+            self._take(partial(self._step.then, event.value.strip()))
+
+    def on_act_dialog_reached(self, reached: Reached) -> None:
+        if not isinstance(reached.step, str):
+            self._show(reached.step)
+        elif self.is_current:
+            self.dismiss()
+
+    def _take(self, step: Callable[[], Step]) -> None:
+        notify = partial(self.app.notify, markup=False, timeout=10)  # also if the dialog is closed meanwhile
+
+        def run() -> None:
+            try:
+                following = step()
+                if isinstance(following, str):
+                    notify(printable(following))
+            except CloudError as error:
+                following = str(error)
+                notify(printable(f"{error} {error.advice}"), severity="error")
+            self.post_message(self.Reached(following))
+
+        self._show(WAITING)
+        threading.Thread(target=run, daemon=True).start()  # a call that hangs must not delay the exit
+
+    def _show(self, step: Choice | Prompt) -> None:
+        self._step = step
+        self.query_one(Static).update(Text("\n".join(map(printable, step.lines))))
+        options, field = self.query_one(OptionList), self.query_one(Input)
+        names = step.options if isinstance(step, Choice) else {}
+        options.set_options([Option(Text(printable(name)), name) for name in names])
+        options.highlighted = 0
+        options.display, field.display, field.value = bool(names), isinstance(step, Prompt), ""
+        self.set_focus(field if field.display else options)

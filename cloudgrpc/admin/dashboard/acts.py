@@ -1,0 +1,155 @@
+"""The changes that the dashboard offers for what is under the cursor, with the questions of the subcommands.
+
+These functions call the gateway, so they run in a thread. Each returns the next step, or a sentence about the result.
+"""
+
+from __future__ import annotations
+
+import argparse
+from dataclasses import dataclass
+from functools import partial
+from typing import TYPE_CHECKING
+
+from cloudgrpc.admin.commands import accounts, nodes, payments
+from cloudgrpc.admin.views.node_text import OFFLINE
+from cloudgrpc.core.payments.payment_states import State
+from cloudgrpc.errors import NodeNotEmpty
+from cloudgrpc.shell.payments import receipt
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping, Sequence
+
+    from cloudgrpc.admin.client import AdminClient
+    from cloudgrpc.pb import cloud_storage_pb2 as pb
+
+    Offer = Callable[[AdminClient], "Step"]
+
+UNCHANGED = "Nothing was changed."
+
+
+@dataclass(frozen=True)
+class Choice:
+    lines: Sequence[str]
+    options: Mapping[str, Callable[[], Step]]
+
+
+@dataclass(frozen=True)
+class Prompt:
+    lines: Sequence[str]
+    then: Callable[[str], Step]
+
+
+Step = Choice | Prompt | str
+
+
+def _confirm(lines: Sequence[str], change: Callable[[], Step]) -> Choice:
+    return Choice(lines, {"No": lambda: UNCHANGED, "Yes": change})
+
+
+def of_cluster(client: AdminClient) -> Step:
+    def repair(*, now: bool) -> Step:
+        return _confirm(["Start the repair?"], lambda: f"Repair started. {client.repair(now).message}")
+
+    options: dict[str, Callable[[], Step]] = {
+        "Repair": partial(repair, now=False),
+        "Repair, without waiting for offline nodes": partial(repair, now=True),
+        "Scrub all nodes": partial(_scrub, client, ""),
+    }
+    return Choice(["The whole cluster"], options)
+
+
+def of_node(node_id: str, client: AdminClient) -> Step:
+    node = client.node(node_id)
+    options: dict[str, Callable[[], Step]] = {
+        "Cancel the drain" if node.draining_since else "Drain": partial(_drain, client, node),
+        "Scrub": partial(_scrub, client, node_id),
+        "Remove": partial(_remove, client, node),
+    }
+    return Choice([nodes.node_line(node)], options)
+
+
+def _drain(client: AdminClient, node: pb.NodeInfo) -> Step:
+    is_back = bool(node.draining_since)
+    lines = (
+        [nodes.node_line(node), "Cancel the drain?"]
+        if is_back
+        else [*nodes.drain_preview(node, client.nodes()), "Drain the node?"]
+    )
+    return _confirm(lines, lambda: client.drain(node.node_id, undrain=is_back).message)
+
+
+def _scrub(client: AdminClient, node_id: str) -> Step:
+    question = f"Read all chunks on {node_id or 'all nodes'} and verify their checksums?"
+    return _confirm([question], lambda: f"Started a scrub of {', '.join(client.scrub(node_id)) or 'no node'}.")
+
+
+def _remove(client: AdminClient, node: pb.NodeInfo) -> Step:
+    remove = partial(client.remove, node.node_id, lost=node.status == OFFLINE)
+    preview = remove(dry_run=True)
+    if preview.copies and node.status != OFFLINE:
+        raise NodeNotEmpty(node_id=node.node_id, copies=f"{preview.copies:,}")
+    lines = [nodes.node_line(node), *nodes.loss_lines(preview)]
+    if not preview.chunks_lost:
+        return _confirm([*lines, "Permanently remove the node from the cluster?"], lambda: remove().message)
+    question = f"The files above will be permanently lost. Type {node.node_id} to continue:"
+    return Prompt([*lines, question], lambda typed: remove().message if typed == node.node_id else UNCHANGED)
+
+
+def of_user(who: str, client: AdminClient) -> Step:
+    user = client.account(who)
+    options: dict[str, Callable[[], Step]] = {"Change the quota": partial(_ask_quota, client, user)}
+    if user.disabled_at:
+        options["Enable"] = lambda: _confirm(
+            [user.email, "Enable the account again?"], lambda: client.set_disabled(user.user_id, False, "").message
+        )
+    else:
+        options["Disable"] = lambda: Prompt(["Reason, which is shown to the user:"], partial(_disable, client, user))
+    return Choice([user.email], options)
+
+
+def _ask_quota(client: AdminClient, user: pb.UserInfo, *faults: str) -> Step:
+    def preview(typed: str) -> Step:
+        try:
+            quota = accounts.room(typed).after(user.storage_allocated)
+        except argparse.ArgumentTypeError as error:
+            return _ask_quota(client, user, str(error))
+        lines = [*accounts.quota_preview(user, quota, client.status()), "Change the quota?"]
+        return _confirm(lines, lambda: client.set_quota(user.user_id, quota, user.storage_allocated).message)
+
+    return Prompt([user.email, *faults, "New quota, such as 2GB, +500MB or -1GB:"], preview)
+
+
+def _disable(client: AdminClient, user: pb.UserInfo, reason: str) -> Step:
+    lines = [*accounts.disable_preview(user), "Disable the account?"]
+    return _confirm(lines, lambda: client.set_disabled(user.user_id, True, reason).message)
+
+
+def of_payments(shown: Sequence[pb.PaymentRecord], client: AdminClient) -> Step:
+    options = {_payment_line(each): partial(_of_payment, client, each.payment_id) for each in shown}
+    return Choice(["Which payment?"], options) if options else "There are no payments."
+
+
+def _of_payment(client: AdminClient, payment_id: str) -> Step:
+    payment = client.payment(payment_id)
+    lines = [_payment_line(payment), *filter(None, [payment.attention])]
+
+    def asking(name: str, prompt: str, change: Callable[[str], Step]) -> Callable[[], Step]:
+        question = [*lines, payments.QUESTIONS[name]]
+        return lambda: Prompt([prompt], lambda typed: _confirm(question, partial(change, typed)))
+
+    reason = "Reason, which is shown to the buyer:"
+    if payment.status == State.COMPLETED:
+        refund = asking("refund", reason, lambda typed: client.refund_payment(payment_id, typed).message)
+        return Choice([*lines, payments.PAY_BACK], {"Mark as refunded": refund})
+    options = {
+        "Get the status from Campay": lambda: client.reconcile_payment(payment_id).message,
+        "Set the reference": asking(
+            "reference", "Campay's reference:", lambda typed: client.set_payment_reference(payment_id, typed).message
+        ),
+        "Close": asking("close", reason, lambda typed: client.close_payment(payment_id, typed).message),
+    }
+    return Choice(lines, options)
+
+
+def _payment_line(payment: pb.PaymentRecord) -> str:
+    return f"{payment.email}  {receipt.one_line(payment)}"
