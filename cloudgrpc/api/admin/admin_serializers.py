@@ -136,6 +136,7 @@ def _chunk_counts(overview: Status) -> pb.ChunkCounts:
     return pb.ChunkCounts(
         whole=count.whole,
         missing=count.missing,
+        unreachable=count.unreachable,
         lost=count.lost,
         copies_missing=count.copies_missing,
         bytes_missing=count.bytes_missing,

@@ -31,6 +31,7 @@ class Count:
 
     whole: int  # chunks that files need and that have all wanted copies on online nodes
     missing: int  # needed chunks with fewer copies
+    unreachable: int  # those of them whose good copies are all on offline nodes
     lost: int  # needed chunks without a good copy on any node
     copies_missing: int
     bytes_missing: int
@@ -50,13 +51,14 @@ class Count:
 
 def count(factor: int) -> Count:
     wanted = wanted_copies(factor, staying_nodes())
-    chunks, whole, lost, copies_missing, bytes_missing, first_bytes, all_bytes = _tally(wanted)
+    chunks, whole, lost, unreachable, copies_missing, bytes_missing, first_bytes, all_bytes = _tally(wanted)
     history_bytes = _history_bytes()
     unsealed_chunks, bytes_unsealed = plain_data.count()
     payments, revenue = _payments()
     return Count(
         whole=whole,
         missing=chunks - whole - lost,
+        unreachable=unreachable,
         lost=lost,
         copies_missing=copies_missing,
         bytes_missing=bytes_missing,
@@ -72,7 +74,7 @@ def count(factor: int) -> Count:
 
 
 def _tally(wanted: int) -> tuple[int, ...]:
-    """Return the numbers of needed chunks, complete chunks, lost chunks and missing copies, and the missing bytes.
+    """Return the numbers of needed, complete, lost and unreachable chunks and of missing copies, and the missing bytes.
 
     The last two numbers are the bytes of one copy of each needed chunk, and of all their copies.
 
@@ -105,6 +107,7 @@ def counted(wanted: int, online: list[str], chunks: Any = True, copies: Any = Tr
         fn.COUNT(SQL("*")),
         _sum(Case(None, [(is_there & (copies_by_chunk.c.here >= wanted), 1)], 0)),
         _sum(Case(None, [(is_there, 0)], 1)),
+        _sum(Case(None, [(is_there & (copies_by_chunk.c.here == 0), 1)], 0)),
         _sum(lacking),
         _sum(lacking * copies_by_chunk.c.length),
         _sum(Case(None, [(is_there, copies_by_chunk.c.length)], 0)),
