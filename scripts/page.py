@@ -22,7 +22,11 @@ SOURCES = WEB / "src"
 STATIC = WEB / "static"
 TYPES = SOURCES / "rpc_types.ts"
 STYLES = ("tokens.css", "components.css", "more.css")  # in the order in which they override each other
-BUNDLES = {"markdown.js": "src/preview/markdown.ts", "drop.js": "src/sharing/drop_form.ts"}
+BUNDLES = {
+    "admin.js": "src/admin/main.tsx",
+    "markdown.js": "src/preview/markdown.ts",
+    "drop.js": "src/sharing/drop_form.ts",
+}
 BUNDLE = ("bundle", "--quiet", "--frozen", "--platform", "browser", "--minify")
 DENO = environment.VENV / "bin" / "deno"
 

@@ -6,6 +6,8 @@ import re
 from pathlib import Path
 from string import Formatter
 
+import pytest
+
 from cloudgrpc.errors import CATALOGUE
 
 SOURCES = Path(__file__).resolve().parents[2] / "cloudgrpc" / "web" / "src"
@@ -16,9 +18,10 @@ def facts_of(words: str) -> set[str]:
     return {name for _, name, _, _ in Formatter().parse(words) if name}
 
 
-def test_every_french_error_exists_and_uses_only_its_facts() -> None:
-    french = dict(ENTRY.findall((SOURCES / "errors_fr.ts").read_text(encoding="utf-8")))
-    assert len(french) > 50
+@pytest.mark.parametrize(("name", "least"), [("errors_fr.ts", 50), ("admin/words/server_fr.ts", 15)])
+def test_every_french_error_exists_and_uses_only_its_facts(name: str, least: int) -> None:
+    french = dict(ENTRY.findall((SOURCES / name).read_text(encoding="utf-8")))
+    assert len(french) > least
     unknown = french.keys() - CATALOGUE.keys()
     assert not unknown
     wrong = {code: facts_of(words) - facts_of(CATALOGUE[code].words) for code, words in french.items()}

@@ -41,6 +41,7 @@ READY_S = 30.0
 LOOK_S = 0.2
 GATEWAY_READY = "  listens on"  # the beginning of the line that the gateway prints when it is ready
 PAGE = "  web"  # the beginning of the gateway's line with the address of the page
+CONSOLE = "  console"
 SANDBOX_READY = "Campay sandbox"  # the beginning of the line that the sandbox prints when it is ready
 OTP_LINE = re.compile(r"OTP code for (\S+): ([0-9]{6}) ")
 
@@ -63,6 +64,7 @@ class DemoCluster:
         self.codes: queue.Queue[tuple[str, str]] = queue.Queue()
         self.left: list[str] = []  # nodes that an operator removed from the cluster; they stay stopped
         self.page = ""  # its address, as the gateway prints it
+        self.console = ""
         self._report = report
         self._ready: queue.Queue[str] = queue.Queue()
         self._were_ready: set[str] = set()
@@ -173,6 +175,8 @@ class DemoCluster:
             self.codes.put((code[1], code[2]))
         elif line.startswith(PAGE):
             self.page = line.removeprefix(PAGE).strip()
+        elif line.startswith(CONSOLE):
+            self.console = line.removeprefix(CONSOLE).strip()
         elif line.startswith((f"{name} joined", SANDBOX_READY, GATEWAY_READY)):
             self._ready.put(name)
 
@@ -272,6 +276,11 @@ def _start_message(plan: Plan, trust: DemoTrust | None, cluster: DemoCluster) ->
             f"CloudGrpc {__version__}: a cluster on this machine",
             "",
             *([f"  web       {cluster.page}   open it in a browser"] if cluster.page else []),
+            *(
+                [f"  console   {cluster.console}   key: secrets/admin.key in the data folder"]
+                if cluster.console
+                else []
+            ),
             f"  gateway   {plan.gateway}" + ("   with TLS" if trust else ""),
             *([f"  nodes at  {HOST}:{plan.cluster_port}   each with a certificate"] if trust else []),
             *nodes,

@@ -37,6 +37,7 @@ class HttpServers:
     def __init__(self) -> None:
         self.inner_port: int | None = None
         self.page = ""
+        self.console = ""  # its address; "" if it is not served
         self._listeners: list[HttpListener] = []
         self._metrics: GatewayFigures | None = None
 
@@ -64,6 +65,7 @@ class HttpServers:
             try:
                 await self._add(_page_listener(config, components, people, trust))
                 self.page = page_address(config, trust)
+                self.console = f"{self.page.rstrip('/')}/admin" if config.web.admin else ""
             except PortInUse:
                 if config.web.port != Web().port:
                     raise

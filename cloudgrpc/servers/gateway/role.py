@@ -217,6 +217,7 @@ def _announce(
         f"CloudGrpc {__version__} gateway",
         f"  listens on  {rpc.address(config.gateway.host, port)}{', with TLS' if trust else ''}",
         *([f"  web         {http.page}"] if http.page else []),
+        *([f"  console     {http.console}"] if http.console else []),
         *([f"  nodes       {rpc.address(*config.cluster_place)}, with certificates of this cluster"] if trust else []),
         *([f"  http        {rpc.address(config.http.host, http.inner_port)}"] if http.inner_port else []),
         f"  database    {db.describe(config.database, config.data_folder)}",

@@ -1,0 +1,11 @@
+/** Hand a file to the browser's downloads. */
+
+const KEPT_MS = 60_000;
+
+export function save(content: Blob, stem: string, ending: string): void {
+  const link = document.createElement("a");
+  link.href = URL.createObjectURL(content);
+  link.download = `${stem}-${new Date().toISOString().slice(0, 10)}.${ending}`;
+  link.click();
+  setTimeout(() => URL.revokeObjectURL(link.href), KEPT_MS);
+}
