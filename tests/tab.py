@@ -34,7 +34,9 @@ SCREENS: dict[str, dict[str, Any]] = {
     "desktop": {"viewport": {"width": 1366, "height": 768}},
     "phone": {"viewport": {"width": 390, "height": 844}, "is_mobile": True, "has_touch": True},
 }
-SENTENCES = "".join(path.read_text(encoding="utf-8") for path in (ROOT / "cloudgrpc" / "web" / "src").rglob("fr.ts"))
+SOURCES = ROOT / "cloudgrpc" / "web" / "src"
+CONSOLE_WORDS = SOURCES / "admin" / "words" / "fr.ts"
+SENTENCES = "".join(path.read_text(encoding="utf-8") for path in SOURCES.rglob("fr.ts") if path != CONSOLE_WORDS)
 FRENCH: dict[str, str] = dict(re.findall(r'^  "(.*)":\s*"(.*)",$', SENTENCES, re.MULTILINE))
 
 

@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: f6f1c59cd77e6234629b50a6716d7ee52671bcdd504be0475ceb9900ac670d60
+# sha256 of the proto: 88c6bfa933618717da8840312d151e17f4b562bc5c3daa84305344f02b86e331

@@ -7878,6 +7878,7 @@ class ChunkCounts(_message.Message):
     COPIES_WANTED_FIELD_NUMBER: _builtins.int
     WRITE_QUORUM_FIELD_NUMBER: _builtins.int
     COPIES_PROMISED_FIELD_NUMBER: _builtins.int
+    UNREACHABLE_FIELD_NUMBER: _builtins.int
     UNSEALED_FIELD_NUMBER: _builtins.int
     BYTES_UNSEALED_FIELD_NUMBER: _builtins.int
     whole: _builtins.int
@@ -7897,6 +7898,8 @@ class ChunkCounts(_message.Message):
     write_quorum: _builtins.int
     copies_promised: _builtins.int
     """replication_factor; more than copies_wanted while there are too few nodes"""
+    unreachable: _builtins.int
+    """part of missing: chunks whose good copies are all on offline nodes"""
     unsealed: _builtins.int
     """chunks that are not encrypted (yet)"""
     bytes_unsealed: _builtins.int
@@ -7914,12 +7917,13 @@ class ChunkCounts(_message.Message):
         copies_wanted: _builtins.int = ...,
         write_quorum: _builtins.int = ...,
         copies_promised: _builtins.int = ...,
+        unreachable: _builtins.int = ...,
         unsealed: _builtins.int = ...,
         bytes_unsealed: _builtins.int = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["bytes_missing", b"bytes_missing", "bytes_unsealed", b"bytes_unsealed", "copies_missing", b"copies_missing", "copies_promised", b"copies_promised", "copies_wanted", b"copies_wanted", "counted_at", b"counted_at", "lost", b"lost", "missing", b"missing", "repair_bytes_s", b"repair_bytes_s", "repair_seconds_left", b"repair_seconds_left", "unsealed", b"unsealed", "whole", b"whole", "write_quorum", b"write_quorum"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["bytes_missing", b"bytes_missing", "bytes_unsealed", b"bytes_unsealed", "copies_missing", b"copies_missing", "copies_promised", b"copies_promised", "copies_wanted", b"copies_wanted", "counted_at", b"counted_at", "lost", b"lost", "missing", b"missing", "repair_bytes_s", b"repair_bytes_s", "repair_seconds_left", b"repair_seconds_left", "unreachable", b"unreachable", "unsealed", b"unsealed", "whole", b"whole", "write_quorum", b"write_quorum"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

@@ -12,13 +12,13 @@ from playwright.sync_api import expect
 
 from cluster_harness import CALM, PATIENT, Cluster
 from operating import admin_key
-from program import ROOT, free_port
+from program import free_port
 from sandbox import SandboxServer
-from tab import FRENCH, Tab
+from tab import CONSOLE_WORDS, FRENCH, Tab
 from tls_cluster import TlsCluster
 from user import refused
 
-SENTENCES = (ROOT / "cloudgrpc/web/src/admin/words/fr.ts").read_text(encoding="utf-8")
+SENTENCES = CONSOLE_WORDS.read_text(encoding="utf-8")
 CONSOLE_FRENCH = FRENCH | dict(re.findall(r'^  "(.*)":\s*"(.*)",$', SENTENCES, re.MULTILINE))
 HEALTHY = "All files have all their copies."
 
@@ -138,6 +138,13 @@ def test_an_account_is_managed_in_french_on_a_phone(shop, console):
     tab.press("Create an account")
     tab.answer("Create", {"Name": "<b>Aïcha</b>", "E-mail address": "aicha@example.cm"})
     expect(tab.page.locator("h1")).to_have_text("<b>Aïcha</b>")
+    tab.press("Create a key")
+    tab.answer("Create", {"Name": "backup"})
+    assert tab.copied("Copy").startswith("cgk_")
+    tab.press("Close")
+    tab.press("Revoke")
+    tab.answer("Revoke")
+    expect(tab.page.get_by_role("rowheader")).to_have_count(0)
     aicha = shop.login("aicha@example.cm")
     aicha.link(aicha.mkdir("Photos"))
     tab.press("Change the quota")

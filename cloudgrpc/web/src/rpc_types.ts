@@ -923,6 +923,7 @@ export interface ChunkCounts {
   copiesWanted?: number;
   writeQuorum?: number;
   copiesPromised?: number;
+  unreachable?: string;
   unsealed?: string;
   bytesUnsealed?: string;
 }

@@ -18,13 +18,13 @@ const STEP = 100;
 const TOPICS: Record<string, Sentence> = {
   "": "All",
   "node. certificate. authority.": "Nodes",
-  "copy. copies. chunks. collecting. repair. scrub. backup. cluster. clock.": "Upkeep",
-  "account. user. quota.": "People",
+  "copy. copies. chunks. collecting. repair. scrub. backup. cluster. clock. site.": "Upkeep",
+  "account. user. quota. invitation.": "People",
   "session. code. mail.": "Sign-ins",
   "payment. payments.": "Payments",
   "file. folder. entry. trash. upload. version. versions. share.": "Files",
   "link.": "Public links",
-  "admin_key. master_key.": "Keys",
+  "access_key. admin_key. master_key.": "Keys",
   "refused.": "Refused calls",
 };
 

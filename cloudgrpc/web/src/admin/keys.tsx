@@ -51,16 +51,19 @@ function add(): Promise<unknown> {
     button: t("Create"),
     act: async ({ name, role }) => {
       const { key } = await call("AddAdminKey", { name: name.trim(), role });
-      return () =>
-        tell(
-          name,
-          <>
-            <p>{t("Copy the key now. The gateway cannot show it again.")}</p>
-            <Copyable isSecret text={key!} button={t("Copy")} />
-          </>,
-        );
+      return () => showKey(name, key!);
     },
   });
+}
+
+export function showKey(name: string, key: string): void {
+  tell(
+    name,
+    <>
+      <p>{t("Copy the key now. The gateway cannot show it again.")}</p>
+      <Copyable isSecret text={key} button={t("Copy")} />
+    </>,
+  );
 }
 
 function revoke(name?: string): Promise<unknown> {

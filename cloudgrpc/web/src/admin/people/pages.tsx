@@ -13,6 +13,7 @@ import { PaymentTable } from "../payments/page.tsx";
 import { Act } from "../questions.tsx";
 import { JoiningNote } from "../settings.tsx";
 import { count, dated, type Sentence, sizeOf, t } from "../words/words.ts";
+import { AccessKeys } from "./access_keys.tsx";
 import {
   changeQuota,
   createUser,
@@ -143,6 +144,7 @@ function Person({ user = {}, ...details }: UserDetailsResponse): JSX.Element {
       <Titled isPart title={t("Public links")}>
         <LinkList user={user.email} />
       </Titled>
+      <AccessKeys user={user} />
       <Titled isPart title={t("Devices")}>
         <Table
           rows={details.sessions}

@@ -319,6 +319,11 @@ export const french = {
   "Some files now depend on another offline node coming back.":
     "Certains fichiers dépendent maintenant du retour d’un autre nœud hors ligne.",
   "Filter": "Filtrer",
+  "Access keys": "Clés d’accès",
+  "does not work": "hors service",
+  "Folder (optional)": "Dossier (facultatif)",
+  "Last day (optional)": "Dernier jour (facultatif)",
+  "Read-only": "Lecture seule",
 };
 
 /** The forms for one thing, in English and French. */

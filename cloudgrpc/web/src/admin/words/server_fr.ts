@@ -47,6 +47,8 @@ export const frenchReasons: [RegExp, string][] = [
 
 /** By type, or by the part of it before the dot. */
 export const frenchEvents: Record<string, string> = {
+  "access_key.added": "Clé d’accès créée",
+  "access_key.ended": "Clé d’accès terminée",
   "account": "Compte modifié",
   "account.enrolled": "Compte créé",
   "account.closed": "Compte fermé",
