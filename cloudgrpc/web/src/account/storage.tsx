@@ -53,11 +53,14 @@ function Used({ usage }: { usage: Usage }): JSX.Element | null {
       </p>
       <Bar kinds={kinds} quotaBytes={Math.max(quotaBytes, usedBytes)} />
       <WayOut />
-      <ul class="legend">
+      <ul class="legend kinds">
         {kinds.map(([kind, bytes]) => (
           <li key={kind}>
             <KindIcon kind={kind} />
             {t(NAMES[kind])}
+            <svg class="bar" aria-hidden="true">
+              <rect class={kind} width={`${Math.max(1, 100 * bytes / kinds[0][1])}%`} height="100%" />
+            </svg>
             <span class="num">{size(bytes)}</span>
           </li>
         ))}

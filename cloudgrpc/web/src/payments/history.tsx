@@ -23,7 +23,7 @@ export function Prices(): JSX.Element | null {
       <h2>{t("More storage")}</h2>
       <Shown of={offer}>
         {({ tiers = [] }) => (
-          <ul class="legend">
+          <ul class="legend prices">
             {tiers.map((tier) => (
               <li key={tier.tierId}>
                 <Icon name="plus" class="other" />
@@ -82,7 +82,7 @@ export function History(): JSX.Element | null {
 
 function Table({ payments }: { payments: PaymentRecord[] }): JSX.Element {
   return (
-    <table role="table" class="table payments">
+    <table role="table" class="table">
       <thead role="rowgroup">
         <tr role="row">
           {[t("What"), t("State"), t("When"), t("Paid with")].map((name) => (

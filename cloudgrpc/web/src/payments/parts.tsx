@@ -137,7 +137,9 @@ export function Facts({ payment }: OfPayment): JSX.Element {
           </Fact>
         )}
         <Fact name={t("Reference")}>
-          <span class="mono">{payment.paymentId}</span>
+          <span class="mono groups">
+            {payment.paymentId?.match(/.{8}/g)?.map((group, at) => <span key={at}>{group}</span>)}
+          </span>
         </Fact>
         {transactionRef && (
           <Fact name="Campay">
