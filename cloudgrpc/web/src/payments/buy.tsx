@@ -2,6 +2,7 @@
 import { signal } from "@preact/signals";
 import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
+import { Terms } from "../account/signin.tsx";
 import { Shown, useLoaded } from "../answers.tsx";
 import { call, isOnline } from "../api.ts";
 import { size } from "../format.ts";
@@ -205,7 +206,9 @@ function WhichNumber(
           {t("Pay {amount}", { amount: xaf(amountXaf) })}
         </button>
         {!!work.error && <p class="error" role="alert">{refusalText(work.error)}</p>}
-        <p class="hint">{t("Nothing is charged until you confirm on that phone.")}</p>
+        <p class="hint">
+          {t("Nothing is charged until you confirm on that phone.")} <Terms />
+        </p>
       </form>
     </>
   );
