@@ -546,7 +546,10 @@ def _resolve_files(raw: Raw, faults: list[str]) -> Raw:
 def _build(raw: Raw, faults: list[str]) -> Config:
     """Build the settings one by one, because converting a whole section at once would report only its first fault."""
     built: dict[str, Any] = {}
+    given = {section for section, _ in raw}
     for section, kind in sections().items():
+        if section not in given:  # evaluating the types of all sections would add 10 ms to every start
+            continue
         values = {}
         for key, hint in _keys(section).items():
             if (section, key) in raw:
