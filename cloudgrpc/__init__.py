@@ -1,6 +1,40 @@
 """CloudGrpc: a self-hosted cloud drive on its own self-healing storage nodes.
 
-`cli` runs every subcommand. docs/architecture.md describes the folders, the layers and the data flows.
+Programs begin with `from cloudgrpc import Drive`; see docs/python.md. `cli` runs every subcommand.
+docs/architecture.md describes the folders, the layers and the data flows.
 """
 
+from importlib import import_module
+from typing import TYPE_CHECKING
+
 __version__ = "0.1.0"
+__all__ = [
+    "AsyncDrive",
+    "CloudError",
+    "Drive",
+    "Entry",
+    "Link",
+    "Share",
+    "Storage",
+    "Synced",
+    "Transferred",
+    "TrashItem",
+    "Version",
+]
+
+if TYPE_CHECKING:
+    from cloudgrpc.errors import CloudError
+    from cloudgrpc.library.async_drive import AsyncDrive
+    from cloudgrpc.library.drive import Drive
+    from cloudgrpc.library.records import Entry, Link, Share, Storage, Synced, Transferred, TrashItem, Version
+else:
+
+    def __getattr__(name: str) -> object:
+        """Import a public name on first use, because every command imports this package and few need the library."""
+        if name not in __all__:
+            raise AttributeError(f"module 'cloudgrpc' has no attribute {name!r}")
+        modules = {"AsyncDrive": "library.async_drive", "CloudError": "errors", "Drive": "library.drive"}
+        return getattr(import_module(f"cloudgrpc.{modules.get(name, 'library.records')}"), name)
+
+    def __dir__() -> list[str]:
+        return [*globals(), *__all__]

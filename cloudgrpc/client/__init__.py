@@ -1,4 +1,4 @@
-"""The client library, for the shell and for other programs. It is synchronous and talks only to a gateway.
+"""The operations behind the shell and `cloudgrpc.Drive`. They are synchronous and talk only to a gateway.
 
 `session.Gateway` connects to a gateway, and `session.Session` adds the session token of a signed-in person.
 With a session, `places.Places` finds files and folders by path or ID, and `transfers.transfer.Transfers` uploads and

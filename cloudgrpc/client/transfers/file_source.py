@@ -158,6 +158,10 @@ class Source:
 class Spool(Source):
     """A temporary copy of a content whose size is known only at its end, such as that of a pipe."""
 
+    def __init__(self, path: Path, handle: int, attributes: Attributes = NO_ATTRIBUTES) -> None:
+        super().__init__(path, handle)
+        self.attributes = attributes
+
     def fingerprint(self, folder_id: str) -> str:
         return blake3(os.fsencode(f"{self.whole_checksum()}/{folder_id}/{self.name}")).hexdigest()
 
@@ -264,9 +268,7 @@ def spooled(path: Path, pieces: Iterable[bytes], attributes: Attributes = NO_ATT
         except OSError as error:
             reason = f"its temporary copy cannot be written ({error.strerror}); set TMPDIR to another folder"
             raise LocalFile(path=path, reason=reason) from error
-        spool = Spool(path, copy.fileno())
-        spool.attributes = attributes
-        yield spool
+        yield Spool(path, copy.fileno(), attributes)
 
 
 def pieces_of(path: Path, handle: int) -> Iterator[bytes]:

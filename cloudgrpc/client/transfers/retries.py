@@ -7,7 +7,7 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING, Protocol, TypeVar
 
 from cloudgrpc.client.transfers.rate_limit import RateLimit
-from cloudgrpc.errors import CallTooSlow, CloudError, PeerSilent, Unavailable
+from cloudgrpc.errors import CallTooSlow, CloudError, PeerSilent, TooManyCalls, Unavailable
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -69,7 +69,7 @@ class Calls:
         faults: tuple[type[CloudError], ...],
         progress: Callable[[], int] = lambda: 0,
     ) -> T:
-        """Call `once`, and repeat it after the errors in `faults`. Any other error is raised immediately.
+        """Call `once`, and repeat it after the errors in `faults` and at the rate limit. Raise others at once.
 
         The attempts last about as long as a gateway takes to restart. They start over whenever `progress()` has grown.
         Raises: the last of these errors; Stopped.
@@ -78,7 +78,7 @@ class Calls:
         while True:
             try:
                 return once()
-            except faults:
+            except (*faults, TooManyCalls):
                 if progress() > seen:
                     seen, pauses = progress(), iter(RETRY_PAUSES_S)
                 pause_s = next(pauses, None)

@@ -1,0 +1,118 @@
+"""A drive for asyncio programs. It runs the calls of Drive in threads, where files are also read and hashed."""
+
+from __future__ import annotations
+
+import asyncio
+import contextvars
+import functools
+import itertools
+from concurrent.futures import Future, ThreadPoolExecutor
+from contextlib import suppress
+from typing import TYPE_CHECKING, Any, Concatenate, ParamSpec, Self, TypeVar
+
+from cloudgrpc.library.drive import Drive
+from cloudgrpc.library.operation import CANCELLED
+
+if TYPE_CHECKING:
+    from collections.abc import AsyncIterator, Callable, Coroutine, Iterator
+
+    from cloudgrpc.library.paths import StrPath
+
+P = ParamSpec("P")
+T = TypeVar("T")
+
+THREADS = 16  # its own, so that long transfers do not hold up the loop's name look-ups
+
+
+def _awaited(
+    method: Callable[Concatenate[Drive, P], T],
+) -> Callable[Concatenate[AsyncDrive, P], Coroutine[Any, Any, T]]:
+    async def call(self: AsyncDrive, /, *args: P.args, **kwargs: P.kwargs) -> T:
+        return await self._run(lambda: method(self._drive, *args, **kwargs))
+
+    functools.update_wrapper(call, method)
+    return call
+
+
+def _iterated(
+    method: Callable[Concatenate[Drive, P], Iterator[T]], step: int = 100
+) -> Callable[Concatenate[AsyncDrive, P], AsyncIterator[T]]:
+    async def call(self: AsyncDrive, /, *args: P.args, **kwargs: P.kwargs) -> AsyncIterator[T]:
+        cancelled: Future[BaseException] = Future()
+        items = await self._run(lambda: method(self._drive, *args, **kwargs), cancelled)
+        while some := await self._run(lambda: list(itertools.islice(items, step)), cancelled):
+            for item in some:
+                yield item
+
+    functools.update_wrapper(call, method)
+    return call
+
+
+class AsyncDrive:
+    """The methods of Drive, except `open`, for `await` and `async for`. Cancelling a task stops its transfer."""
+
+    def __init__(
+        self,
+        gateway: str | None = None,
+        *,
+        key: str | None = None,
+        ca_file: StrPath | None = None,
+        tls: bool = False,
+        limit_bytes_s: int | None = None,
+    ) -> None:
+        """Prepare a connection as Drive does."""
+        self._drive = Drive(gateway, key=key, ca_file=ca_file, tls=tls, limit_bytes_s=limit_bytes_s)
+        self._threads = ThreadPoolExecutor(THREADS, "cloudgrpc")
+
+    async def close(self) -> None:
+        """Close the connection. Calls that are still running fail."""
+        self._threads.shutdown(wait=False, cancel_futures=True)
+        await asyncio.to_thread(self._drive.close)
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
+
+    async def _run(self, work: Callable[[], T], cancelled: Future[BaseException] | None = None) -> T:
+        cancelled, context = cancelled or Future(), contextvars.copy_context()
+        context.run(CANCELLED.set, cancelled)
+        running = self._threads.submit(context.run, work)
+        try:
+            return await asyncio.wrap_future(running)
+        except asyncio.CancelledError:
+            cancelled.set_result(RuntimeError("the task was cancelled"))
+            if not running.cancel():
+                with suppress(Exception):  # wait, so that nothing is written after the task has ended
+                    await asyncio.wrap_future(running)
+            raise
+
+    stat = _awaited(Drive.stat)
+    exists = _awaited(Drive.exists)
+    storage = _awaited(Drive.storage)
+    upload = _awaited(Drive.upload)
+    download = _awaited(Drive.download)
+    upload_folder = _awaited(Drive.upload_folder)
+    download_folder = _awaited(Drive.download_folder)
+    read_bytes = _awaited(Drive.read_bytes)
+    write_bytes = _awaited(Drive.write_bytes)
+    mkdir = _awaited(Drive.mkdir)
+    move = _awaited(Drive.move)
+    copy = _awaited(Drive.copy)
+    remove = _awaited(Drive.remove)
+    restore_version = _awaited(Drive.restore_version)
+    remove_version = _awaited(Drive.remove_version)
+    restore = _awaited(Drive.restore)
+    empty_trash = _awaited(Drive.empty_trash)
+    share = _awaited(Drive.share)
+    unshare = _awaited(Drive.unshare)
+    link = _awaited(Drive.link)
+    end_link = _awaited(Drive.end_link)
+    ls = _iterated(Drive.ls)
+    find = _iterated(Drive.find)
+    versions = _iterated(Drive.versions)
+    trash = _iterated(Drive.trash)
+    shares = _iterated(Drive.shares)
+    links = _iterated(Drive.links)
+    iter_bytes = _iterated(Drive.iter_bytes, step=1)

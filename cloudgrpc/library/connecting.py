@@ -1,0 +1,52 @@
+"""Find a program's gateway and credentials: in its arguments, in the environment, or in the shell's sign-in."""
+
+from __future__ import annotations
+
+import os
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from cloudgrpc import config
+from cloudgrpc.client.access_key import given_key
+from cloudgrpc.client.session import CALL_TIMEOUT_S, Reply, Request, Session, SessionStore, config_folder
+from cloudgrpc.client.transfers.retries import Calls
+from cloudgrpc.console.gateway_choice import gateway_address, usual_address
+from cloudgrpc.console.trusted_gateways import connect
+from cloudgrpc.errors import InvalidField
+
+if TYPE_CHECKING:
+    import grpc
+
+# Other variables, such as DB_HOST, belong to the program that uses the library.
+VARIABLES = (config.PREFIX, "GRPC_SERVER_")
+
+
+class PacedSession(Session):
+    """Waits at the gateway's rate limit, which a plain loop in a program can reach. A refused call had no effect."""
+
+    def call(
+        self, method: grpc.UnaryUnaryMultiCallable[Request, Reply], request: Request, timeout_s: float = CALL_TIMEOUT_S
+    ) -> Reply:
+        return Calls().persistently(lambda: self.gateway.call(method, request, timeout_s), faults=())
+
+
+def open_session(gateway: str | None, key: str | None, ca_file: str | os.PathLike[str] | None, tls: bool) -> Session:
+    """Prepare a connection; this sends nothing yet. Raises: SessionEnded without a key or sign-in; SettingsWrong."""
+    if key is not None and not key.strip():
+        raise InvalidField(field="key", reason="must not be empty")  # it must not mean the whole drive of a sign-in
+    key = key.strip() if key else given_key()
+    given: set[config.Key] = set()
+    file = os.environ.get("CLOUDGRPC_CONFIG")
+    settings = config.load(
+        Path(file) if file else None,
+        {name: value for name, value in os.environ.items() if name.startswith(VARIABLES)},
+        {("tls", "ca_file"): os.fspath(ca_file)} if ca_file else None,
+        folder=Path(__file__).parent,  # has no settings; those in the working folder are the other program's
+        given=given,
+    )
+    store = SessionStore(config_folder())
+    address = settings.gateway_address if gateway is None else gateway_address(gateway, "gateway")
+    if gateway is None and not key and not given & {("gateway", "host"), ("gateway", "port")}:
+        address = usual_address(store, address, is_terminal=False)
+    token = key or store.signed_in(address).session_token
+    return PacedSession(connect(settings, address, wants_system=tls and not ca_file), token)

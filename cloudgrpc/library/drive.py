@@ -1,0 +1,414 @@
+"""A drive as Python programs use it: paths in, plain values and file objects out."""
+
+from __future__ import annotations
+
+import codecs
+import io
+import os
+import tempfile
+from contextlib import ExitStack
+from datetime import UTC, datetime
+from functools import partial
+from pathlib import Path
+from typing import IO, TYPE_CHECKING, Any, BinaryIO, Literal, Self, TextIO, overload
+
+from cloudgrpc.client import changes, history, sharing
+from cloudgrpc.client.search import search
+from cloudgrpc.client.shared_by_me import shared_by_me
+from cloudgrpc.client.storage import storage_info
+from cloudgrpc.errors import InvalidField, Missing, NameTaken, VersionMoved
+from cloudgrpc.library import records
+from cloudgrpc.library.connecting import open_session
+from cloudgrpc.library.file_objects import FileReader, FileWriter, TextWriter
+from cloudgrpc.library.operation import Operation, Progress
+from cloudgrpc.library.paths import Paths, StrPath, parsed
+from cloudgrpc.library.records import Entry, Link, Share, Storage, Synced, Transferred, TrashItem, Version
+from cloudgrpc.network.rpc import PIECE_BYTES
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator, Sequence
+
+    from cloudgrpc.client.address import Address
+    from cloudgrpc.client.places import RemotePlace
+    from cloudgrpc.client.transfers.file_source import Source
+
+MODES = {kind + form for kind in "rwxa" for form in ("", "t", "b")}
+
+
+class Drive:
+    """A connection to one drive. Threads may share it. Close it, or use it as a context manager.
+
+    A target is the full new path, or a folder with a slash at its end. Missing folders above it are created.
+    `if_version` makes a change only if the file has that version now, 0 meaning no file, and else raises VersionMoved.
+    `version` chooses an older content; 0 is the newest. `progress` gets the bytes that are done, and all bytes.
+    A call that fails raises a `CloudError`.
+    """
+
+    # The modules for transfers are imported on first use, which keeps the start short.
+
+    def __init__(
+        self,
+        gateway: str | None = None,
+        *,
+        key: str | None = None,
+        ca_file: StrPath | None = None,
+        tls: bool = False,
+        limit_bytes_s: int | None = None,
+    ) -> None:
+        """Prepare a connection; the first call opens it.
+
+        `gateway`: HOST:PORT. `key`: an access key. Both default to the environment, and then to the shell's sign-in.
+        `ca_file`: trust this authority. `tls`: trust the system's authorities. `limit_bytes_s`: for each transfer.
+        """
+        if limit_bytes_s is not None and limit_bytes_s < 1:
+            raise InvalidField(field="limit_bytes_s", reason="must be at least 1")
+        self._limit_bytes_s = limit_bytes_s and int(limit_bytes_s)
+        self._session = open_session(gateway, key, ca_file, tls)
+
+    def close(self) -> None:
+        """Close the connection. Calls that are still running fail."""
+        self._session.gateway.close()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def __repr__(self) -> str:
+        return f"Drive({self._session.gateway.address!r})"
+
+    def stat(self, path: StrPath) -> Entry:
+        """Return a file or folder. Raises: Missing."""
+        return records.entry_of(self._paths.find(path))
+
+    def exists(self, path: StrPath) -> bool:
+        """Return whether a file or folder exists."""
+        try:
+            self.stat(path)
+        except Missing:
+            return False
+        return True
+
+    def ls(self, path: StrPath = "/") -> Iterator[Entry]:
+        """Yield what a folder contains, folders first, each kind by name. For a file, yield the file."""
+        paths = self._paths
+        place = paths.find(path)
+        return map(records.entry_of, paths.places.children(place) if place.is_folder else [place])
+
+    def find(self, path: StrPath = "/", *, name: str = "", newer_than: datetime | None = None) -> Iterator[Entry]:
+        """Yield everything below a folder, unsorted. `name`: a pattern or a part of the name, in any case."""
+        request = pb.SearchFilesRequest(name=name, newer_than=_time_text(newer_than))
+        pages = search(self._session, self._paths.places.folder(str(parsed(path))), request)
+        return (records.entry_of(place) for page in pages for place in page)
+
+    def storage(self) -> Storage:
+        """Return the account's quota and its use."""
+        info = storage_info(self._session)
+        return Storage(info.allocated_bytes, info.used_bytes, info.available_bytes)
+
+    def upload(
+        self, local: StrPath, target: StrPath = "/", *, if_version: int | None = None, progress: Progress | None = None
+    ) -> Transferred:
+        """Upload a file, or resume its interrupted upload. An existing file gets a new version."""
+        from cloudgrpc.client.transfers.file_source import source_of
+
+        with source_of(_local(local)) as source:
+            address = parsed(target, source.name)
+            return self._store(source, address, self._paths.for_upload(address, if_version), if_version, progress)
+
+    def download(
+        self, path: StrPath, local: StrPath = ".", *, version: int = 0, progress: Progress | None = None
+    ) -> Transferred:
+        """Download a file to a local path or into a folder, or resume that. It appears when it is verified."""
+        from cloudgrpc.client.transfers.local_files import local_fault
+
+        target, file = _local(local), self._paths.file(path)
+        try:
+            (target if os.fspath(local).endswith("/") else target.parent).mkdir(parents=True, exist_ok=True)
+        except OSError as error:
+            raise local_fault(error, target) from error
+        with self._operation(progress) as operation:
+            info = file.file if file.file and not version else operation.transfers.reader(file.entry_id, version).info()
+            done = operation.transfers.download_file(
+                file.entry_id, target, operation.begin(info.file_size), version=version
+            )
+        return Transferred(str(done.path), done.size, done.version, done.checksum, done.kept_bytes)
+
+    def upload_folder(
+        self,
+        local: StrPath,
+        path: StrPath,
+        *,
+        delete: bool = False,
+        exclude: Sequence[str] = (),
+        progress: Progress | None = None,
+    ) -> Synced:
+        """Upload the new and changed contents of a local folder into the folder `path`.
+
+        `delete`: move what only the drive has to the trash. `exclude`: patterns as in .gitignore.
+        """
+        from cloudgrpc.library.folders import sync_folder
+
+        with self._operation(progress, may_grow=True) as operation:
+            return sync_folder(self._paths, operation, _local(local), parsed(path), exclude, is_up=True, delete=delete)
+
+    def download_folder(
+        self,
+        path: StrPath,
+        local: StrPath,
+        *,
+        delete: bool = False,
+        exclude: Sequence[str] = (),
+        progress: Progress | None = None,
+    ) -> Synced:
+        """Do as `upload_folder` in the other direction. `delete` deletes local files permanently."""
+        from cloudgrpc.library.folders import sync_folder
+
+        with self._operation(progress) as operation:
+            return sync_folder(self._paths, operation, _local(local), parsed(path), exclude, is_up=False, delete=delete)
+
+    def read_bytes(self, path: StrPath, *, version: int = 0) -> bytes:
+        """Return the whole content of a file."""
+        with self._reader(path, version) as file:
+            return file.read()
+
+    def iter_bytes(self, path: StrPath, *, version: int = 0, progress: Progress | None = None) -> Iterator[bytes]:
+        """Yield the content of a file in pieces of at most 1 MiB."""
+        with self._reader(path, version) as file:
+            while piece := file.read(PIECE_BYTES):
+                if progress:
+                    progress(file.tell(), file.size)
+                yield piece
+
+    def write_bytes(
+        self,
+        path: StrPath,
+        data: bytes | BinaryIO | Iterable[bytes],
+        *,
+        if_version: int | None = None,
+        progress: Progress | None = None,
+    ) -> Transferred:
+        """Store bytes, the rest of a binary file object, or the pieces of an iterable."""
+        from cloudgrpc.client.transfers.file_source import Spool
+
+        address, pieces = parsed(path), _pieces(data)
+        place = self._paths.for_upload(address, if_version)
+        with tempfile.TemporaryFile() as copy:
+            copy.writelines(pieces)
+            copy.flush()
+            return self._store(Spool(Path(address.name), copy.fileno()), address, place, if_version, progress)
+
+    @overload
+    def open(
+        self, path: StrPath, mode: Literal["rb", "wb", "xb", "ab"], *, version: int = 0, if_version: int | None = None
+    ) -> BinaryIO: ...
+
+    @overload
+    def open(
+        self,
+        path: StrPath,
+        mode: Literal["r", "w", "x", "a", "rt", "wt", "xt", "at"] = "r",
+        *,
+        version: int = 0,
+        if_version: int | None = None,
+        encoding: str = "utf-8",
+        errors: str | None = None,
+        newline: str | None = None,
+    ) -> TextIO: ...
+
+    @overload
+    def open(self, path: StrPath, mode: str, *, version: int = 0, if_version: int | None = None) -> IO[Any]: ...
+
+    def open(
+        self,
+        path: StrPath,
+        mode: str = "r",
+        *,
+        version: int = 0,
+        if_version: int | None = None,
+        encoding: str = "utf-8",
+        errors: str | None = None,
+        newline: str | None = None,
+    ) -> IO[Any]:
+        """Open a file like the built-in `open`. A written file is stored when it is closed, unless its block failed."""
+        if mode not in MODES:
+            raise InvalidField(field="mode", reason=f"must be r, w, x or a, with or without b, not {mode!r}")
+        if ("r" not in mode and version) or (mode[0] in "rx" and if_version is not None):
+            raise InvalidField(field="mode", reason="must be r with version, and w or a with if_version")
+        codecs.lookup(encoding)
+        if "r" in mode:
+            reader = self._reader(path, version)
+            return reader if "b" in mode else io.TextIOWrapper(reader, encoding, errors, newline)
+        writer = self._writer(parsed(path), mode, if_version)
+        return writer if "b" in mode else TextWriter(writer, encoding, errors, newline)
+
+    def mkdir(self, path: StrPath, *, exist_ok: bool = True) -> None:
+        """Create a folder and the missing folders above it. Raises: NameTaken, unless `exist_ok`."""
+        made: list[RemotePlace] = []
+        folder = changes.make_folders(self._paths.places, str(parsed(path)), made.append)
+        if not exist_ok and folder not in made:
+            raise NameTaken(name=folder.path)
+
+    def move(self, path: StrPath, target: StrPath, *, if_version: int | None = None) -> None:
+        """Move or rename a file or folder, with its versions and shares. Raises: NameTaken."""
+        source = self._changeable(path, if_version)
+        changes.move(self._session, source, self._paths.target(parsed(target, source.name)), if_version)
+
+    def copy(self, path: StrPath, target: StrPath, *, replace: bool = False) -> None:
+        """Copy a file or folder without a transfer. `replace`: give an existing file a version. Raises: NameTaken."""
+        source = self._changeable(path, None)
+        changes.copy(self._session, source, self._paths.target(parsed(target, source.name)), replace)
+
+    def remove(
+        self, path: StrPath, *, recursive: bool = False, permanent: bool = False, if_version: int | None = None
+    ) -> None:
+        """Move a file or folder to the trash, or delete it permanently. Raises: FolderNotEmpty, unless `recursive`."""
+        place = self._changeable(path, if_version)
+        changes.remove(self._session, place, is_recursive=recursive, is_permanent=permanent, if_version=if_version)
+
+    def versions(self, path: StrPath) -> Iterator[Version]:
+        """Yield the versions of a file, newest first."""
+        return map(records.version_of, history.versions(self._session, self._paths.file(path)))
+
+    def restore_version(self, path: StrPath, version: int, *, if_version: int | None = None) -> int:
+        """Make an older content the newest again, and return its new number."""
+        return history.restore_version(self._session, self._paths.file(path), version, if_version)
+
+    def remove_version(self, path: StrPath, version: int) -> None:
+        """Permanently delete an older version."""
+        history.delete_version(self._session, self._paths.file(path), version)
+
+    def trash(self) -> Iterator[TrashItem]:
+        """Yield what is in the trash, newest first."""
+        return (records.trash_item_of(entry) for page in history.trash_pages(self._session) for entry in page)
+
+    def restore(self, item: TrashItem, target: StrPath | None = None) -> str:
+        """Restore an item to its former place or to `target`, and return its path. Raises: NameTaken, PlaceGone."""
+        if target is None:
+            return history.restore(self._session, item.id, None, "")
+        there = self._paths.target(parsed(target, parsed(item.path).name))
+        return history.restore(self._session, item.id, there.folder, there.name)
+
+    def empty_trash(self) -> int:
+        """Permanently delete everything in the trash, and return how many bytes that freed."""
+        return history.empty_trash(self._session).bytes
+
+    def share(
+        self, path: StrPath, email: str, *, write: bool = False, until: datetime | None = None, notify: bool = False
+    ) -> None:
+        """Share a file or folder with a person. `notify`: tell them by mail."""
+        permission = "write" if write else "read"
+        sharing.share(self._session, self._paths.find(path), email, permission, _time_text(until), notify=notify)
+
+    def unshare(self, path: StrPath, email: str) -> None:
+        """Stop sharing a file or folder with a person."""
+        sharing.unshare(self._session, self._paths.find(path), email)
+
+    def shares(self) -> Iterator[Share]:
+        """Yield what this account shares with others, newest first."""
+        return map(records.share_of, shared_by_me(self._session))
+
+    def link(
+        self,
+        path: StrPath,
+        *,
+        access: Literal["read", "upload", "drop"] = "read",
+        until: datetime | None = None,
+        password: str | None = None,
+        max_downloads: int | None = None,
+    ) -> Link:
+        """Create a public link."""
+        options = pb.LinkOptions(
+            access=access, until=_time_text(until) or None, password=password, max_downloads=max_downloads
+        )
+        return records.link_of(sharing.create_link(self._session, self._paths.find(path), options))
+
+    def links(self) -> Iterator[Link]:
+        """Yield this account's public links."""
+        return map(records.link_of, sharing.links(self._session))
+
+    def end_link(self, link: Link) -> None:
+        """End a public link."""
+        sharing.end_link(self._session, link.id)
+
+    @property
+    def _paths(self) -> Paths:
+        return Paths(self._session)
+
+    def _changeable(self, path: StrPath, if_version: int | None) -> RemotePlace:
+        place = self._paths.find(path) if if_version is None else self._paths.file(path)
+        changes.changeable(place)
+        return place
+
+    def _operation(self, progress: Progress | None = None, *, may_grow: bool = False) -> Operation:
+        from cloudgrpc.client.transfers.transfer import Transfers
+
+        on_grown = (lambda *_: None) if may_grow else None
+        transfers = Transfers(self._session, limit_bytes_s=self._limit_bytes_s, on_grown=on_grown, owns_process=False)
+        return Operation(transfers, progress)
+
+    def _store(
+        self, source: Source, address: Address, place: RemotePlace, if_version: int | None, progress: Progress | None
+    ) -> Transferred:
+        from cloudgrpc.client.transfers.file_source import LONG_BYTES
+
+        source.name = address.name
+        # A file's own ID would follow the file if it is moved meanwhile. Only one that is shared alone needs it.
+        into = place.file.parent_folder_id if place.file and not address.parent.is_shared_list else place.entry_id
+        with self._operation(progress) as operation:
+            unfinished = operation.transfers.unfinished() if source.size > LONG_BYTES else None
+            done = operation.transfers.upload_source(
+                source, into, operation.begin(source.size), unfinished=unfinished, expected_version=if_version
+            )
+        return Transferred(str(address), done.size, done.version, done.checksum, done.kept_bytes)
+
+    def _reader(self, path: StrPath, version: int) -> FileReader:
+        from cloudgrpc.client.remote_file import RemoteFile
+
+        with self._operation() as operation:
+            return FileReader(RemoteFile(operation.transfers, self._paths.file(path), version))
+
+    def _writer(self, address: Address, mode: str, if_version: int | None) -> FileWriter:
+        from cloudgrpc.client.transfers.file_source import Spool
+
+        place = self._paths.for_upload(address, if_version)
+        if "x" in mode and place.file:
+            raise NameTaken(name=place.path)
+        if "w" not in mode:
+            if_version = place.file.version if place.file else 0
+
+        def store(handle: int) -> None:
+            try:
+                self._store(Spool(Path(address.name), handle), address, place, if_version, None)
+            except VersionMoved as error:
+                if "x" in mode:
+                    raise NameTaken(name=str(address)) from error
+                raise
+
+        with ExitStack() as on_failure:
+            writer = on_failure.enter_context(FileWriter(str(address), store))
+            if "a" in mode and if_version:
+                writer.writelines(self.iter_bytes(place.path, version=if_version))
+            on_failure.pop_all()
+        return writer
+
+
+def _local(path: StrPath) -> Path:
+    if not os.fspath(path):
+        raise InvalidField(field="local", reason="must not be empty")  # Path would make it the working folder
+    return Path(path)
+
+
+def _pieces(data: bytes | BinaryIO | Iterable[bytes]) -> Iterable[bytes]:
+    if isinstance(data, str | io.TextIOBase):
+        raise TypeError("data must be bytes, not text")
+    if isinstance(data, bytes | bytearray | memoryview):
+        return [bytes(data)]
+    # Iterating over a file yields lines, which may have any size.
+    return iter(partial(data.read, PIECE_BYTES), b"") if hasattr(data, "read") else iter(data)
+
+
+def _time_text(moment: datetime | None) -> str:
+    return moment.astimezone(UTC).strftime("%Y-%m-%dT%H:%M:%S.%fZ") if moment else ""

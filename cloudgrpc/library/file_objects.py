@@ -1,0 +1,83 @@
+"""The file objects that `Drive.open` returns."""
+
+from __future__ import annotations
+
+import io
+import tempfile
+import warnings
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from cloudgrpc.client.remote_file import RemoteFile
+
+
+class FileReader(io.BufferedReader):
+    """A file that is open for reading. `size` is its length in bytes."""
+
+    def __init__(self, raw: RemoteFile) -> None:
+        super().__init__(raw)
+        self.size = raw.size
+
+
+class FileWriter(io.BufferedWriter):
+    """A file that is open for writing. The content collects in a temporary file, and `close` stores it.
+
+    Nothing is stored if a `with` block ends with an exception, or if the file is never closed.
+    """
+
+    mode = "wb"
+
+    def __init__(self, path: str, store: Callable[[int], object]) -> None:
+        """`store` uploads the content of a file descriptor."""
+        super().__init__(tempfile.TemporaryFile(buffering=0))  # noqa: SIM115 - closed with this object
+        self._path = path
+        self._store = store
+        self.is_deferred = False  # `close` leaves the file open, for `commit` or `discard`
+
+    @property
+    def name(self) -> str:
+        return self._path
+
+    def close(self) -> None:
+        if not self.is_deferred:
+            self.commit()
+
+    def commit(self) -> None:
+        """Store the content as the file's next version, and close the file."""
+        if not self.closed:
+            try:
+                self.flush()
+                self._store(self.fileno())
+            finally:
+                self.discard()
+
+    def discard(self) -> None:
+        """Close the file and store nothing."""
+        self.raw.close()
+
+    def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
+        if kind:
+            self.discard()
+        self.close()
+
+    def _dealloc_warn(self, _: object) -> None:
+        """Stay silent when a text wrapper goes away while its deferred file is still open."""
+
+    def __del__(self) -> None:
+        if not self.closed:
+            self.discard()
+            warnings.warn(f"{self.name} was never closed, so it was not stored", RuntimeWarning, stacklevel=1)
+
+
+class TextWriter(io.TextIOWrapper):
+    """Writes text to a FileWriter. A plain wrapper would close it, and so store half a file, after an exception."""
+
+    def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
+        if kind and isinstance(self.buffer, FileWriter):
+            self.buffer.discard()
+        self.close()
+
+    def __del__(self) -> None:
+        pass

@@ -1,0 +1,260 @@
+"""The drive as an fsspec file system, `cloudgrpc://PATH`. fsspec loads this module by its entry point."""
+
+from __future__ import annotations
+
+import errno
+import os
+import re
+from contextlib import contextmanager
+from pathlib import Path
+from typing import IO, TYPE_CHECKING, Any
+
+from fsspec import AbstractFileSystem
+from fsspec.callbacks import DEFAULT_CALLBACK, Callback
+from fsspec.utils import isfilelike, stringify_path
+
+from cloudgrpc import errors
+from cloudgrpc.client.address import address_of, is_pattern
+from cloudgrpc.library.drive import Drive
+from cloudgrpc.library.file_objects import FileWriter
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from cloudgrpc.library.operation import Progress
+    from cloudgrpc.library.paths import StrPath
+    from cloudgrpc.library.records import Entry
+
+SCHEME = "cloudgrpc://"
+WITH_HOST = re.compile(rf"{SCHEME}[^/]+:\d+(/|$)")
+ERRNOS = {
+    errors.Missing: errno.ENOENT,
+    errors.Exists: errno.EEXIST,
+    errors.FolderNotEmpty: errno.ENOTEMPTY,
+    errors.NotAllowed: errno.EACCES,
+    errors.NotSignedIn: errno.EACCES,
+    errors.QuotaExceeded: errno.EDQUOT,
+    errors.BadInput: errno.EINVAL,
+    errors.UsageWrong: errno.EINVAL,
+    errors.TooSlow: errno.ETIMEDOUT,
+}
+
+
+@contextmanager
+def _os_errors() -> Iterator[None]:
+    """Raise the errors that users of fsspec catch, such as FileNotFoundError."""
+    try:
+        yield
+    except errors.CloudError as error:
+        number = next((number for kind, number in ERRNOS.items() if isinstance(error, kind)), errno.EIO)
+        raise OSError(number, str(error)) from error
+
+
+class DriveFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has no type annotations
+    """A drive for fsspec. The options are those of Drive. Listings are not cached."""
+
+    protocol = "cloudgrpc"
+    root_marker = "/"
+
+    @_os_errors()
+    def __init__(
+        self,
+        gateway: str | None = None,
+        *,
+        key: str | None = None,
+        ca_file: StrPath | None = None,
+        tls: bool = False,
+        limit_bytes_s: int | None = None,
+        **options: Any,
+    ) -> None:
+        super().__init__(**options)
+        self.drive = Drive(gateway, key=key, ca_file=ca_file, tls=tls, limit_bytes_s=limit_bytes_s)
+
+    @classmethod
+    def _strip_protocol(cls, path: Any) -> Any:
+        if isinstance(path, list):
+            return [cls._strip_protocol(each) for each in path]
+        text = stringify_path(path)
+        if WITH_HOST.match(text):
+            raise ValueError(f"{text}: a URL contains only the path; give HOST:PORT as the option gateway")
+        return str(address_of(text.removeprefix(SCHEME)))
+
+    @classmethod
+    def _parent(cls, path: str) -> str:
+        return str(address_of(cls._strip_protocol(path)).parent)
+
+    @_os_errors()
+    def info(self, path: str, **_: Any) -> dict[str, Any]:
+        return _info(self.drive.stat(self._strip_protocol(path)))
+
+    @_os_errors()
+    def ls(self, path: str, detail: bool = True, **_: Any) -> list[Any]:
+        return [_info(entry) if detail else entry.path for entry in self.drive.ls(self._strip_protocol(path))]
+
+    # fsspec's versions of the next four swallow errors, so that an outage would look like missing data.
+
+    def exists(self, path: str, **_: Any) -> bool:
+        return self._type(path) is not None
+
+    def isdir(self, path: str) -> bool:
+        return self._type(path) == "directory"
+
+    def isfile(self, path: str) -> bool:
+        return self._type(path) == "file"
+
+    def walk(
+        self, path: str, maxdepth: int | None = None, topdown: bool = True, on_error: Any = None, **options: Any
+    ) -> Any:
+        return super().walk(path, maxdepth, topdown, on_error or _raise_unless_missing, **options)
+
+    def created(self, path: str) -> Any:
+        return self.info(path)["created"]
+
+    def modified(self, path: str) -> Any:
+        return self.info(path)["mtime"]
+
+    @_os_errors()
+    def mkdir(self, path: str, create_parents: bool = True, **_: Any) -> None:
+        if not create_parents:
+            self.info(self._parent(path))
+        self.makedirs(path)
+
+    @_os_errors()
+    def makedirs(self, path: str, exist_ok: bool = False) -> None:
+        found = self._type(path)
+        if found is None:
+            self.drive.mkdir(self._strip_protocol(path), exist_ok=exist_ok)
+        elif found == "file" or not exist_ok:
+            raise errors.NameTaken(name=path)
+
+    def rmdir(self, path: str) -> None:
+        if self.isfile(path):
+            raise NotADirectoryError(errno.ENOTDIR, os.strerror(errno.ENOTDIR), path)
+        self.rm_file(path)
+
+    @_os_errors()
+    def rm_file(self, path: str) -> None:
+        self.drive.remove(self._strip_protocol(path))
+
+    @_os_errors()
+    def rm(self, path: Any, recursive: bool = False, maxdepth: int | None = None) -> None:
+        """Move to the trash. A folder becomes one item there, so that it can be restored as a whole."""
+        if maxdepth is not None:
+            super().rm(path, recursive, maxdepth)
+            return
+        for each in reversed(self.expand_path(path) if path != [] else []):
+            self.drive.remove(each, recursive=recursive)
+
+    @_os_errors()
+    def cp_file(self, path1: str, path2: str, **_: Any) -> None:
+        if self.isdir(path1):
+            self.makedirs(path2, exist_ok=True)
+        else:
+            self.drive.copy(self._strip_protocol(path1), self._strip_protocol(path2), replace=True)
+
+    @_os_errors()
+    def mv(self, path1: Any, path2: Any, recursive: bool = False, maxdepth: int | None = None, **_: Any) -> None:  # noqa: ARG002 - a folder always moves as a whole
+        """Move within the drive. fsspec would copy and delete, which needs storage and loses versions and shares."""
+        if maxdepth is not None:
+            raise ValueError("mv moves folders as a whole, so it takes no maxdepth")
+        if isinstance(path2, list):
+            for source, target in list(zip(path1, path2, strict=True)):
+                self._move(self._strip_protocol(source), self._strip_protocol(target))
+            return
+        target = self._strip_protocol(path2)
+        is_many = isinstance(path1, list) or (is_pattern(str(path1)) and not self.exists(path1))
+        is_into = is_many or str(path2).endswith("/") or self.isdir(target)
+        moved: set[Path] = set()
+        for source in self.expand_path(path1) if is_many else [self._strip_protocol(path1)]:
+            if source != target and moved.isdisjoint(Path(source).parents):
+                self._move(source, f"{target}/{Path(source).name}" if is_into else target)
+                moved.add(Path(source))
+
+    @_os_errors()
+    def cat_file(self, path: str, start: int | None = None, end: int | None = None, **options: Any) -> Any:
+        with self.open(path, "rb", **options) as file:
+            first, last, _ = slice(start, end).indices(file.size)
+            file.seek(first)
+            return file.read(max(0, last - first))
+
+    @_os_errors()
+    def pipe_file(self, path: str, value: bytes, mode: str = "overwrite", **options: Any) -> None:
+        with self.open(path, "xb" if mode == "create" else "wb", **options) as file:
+            file.write(value)
+
+    @_os_errors()
+    def put_file(
+        self, lpath: str, rpath: str, callback: Callback = DEFAULT_CALLBACK, mode: str = "overwrite", **_: Any
+    ) -> None:
+        if self._intrans or not Path(lpath).is_file():
+            super().put_file(lpath, rpath, callback, mode)
+            return
+        if_version = 0 if mode == "create" else None
+        try:
+            self.drive.upload(lpath, self._strip_protocol(rpath), if_version=if_version, progress=_progress(callback))
+        except errors.VersionMoved as error:
+            raise errors.NameTaken(name=rpath) from error
+
+    @_os_errors()
+    def get_file(
+        self, rpath: str, lpath: Any = None, callback: Callback = DEFAULT_CALLBACK, outfile: Any = None, **options: Any
+    ) -> None:
+        if outfile is not None or isfilelike(lpath) or self.isdir(rpath):
+            super().get_file(rpath, lpath, callback, outfile, **options)
+        else:
+            self.drive.download(
+                self._strip_protocol(rpath), lpath, version=options.get("version", 0), progress=_progress(callback)
+            )
+
+    @_os_errors()
+    def _open(self, path: str, mode: str = "rb", *, autocommit: bool = True, version: int = 0, **_: Any) -> IO[bytes]:
+        try:
+            file = self.drive.open(path, mode, version=version)
+        except errors.InvalidField as error:
+            if self.isdir(path):
+                raise IsADirectoryError(errno.EISDIR, os.strerror(errno.EISDIR), path) from error
+            raise
+        if isinstance(file, FileWriter):
+            file.is_deferred = not autocommit
+        return file
+
+    def _type(self, path: str) -> str | None:
+        try:
+            return str(self.info(path)["type"])
+        except FileNotFoundError:
+            return None
+
+    def _move(self, source: str, target: str) -> None:
+        try:
+            self.drive.move(source, target)
+        except errors.NameTaken:
+            entry = self.drive.stat(source)
+            if entry.is_folder or entry.id == self.drive.stat(target).id:
+                raise
+            self.drive.copy(source, target, replace=True)
+            self.drive.remove(source, if_version=entry.version)
+
+
+def _info(entry: Entry) -> dict[str, Any]:
+    return {
+        "name": entry.path,
+        "type": "directory" if entry.is_folder else "file",
+        "size": entry.size_bytes,
+        "created": entry.created_at,
+        "mtime": entry.modified_at,
+        "version": entry.version,
+        "checksum": entry.checksum,
+    }
+
+
+def _progress(callback: Callback) -> Progress:
+    def report(done_bytes: int, total_bytes: int) -> None:
+        callback.set_size(total_bytes)
+        callback.absolute_update(done_bytes)
+
+    return report
+
+
+def _raise_unless_missing(error: OSError) -> None:
+    if not isinstance(error, FileNotFoundError):
+        raise error

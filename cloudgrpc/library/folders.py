@@ -1,0 +1,68 @@
+"""Upload and download folders for programs, as the shell's `sync` does."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from cloudgrpc.client.transfers import sync
+from cloudgrpc.client.transfers.attributes import keeps_attributes
+from cloudgrpc.client.transfers.excludes import Excludes
+from cloudgrpc.client.transfers.sync_sides import DriveSide, LocalSide
+from cloudgrpc.client.transfers.transfer import UNWATCHED
+from cloudgrpc.core.files.sync import Act
+from cloudgrpc.errors import InvalidField, LocalFile, Missing, SyncClash
+from cloudgrpc.library.records import Synced
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+    from pathlib import Path
+
+    from cloudgrpc.client.address import Address
+    from cloudgrpc.library.operation import Operation
+    from cloudgrpc.library.paths import Paths
+
+
+def sync_folder(
+    paths: Paths,
+    operation: Operation,
+    folder: Path,
+    address: Address,
+    exclude: Sequence[str],
+    *,
+    is_up: bool,
+    delete: bool,
+) -> Synced:
+    """Sync a local folder and one in the drive. Raises: the first failure, with the others as notes; SyncClash."""
+    if is_up and not folder.is_dir():
+        raise LocalFile(path=folder, reason="is not a folder")
+    session, transfers = paths.places.session, operation.transfers
+    excludes = Excludes([exclude] if isinstance(exclude, str) else exclude).within(folder)
+    if is_up:
+        try:
+            paths.places.at(address)
+        except Missing:
+            paths.target(address)
+    drive = DriveSide(paths.places, str(address), excludes, is_target=is_up)
+    local = LocalSide(folder, excludes, with_links=keeps_attributes(session))
+    way = sync.Up(session, transfers, local, drive) if is_up else sync.Down(transfers, drive, local)
+    if delete and sync.would_empty(way):
+        raise InvalidField(field="delete", reason=f"{way.source.path} is empty, so all of {way.target.path} would go")
+    try:
+        return _run(way, operation, delete)
+    finally:
+        local.digests.save()
+
+
+def _run(way: sync.Up | sync.Down, operation: Operation, delete: bool) -> Synced:
+    comparison = sync.compared(way, UNWATCHED, sync.doubts(way, is_trusting_times=True), is_deleting=delete)
+    operation.check()
+    done = sync.carry_out(way, comparison, lambda _title, size, _files: operation.begin(size))
+    if done.failures:
+        first, *others = done.failures
+        for other in others:
+            first.add_note(str(other))
+        raise first
+    if comparison.clashes:
+        raise SyncClash(count=f"{comparison.clashes:,}")
+    skipped = tuple(way.source.left_out_words(step.item) for step in comparison.steps if step.act is Act.LEAVE)
+    return Synced(done.outcome.files, done.outcome.size, done.reused.total(), comparison.same, done.deleted, skipped)

@@ -1,0 +1,155 @@
+"""The values that the library returns, and their conversion from the gateway's messages."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from datetime import UTC, datetime, timedelta
+from typing import TYPE_CHECKING
+
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+
+if TYPE_CHECKING:
+    from cloudgrpc.client.places import RemotePlace
+
+EPOCH = datetime.fromtimestamp(0, UTC)
+
+
+@dataclass(frozen=True)
+class Entry:
+    """A file or folder. A folder has size and version 0, and no checksum or MIME type."""
+
+    path: str
+    name: str
+    id: str  # stays the same after a move
+    is_folder: bool
+    size_bytes: int
+    version: int
+    checksum: str  # "blake3:<hex>"
+    mime_type: str
+    created_at: datetime | None
+    modified_at: datetime | None  # the time of change that came with the file, or else that of its upload
+    mode: int | None
+    link_target: str  # "" unless it is a symbolic link
+    permission: str  # "own", "write" or "read"
+
+
+@dataclass(frozen=True)
+class Transferred:
+    """A file that was uploaded or downloaded to `path`."""
+
+    path: str
+    size_bytes: int
+    version: int
+    checksum: str
+    resumed_bytes: int  # left by an interrupted transfer, and not transferred again
+
+
+@dataclass(frozen=True)
+class Synced:
+    """What the upload or download of a folder did. The numbers count files; `deleted` also counts folders."""
+
+    transferred: int
+    transferred_bytes: int
+    reused: int  # moved or copied within the drive, or only given another time or mode
+    unchanged: int
+    deleted: int
+    skipped: tuple[str, ...]  # a sentence for each thing that cannot be transferred, such as a socket
+
+
+@dataclass(frozen=True)
+class Version:
+    """One content that a file has or had."""
+
+    number: int
+    size_bytes: int
+    checksum: str
+    created_at: datetime | None
+    created_by: str
+
+
+@dataclass(frozen=True)
+class TrashItem:
+    """A deleted file or folder, with its former path."""
+
+    path: str
+    id: str
+    is_folder: bool
+    size_bytes: int
+    deleted_at: datetime | None
+    expires_at: datetime | None
+
+
+@dataclass(frozen=True)
+class Share:
+    """Another person's access to a file or folder."""
+
+    path: str
+    email: str
+    permission: str
+    expires_at: datetime | None
+
+
+@dataclass(frozen=True)
+class Link:
+    """A public link."""
+
+    path: str
+    id: str
+    url: str = field(repr=False)  # gives access, so it stays out of logs
+    access: str
+    state: str
+    downloads: int
+    expires_at: datetime | None
+
+
+@dataclass(frozen=True)
+class Storage:
+    """An account's quota and its use."""
+
+    quota_bytes: int
+    used_bytes: int
+    free_bytes: int
+
+
+def entry_of(place: RemotePlace) -> Entry:
+    file = place.file or pb.FileEntry()
+    known = place.folder or file
+    attributes = known.attributes
+    changed_at = EPOCH + timedelta(microseconds=attributes.modified_ns // 1000)
+    return Entry(
+        path=place.path,
+        name=place.name,
+        id="" if place.is_shared_list else place.entry_id,
+        is_folder=place.is_folder,
+        size_bytes=file.file_size,
+        version=file.version,
+        checksum=file.checksum,
+        mime_type=file.mime_type,
+        created_at=_time(known.created_at),
+        modified_at=changed_at if attributes.HasField("modified_ns") else _time(known.modified_at),
+        mode=attributes.mode if attributes.HasField("mode") else None,
+        link_target=attributes.link_target,
+        permission=place.permission,
+    )
+
+
+def version_of(entry: pb.VersionEntry) -> Version:
+    return Version(entry.version, entry.file_size, entry.checksum, _time(entry.created_at), entry.made_by_email)
+
+
+def trash_item_of(entry: pb.TrashEntry) -> TrashItem:
+    return TrashItem(
+        entry.path, entry.file_id, entry.is_folder, entry.file_size, _time(entry.deleted_at), _time(entry.ends_at)
+    )
+
+
+def share_of(entry: pb.ShareEntry) -> Share:
+    return Share(entry.path, entry.shared_with_email, entry.permission, _time(entry.until))
+
+
+def link_of(link: pb.LinkInfo) -> Link:
+    return Link(link.path, link.link_id, link.url, link.access, link.state, link.downloads, _time(link.until))
+
+
+def _time(text: str) -> datetime | None:
+    return datetime.fromisoformat(text) if text else None
