@@ -133,6 +133,7 @@ def test_the_mouse_alone_brings_a_cluster_from_a_dead_node_back_to_health(pair, 
     tab.sees("The state of the cluster is not known.")
 
 
+@pytest.mark.soak
 def test_an_account_is_managed_in_french_on_a_phone(shop, console):
     tab = console(shop, "/people", "phone", "fr")
     tab.press("Create an account")
@@ -188,6 +189,7 @@ def test_payments_are_decided_and_exported(shop, console):
     assert [(row["status"], row["refund_reason"]) for row in rows] == [("failed", ""), ("refunded", "'=1+1")]
 
 
+@pytest.mark.soak
 def test_the_owner_changes_settings_and_a_viewer_sees_them_without_buttons(shop, console):
     tab = console(shop, "/settings")
     tab.change("Prices")
