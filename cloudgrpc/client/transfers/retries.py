@@ -74,11 +74,12 @@ class Calls:
         The attempts last about as long as a gateway takes to restart. They start over whenever `progress()` has grown.
         Raises: the last of these errors; Stopped.
         """
+        faults += (TooManyCalls,)
         seen, pauses = progress(), iter(RETRY_PAUSES_S)
         while True:
             try:
                 return once()
-            except (*faults, TooManyCalls):
+            except faults:
                 if progress() > seen:
                     seen, pauses = progress(), iter(RETRY_PAUSES_S)
                 pause_s = next(pauses, None)
