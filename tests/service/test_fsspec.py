@@ -38,16 +38,9 @@ class Fixtures(abstract.AbstractFixtures):  # type: ignore[misc]
         return f"/{uuid.uuid4().hex}"
 
 
-class TestCopy(abstract.AbstractCopyTests, Fixtures):  # type: ignore[misc]
-    test_copy_glob_edge_cases = pytest.mark.soak(abstract.AbstractCopyTests.test_copy_glob_edge_cases)
-
-
-class TestGet(abstract.AbstractGetTests, Fixtures):  # type: ignore[misc]
-    test_get_glob_edge_cases = pytest.mark.soak(abstract.AbstractGetTests.test_get_glob_edge_cases)
-
-
-class TestPut(abstract.AbstractPutTests, Fixtures):  # type: ignore[misc]
-    test_put_glob_edge_cases = pytest.mark.soak(abstract.AbstractPutTests.test_put_glob_edge_cases)
+@pytest.mark.soak
+class TestTransfers(abstract.AbstractCopyTests, abstract.AbstractGetTests, abstract.AbstractPutTests, Fixtures):  # type: ignore[misc]
+    pass
 
 
 class TestOpenAndPipe(abstract.AbstractOpenTests, abstract.AbstractPipeTests, Fixtures):  # type: ignore[misc]
@@ -55,6 +48,15 @@ class TestOpenAndPipe(abstract.AbstractOpenTests, abstract.AbstractPipeTests, Fi
 
 
 class TestDrive(Fixtures):
+    def test_a_folder_goes_up_is_copied_and_comes_back(self, fs: DriveFileSystem, tmp_path: Path) -> None:
+        (tmp_path / "up/empty").mkdir(parents=True)
+        (tmp_path / "up/a").write_text("text")
+        fs.put(str(tmp_path / "up"), "/up", recursive=True)
+        fs.cp("/up", "/copy", recursive=True)
+        fs.get("/copy", str(tmp_path / "down"), recursive=True)
+        assert (tmp_path / "down/a").read_text() == "text"
+        assert (tmp_path / "down/empty").is_dir()
+
     def test_moving_keeps_versions_and_a_folder_is_one_item_in_the_trash(self, fs: DriveFileSystem) -> None:
         fs.pipe({"/m/a": b"old", "/m/b": b"new"})
         fs.mv("/m/b", "/m/a")
