@@ -59,6 +59,12 @@ class Prepared:
         """Return the first row as a tuple of the selected columns, or None if there is none."""
         return self._run(values).fetchone()
 
+    def named(self, **values: object) -> Any:
+        """Return the first row as a dictionary by the names of its columns, or None if there is none."""
+        cursor = self._run(values)
+        row = cursor.fetchone()
+        return row and {column[0]: value for column, value in zip(cursor.description, row, strict=True)}
+
     def all(self, **values: object) -> list[Any]:
         return list(self._run(values).fetchall())
 

@@ -132,12 +132,21 @@ def find_file(person: Person, file_id: str, version: int = 0) -> File:
     Raises: Missing, VersionUnknown.
     """
     reached = tree.reach_file(person, file_id)
-    wanted = (Version.entry == reached.entry_id) & (Version.number == version) if version else _IS_NEWEST
-    row = _files(wanted).where(Entry.entry_id == reached.entry_id).first()
+    row = (_NUMBERED if version else _NEWEST).named(entry_id=reached.entry_id, number=version)
     if row is None:
         raise VersionUnknown(version=version, name=reached.name)
-    shared = _shared_ids([reached.entry_id]) if reached.is_own else set()
-    return _file_to_read(row, shared, is_top=reached.is_top)
+    return _file_to_read(row, _own_shared(reached), is_top=reached.is_top)
+
+
+def readable(file: Reached) -> File:
+    """Return a file as `find_file` does, but without whether it is shared."""
+    return _file_to_read(_NEWEST.named(entry_id=file.entry_id), set(), is_top=file.is_top)
+
+
+def describe(entry: Reached) -> File | Folder:
+    """Return an entry as a list does, but without counts and whether it is shared."""
+    row, is_top = _NEWEST.named(entry_id=entry.entry_id), entry.is_top
+    return _folder(row, {}, set(), is_top=is_top) if entry.is_folder else _file_to_list(row, set(), is_top=is_top)
 
 
 def find_with_trash(person: Person, file_id: str) -> File:
@@ -294,6 +303,11 @@ def usage(person: Person) -> Usage:
 
 
 _IS_NEWEST = Entry.version_id == Version.version_id
+_IS_NUMBERED = (Version.entry == Entry.entry_id) & (Version.number == blank("number"))
+_NEWEST = Prepared(lambda: listed().where(Entry.entry_id == blank("entry_id")))
+_NUMBERED = Prepared(lambda: _files(_IS_NUMBERED).where(Entry.entry_id == blank("entry_id")))
+_CHUNK_COUNT = Prepared(lambda: Extent.select(fn.COUNT(Extent.position)).where(Extent.version == blank("version_id")))
+_SHARED = Prepared(lambda: _lasting(Share, [blank("id")], blank("now")) + _lasting(Link, [blank("id")], blank("now")))
 _PIECES = Prepared(
     lambda: (
         Extent.select(
@@ -338,8 +352,7 @@ def _lookalike(folder_id: str, name: str) -> tree.Child | None:
 
 
 def _locate(reached: Reached) -> LocatedEntry:
-    row = listed().where(Entry.entry_id == reached.entry_id).get()
-    shared = _shared_ids([reached.entry_id]) if reached.is_own else set()
+    row, shared = _NEWEST.named(entry_id=reached.entry_id), _own_shared(reached)
     if reached.is_folder:
         if reached.path == "/":
             row["name"] = ""  # the folder of an access key looks like any root folder
@@ -369,7 +382,7 @@ def _files(version: peewee.Expression, join: str = JOIN.INNER) -> Any:
     return (
         Entry.select(
             Entry.entry_id,
-            Entry.parent,
+            Entry.parent.alias("parent"),
             Entry.kind,
             Entry.name,
             Entry.name_key,
@@ -395,20 +408,22 @@ def _files(version: peewee.Expression, join: str = JOIN.INNER) -> Any:
 def _file_to_read(row: dict[str, Any], shared: set[str], *, is_top: bool = False) -> File:
     """Return a file whose content can be read, with its seal. Raises: MasterKeyMissing, KeyDamaged, Missing."""
     seal = sealing.seal_of(row["owners_key"], row["wrapped_key"])
-    digest = seal.open_digest(row["digest"]) if seal else row["digest"]
-    file = _file_to_list(row, shared, is_top=is_top, chunk_count=_chunk_count(row["version_id"]))
-    return replace(file, digest=digest, seal=seal)
+    return _file_to_list(row, shared, is_top=is_top, chunk_count=_chunk_count(row["version_id"]), seal=seal)
 
 
-def _file_to_list(row: dict[str, Any], shared: set[str], *, is_top: bool = False, chunk_count: int = 0) -> File:
-    """Return a file for a list, without the seal that reading its content needs."""
+def _file_to_list(
+    row: dict[str, Any], shared: set[str], *, is_top: bool = False, chunk_count: int = 0, seal: Seal | None = None
+) -> File:
+    """Return a file for a list, which needs no `seal`."""
+    stored = row["digest"]
+    digest = seal.open_digest(stored) if seal else sealing.listed_digest(row["owners_key"], row["wrapped_key"], stored)
     return File(
         file_id=row["entry_id"],
         parent_id=_parent(row, is_top=is_top),
         name=row["name"],
         size_bytes=row["size_bytes"],
         mime_type=row["mime_type"],
-        digest=sealing.listed_digest(row["owners_key"], row["wrapped_key"], row["digest"]),
+        digest=digest,
         version=row["number"],
         created_at=row["created_at"],
         modified_at=row["modified_at"],
@@ -416,7 +431,7 @@ def _file_to_list(row: dict[str, Any], shared: set[str], *, is_top: bool = False
         is_shared=row["entry_id"] in shared,
         version_id=row["version_id"],
         chunk_count=chunk_count,
-        seal=None,
+        seal=seal,
         attributes=Attributes(row["modified_ns"], row["mode"], row["link_target"]),
     )
 
@@ -443,7 +458,12 @@ def _parent(row: dict[str, Any], *, is_top: bool) -> str:
 
 
 def _chunk_count(version_id: str) -> int:
-    return Extent.select().where(Extent.version == version_id).count()
+    return int(_CHUNK_COUNT.one(version_id=version_id)[0])
+
+
+def _own_shared(entry: Reached) -> set[str]:
+    """Return what `_shared_ids` does for one entry, or nothing if the person does not own it."""
+    return {entry.entry_id} if entry.is_own and _SHARED.all(id=entry.entry_id, now=now()) else set()
 
 
 def _shared_ids(entry_ids: Sequence[str]) -> set[str]:
