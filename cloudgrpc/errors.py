@@ -210,6 +210,18 @@ class FolderUnknown(Missing):
     hint = "Create the folder with: cloudgrpc shell mkdir -p {folder}"
 
 
+class ParentMissing(Missing):
+    code = "parent_missing"
+    words = "The folder for {path} does not exist."
+    hint = "Create the folder first."
+
+
+class LockUnknown(Missing):
+    code = "lock_unknown"
+    words = "{path} has no lock with this token."
+    hint = "The lock has probably expired. Lock the file again if you still need it."
+
+
 class VersionUnknown(Missing):
     code = "version_unknown"
     words = "Version {version} of {name} does not exist."
@@ -416,6 +428,18 @@ class ListTooLong(Limit):
     code = "list_too_long"
     words = "The list does not fit in one reply of 4 MiB."
     hint = "Request it in pages with page_size."
+
+
+class PropertiesTooLarge(Limit):
+    code = "properties_too_large"
+    words = "The WebDAV properties of one file or folder may have {most} at most."
+    hint = "Remove some of them."
+
+
+class TooManyLocks(Limit):
+    code = "too_many_locks"
+    words = "There are {most} WebDAV locks here, which is the limit."
+    hint = "Close some files, or wait until their locks expire."
 
 
 class LinkFull(Limit):
@@ -967,6 +991,18 @@ class OwnerOnly(NotAllowed):
     hint = "Ask the owner."
 
 
+class DavRefused(NotAllowed):
+    code = "dav_refused"
+    words = "{path} cannot be changed: {reason}."
+    hint = "Choose another path."
+
+
+class DepthInfinite(NotAllowed):
+    code = "depth_infinite"
+    words = "A folder cannot be listed together with all folders below it."
+    hint = "Send PROPFIND with Depth: 1 for each folder."
+
+
 class OtherDrive(NotAllowed):
     code = "other_drive"
     words = "{name} cannot be moved from one person's drive to another; it can only be copied."
@@ -990,6 +1026,18 @@ class VersionMoved(Conflict):
     code = "version_moved"
     words = "{name} is now at version {version}, not {expected}. Nothing was changed."
     hint = "Look at the newer content first: cloudgrpc shell versions PATH"
+
+
+class PathLocked(Conflict):
+    code = "path_locked"
+    words = "{path} is locked by another WebDAV client."
+    hint = "Close the file there, or wait: a forgotten lock expires within an hour."
+
+
+class ConditionFailed(Conflict):
+    code = "condition_failed"
+    words = "{path} is not as the request expects it. Nothing was changed."
+    hint = "Look at its present state, and try again."
 
 
 class PriceChanged(Conflict):

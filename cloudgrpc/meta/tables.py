@@ -36,6 +36,7 @@ from cloudgrpc.meta.models import (
 )
 from cloudgrpc.meta.payment_models import Payment, StorageGrant
 from cloudgrpc.meta.site_models import Invitation, SiteSetting
+from cloudgrpc.meta.webdav_models import DavLock, DavProperties
 
 TABLES: list[type[Table]] = [
     Pace,
@@ -58,6 +59,8 @@ TABLES: list[type[Table]] = [
     Link,
     LinkDownload,
     Notice,
+    DavLock,
+    DavProperties,
     SiteSetting,
     Invitation,
     AdminKey,

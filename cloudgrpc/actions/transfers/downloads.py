@@ -59,6 +59,7 @@ class Opened:
     file: File
     offset: int
     length: int
+    first: Piece | None = None  # the first chunk, if it was looked up together with the file
 
     @property
     def end(self) -> int:
@@ -161,6 +162,9 @@ class Downloads:
             AccountDisabled or AccessKeyWrong (meanwhile).
         """
         file = opened.file
+        if opened.first and file.size_bytes <= SLOW_PIECE_BYTES:
+            await self._send_small(opened, opened.first, write)
+            return
         page = functools.partial(files.pieces, file.version_id, seal=file.seal)
         chunks = Chunks(file.name, chunk_count(opened.end), page)
         place = _ReadPosition(*divmod(opened.offset, CHUNK_BYTES), end=opened.end)
@@ -173,6 +177,16 @@ class Downloads:
             stalled = await self._send_until_stalled(opened.reader, chunks, place, counted)
             if stalled is not None:
                 await self._wait_for_reader(stalled)
+
+    async def _send_small(self, opened: Opened, piece: Piece, write: Write) -> None:
+        """Send a file that is no larger than what a stalled client may hold anyway."""
+        slot = await self._budget.take_to_send()
+        try:
+            (content,) = await self._fetch(opened.file.name, piece)
+        finally:
+            slot.release()
+        await write(content.part(opened.offset, opened.end))
+        self._count(opened.length)
 
     async def _send_until_stalled(
         self, reader: Person, chunks: Chunks, place: _ReadPosition, write: Write

@@ -6,6 +6,7 @@ person who looks at it.
 
 from __future__ import annotations
 
+import mimetypes
 from typing import TYPE_CHECKING
 from urllib.parse import quote
 
@@ -50,6 +51,11 @@ def content_headers(name: str, kind: str, *, download: bool = False) -> Mapping[
         "X-Content-Type-Options": "nosniff",
         "Cross-Origin-Resource-Policy": "same-origin",
     }
+
+
+def kind_by_name(name: str) -> str:
+    """Return the MIME type of a file whose sender is not trusted to report it."""
+    return mimetypes.guess_type(f"file.{name.rpartition('.')[2]}")[0] or OTHER
 
 
 def _file_name(name: str) -> str:

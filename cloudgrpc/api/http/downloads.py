@@ -58,19 +58,23 @@ class FileDownload:
     async def content(self, request: Request, person: Person, file_id: str, version: int = 0) -> Response:
         """Return a file, or the part of it that the request asks for. Raises: Missing."""
         opened = await self._downloads.open(person, file_id, version)
+        return self.answer(request, opened, etag(opened.file), opened.file.modified_at // 1_000_000)
+
+    def answer(self, request: Request, opened: Opened, tag: str, modified_s: int) -> Response:
+        """Return an opened file as `content` does, with this entity tag and time of change."""
         file = opened.file
         headers = {
             **content_headers(file.name, file.mime_type, download=parameters.is_set(request, "download")),
             "Cache-Control": CACHED,
-            "ETag": etag(file),
-            "Last-Modified": formatdate(file.modified_at // 1_000_000, usegmt=True),
+            "ETag": tag,
+            "Last-Modified": formatdate(modified_s, usegmt=True),
             "Accept-Ranges": "bytes",
         }
-        if is_known(request, etag(file)):
+        if is_known(request, tag):
             return Response(status_code=304, headers=headers)
         wanted = requested_range(request.headers.get("range", ""), file.size_bytes)
         # A date is too coarse to tell whether the client's part belongs to this content.
-        if wanted is None or request.headers.get("if-range", etag(file)) != etag(file):
+        if wanted is None or request.headers.get("if-range", tag) != tag:
             return self._send(opened, headers)
         if not wanted:
             return _unsatisfiable(file, headers)

@@ -5,6 +5,8 @@ from __future__ import annotations
 import time
 from typing import TYPE_CHECKING
 
+from cloudgrpc.errors import InvalidField
+
 if TYPE_CHECKING:
     from starlette.requests import Request
 
@@ -18,6 +20,7 @@ class RequestBody:
         self._receive = request.receive
         self._left = length
         self._has_more = True
+        self._is_broken = False
         self._waits_since: float | None = None
 
     @property
@@ -39,6 +42,13 @@ class RequestBody:
                 return data
         return NOTHING
 
+    async def read_unbroken(self) -> memoryview:
+        """Read a body whose length may be unknown. Raises: InvalidField if the connection breaks."""
+        data = await self.read()
+        if self._is_broken:
+            raise InvalidField(field="body", reason="is not complete")
+        return data
+
     async def skip_rest(self) -> None:
         """Read what follows, so that the client gets the response and can use the connection again."""
         while self._has_more:
@@ -50,6 +60,7 @@ class RequestBody:
             message = await self._receive()
         finally:
             self._waits_since = None
+        self._is_broken = message["type"] == "http.disconnect"
         self._has_more = message.get("more_body", False)
         return memoryview(message.get("body", b""))
 

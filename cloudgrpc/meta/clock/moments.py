@@ -12,6 +12,7 @@ from peewee import SQL, Select, fn
 
 from cloudgrpc.core.accounts import otp
 from cloudgrpc.core.clock import DAY_US
+from cloudgrpc.core.webdav.locks import LONGEST_S
 from cloudgrpc.meta.key_models import AccessKey
 from cloudgrpc.meta.link_models import Link, LinkDownload, Notice
 from cloudgrpc.meta.models import (
@@ -35,6 +36,7 @@ from cloudgrpc.meta.models import (
 )
 from cloudgrpc.meta.payment_models import Payment
 from cloudgrpc.meta.prepared import Prepared, blank
+from cloudgrpc.meta.webdav_models import DavLock
 
 SLACK_US = 5_000_000  # other transactions store moments while this one runs
 
@@ -118,6 +120,7 @@ def _waits(spans: Spans) -> list[Limit]:
         Limit(MailedCode.sent_at),
         Limit(Notice.due_at, DAY_US, ends=True),
         Limit(LinkDownload.began_at),
+        Limit(DavLock.until_at, LONGEST_S * 1_000_000),
         Limit(OtpChallenge.expires_at, otp.VALID_US),
         Limit(Proof.expires_at, otp.PROOF_VALID_US),
         Limit(Proof.peer_expires_at, otp.PEER_PROOF_VALID_US),

@@ -64,6 +64,8 @@ from cloudgrpc.actions.transfers.small_uploads import SmallUploads
 from cloudgrpc.actions.transfers.upload_sessions import UploadSessions
 from cloudgrpc.actions.transfers.uploads import Uploads
 from cloudgrpc.actions.upkeep import Upkeep
+from cloudgrpc.actions.webdav.path_uploads import PathUploads
+from cloudgrpc.actions.webdav.resources import Resources
 from cloudgrpc.api.admin.service import AdminService
 from cloudgrpc.api.calls import Calls
 from cloudgrpc.api.grpc.health import HealthReporter, services_of
@@ -147,6 +149,8 @@ class GatewayComponents:
     small_uploads: SmallUploads
     sessions: UploadSessions
     downloads: Downloads
+    resources: Resources
+    path_uploads: PathUploads
     reconciler: PaymentReconciler
     payments: Payments
     payment_admin: PaymentAdmin
@@ -285,6 +289,8 @@ def build_components(
         small_uploads=SmallUploads(parts, config.drive, partial(audit.refused, UPLOAD_FILES)),
         sessions=UploadSessions(parts, downloads, config.drive),
         downloads=downloads,
+        resources=Resources(database, config.drive),
+        path_uploads=PathUploads(database, uploads, config.drive, config.data_folder),
         reconciler=reconciler,
         payments=Payments(database, external.campay, reconciler, config, overcommit, digest_key=digest_key),
         payment_admin=PaymentAdmin(database, external.campay, reconciler),

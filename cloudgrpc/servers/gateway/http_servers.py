@@ -115,6 +115,8 @@ def _page_listener(
     from cloudgrpc.api.http.links.pages import LinkPages
     from cloudgrpc.api.http.session_cookie import SessionCookie
     from cloudgrpc.api.http.web_app import build_app
+    from cloudgrpc.api.webdav.door import DavDoor
+    from cloudgrpc.api.webdav.methods import Methods
     from cloudgrpc.servers.http_listener import HttpListener
 
     is_secure = page_address(config, trust).startswith("https:")
@@ -125,13 +127,14 @@ def _page_listener(
         behind_proxy=config.gateway.behind_proxy,
     )
     abuse_email = config.links.abuse_email or config.mail.sender or config.mail.user
+    files = downloads.FileDownload(calls, components.downloads)
     links = LinkDoor(
         calls,
         components.visits,
         site=components.site,
         pages=LinkPages(components.files, components.downloads, abuse_email),
         receiver=Receiver(components.visits, config.data_folder, config.drive.silence_s),
-        files=downloads.FileDownload(calls, components.downloads),
+        files=files,
         archives=zip_downloads.ZipDownload(calls, components.archiving, components.downloads),
     )
     app = build_app(
@@ -152,6 +155,8 @@ def _page_listener(
             *_console_routes(config, components, calls),
         ],
     )
+    dav = Methods(components.resources, components.path_uploads, files, config.web.public_url)
+    app = DavDoor(app, calls, components.accounts, dav)
     per_address = 0 if config.gateway.behind_proxy else PER_ADDRESS  # all connections come from the proxy
     return HttpListener(app, config.web_host, config.web.port, "[web] port", tls=tls, per_address=per_address)
 

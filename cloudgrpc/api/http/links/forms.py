@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import mimetypes
 from collections import Counter
 from typing import TYPE_CHECKING, TypeAlias
 
@@ -12,7 +11,7 @@ from multipart import MultipartError, MultipartSegment, PushMultipartParser, par
 
 from cloudgrpc.actions.links.visits import DroppedFile
 from cloudgrpc.actions.transfers.spool import spooled
-from cloudgrpc.api.http.content_headers import OTHER
+from cloudgrpc.api.http.content_headers import kind_by_name
 from cloudgrpc.api.http.request_body import RequestBody, length_of
 from cloudgrpc.errors import BodyTooLarge, InvalidField, LinkFull, PeerSilent
 
@@ -45,7 +44,7 @@ class Receiver:
         if size is None:
             raise InvalidField(field="Content-Length", reason="is required")
         name = query.get("name", "")
-        file = DroppedFile(query.get("from", ""), name, size, _kind(name), query.get("request_id", ""))
+        file = DroppedFile(query.get("from", ""), name, size, kind_by_name(name), query.get("request_id", ""))
         await self._visits.drop(visit, file, RequestBody(request).read)
 
     async def form(self, request: Request, visit: Visit) -> AsyncIterator[str]:
@@ -72,7 +71,7 @@ class Receiver:
                     if held_bytes > visit.link.upload_left_bytes or self._spooled_bytes[owner] > SPOOLED_BYTES:
                         raise LinkFull
                     await spool.write(data)
-                await self._visits.drop(visit, DroppedFile(sender, name, held_bytes, _kind(name)), spool.read)
+                await self._visits.drop(visit, DroppedFile(sender, name, held_bytes, kind_by_name(name)), spool.read)
         finally:
             self._spooled_bytes -= Counter({owner: held_bytes})
 
@@ -105,8 +104,3 @@ async def _text(events: AsyncIterator[Event]) -> str:
         if len(text) > FIELD_BYTES:
             raise BodyTooLarge(most="1 KiB")
     return text.decode(errors="replace")
-
-
-def _kind(name: str) -> str:
-    """Return the MIME type by the name. What a stranger says about it is not stored."""
-    return mimetypes.guess_type(f"file.{name.rpartition('.')[2]}")[0] or OTHER

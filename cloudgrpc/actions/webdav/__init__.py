@@ -1,0 +1,1 @@
+"""What WebDAV clients do with a drive."""

@@ -1,0 +1,111 @@
+"""Store a file at a path, also one whose size is known only at its end."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from collections import Counter
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING
+
+from cloudgrpc.actions.transfers.spool import PIECE_BYTES, spooled
+from cloudgrpc.core.units import format_size
+from cloudgrpc.errors import PeerSilent, QuotaExceeded
+from cloudgrpc.meta.transfers.uploads import UploadRequest
+from cloudgrpc.meta.webdav import checks, reading
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from cloudgrpc.actions.transfers.intake import Read
+    from cloudgrpc.actions.transfers.uploads import Uploads
+    from cloudgrpc.config import Drive
+    from cloudgrpc.core.files.attributes import Attributes
+    from cloudgrpc.meta.db import Database
+    from cloudgrpc.meta.transfers.uploads import Answer
+    from cloudgrpc.meta.webdav.places import DavRequest
+    from cloudgrpc.meta.webdav.reading import UploadTarget
+
+RECHECK_S = 0.1  # an upload that takes longer looks for new locks before it is committed
+
+
+@dataclass(frozen=True)
+class Incoming:
+    """A file that a client sends. If its size is None, `read` must raise an error when the connection breaks."""
+
+    size_bytes: int | None
+    mime_type: str
+    attributes: Attributes
+    read: Read
+
+
+class PathUploads:
+    """`folder`: where files of unknown size wait until they are complete."""
+
+    def __init__(self, database: Database, uploads: Uploads, settings: Drive, folder: Path) -> None:
+        self._db = database
+        self._uploads = uploads
+        self._settings = settings
+        self._folder = folder
+        self._spooled_bytes: Counter[str] = Counter()  # by drive; together they stay within its free quota
+
+    async def put(self, request: DavRequest, file: Incoming) -> tuple[Answer, bool]:
+        """Store a file, and return whether it is new. Raises: as `reading.upload_target` and `Uploads.upload`."""
+        began = time.monotonic()
+        target = await self._db.read(reading.upload_target, request)
+        store = self._spool if file.size_bytes is None else self._store
+        return await store(request, target, file, began), target.is_new
+
+    async def _store(self, request: DavRequest, target: UploadTarget, file: Incoming, began: float) -> Answer:
+        async def read() -> memoryview:
+            data = await file.read()
+            if not data and time.monotonic() - began > RECHECK_S:
+                await self._db.read(checks.check_still_unlocked, request)
+            return data
+
+        upload = UploadRequest(
+            person=request.person,
+            parent_id=target.parent_id,
+            name=request.names[-1],
+            size_bytes=file.size_bytes or 0,
+            mime_type=file.mime_type,
+            request_id="",
+            expected_version=target.expected_version,
+            attributes=file.attributes,
+        )
+        return await self._uploads.upload(upload, read)
+
+    async def _spool(self, request: DavRequest, target: UploadTarget, file: Incoming, began: float) -> Answer:
+        left, quota = await self._db.read(reading.upload_limit, request.person, target, self._settings.keep_versions)
+        held_bytes = 0
+        try:
+            with spooled(self._folder) as spool:
+                while piece := await self._next_piece(file.read):
+                    held_bytes += len(piece)
+                    self._spooled_bytes[target.drive_id] += len(piece)
+                    others_bytes = self._spooled_bytes[target.drive_id] - held_bytes
+                    if held_bytes > left - others_bytes:
+                        raise QuotaExceeded(
+                            name=request.names[-1],
+                            needed=f"at least {format_size(held_bytes)}",
+                            left=format_size(max(0, left - others_bytes)),
+                            quota=format_size(quota),
+                        )
+                    await spool.write(piece)
+                # From here on, the upload's reservation counts these bytes.
+                self._spooled_bytes -= Counter({target.drive_id: held_bytes})
+                held_bytes = 0
+                complete = replace(file, size_bytes=spool.size_bytes, read=spool.read)
+                return await self._store(request, target, complete, began)
+        finally:
+            self._spooled_bytes -= Counter({target.drive_id: held_bytes})
+
+    async def _next_piece(self, read: Read) -> bytearray:
+        """Collect enough bytes to be worth a write, or none at the end. Raises: PeerSilent."""
+        piece = bytearray()
+        try:
+            while len(piece) < PIECE_BYTES and (data := await asyncio.wait_for(read(), self._settings.silence_s)):
+                piece += data
+        except TimeoutError as error:
+            raise PeerSilent(seconds=self._settings.silence_s) from error
+        return piece

@@ -1,0 +1,75 @@
+"""Read, change and lock files and folders by their paths. `meta.webdav` names the errors."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from cloudgrpc.actions.files.files import limits_of
+from cloudgrpc.actions.transfers.downloads import Opened
+from cloudgrpc.errors import NameTaken
+from cloudgrpc.meta.webdav import places, reading, writing
+
+if TYPE_CHECKING:
+    from collections.abc import AsyncIterator, Mapping
+
+    from cloudgrpc.config import Drive
+    from cloudgrpc.core.files.attributes import Attributes
+    from cloudgrpc.core.webdav.locks import LockTerms
+    from cloudgrpc.meta.db import Database
+    from cloudgrpc.meta.webdav.places import DavRequest, Place
+    from cloudgrpc.meta.webdav.reading import Resource, ShownLock
+    from cloudgrpc.meta.webdav.writing import Destination
+
+
+class Resources:
+    def __init__(self, database: Database, settings: Drive) -> None:
+        self._db = database
+        self._limits = limits_of(settings)
+
+    async def find(self, request: DavRequest, *, with_usage: bool) -> tuple[Place, Resource]:
+        return await self._db.read(reading.find, request, with_usage=with_usage)
+
+    async def members(self, request: DavRequest, place: Place, folder: Resource) -> AsyncIterator[list[Resource]]:
+        """Yield the contents of a folder in pages."""
+        after = None
+        while True:
+            page, after = await self._db.read(reading.members, request.person, place, folder.usage, after)
+            yield page
+            if after is None:
+                return
+
+    async def open(self, request: DavRequest) -> Opened | None:
+        """Return a file that is ready to be sent, or None for a folder."""
+        found = await self._db.read(reading.content, request)
+        if found is None:
+            return None
+        file, pieces = found
+        return Opened(request.person, file, 0, file.size_bytes, pieces[0] if pieces else None)
+
+    async def make_folder(self, request: DavRequest, attributes: Attributes) -> None:
+        # rclone asks for the folder before every upload. That answer should not wait for the commits of others.
+        place = await self._db.read(places.locate, request.person, request.names)
+        if place.exists:
+            raise NameTaken(name=place.path)
+        await self._db.run(writing.make_folder, request, attributes, self._limits)
+
+    async def delete(self, request: DavRequest) -> None:
+        await self._db.run(writing.delete, request)
+
+    async def copy(self, request: DavRequest, to: Destination) -> bool:
+        return await self._db.run(writing.copy, request, to, self._limits)
+
+    async def move(self, request: DavRequest, to: Destination) -> bool:
+        return await self._db.run(writing.move, request, to, self._limits)
+
+    async def patch(self, request: DavRequest, dead: Mapping[str, str | None], modified_ns: int | None) -> None:
+        await self._db.run(writing.patch, request, dead, modified_ns)
+
+    async def lock(self, request: DavRequest, terms: LockTerms, mime_type: str) -> tuple[ShownLock, bool]:
+        return await self._db.run(writing.lock, request, terms, mime_type, self._limits)
+
+    async def refresh(self, request: DavRequest, seconds: int) -> ShownLock:
+        return await self._db.run(writing.refresh, request, seconds)
+
+    async def unlock(self, request: DavRequest, token: str) -> None:
+        await self._db.run(writing.unlock, request, token)

@@ -1,0 +1,1 @@
+"""WebDAV (RFC 4918) at /dav on the port of [web]."""

@@ -1,0 +1,113 @@
+"""Read the XML of PROPFIND, PROPPATCH and LOCK. Invalid XML raises InvalidField. Names are {namespace}name."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from functools import lru_cache
+from typing import NoReturn
+from xml.etree.ElementTree import Element, TreeBuilder, tostring
+from xml.parsers import expat
+
+from cloudgrpc.core.webdav.locks import LockTerms
+from cloudgrpc.errors import InvalidField
+
+MOST_BYTES = 64 << 10
+MOST_LEVELS = 32
+# A list repeats the requested names and the owners of locks for every entry.
+NAME_LETTERS, ALL_NAMES_LETTERS, OWNER_LETTERS = 512, 16 << 10, 1024
+LANGUAGE = "{http://www.w3.org/XML/1998/namespace}lang"
+
+
+@dataclass(frozen=True)
+class Wanted:
+    """The properties that a PROPFIND asks for."""
+
+    names: tuple[str, ...] = ()
+    is_all: bool = False  # the usual ones besides `names`
+    has_values: bool = True
+
+
+@lru_cache(maxsize=32)  # a client sends the same body every time
+def wanted_in(body: bytes) -> Wanted:
+    if not body.strip():
+        return Wanted(is_all=True)
+    root = _parse(body, "propfind")
+    if root.find("{DAV:}propname") is not None:
+        return Wanted(is_all=True, has_values=False)
+    is_all = root.find("{DAV:}allprop") is not None
+    if not is_all and root.find("{DAV:}prop") is None:
+        _refuse("must contain prop, allprop or propname")
+    names = tuple(dict.fromkeys(one.tag for one in root.iterfind("{DAV:}include/*" if is_all else "{DAV:}prop/*")))
+    if sum(map(len, names)) > ALL_NAMES_LETTERS:
+        _refuse("asks for too many properties")
+    return Wanted(names, is_all)
+
+
+def changes_in(body: bytes) -> dict[str, Element | None]:
+    """Return the new value of each property, or None if it is removed. The last instruction for a name counts."""
+    root = _parse(body, "propertyupdate")
+    changes = {
+        one.tag: one if step.tag == "{DAV:}set" else None
+        for step in root
+        if step.tag in {"{DAV:}set", "{DAV:}remove"}
+        for one in step.iterfind("{DAV:}prop/*")
+    }
+    if not changes:
+        _refuse("must set or remove a property")
+    for parent in (root, *root, *root.iterfind("*/*")):  # a value inherits its language
+        for child in parent if LANGUAGE in parent.attrib else ():
+            child.attrib.setdefault(LANGUAGE, parent.attrib[LANGUAGE][:NAME_LETTERS])
+    return changes
+
+
+def lock_terms_in(body: bytes, seconds: int, *, is_deep: bool) -> LockTerms:
+    root = _parse(body, "lockinfo")
+    scopes = [one.tag for one in root.iterfind("{DAV:}lockscope/*")]
+    if scopes not in (["{DAV:}exclusive"], ["{DAV:}shared"]) or root.find("{DAV:}locktype/{DAV:}write") is None:
+        _refuse("must ask for an exclusive or a shared write lock")
+    owner = root.find("{DAV:}owner")
+    owner_xml = "" if owner is None else serialized(owner)
+    if len(owner_xml) > OWNER_LETTERS:
+        _refuse(f"must describe the owner in at most {OWNER_LETTERS} characters")
+    return LockTerms(scopes == ["{DAV:}exclusive"], is_deep, owner_xml, seconds)
+
+
+def serialized(element: Element) -> str:
+    """Return an element as XML that declares its own namespaces."""
+    element.tail = None
+    return tostring(element, encoding="unicode").replace("\r", "&#13;")
+
+
+def _parse(body: bytes, root_name: str) -> Element:
+    """Parse with expat itself, because ElementTree's parser cannot be stopped before it expands entities."""
+    builder, open_names = TreeBuilder(), list[str]()
+
+    def start(name: str, attributes: dict[str, str]) -> None:
+        open_names.append(_qualified(name))
+        if len(open_names) > MOST_LEVELS:
+            _refuse(f"must not have more than {MOST_LEVELS} levels")
+        builder.start(open_names[-1], {_qualified(key): value for key, value in attributes.items()})
+
+    parser = expat.ParserCreate(namespace_separator="}")
+    parser.StartDoctypeDeclHandler = lambda *_: _refuse("must not have a document type")
+    parser.StartElementHandler = start
+    parser.EndElementHandler = lambda _: builder.end(open_names.pop())
+    parser.CharacterDataHandler = builder.data
+    try:
+        parser.Parse(body, True)
+    except (expat.ExpatError, LookupError, ValueError) as error:  # the last two for unknown encodings
+        raise InvalidField(field="body", reason=f"is not valid XML ({error})") from error
+    root = builder.close()
+    if root.tag != f"{{DAV:}}{root_name}":
+        _refuse(f"must be a {root_name} element")
+    return root
+
+
+def _qualified(name: str) -> str:
+    if len(name) > NAME_LETTERS:
+        _refuse(f"must not have names of more than {NAME_LETTERS} characters")
+    return f"{{{name}" if "}" in name else name
+
+
+def _refuse(reason: str) -> NoReturn:
+    raise InvalidField(field="body", reason=reason)

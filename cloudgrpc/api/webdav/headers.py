@@ -1,0 +1,142 @@
+"""Read the path and the headers of a WebDAV request. Invalid ones raise InvalidField."""
+
+from __future__ import annotations
+
+import base64
+import contextlib
+import re
+from datetime import UTC
+from email.utils import parsedate_to_datetime
+from typing import TYPE_CHECKING
+from urllib.parse import unquote_to_bytes
+
+from cloudgrpc.api.http.request_body import length_of
+from cloudgrpc.core.files import paths
+from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, TIME_RANGE_NS, Attributes
+from cloudgrpc.core.webdav.conditions import NO_CONDITIONS, Conditions, parse_if
+from cloudgrpc.core.webdav.locks import LONGEST_S
+from cloudgrpc.errors import DavRefused, InvalidField
+from cloudgrpc.meta.webdav.writing import Destination
+
+if TYPE_CHECKING:
+    from starlette.requests import Request
+
+    from cloudgrpc.core.webdav.conditions import Names
+
+ROOT = "/dav"
+INFINITY = "infinity"
+SIZE_DIGITS = 18  # fits the database's integers
+_ADDRESS = re.compile(r"(?:https?://(?:[^/]*@)?(?P<host>[^/]*?)(?::\d+)?)?(?P<path>/[^?]*)(?:\?.*)?", re.IGNORECASE)
+_SECONDS = re.compile(r"(-?[0-9]{1,12})(?:\.([0-9]{1,9})[0-9]*)?")
+
+
+def key_of(request: Request) -> str:
+    """Return the access key: a bearer token, or the password of Basic with any user name. "" if there is none."""
+    scheme, _, value = request.headers.get("authorization", "").partition(" ")
+    if scheme.lower() == "bearer":
+        return value.strip()
+    if scheme.lower() == "basic":
+        with contextlib.suppress(ValueError):
+            return base64.b64decode(value).rpartition(b":")[2].decode().strip()
+    return ""
+
+
+def names_of(request: Request) -> Names:
+    path = request.scope["raw_path"].decode("latin-1")
+    names = None if "#" in path else _names_in(path)
+    if names is None:
+        raise InvalidField(field="path", reason="is not encoded correctly")
+    return names
+
+
+def conditions_of(request: Request, names: Names) -> Conditions:
+    if not any(name.startswith(b"if") for name, _ in request.scope["headers"]):
+        return NO_CONDITIONS
+    headers = request.headers
+    return Conditions(
+        parse_if(headers.get("if", ""), names, _names_in),
+        headers.get("if-match", ""),
+        "" if request.method in {"GET", "HEAD"} else headers.get("if-none-match", ""),  # a download answers with 304
+        date_s(headers.get("if-unmodified-since", "")),
+    )
+
+
+def depth_of(request: Request, *allowed: str) -> str:
+    depth = request.headers.get("depth", INFINITY).lower()
+    if depth not in allowed:
+        raise InvalidField(field="Depth", reason=f"must be {' or '.join(allowed)}")
+    return depth
+
+
+def destination_of(request: Request, public_url: str, *, is_deep: bool = True) -> Destination:
+    """Return the destination of COPY or MOVE. Raises: DavRefused if it is not in this drive."""
+    address, overwrite = request.headers.get("destination", ""), request.headers.get("overwrite", "T").upper()
+    if not _ADDRESS.fullmatch(address):
+        raise InvalidField(field="Destination", reason="must be an address")
+    if overwrite not in {"T", "F"}:
+        raise InvalidField(field="Overwrite", reason="must be T or F")
+    names = _names_in(address)
+    own_hosts = {"", _host(f"http://{request.headers.get('host', '')}/"), _host(f"{public_url}/")}
+    if names is None or _host(address) not in own_hosts:
+        raise DavRefused(path=address, reason="it is not in this drive")
+    return Destination(names, overwrite == "T", is_deep)
+
+
+def timeout_of(request: Request) -> int:
+    """Return how many seconds a lock lasts."""
+    found = re.match(r"second-([0-9]{1,10})\b", request.headers.get("timeout", "").lower())
+    return max(1, min(int(found[1]), LONGEST_S)) if found else LONGEST_S
+
+
+def size_of(request: Request) -> int | None:
+    """Return the size of an upload, or None if it is unknown. Finder announces it in a header of its own."""
+    size = request.headers.get("x-expected-entity-length")
+    if "transfer-encoding" not in request.headers:
+        # Some proxies drop Finder's body. The announced size then keeps an empty file from replacing the real one.
+        size = str(length_of(request) or size or 0)
+    if size is not None and not (size.isascii() and size.isdigit() and len(size) <= SIZE_DIGITS):
+        raise InvalidField(field="length", reason=f"must be a number of at most {SIZE_DIGITS} digits")
+    return None if size is None else int(size)
+
+
+def attributes_of(request: Request) -> Attributes:
+    text = request.headers.get("x-oc-mtime")
+    if text is None:
+        return NO_ATTRIBUTES
+    if (moment := time_ns(text)) is None:
+        raise InvalidField(field="X-OC-Mtime", reason="must be seconds since 1970, before the year 2262")
+    return Attributes(moment)
+
+
+def time_ns(text: str) -> int | None:
+    """Read seconds since 1970 or an HTTP date. Return None for anything else, or if it cannot be stored."""
+    if found := _SECONDS.fullmatch(text.strip()):
+        moment = int(found[1] + (found[2] or "").ljust(9, "0"))
+    elif (seconds := date_s(text)) is not None:
+        moment = seconds * 10**9
+    else:
+        return None
+    return moment if moment in TIME_RANGE_NS else None
+
+
+def date_s(text: str) -> int | None:
+    try:
+        date = parsedate_to_datetime(text)
+    except (ValueError, OverflowError):
+        return None
+    return int(date.replace(tzinfo=date.tzinfo or UTC).timestamp())
+
+
+def _host(address: str) -> str:
+    """Return the host of an address without scheme and port, which a proxy changes."""
+    found = _ADDRESS.fullmatch(address)
+    return (found["host"] or "").lower() if found else ""
+
+
+def _names_in(address: str) -> Names | None:
+    """Return the path below /dav, or None for another address. It is split first, so that %2F separates nothing."""
+    found = _ADDRESS.fullmatch(address)
+    if found is None or not f"{found['path']}/".startswith(f"{ROOT}/"):
+        return None
+    parts = filter(None, found["path"].removeprefix(ROOT).encode("latin-1").split(b"/"))
+    return tuple(paths.check_name(unquote_to_bytes(part).decode(errors="surrogateescape"), "path") for part in parts)

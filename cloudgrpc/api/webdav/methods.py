@@ -1,0 +1,141 @@
+"""Translate each method of WebDAV into an action, and its result into a response."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from starlette.responses import Response
+
+from cloudgrpc.actions.webdav.path_uploads import Incoming
+from cloudgrpc.api.http.content_headers import TEXT, kind_by_name
+from cloudgrpc.api.http.http_calls import body_of
+from cloudgrpc.api.http.request_body import RequestBody
+from cloudgrpc.api.http.streamed_response import StreamedResponse
+from cloudgrpc.api.webdav import bodies, headers, properties, replies
+from cloudgrpc.api.webdav.headers import INFINITY
+from cloudgrpc.core.webdav.conditions import etag_of
+from cloudgrpc.errors import DepthInfinite, InvalidField, PropertiesTooLarge
+from cloudgrpc.meta.files.files import File
+from cloudgrpc.meta.webdav.checks import modified_s
+
+if TYPE_CHECKING:
+    from starlette.requests import Request
+
+    from cloudgrpc.actions.webdav.path_uploads import PathUploads
+    from cloudgrpc.actions.webdav.resources import Resources
+    from cloudgrpc.api.http.downloads import FileDownload
+    from cloudgrpc.api.http.streamed_response import Write
+    from cloudgrpc.meta.webdav.places import DavRequest
+
+BODY_S = 30.0  # for the XML of a request to arrive
+ENTRIES_PER_WRITE = 100
+FOLDER_TEXT = "This is a WebDAV folder. Open its address in a file manager or another WebDAV client.\n"
+
+
+def capabilities(*, has_locks: bool = True) -> Response:
+    return Response(headers={"DAV": "1, 2" if has_locks else "1", "Allow": replies.ALLOW, "MS-Author-Via": "DAV"})
+
+
+class Methods:
+    """`public_url`: as in [web]."""
+
+    def __init__(self, resources: Resources, uploads: PathUploads, files: FileDownload, public_url: str) -> None:
+        self._resources = resources
+        self._uploads = uploads
+        self._files = files
+        self._public_url = public_url
+
+    async def options(self, request: Request, dav: DavRequest) -> Response:
+        key = dav.person.key
+        return capabilities(has_locks=not (key and key.is_read_only))  # without locks, Finder mounts read-only
+
+    async def get(self, request: Request, dav: DavRequest) -> Response:
+        opened = await self._resources.open(dav)
+        if opened is None:
+            return Response(FOLDER_TEXT, headers={**replies.HEADERS, "Content-Type": TEXT})
+        return self._files.answer(request, opened, etag_of(opened.file.digest), modified_s(opened.file))
+
+    async def put(self, request: Request, dav: DavRequest) -> Response:
+        if "content-range" in request.headers:  # the part would replace the whole file
+            raise InvalidField(field="Content-Range", reason="is not supported; send the whole file")
+        attributes = headers.attributes_of(request)
+        file = Incoming(headers.size_of(request), _kind(dav), attributes, RequestBody(request).read_unbroken)
+        answer, is_new = await self._uploads.put(dav, file)
+        accepted = {} if attributes.modified_ns is None else {"X-OC-Mtime": "accepted"}
+        return Response(status_code=201 if is_new else 204, headers={"ETag": etag_of(answer.digest), **accepted})
+
+    async def mkcol(self, request: Request, dav: DavRequest) -> Response:
+        if await _body(request):
+            return replies.failure(InvalidField(field="body", reason="must be empty"), 415)
+        await self._resources.make_folder(dav, headers.attributes_of(request))
+        return Response(status_code=201)
+
+    async def delete(self, request: Request, dav: DavRequest) -> Response:
+        await self._resources.delete(dav)
+        return Response(status_code=204)
+
+    async def copy(self, request: Request, dav: DavRequest) -> Response:
+        is_deep = headers.depth_of(request, "0", INFINITY) == INFINITY
+        to = headers.destination_of(request, self._public_url, is_deep=is_deep)
+        return Response(status_code=204 if await self._resources.copy(dav, to) else 201)
+
+    async def move(self, request: Request, dav: DavRequest) -> Response:
+        to = headers.destination_of(request, self._public_url)
+        return Response(status_code=204 if await self._resources.move(dav, to) else 201)
+
+    async def propfind(self, request: Request, dav: DavRequest) -> Response:
+        depth, wanted = headers.depth_of(request, "0", "1", INFINITY), bodies.wanted_in(await _body(request))
+        place, resource = await self._resources.find(dav, with_usage=not properties.QUOTA.isdisjoint(wanted.names))
+        itself = properties.describe(resource, wanted)
+        if depth == "0" or isinstance(resource.entry, File):
+            return replies.multistatus(itself)
+        if depth == INFINITY:
+            raise DepthInfinite
+
+        async def write_body(write: Write) -> None:
+            await write((replies.PROLOG + replies.OPENING + itself).encode())
+            async for page in self._resources.members(dav, place, resource):
+                for start in range(0, len(page), ENTRIES_PER_WRITE):
+                    some = page[start : start + ENTRIES_PER_WRITE]
+                    await write("".join(properties.describe(one, wanted) for one in some).encode())
+            await write(replies.CLOSING.encode())
+
+        return StreamedResponse(write_body, replies.HEADERS, 207)
+
+    async def proppatch(self, request: Request, dav: DavRequest) -> Response:
+        changes = bodies.changes_in(await _body(request))
+        patch = properties.patch_of(changes)
+        allowed = properties.Patch() if patch.refused else patch  # the empty one still reports locks and permissions
+        try:
+            await self._resources.patch(dav, allowed.dead, allowed.modified_ns)
+        except PropertiesTooLarge:
+            patch.refused = {name: 507 for name, value in patch.dead.items() if value}
+        by_status: dict[int, list[str]] = {}
+        for name in changes:
+            status = patch.refused.get(name, 424) if patch.refused else 200
+            by_status.setdefault(status, []).append(replies.empty(name))
+        return replies.multistatus(replies.response(dav.names, by_status, is_folder=request.scope["path"][-1] == "/"))
+
+    async def lock(self, request: Request, dav: DavRequest) -> Response:
+        body, seconds = await _body(request), headers.timeout_of(request)
+        if not body:
+            return replies.granted(await self._resources.refresh(dav, seconds), 200)
+        terms = bodies.lock_terms_in(body, seconds, is_deep=headers.depth_of(request, "0", INFINITY) == INFINITY)
+        lock, is_new = await self._resources.lock(dav, terms, _kind(dav))
+        return replies.granted(lock, 201 if is_new else 200)
+
+    async def unlock(self, request: Request, dav: DavRequest) -> Response:
+        token = request.headers.get("lock-token", "").strip("<>")
+        if not token:
+            raise InvalidField(field="Lock-Token", reason="is required")
+        await self._resources.unlock(dav, token)
+        return Response(status_code=204)
+
+
+async def _body(request: Request) -> bytes:
+    return await body_of(request, bodies.MOST_BYTES, BODY_S)
+
+
+def _kind(dav: DavRequest) -> str:
+    """Return the MIME type by the name, because file managers send none or a wrong one."""
+    return kind_by_name(dav.names[-1] if dav.names else "")

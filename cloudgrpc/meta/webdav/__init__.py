@@ -1,0 +1,1 @@
+"""The drive by paths, with the locks and properties of WebDAV."""

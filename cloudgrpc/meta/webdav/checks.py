@@ -1,0 +1,70 @@
+"""Check a request's conditions, and the locks that may stand in its way."""
+
+from __future__ import annotations
+
+from functools import cache
+from typing import TYPE_CHECKING
+
+from cloudgrpc.core.webdav.conditions import NO_CONDITIONS, State, etag_of
+from cloudgrpc.core.webdav.locks import may_add_or_remove, may_write
+from cloudgrpc.errors import ConditionFailed, PathLocked
+from cloudgrpc.meta.files import files
+from cloudgrpc.meta.files.files import File
+from cloudgrpc.meta.webdav import locks
+from cloudgrpc.meta.webdav.places import locate
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from cloudgrpc.core.webdav.conditions import Names
+    from cloudgrpc.core.webdav.locks import Lock
+    from cloudgrpc.meta.files.files import Folder
+    from cloudgrpc.meta.webdav.places import DavRequest, Place
+
+
+def check_conditions(request: DavRequest, place: Place, *others: Place) -> None:
+    """Check the conditions. `others`: further paths that the request changes. Raises: ConditionFailed."""
+    if request.conditions == NO_CONDITIONS:
+        return
+
+    @cache
+    def state_of(names: Names | None) -> State:
+        if names == place.names:  # clients also send the token of a destination without its address
+            return _state(place, *others)
+        return State() if names is None else _state(locate(request.person, names))
+
+    if not request.conditions.hold(state_of(place.names), state_of):
+        raise ConditionFailed(path=place.path)
+
+
+def check_unlocked(request: DavRequest, place: Place, *, removes: bool = False) -> None:
+    """Check that the request has the tokens to write, create or remove an entry. Raises: PathLocked."""
+    found = locks.near(place)
+    rule = may_add_or_remove if removes or not place.exists else may_write
+    if found and not rule(found, place.lock_path, {lock.token for lock in held(request, found)}):
+        raise PathLocked(path=place.path)
+
+
+def check_still_unlocked(request: DavRequest) -> None:
+    """Check that nobody has locked the path of a running upload. Raises: PathLocked."""
+    check_unlocked(request, locate(request.person, request.names))
+
+
+def held(request: DavRequest, found: Iterable[Lock]) -> list[Lock]:
+    """Return the locks that the request names and that its account took. Tokens are no secrets."""
+    tokens = request.conditions.tokens
+    return [lock for lock in found if lock.token in tokens and lock.holder_id == request.person.account_id]
+
+
+def modified_s(entry: File | Folder) -> int:
+    """Return the time of change that a client reported, or else the time of the upload."""
+    reported_ns = entry.attributes.modified_ns
+    return entry.modified_at // 10**6 if reported_ns is None else reported_ns // 10**9
+
+
+def _state(place: Place, *others: Place) -> State:
+    tokens = frozenset(lock.token for one in (place, *others) for lock in locks.near(one))
+    if place.entry is None:
+        return State(place.exists, tokens=tokens)
+    entry = files.describe(place.entry)
+    return State(True, etag_of(entry.digest) if isinstance(entry, File) else "", modified_s(entry), tokens)

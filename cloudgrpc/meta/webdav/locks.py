@@ -1,0 +1,87 @@
+"""Store WebDAV locks. The caller of a change must have locked the drive."""
+
+from __future__ import annotations
+
+import uuid
+from typing import TYPE_CHECKING, Any
+
+from peewee import fn
+
+from cloudgrpc.core.webdav.locks import Lock, LockTerms
+from cloudgrpc.errors import PathLocked, TooManyLocks
+from cloudgrpc.meta.db import now
+from cloudgrpc.meta.prepared import Prepared, blank
+from cloudgrpc.meta.webdav_models import DavLock
+
+if TYPE_CHECKING:
+    from cloudgrpc.meta.webdav.places import Place
+
+LOCKS_MOST = 10_000  # of one account in one drive; davfs2 holds one for each file that waits for its upload
+OVERLAPPING_MOST = 100  # shared locks on one path, because a list repeats them for every entry
+
+
+def near(place: Place) -> list[Lock]:
+    """Return the active locks on a path, above it and below it."""
+    moment = now()
+    found = _NEAR.all(account_id=place.drive_id, path=place.lock_path, now=moment)
+    return [
+        Lock(token, holder_id, path, LockTerms(bool(is_exclusive), bool(is_deep), owner, (until_at - moment) // 10**6))
+        for token, holder_id, path, is_exclusive, is_deep, owner, until_at in found
+    ]
+
+
+def add(place: Place, holder_id: str, terms: LockTerms) -> Lock:
+    """Lock a path. Raises: PathLocked, TooManyLocks."""
+    lock, others = Lock(f"opaquelocktoken:{uuid.uuid4()}", holder_id, place.lock_path, terms), near(place)
+    if any(map(lock.conflicts_with, others)):
+        raise PathLocked(path=place.path)
+    if sum(other.covers(lock.path) for other in others) >= OVERLAPPING_MOST:
+        raise TooManyLocks(most=OVERLAPPING_MOST)
+    in_drive = DavLock.account == place.drive_id
+    DavLock.delete().where(in_drive & (DavLock.until_at <= now())).execute()
+    if DavLock.select().where(in_drive & (DavLock.holder_id == holder_id)).count() >= LOCKS_MOST:
+        raise TooManyLocks(most=LOCKS_MOST)
+    DavLock.create(
+        token=lock.token,
+        account=place.drive_id,
+        holder_id=holder_id,
+        path=lock.path,
+        is_exclusive=terms.is_exclusive,
+        is_deep=terms.is_deep,
+        owner_xml=terms.owner_xml,
+        until_at=now() + terms.seconds * 10**6,
+    )
+    return lock
+
+
+def prolong(token: str, seconds: int) -> None:
+    DavLock.update(until_at=now() + seconds * 10**6).where(DavLock.token == token).execute()
+
+
+def remove(token: str) -> None:
+    DavLock.delete().where(DavLock.token == token).execute()
+
+
+def remove_within(place: Place) -> None:
+    """Delete the locks on a path and below it."""
+    _REMOVE.run(account_id=place.drive_id, path=place.lock_path)
+
+
+def _starts_with(text: Any, start: Any) -> Any:
+    return fn.SUBSTR(text, 1, fn.LENGTH(start)) == start
+
+
+_IN_DRIVE = DavLock.account == blank("account_id")
+_IS_WITHIN = _starts_with(DavLock.path, blank("path"))
+_REMOVE = Prepared(lambda: DavLock.delete().where(_IN_DRIVE & _IS_WITHIN))
+_NEAR = Prepared(
+    lambda: DavLock.select(
+        DavLock.token,
+        DavLock.holder_id,
+        DavLock.path,
+        DavLock.is_exclusive,
+        DavLock.is_deep,
+        DavLock.owner_xml,
+        DavLock.until_at,
+    ).where(_IN_DRIVE & (DavLock.until_at > blank("now")) & (_IS_WITHIN | _starts_with(blank("path"), DavLock.path)))
+)

@@ -1,0 +1,144 @@
+"""Find what a path below /dav names.
+
+What others share appears as shared/OWNER/NAME. The first two of these folders are virtual: no entry belongs to them.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from cloudgrpc.core.files.paths import free_name, name_key
+from cloudgrpc.core.webdav.conditions import NO_CONDITIONS
+from cloudgrpc.core.webdav.locks import lock_path
+from cloudgrpc.errors import DavRefused, Missing, ParentMissing
+from cloudgrpc.meta.db import is_postgres
+from cloudgrpc.meta.files import sharing, tree
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from cloudgrpc.core.webdav.conditions import Conditions, Names
+    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.meta.files.tree import Reached
+
+SHARED = "shared"
+SHARES_PER_QUERY = 1000
+VIRTUAL = "it belongs to the list of what others share with you"
+
+
+@dataclass(frozen=True)
+class DavRequest:
+    """Who asks for which path, and under which conditions."""
+
+    person: Caller
+    names: Names
+    conditions: Conditions = NO_CONDITIONS
+
+
+@dataclass(frozen=True)
+class Place:
+    """A path with what is there."""
+
+    names: Names
+    entry: Reached | None = None
+    folder: Reached | None = None  # only if there is no entry: the folder in which it could be created
+    members: tuple[str, ...] | None = None  # only for a virtual folder: the names in it
+    is_in_virtual: bool = False
+
+    @property
+    def path(self) -> str:
+        return "/" + "/".join(self.names)
+
+    @property
+    def name(self) -> str:
+        return self.names[-1] if self.names else ""
+
+    @property
+    def exists(self) -> bool:
+        return self.entry is not None or self.members is not None
+
+    @property
+    def drive_id(self) -> str:
+        """Return the account in whose drive the path is, or "" if it is in none."""
+        nearest = self.entry or self.folder
+        return nearest.owner_id if nearest else ""
+
+    @property
+    def lock_path(self) -> str:
+        if self.entry:
+            return lock_path(self.entry.owner_names)
+        return lock_path((*self.folder.owner_names, self.name)) if self.folder else ""
+
+    def existing(self) -> Reached:
+        """Return the entry. Raises: Missing, DavRefused for a virtual folder."""
+        if self.members is not None:
+            raise DavRefused(path=self.path, reason=VIRTUAL)
+        if self.entry is None:
+            raise Missing(what=self.path)
+        return self.entry
+
+    def writable(self) -> Reached:
+        """Return the entry, or else its future folder. Raises: ParentMissing, ReadOnlyShare, DavRefused."""
+        if nearest := self.entry or self.folder:
+            return nearest.check_writable()
+        if self.exists or self.is_in_virtual:
+            raise DavRefused(path=self.path, reason=VIRTUAL)
+        raise ParentMissing(path=self.path)
+
+
+def locate(person: Caller, names: Names) -> Place:
+    """Return what is at a path. Raises: Missing if the person's root folder is gone."""
+    if names and names[0].startswith(SHARED) and names[0] == shared_name(person) and (found := shares(person)):
+        return _among_shares(person, names, found)
+    return _walk(person, names, person.root_id, names)
+
+
+def locate_to_change(person: Caller, *paths: Names) -> list[Place]:
+    """Lock the drives that contain these paths, and return what is there now."""
+    if is_postgres():
+        tree.lock({locate(person, names).drive_id for names in paths})
+    return [locate(person, names) for names in paths]
+
+
+def shared_name(person: Caller) -> str:
+    """Return the name of the folder with all shares. It never hides one of the person's own entries."""
+    return _unique(SHARED, lambda name: tree.live_child(person.root_id, name) is not None)
+
+
+def shares(person: Caller) -> dict[str, dict[str, str]]:
+    """Return the IDs of shared entries by owner and name. Of equal names, the later share gets a number."""
+    received, after = sharing.with_me(person, None, SHARES_PER_QUERY)
+    while after:
+        page, after = sharing.with_me(person, after, SHARES_PER_QUERY)
+        received += page
+    found: dict[str, dict[str, str]] = {}
+    for share in reversed(received):
+        named = found.setdefault(name_key(share.owner_email).replace("/", "_"), {})
+        named[_unique(name_key(share.name), named.__contains__)] = share.entry_id
+    return found
+
+
+def _unique(name: str, is_taken: Callable[[str], bool]) -> str:
+    return free_name(name, is_taken) if is_taken(name) else name
+
+
+def _among_shares(person: Caller, names: Names, found: dict[str, dict[str, str]]) -> Place:
+    if len(names) == 1:
+        return Place(names, members=tuple(found))
+    named = found.get(name_key(names[1]), {})
+    if len(names) == 2:
+        return Place(names, members=tuple(named) or None, is_in_virtual=True)
+    if top_id := named.get(name_key(names[2])):
+        return _walk(person, names, top_id, names[3:])
+    return Place(names, is_in_virtual=True)
+
+
+def _walk(person: Caller, names: Names, entry_id: str, steps: Names) -> Place:
+    for number, name in enumerate(steps, 1):
+        child = tree.live_child(entry_id, name)
+        if child is None:
+            parent = tree.reach(person, entry_id, "Folder")
+            return Place(names, folder=parent if parent.is_folder and number == len(steps) else None)
+        entry_id = child.entry_id
+    return Place(names, tree.reach(person, entry_id))

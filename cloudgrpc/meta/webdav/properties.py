@@ -1,0 +1,67 @@
+"""Store dead properties. They belong to an entry, so they follow it through moves, versions and the trash."""
+
+from __future__ import annotations
+
+import json
+from typing import TYPE_CHECKING
+
+from cloudgrpc.errors import PropertiesTooLarge
+from cloudgrpc.meta.db import rows
+from cloudgrpc.meta.files import tree
+from cloudgrpc.meta.files.ancestry import Ancestry
+from cloudgrpc.meta.models import Entry
+from cloudgrpc.meta.prepared import Prepared, blank, some, spread
+from cloudgrpc.meta.webdav_models import DavProperties
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+MOST_BYTES = 8 << 10  # for one entry; they count in no quota
+
+
+def of(entry_id: str) -> dict[str, str]:
+    row = _ONE.one(entry_id=entry_id)
+    return json.loads(row[0]) if row else {}
+
+
+def of_each(entry_ids: Sequence[str]) -> dict[str, dict[str, str]]:
+    """Return properties by the entry's ID. Entries without any are left out."""
+    return {entry_id: json.loads(text) for ids in spread("id", entry_ids) for entry_id, text in _SOME.all(**ids)}
+
+
+def change(entry_id: str, changes: Mapping[str, str | None]) -> None:
+    """Set properties, or remove those whose value is None. Raises: PropertiesTooLarge."""
+    kept = {name: value for name, value in {**of(entry_id), **changes}.items() if value is not None}
+    content = json.dumps(kept, ensure_ascii=False)
+    if len(content.encode()) > MOST_BYTES:
+        raise PropertiesTooLarge(most=f"{MOST_BYTES >> 10} KiB")
+    _REMOVE.run(entry_id=entry_id)
+    if kept:
+        _ADD.run(entry_id=entry_id, content=content)
+
+
+def copy(source_id: str, copy_id: str) -> None:
+    """Give a new copy and its contents the properties of their originals."""
+    _REMOVE.run(entry_id=copy_id)
+    below = tree.entries_of(tree.below(Entry.entry_id == source_id), Entry.entry_id, DavProperties.content)
+    found = dict(rows(below.join(DavProperties, on=(DavProperties.entry == Entry.entry_id))))
+    ancestry = Ancestry()
+    ancestry.learn(found)
+    for entry_id, content in found.items():
+        if twin_id := _descend(copy_id, ancestry.names_below(entry_id, source_id) or []):
+            _ADD.run(entry_id=twin_id, content=content)
+
+
+def _descend(entry_id: str, names: Sequence[str]) -> str | None:
+    for name in names:
+        child = tree.live_child(entry_id, name)
+        if child is None:
+            return None
+        entry_id = child.entry_id
+    return entry_id
+
+
+_ONE = Prepared(lambda: DavProperties.select(DavProperties.content).where(DavProperties.entry == blank("entry_id")))
+_SOME = Prepared(lambda: DavProperties.select().where(DavProperties.entry.in_(some("id"))))
+_REMOVE = Prepared(lambda: DavProperties.delete().where(DavProperties.entry == blank("entry_id")))
+_ADD = Prepared(lambda: DavProperties.insert(entry=blank("entry_id"), content=blank("content")))

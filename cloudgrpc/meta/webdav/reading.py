@@ -1,0 +1,144 @@
+"""Read what PROPFIND and GET report, and what an upload needs to know before it begins."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field, replace
+from typing import TYPE_CHECKING
+
+from cloudgrpc.core.files.paths import name_key
+from cloudgrpc.errors import Missing, NameTaken
+from cloudgrpc.meta.files import files, tree, versions
+from cloudgrpc.meta.webdav import locks, places, properties
+from cloudgrpc.meta.webdav.checks import check_conditions, check_unlocked
+from cloudgrpc.meta.webdav.places import Place, locate
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from cloudgrpc.core.webdav.conditions import Names
+    from cloudgrpc.core.webdav.locks import Lock
+    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.meta.files.files import File, Folder, Piece, StorageUsage
+    from cloudgrpc.meta.webdav.places import DavRequest
+
+After = tuple[str, str, str] | None  # see `files.Page.last`
+
+ENTRIES_PER_PAGE = 1000
+
+
+@dataclass(frozen=True)
+class ShownLock:
+    lock: Lock
+    root: Names  # the locked path, or the highest folder below it that the person sees
+
+
+@dataclass(frozen=True)
+class Resource:
+    """A file or folder with its properties."""
+
+    names: Names
+    entry: File | Folder | None = None  # None for a virtual folder
+    dead: Mapping[str, str] = field(default_factory=dict)
+    locks: Sequence[ShownLock] = ()
+    usage: StorageUsage | None = None  # only for folders of the person's own drive, and only on request
+
+
+@dataclass(frozen=True)
+class UploadTarget:
+    parent_id: str  # a folder, or the file to replace
+    drive_id: str
+    is_new: bool
+    expected_version: int | None
+
+
+def find(request: DavRequest, *, with_usage: bool) -> tuple[Place, Resource]:
+    """Return what is at the request's path. Raises: Missing, ConditionFailed."""
+    place = _existing(request)
+    resource = _resource(place)
+    if with_usage and place.entry and place.entry.is_folder and place.entry.is_own:
+        resource = replace(resource, usage=files.room(place.drive_id))
+    return place, resource
+
+
+def members(person: Caller, place: Place, usage: StorageUsage | None, after: After) -> tuple[list[Resource], After]:
+    """Return a page of a folder, and the `after` of the next page or None. Raises: Missing."""
+    if place.entry is None:
+        return _virtual_members(person, place), None
+    page = files.page(person, place.entry.entry_id, with_trash=False, after=after, limit=ENTRIES_PER_PAGE)
+    dead = properties.of_each([*(one.folder_id for one in page.folders), *(one.file_id for one in page.files)])
+    near, path = locks.near(place), place.lock_path
+    inherited = [shown(lock, place) for lock in near if lock.terms.is_deep and lock.covers(path)]
+    by_path: dict[str, list[Lock]] = {}
+    for lock in near:
+        by_path.setdefault(lock.path, []).append(lock)
+
+    def member(entry_id: str, entry: File | Folder, its_usage: StorageUsage | None) -> Resource:
+        names = (*place.names, entry.name)
+        own = [ShownLock(lock, names) for lock in by_path.get(f"{path}{name_key(entry.name)}/", ())]
+        return Resource(names, entry, dead.get(entry_id, {}), inherited + own, its_usage)
+
+    found = [member(one.folder_id, one, usage) for one in page.folders]
+    found += [member(one.file_id, one, None) for one in page.files]
+    if not place.names and after is None and places.shares(person):
+        found.append(Resource((places.shared_name(person),)))
+    return found, page.last
+
+
+def content(request: DavRequest) -> tuple[File, list[Piece]] | None:
+    """Return a file with its first chunk, or None for a folder. Raises: Missing, ConditionFailed."""
+    entry = _existing(request).entry
+    if entry is None or entry.is_folder:
+        return None
+    file = files.readable(entry)
+    return file, files.pieces(file.version_id, -1, 1, file.seal)
+
+
+def upload_target(request: DavRequest) -> UploadTarget:
+    """Return where a PUT goes. Raises: NameTaken by a folder, ConditionFailed, PathLocked, as `Place.writable`."""
+    place = locate(request.person, request.names)
+    parent = place.writable()
+    if place.entry and place.entry.is_folder:
+        raise NameTaken(name=place.path)
+    check_conditions(request, place)
+    check_unlocked(request, place)
+    expected = None
+    if request.conditions.pins_content:
+        expected = versions.newest_number(place.entry.entry_id) if place.entry else 0
+    return UploadTarget(parent.entry_id, place.drive_id, not place.exists, expected)
+
+
+def upload_limit(person: Caller, target: UploadTarget, keep: int) -> tuple[int, int]:
+    """Return how many bytes an upload may have, and the drive's quota."""
+    usage = files.room(target.drive_id)
+    freed = 0 if target.is_new else versions.freed_by_next(target.drive_id, target.parent_id, person.email, keep)
+    return max(0, usage.allocated_bytes - usage.used_bytes) + freed, usage.allocated_bytes
+
+
+def shown(lock: Lock, place: Place) -> ShownLock:
+    """Return a lock that covers the place, with its root as the person sees it."""
+    levels_up = place.lock_path.count("/") - lock.path.count("/")
+    top = 3 if place.entry and not place.entry.is_own else 0  # shared/OWNER/NAME
+    return ShownLock(lock, place.names[: max(top, len(place.names) - levels_up)])
+
+
+def _existing(request: DavRequest) -> Place:
+    place = locate(request.person, request.names)
+    if not place.exists:
+        raise Missing(what=place.path)
+    check_conditions(request, place)
+    return place
+
+
+def _resource(place: Place) -> Resource:
+    if place.entry is None:
+        return Resource(place.names)
+    path = place.lock_path
+    covering = [shown(lock, place) for lock in locks.near(place) if lock.covers(path)]
+    return Resource(place.names, files.describe(place.entry), properties.of(place.entry.entry_id), covering)
+
+
+def _virtual_members(person: Caller, place: Place) -> list[Resource]:
+    if len(place.names) == 1:
+        return [Resource((*place.names, owner)) for owner in place.members or ()]
+    named = places.shares(person).get(name_key(place.name), {})
+    return [_resource(Place((*place.names, name), tree.reach(person, one))) for name, one in named.items()]

@@ -1,0 +1,33 @@
+"""Define the tables of WebDAV. `models` explains the conventions."""
+
+from __future__ import annotations
+
+from peewee import BigIntegerField, BooleanField, ForeignKeyField, TextField
+
+from cloudgrpc.meta.models import Account, Entry, Table
+
+
+class DavLock(Table):
+    """A client's lock on a path. An expired one has no effect, and the next lock in its drive deletes it."""
+
+    token = TextField(primary_key=True)
+    account = ForeignKeyField(Account, on_delete="CASCADE")  # owner of the drive
+    holder_id = TextField()  # the account that took the lock
+    path = TextField()  # core.webdav.locks.lock_path
+    is_exclusive = BooleanField()
+    is_deep = BooleanField()
+    owner_xml = TextField()
+    until_at = BigIntegerField()
+
+    class Meta:
+        table_name = "dav_lock"
+
+
+class DavProperties(Table):
+    """The dead properties of an entry: those that clients store and the gateway does not interpret."""
+
+    entry = ForeignKeyField(Entry, primary_key=True, on_delete="CASCADE")
+    content = TextField()  # JSON: the XML element of each property by its "{namespace}name"
+
+    class Meta:
+        table_name = "dav_properties"
