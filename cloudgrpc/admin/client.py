@@ -327,7 +327,7 @@ class AdminClient:
         request = pb.SetSiteRequest(
             admin_key=self._key, settings=pb.SiteSettings(**values), change=list(values), reset=reset
         )
-        return self._gateway.call(self._admin.SetSite, request, VIEW_TIMEOUT_S)
+        return self._gateway.call(self._admin.SetSite, request, VIEW_TIMEOUT_S).site
 
     def links(self, user: str = "", link: str = "") -> Iterator[pb.LinkInfo]:
         request = pb.ListAllLinksRequest(admin_key=self._key, user=user, link=link)

@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 88c6bfa933618717da8840312d151e17f4b562bc5c3daa84305344f02b86e331
+# sha256 of the proto: 65cb56210011c158b67ecad39264fbe85c6d105e0d650fed0d85f2c2238b32ca

@@ -6254,6 +6254,29 @@ class SiteResponse(_message.Message):
 Global___SiteResponse: _TypeAlias = SiteResponse  # noqa: Y015
 
 @_typing.final
+class SetSiteResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    SITE_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    @_builtins.property
+    def site(self) -> Global___SiteResponse: ...
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+        site: Global___SiteResponse | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["site", b"site"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["site", b"site", "success", b"success"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___SetSiteResponse: _TypeAlias = SetSiteResponse  # noqa: Y015
+
+@_typing.final
 class DrainNodeRequest(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 

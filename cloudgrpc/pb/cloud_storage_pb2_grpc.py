@@ -3521,7 +3521,7 @@ class AdminServiceStub:
         self.SetSite = channel.unary_unary(
                 '/cloudstorage.AdminService/SetSite',
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetSiteRequest.SerializeToString,
-                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SiteResponse.FromString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetSiteResponse.FromString,
                 _registered_method=True)
         self.AddUserKey = channel.unary_unary(
                 '/cloudstorage.AdminService/AddUserKey',
@@ -4061,7 +4061,7 @@ def add_AdminServiceServicer_to_server(servicer, server):
             'SetSite': grpc.unary_unary_rpc_method_handler(
                     servicer.SetSite,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetSiteRequest.FromString,
-                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SiteResponse.SerializeToString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetSiteResponse.SerializeToString,
             ),
             'AddUserKey': grpc.unary_unary_rpc_method_handler(
                     servicer.AddUserKey,
@@ -4794,7 +4794,7 @@ class AdminService:
             target,
             '/cloudstorage.AdminService/SetSite',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetSiteRequest.SerializeToString,
-            cloudgrpc_dot_pb_dot_cloud__storage__pb2.SiteResponse.FromString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetSiteResponse.FromString,
             options,
             channel_credentials,
             insecure,

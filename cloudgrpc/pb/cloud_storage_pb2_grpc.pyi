@@ -1006,7 +1006,7 @@ class AdminServiceStub:
     """Withdraw an invitation."""
     GetSite: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetSiteRequest, _cloud_storage_pb2.SiteResponse]
     """Return who may join, how the drive presents itself, and the prices."""
-    SetSite: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetSiteRequest, _cloud_storage_pb2.SiteResponse]
+    SetSite: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetSiteRequest, _cloud_storage_pb2.SetSiteResponse]
     """Change some of these settings for all gateways. They then override the gateways' configuration."""
     AddUserKey: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.AddUserKeyRequest, _cloud_storage_pb2.AddAccessKeyResponse]
     """Create an access key for a service account, which is one that nobody has signed in to."""
@@ -1092,7 +1092,7 @@ class AdminServiceAsyncStub(AdminServiceStub):
     """Withdraw an invitation."""
     GetSite: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetSiteRequest, _cloud_storage_pb2.SiteResponse]  # type: ignore[assignment]
     """Return who may join, how the drive presents itself, and the prices."""
-    SetSite: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetSiteRequest, _cloud_storage_pb2.SiteResponse]  # type: ignore[assignment]
+    SetSite: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetSiteRequest, _cloud_storage_pb2.SetSiteResponse]  # type: ignore[assignment]
     """Change some of these settings for all gateways. They then override the gateways' configuration."""
     AddUserKey: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.AddUserKeyRequest, _cloud_storage_pb2.AddAccessKeyResponse]  # type: ignore[assignment]
     """Create an access key for a service account, which is one that nobody has signed in to."""
@@ -1313,7 +1313,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         self,
         request: _cloud_storage_pb2.SetSiteRequest,
         context: _ServicerContext,
-    ) -> _typing.Union[_cloud_storage_pb2.SiteResponse, _abc.Awaitable[_cloud_storage_pb2.SiteResponse]]:
+    ) -> _typing.Union[_cloud_storage_pb2.SetSiteResponse, _abc.Awaitable[_cloud_storage_pb2.SetSiteResponse]]:
         """Change some of these settings for all gateways. They then override the gateways' configuration."""
 
     @_abc_1.abstractmethod

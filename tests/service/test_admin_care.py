@@ -30,7 +30,9 @@ FREE = "0" * 32
 def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
     """Start a cluster that repairs nothing during the tests."""
     settings = {**CALM, "cluster_node_timeout_s": 4}  # short, because one test waits for this timeout
-    cluster = Cluster(tmp_path_factory.mktemp("care"), nodes=2, capacity_gb=20, **settings)
+    cluster = Cluster(
+        tmp_path_factory.mktemp("care"), nodes=2, capacity_gb=20, web_public_url="http://drive.example.org", **settings
+    )
     try:
         yield cluster.start()
     finally:

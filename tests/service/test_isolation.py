@@ -524,6 +524,7 @@ def test_with_the_admin_key_operators_get_what_they_ask_for(stranger: grpc.Chann
     works |= {"InviteNode": "FAILED_PRECONDITION", "RevokeNode": "NOT_FOUND"}
     # The database is neither empty nor restored.
     works |= dict.fromkeys(["RestoreMetadata", "ReconcileCluster"], "FAILED_PRECONDITION")
+    works["RemoveUser"] = "INVALID_ARGUMENT"  # not confirmed, because the other calls need the account
     for name in names(Needs.ADMIN_KEY):
         outcome = call(stranger, name, RPCS[name].ask(carol))
         assert outcome.status == works.get(name.partition("/")[2], "OK"), f"{name}: {outcome}"

@@ -165,8 +165,8 @@ class Accounts:
         """
         address, name = check_email(email), check_full_name(full_name)
         session_token, session = self._new_session(stays=stays)
-        enroll = partial(accounts.enroll, site=self._site)
-        caller = await self._db.run(enroll, address, name, self.proof_digest(token), session, self._promise)
+        proof = self.proof_digest(token)
+        caller = await self._db.run(accounts.enroll, address, name, proof, session, self._promise, site=self._site)
         return session_token, caller
 
     async def log_in(self, email: str, token: str, *, stays: bool = False) -> tuple[str, Caller]:

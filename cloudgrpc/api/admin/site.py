@@ -29,10 +29,10 @@ class AdminSite(AdminServiceServicer):
         await self._admins.check(request.admin_key, Role.VIEW)
         return await self._site_response()
 
-    async def SetSite(self, request: pb.SetSiteRequest, _context: Context) -> pb.SiteResponse:
+    async def SetSite(self, request: pb.SetSiteRequest, _context: Context) -> pb.SetSiteResponse:
         operator = await self._admins.check(request.admin_key)
         await self._site.change(_values(request.settings), list(request.change), list(request.reset), operator)
-        return await self._site_response()
+        return pb.SetSiteResponse(success=True, site=await self._site_response())
 
     async def InviteUsers(self, request: pb.InviteUsersRequest, _context: Context) -> pb.InviteUsersResponse:
         operator = await self._admins.check(request.admin_key)

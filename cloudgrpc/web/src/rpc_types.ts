@@ -1293,6 +1293,11 @@ export interface SetSiteRequest {
   reset?: string[];
 }
 
+export interface SetSiteResponse {
+  success?: boolean;
+  site?: SiteResponse;
+}
+
 export interface AddUserKeyRequest {
   user?: string;
   options?: AccessKeyOptions;
@@ -1711,7 +1716,7 @@ export interface AdminCalls {
   ListInvitations: [ListInvitationsRequest, ListInvitationsResponse];
   RevokeInvitation: [RevokeInvitationRequest, RevokeInvitationResponse];
   GetSite: [GetSiteRequest, SiteResponse];
-  SetSite: [SetSiteRequest, SiteResponse];
+  SetSite: [SetSiteRequest, SetSiteResponse];
   AddUserKey: [AddUserKeyRequest, AddAccessKeyResponse];
   ListUserKeys: [ListUserKeysRequest, ListAccessKeysResponse];
   EndUserKey: [EndUserKeyRequest, EndAccessKeyResponse];
