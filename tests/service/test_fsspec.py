@@ -39,7 +39,17 @@ class Fixtures(abstract.AbstractFixtures):  # type: ignore[misc]
 
 
 @pytest.mark.soak
-class TestTransfers(abstract.AbstractCopyTests, abstract.AbstractGetTests, abstract.AbstractPutTests, Fixtures):  # type: ignore[misc]
+class TestCopy(abstract.AbstractCopyTests, Fixtures):  # type: ignore[misc]
+    pass
+
+
+@pytest.mark.soak
+class TestGet(abstract.AbstractGetTests, Fixtures):  # type: ignore[misc]
+    pass
+
+
+@pytest.mark.soak
+class TestPut(abstract.AbstractPutTests, Fixtures):  # type: ignore[misc]
     pass
 
 
