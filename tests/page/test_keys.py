@@ -25,7 +25,7 @@ def test_a_person_creates_a_key_sees_its_use_and_ends_it(visit, user):
     dialog = tab.page.get_by_role("dialog")
     dialog.locator("summary").click()
     dialog.locator("select").select_option("macOS")
-    expect(dialog.locator("ol input")).to_have_value(tab.page.url.replace("/account", "/dav/"))
+    expect(dialog.locator("ol textarea")).to_have_value(tab.page.url.replace("/account", "/dav/"))
     tab.is_accessible()
 
     tab.page.reload()

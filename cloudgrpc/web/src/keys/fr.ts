@@ -24,7 +24,7 @@ export const french = {
   "made by an operator": "créée par un responsable",
   "Never used": "Jamais utilisée",
   "Last use: {when}": "Dernière utilisation : {when}",
-  "End the key": "Révoquer la clé",
+  "End the key": "Révoquer",
   "End the key {name}?": "Révoquer la clé {name} ?",
   "Programs that use it stop at once. The files stay.":
     "Les programmes qui l’utilisent s’arrêtent aussitôt. Les fichiers restent.",

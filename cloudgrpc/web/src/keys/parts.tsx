@@ -1,4 +1,4 @@
-/** The list of access keys and the form for a new one. They make no calls, so the console can use them too. */
+/** The list of access keys and the form for a new one. */
 import type { ComponentChildren, JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { openDialog } from "../dialogs.tsx";
@@ -111,8 +111,9 @@ export function showKey(key = "", below?: ComponentChildren): void {
   ));
 }
 
+/** The text wraps, because people also type it into another device. */
 export function Copyable({ label, text }: { label: string; text: string }): JSX.Element {
-  const field = useRef<HTMLInputElement>(null);
+  const field = useRef<HTMLTextAreaElement>(null);
   const [copied, setCopied] = useState("");
   const copy = async () => {
     field.current?.select();
@@ -122,7 +123,7 @@ export function Copyable({ label, text }: { label: string; text: string }): JSX.
   };
   return (
     <div class="joined">
-      <input ref={field} class="input" readOnly value={text} aria-label={label} />
+      <textarea ref={field} class="input copyable" readOnly value={text} aria-label={label} />
       <button type="button" class="button" onClick={copy}>
         <Icon name={copied === text ? "check" : "copy"} />
         {t(copied === text ? "Copied" : "Copy")}

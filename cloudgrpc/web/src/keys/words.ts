@@ -1,4 +1,4 @@
-/** The sentences of access keys, for the account's page and for the console. */
+/** The sentences of access keys. */
 import { translator } from "../words.ts";
 import { french } from "./fr.ts";
 
