@@ -33,6 +33,7 @@ if TYPE_CHECKING:
 CONNECTIONS = 500  # at the same time; a further connection gets status 503
 BACKLOG = 128
 PIECES_AHEAD = 2  # of a body, up to 1 MiB each
+CHUNKED_BYTES = 256 << 10
 HEADERS_S = 15.0  # for the headers of a request to arrive
 STALLED_S = 120.0  # how long a client may read nothing of a response; transfers of files have their own limit
 
@@ -156,6 +157,10 @@ class _Connection(H11Protocol):
         """Return how much is missing of a body with a Content-Length, or 0."""
         return getattr(self.conn._reader, "_remaining", 0)  # noqa: SLF001 - h11 does not publish it
 
+    def readable_bytes(self) -> int:
+        """Return how much is worth reading at once. A chunked body, such as Finder's, has no known length."""
+        return self.awaited_bytes() or (CHUNKED_BYTES if self.conn.their_state is h11.SEND_BODY else 0)
+
     def _pass_on(self, data: bytes) -> bool:
         """Hand a piece from the middle of a body straight to the app, and return whether it was one.
 
@@ -210,7 +215,7 @@ class _Connection(H11Protocol):
 
 def _connect(per_address: int, **common: Any) -> LargeReads:
     connection = _Connection(per_address, **common)
-    return LargeReads(connection, connection.awaited_bytes)
+    return LargeReads(connection, connection.readable_bytes)
 
 
 def _pieces_of(scope: Any) -> deque[Message]:
