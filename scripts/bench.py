@@ -7,6 +7,7 @@
     --json          print only the figures, for programs
     --only start    measure only the executable's size and start-up; builds it if necessary
     --only web      measure only the page in Chromium, and transfers by HTTP against gRPC
+    --only dav      measure only WebDAV, by default in one round; needs rclone
 
 It reads /proc, so it runs on Linux only. bench_ops.py and bench_start.py explain what is measured and how, and
 roofline.py explains the comparison with bare gRPC.
@@ -76,11 +77,13 @@ def arguments(words: list[str]) -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="bench.py", description=(__doc__ or "").partition("\n")[0])
     parser.add_argument("--size", type=size_of, default=size_of("1GiB"), help="of the big file (1GiB)")
     parser.add_argument("--files", type=positive, default=1000, help="how many small files (1000)")
-    parser.add_argument("--rounds", type=positive, default=3, help="in turns with the roofline (3)")
+    parser.add_argument("--rounds", type=positive, help="in turns with the roofline (3; for dav 1)")
     parser.add_argument("--disk", type=Path, default=default_disk(), help="where the nodes' chunks lie (%(default)s)")
-    parser.add_argument("--only", choices=["start", "web"], help="only the executable's start, or only the page")
+    parser.add_argument("--only", choices=["start", "web", "dav"], help="only the start, the page or WebDAV")
     parser.add_argument("--json", action="store_true", help="print the figures as JSON")
-    return parser.parse_args(words)
+    options = parser.parse_args(words)
+    options.rounds = options.rounds or (1 if options.only == "dav" else 3)
+    return options
 
 
 def default_disk() -> Path:
@@ -105,13 +108,13 @@ def main(words: list[str]) -> int:
     # blocks.
     needed = options.size * 2 * (options.rounds + 1) + options.files * options.rounds * 32_768
     needed += min(options.size, COMPARED_BYTES) * 4 * (COMPARED_ROUNDS + 1)
-    needed *= 3 if options.only == "web" else 1  # it uploads by both protocols, and beside small calls
+    needed *= {"web": 3, "dav": 2}.get(options.only, 1)  # they upload by two protocols, web also beside small calls
     in_memory = MEMORY.is_dir() and shutil.disk_usage(MEMORY).free > options.size * 2
     needed += 0 if in_memory else options.size * 2
     if shutil.disk_usage(options.disk).free < needed * 1.2:
         return refuse(f"{options.disk} has not the {needed * 1.2 / (1 << 30):.1f} GiB free that this takes; see --disk")
     with folder_in(options.disk) as disk, folder_in(MEMORY if in_memory else options.disk) as files:
-        if options.only == "web":
+        if options.only in {"web", "dav"}:
             return web(options, disk, files)
         rows = measure(options, disk, files)
     if options.json:
@@ -137,9 +140,13 @@ def start_up(rounds: int, *, is_json: bool) -> int:
 
 
 def web(options: argparse.Namespace, disk: Path, files: Path) -> int:
+    import bench_dav
     import bench_web
 
-    figures = bench_web.measure(disk, files, options.size, options.rounds)
+    if options.only == "dav":
+        figures = bench_dav.measure(disk, files, options.size, options.files, options.rounds)
+    else:
+        figures = bench_web.measure(disk, files, options.size, options.rounds)
     print(json.dumps({"figures": [asdict(one) for one in figures]}) if options.json else "\n".join(map(str, figures)))
     return 0
 

@@ -5,6 +5,7 @@
     bench_client.py stall ADDRESS TOKEN FILE_ID READERS     opens that many downloads and stops reading them
     bench_client.py upload-http ADDRESS TOKEN PORT PATH     as the page does, by tus on the port of [web]
     bench_client.py download-http ADDRESS TOKEN PORT FILE_ID
+    bench_client.py upload-dav ADDRESS TOKEN PORT KEY PATH  by WebDAV; download-dav takes the same arguments
 
 The process prints "ready" when everything is imported, starts at the first line on stdin, and prints one line of JSON.
 """
@@ -79,6 +80,19 @@ def download_http(session: Session, port: str, file_id: str) -> dict[str, object
     return {"size": sum(iter(lambda: answer.readinto(buffer), 0))}
 
 
+def upload_dav(session: Session, port: str, key: str, path: str) -> dict[str, object]:
+    with Path(path).open("rb") as file:
+        content = memoryview(mmap.mmap(file.fileno(), 0, prot=mmap.PROT_READ))
+    _request(session, port, "PUT", f"/dav/{Path(path).name}", headers={"Authorization": f"Bearer {key}"}, body=content)
+    return {}
+
+
+def download_dav(session: Session, port: str, key: str, path: str) -> dict[str, object]:
+    answer = _request(session, port, "GET", f"/dav/{Path(path).name}", headers={"Authorization": f"Bearer {key}"})
+    buffer = bytearray(1 << 20)
+    return {"size": sum(iter(lambda: answer.readinto(buffer), 0))}
+
+
 def _request(
     session: Session, port: str, verb: str, path: str, *, headers: dict[str, str], body: Any = None
 ) -> http.client.HTTPResponse:
@@ -100,6 +114,8 @@ def main(words: list[str]) -> None:
         "stall": stall,
         "upload-http": upload_http,
         "download-http": download_http,
+        "upload-dav": upload_dav,
+        "download-dav": download_dav,
     }
     work = roles[role]
     with Gateway(address) as gateway:

@@ -49,9 +49,12 @@ class Figure:
     what: str
     value: float
     most: float | None = None
+    least: float | None = None
 
     def __str__(self) -> str:
         line = f"{self.what:58}{self.value:9.2f}"
+        if self.least is not None:
+            return f"{line}   {'holds ' if self.value >= self.least else 'BROKEN'} >= {self.least:g}"
         return (
             line
             if self.most is None
