@@ -231,6 +231,7 @@ def test_bad_requests_change_nothing(dav: Dav) -> None:
             ("X-Expected-Entity-Length", "5", 400),
             ("X-Expected-Entity-Length", "9" * 30, 400),
             ("If", "(" + " " * 8000 + "<a>", 400),
+            ("If", "(<a>)" * 101, 400),
             ("If-Match", '"other"', 412),
             ("If-None-Match", "*", 412),
             ("If-Unmodified-Since", "Fri, 02 Jan 1970 00:00:00 GMT", 412),

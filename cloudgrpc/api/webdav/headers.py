@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 ROOT = "/dav"
 INFINITY = "infinity"
 SIZE_DIGITS = 18  # fits the database's integers
-_ADDRESS = re.compile(r"(?:https?://(?:[^/]*@)?(?P<host>[^/]*?)(?::\d+)?)?(?P<path>/[^?]*)(?:\?.*)?", re.IGNORECASE)
+_ADDRESS = re.compile(r"(?:https?://(?:[^/]*@)?+(?P<host>[^/]*?)(?::\d+)?)?(?P<path>/[^?]*)(?:\?.*)?", re.IGNORECASE)
 _SECONDS = re.compile(r"(-?[0-9]{1,12})(?:\.([0-9]{1,9})[0-9]*)?")
 
 

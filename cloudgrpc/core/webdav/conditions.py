@@ -14,6 +14,7 @@ if TYPE_CHECKING:
 Names = tuple[str, ...]  # a path below /dav
 
 ETAG_DIGITS = 32  # some clients cut off an If header that has longer tags
+CLAUSES_MOST = 100  # each may cost a look-up while the drive is locked
 _TEST = re.compile(r"\s*+(not)?\s*+(?:<([^<>]++)>|\[([^\[\]]++)\])", re.IGNORECASE)
 _CLAUSE = re.compile(rf"\s*+(?:<(?P<url>[^<>]++)>)?\s*+\((?P<tests>(?:{_TEST.pattern})+)\s*+\)\s*+", re.IGNORECASE)
 
@@ -89,8 +90,8 @@ def parse_if(header: str, own: Names, names_of: Callable[[str], Names | None]) -
     clauses, position = [], 0
     while position < len(header):
         found = _CLAUSE.match(header, position)
-        if found is None:
-            raise InvalidField(field="If", reason="is not a list of conditions")
+        if found is None or len(clauses) == CLAUSES_MOST:
+            raise InvalidField(field="If", reason=f"must be a list of at most {CLAUSES_MOST} conditions")
         if found["url"]:
             names = names_of(found["url"])
         tests = (Test(bool(negation), token, etag) for negation, token, etag in _TEST.findall(found["tests"]))
