@@ -100,7 +100,10 @@ def killed_gateway(tab, phone):
     """The gateway carries out the order, and dies before its answer arrives."""
 
     def lose_answer(route):
-        route.fetch()
+        answer = route.fetch().json()
+        if phone.endswith("01"):  # once it has ended, only the request's ID prevents a second payment
+            state = f"SELECT state FROM payment WHERE payment_id = '{answer['paymentId']}'"
+            tab.cluster.wait(lambda: tab.cluster.rows(state)[0][0] == "completed")
         tab.cluster.kill_gateway()
         route.abort()
 
@@ -114,7 +117,7 @@ def killed_gateway(tab, phone):
     tab.page.goto("/buy/starter")
 
 
-SHORT_RUN = {(18, killed_gateway), (20, lost_request)}
+SHORT_RUN = {(1, killed_gateway), (20, lost_request)}
 
 
 @pytest.mark.parametrize(
