@@ -55,6 +55,7 @@ def test_an_invitation_admits_its_address_once(drive):
 def test_a_domain_admits_exactly_its_addresses_and_nobody_moves_out_of_it(drive):
     admin(drive, "site", "set", "--join", "domain", "--domains", "@School.example", "--yes")
     cannot_join(drive, "a@myschool.example", "a@school.example.org", "a@x.school.example", "school.example@example.org")
+    cannot_join(drive, "a%example.org@school.example", "example.org!a@school.example")
     pupil, outside = drive.enroll("a@school.example"), "outside@example.org"
     request = pb.ChangeEmailRequest(session_token=pupil.token, new_email=outside)
     request.verification_token, request.new_verification_token = drive.prove(pupil.email), drive.prove(outside)

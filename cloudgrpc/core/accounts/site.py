@@ -52,7 +52,9 @@ class SiteSettings(Site, frozen=True):
     def admits(self, email: str, *, is_invited: bool) -> bool:
         """Return whether the owner of this address may create an account."""
         if self.join == DOMAIN:
-            return is_invited or email.rpartition("@")[2] in map(str.lower, self.domains)
+            mailbox, _, domain = email.rpartition("@")
+            is_routed = "%" in mailbox or "!" in mailbox  # mail servers may pass a%b@domain and b!a@domain on to a@b
+            return is_invited or (not is_routed and domain in map(str.lower, self.domains))
         return self.join == OPEN or (self.join == INVITATION and is_invited)
 
     def with_values(self, values: Mapping[str, object]) -> SiteSettings:
