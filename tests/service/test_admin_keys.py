@@ -103,6 +103,19 @@ def test_a_key_to_operate_gives_no_keys(gateway: Cluster, alice: Person) -> None
         assert "the gateway's own key" in outcome.words
 
 
+@pytest.mark.parametrize("method", ["RenameUser", "AddUserKey"])
+def test_a_key_to_operate_opens_no_files(gateway: Cluster, method: str) -> None:
+    key, email = add(gateway, method.lower(), "operate"), f"{method.lower()}@example.org"
+    gateway.admin.CreateUser(pb.CreateUserRequest(admin_key=key, email=email, full_name="Somebody"))
+    gateway.admin.RenameUser(pb.RenameUserRequest(admin_key=key, user=email, full_name="Somebody Else"))
+    request = {
+        "RenameUser": pb.RenameUserRequest(admin_key=key, user=email, new_email="operator@example.org"),
+        "AddUserKey": pb.AddUserKeyRequest(admin_key=key, user=email, options={"name": "mine"}),
+    }[method]
+    outcome = call(gateway.channel, f"AdminService/{method}", [request])
+    check_refused(outcome, "PERMISSION_DENIED", "admin_role_too_low", method)
+
+
 def test_an_act_names_the_key_it_was_done_with(gateway: Cluster, alice: Person) -> None:
     key = add(gateway, "cashier", "operate")
     request = pb.ClosePaymentRequest(admin_key=key, payment_id=alice.payment_id, reason="nothing came")

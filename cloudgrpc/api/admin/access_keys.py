@@ -23,7 +23,7 @@ class AdminAccessKeys(AdminServiceServicer):
     _access_keys: AccessKeys
 
     async def AddUserKey(self, request: pb.AddUserKeyRequest, _context: Context) -> pb.AddAccessKeyResponse:
-        operator = await self._admins.check(request.admin_key)
+        operator = await self._admins.check(request.admin_key, Role.OWN)
         key, listed = await self._access_keys.add(request.user, key_terms(request.options), operator.name)
         return pb.AddAccessKeyResponse(success=True, key=key, info=key_info(listed))
 

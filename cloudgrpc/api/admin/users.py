@@ -71,7 +71,7 @@ class AdminUsers(AdminServiceServicer):
         return pb.CreateUserResponse(success=True, user=views.user_info(user))
 
     async def RenameUser(self, request: pb.RenameUserRequest, _context: Context) -> pb.RenameUserResponse:
-        operator = await self._admins.check(request.admin_key)
+        operator = await self._admins.check(request.admin_key, Role.OWN if request.new_email else Role.OPERATE)
         user = await self._people.rename(request.user, request.full_name, request.new_email, operator)
         return pb.RenameUserResponse(success=True, user=views.user_info(user))
 

@@ -17,7 +17,7 @@ class Role(StrEnum):
 
     VIEW = "view"  # may read everything
     OPERATE = "operate"  # may also make changes
-    OWN = "own"  # may also create and revoke admin keys. Only the gateway's own key has this role
+    OWN = "own"  # may also manage admin keys and give access to files. Only the gateway's own key has this role
 
 
 @dataclass(frozen=True)

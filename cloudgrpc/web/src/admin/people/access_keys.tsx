@@ -15,7 +15,7 @@ export function AccessKeys({ user }: { user: UserInfo }): JSX.Element {
     <Titled
       isPart
       title={t("Access keys")}
-      acts={!user.lastLogin && <Act name="Create a key" run={() => add(user)} />}
+      acts={!user.lastLogin && <Act needs="own" name="Create a key" run={() => add(user)} />}
     >
       <Live of={list}>
         {({ keys }) => (
