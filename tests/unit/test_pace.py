@@ -83,3 +83,7 @@ def test_behind_a_proxy_counts_what_the_proxy_saw_and_no_connection_proves_anyth
 
 def test_what_a_client_says_of_itself_is_cut_and_cleaned() -> None:
     assert visitor_of("", "", "a\nb\x1b" + "c" * 200, behind_proxy=False).client == "ab" + "c" * 96
+
+
+def test_ipv4_callers_of_an_ipv6_socket_do_not_share_one_limit() -> None:
+    assert visitor_of("", "::ffff:203.0.113.9", "", behind_proxy=True).host == "203.0.113.9"

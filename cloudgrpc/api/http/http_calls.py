@@ -106,7 +106,7 @@ class HttpCalls:
         A connection proves nothing here, unlike with gRPC: a proxy sends the requests of many people over one.
         """
         host = request.client.host if request.client else ""
-        forwarded = request.headers.get("x-forwarded-for", "")
+        forwarded = ",".join(request.headers.getlist("x-forwarded-for"))  # a proxy may add a line of its own
         client = COMPATIBLE.sub("", request.headers.get("user-agent", ""))
         visitor = visitor_of(f"ipv4:{host}:0", forwarded, client, behind_proxy=self._behind_proxy)
         return Visitor("", visitor.host, visitor.client)

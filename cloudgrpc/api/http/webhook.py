@@ -100,7 +100,7 @@ class Webhook:
 
     def _peer(self, request: Request) -> str:
         host = request.client.host if request.client else ""
-        forwarded = request.headers.get("x-forwarded-for", "")
+        forwarded = ",".join(request.headers.getlist("x-forwarded-for"))
         return visitor_of(f"ipv4:{host}:0", forwarded, "", behind_proxy=self._behind_proxy).host
 
 
