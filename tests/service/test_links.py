@@ -263,6 +263,15 @@ def test_a_drop_box_shows_nothing_and_replaces_nothing(owner, folder):
     }
 
 
+def test_a_visitor_cannot_send_a_hidden_file_or_one_named_like_an_option(calm):
+    owner = someone(calm)
+    folder = owner.mkdir("in")
+    url = owner.link(folder, access="drop").url
+    for sender, name in (("", ".cloudgrpcignore"), (" ", "-rf"), (".Jean", "a")):
+        assert send(url, name, **{"from": sender}).ok
+    assert set(owner.names(folder)) == {"_cloudgrpcignore", "_rf", "_Jean - a"}
+
+
 def test_uploads_count_in_the_quota_up_to_the_limit_of_the_link_also_at_once(owner):
     folder = owner.mkdir("in")
     link = owner.link(folder, access="drop", max_upload_bytes=3 * len(DATA) + 1)
@@ -364,6 +373,12 @@ def test_the_settings_of_operators_and_the_mails(make_cluster, tmp_path, request
     assert guess(locked, "right", "192.0.2.1").ok
     assert at_once(8, lambda: guess(locked, "wrong", "192.0.2.1")) == [403] * 2 + [429] * 6
     assert "Try again in 30 min" in guess(locked, "right", "192.0.2.1").text
+    with connection(locked) as line:  # some proxies add a line of their own after the visitor's
+        line.putrequest("POST", urlsplit(locked).path)
+        for address in ("192.0.2.9", "192.0.2.1"):
+            line.putheader("X-Forwarded-For", address)
+        line.endheaders()
+        assert line.getresponse().status == 429
     assert guess(locked, "right", "192.0.2.2").ok
     assert guess(other, "right", "192.0.2.1").ok
 

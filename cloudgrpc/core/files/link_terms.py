@@ -73,11 +73,16 @@ def dropped_name(sender: str, name: str) -> str:
     paths.check_name(name, "name")
     who = " ".join("".join(letter if letter.isprintable() and letter != "/" else " " for letter in sender).split())
     if not who:
-        return name
+        return _plain(name)
     stem, dot, ending = unicodedata.normalize("NFC", name).rpartition(".")
     tail = dot + ending if stem and len(ending) <= paths.ENDING_LETTERS else ""
-    whole = unicodedata.normalize("NFC", f"{_cut(who, SENDER_BYTES)} - {name}")
+    whole = unicodedata.normalize("NFC", f"{_cut(_plain(who), SENDER_BYTES)} - {name}")
     return paths.check_name(_cut(whole.removesuffix(tail), paths.NAME_BYTES - len(tail.encode())) + tail, "name")
+
+
+def _plain(name: str) -> str:
+    """Replace a leading dot or dash. After a download, programs would obey such a file as settings or as an option."""
+    return f"_{name[1:]}" if name.startswith((".", "-")) else name
 
 
 def _cut(text: str, most_bytes: int) -> str:
