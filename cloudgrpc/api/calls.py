@@ -39,12 +39,12 @@ REFUSED = frozenset(
         ),
         *(f"FileService/{name}" for name in ("DeleteFile", "DeleteFolder", "ShareFile", "SetAttributes")),
         *(f"HistoryService/{name}" for name in ("RestoreFile", "EmptyTrash", "RestoreVersion", "DeleteVersion")),
-        *(f"SharingService/{name}" for name in ("UnshareFile", "CreateLink", "ChangeLink", "EndLink")),
+        *(f"SharingService/{name}" for name in ("UnshareFile", "CreateLink", "ChangeLink")),
         *(f"UploadService/{name}" for name in ("BeginUpload", "PutChunks", "FinishUpload", "CancelUpload")),
         *(f"PaymentService/{name}" for name in ("InitiatePayment", "CancelPayment")),
     }
 )
-# The RPCs that only read, or sign in and out. Below are the services of operators and nodes.
+# The RPCs that only read, sign in and out, or end a key or link. Below are the services of operators and nodes.
 OFFERED = frozenset(
     {
         *(f"AuthService/{name}" for name in ("SendOTP", "VerifyOTP", "Login", "Logout", "EndSession")),
@@ -55,7 +55,7 @@ OFFERED = frozenset(
         *(f"FileService/{name}" for name in ("DownloadFile", "ListFiles", "GetFileMetadata", "GetSharedFiles")),
         *(f"FileService/{name}" for name in ("ResolvePath", "SearchFiles")),
         *(f"HistoryService/{name}" for name in ("ListTrash", "ListVersions", "ListHistory")),
-        *(f"SharingService/{name}" for name in ("ListShares", "OpenShare", "ListLinks")),
+        *(f"SharingService/{name}" for name in ("ListShares", "OpenShare", "ListLinks", "EndLink")),
         *(f"UploadService/{name}" for name in ("GetUpload", "ListUploads")),
         *(f"StorageService/{name}" for name in ("GetStorageInfo", "GetStorageUsage")),
         *(f"PaymentService/{name}" for name in ("GetStorageTiers", "CheckPaymentStatus", "GetPaymentHistory")),

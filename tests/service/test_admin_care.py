@@ -197,6 +197,7 @@ def test_a_restored_drive_refuses_every_change_and_offers_the_rest(cluster: Clus
         cluster.wait(lambda: is_refused(lambda: alice.mkdir("now")), what="the gate")
         for name in sorted(REFUSED):
             assert call(cluster.channel, name, RPCS[name].ask(bob)).code == "drive_restored", name
+        assert call(cluster.channel, "SharingService/EndLink", RPCS["SharingService/EndLink"].ask(bob)).status == "OK"
         for name in sorted(OFFERED - {"AuthService/Logout", "AuthService/EndSession"}):
             assert call(cluster.channel, name, RPCS[name].ask(bob)).code != "drive_restored", name
     finally:
