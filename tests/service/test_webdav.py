@@ -102,6 +102,22 @@ def test_shares_appear_by_owner_with_their_permissions(dav: Dav) -> None:
     dav("GET", f"{theirs}/work/a", 404)
 
 
+def test_saving_through_a_temporary_file_keeps_a_private_file_private(dav: Dav) -> None:
+    Browser(dav.user).upload("diary", b"old", mode="600")
+    dav("PUT", "/new.tmp", 201, b"new")
+    dav("MOVE", "/new.tmp", 204, to="/diary")
+    assert dav.user.resolve("/diary").file.attributes.mode == 0o600
+
+
+def test_a_temporary_file_gets_the_type_of_its_final_name(dav: Dav) -> None:
+    for status in (201, 204):
+        dav("PUT", "/new.tmp", 201, b"new")
+        dav("MOVE", "/new.tmp", status, to="/a.pdf")
+        assert dav.properties("/a.pdf")["getcontenttype"] == "application/pdf"
+    dav("MOVE", "/a.pdf", 201, to="/a")
+    assert dav.properties("/a")["getcontenttype"] == "application/pdf"
+
+
 def test_an_own_folder_named_shared_stays_visible(dav: Dav) -> None:
     dav("MKCOL", "/shared", 201)
     dav("PUT", "/shared/a", 201, b"mine")

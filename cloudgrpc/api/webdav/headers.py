@@ -10,6 +10,7 @@ from email.utils import parsedate_to_datetime
 from typing import TYPE_CHECKING
 from urllib.parse import unquote_to_bytes
 
+from cloudgrpc.api.http.content_headers import kind_by_name
 from cloudgrpc.api.http.request_body import length_of
 from cloudgrpc.core.files import paths
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, TIME_RANGE_NS, Attributes
@@ -79,7 +80,7 @@ def destination_of(request: Request, public_url: str, *, is_deep: bool = True) -
     own_hosts = {"", _host(f"http://{request.headers.get('host', '')}/"), _host(f"{public_url}/")}
     if names is None or _host(address) not in own_hosts:
         raise DavRefused(path=address, reason="it is not in this drive")
-    return Destination(names, overwrite == "T", is_deep)
+    return Destination(names, overwrite == "T", kind_by_name(names[-1] if names else ""), is_deep)
 
 
 def timeout_of(request: Request) -> int:

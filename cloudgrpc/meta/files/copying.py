@@ -152,9 +152,18 @@ def _replace(person: Person, source: Reached, existing: Child, target: Reached, 
     quota.charge(target.owner_id, existing.name, version.size_bytes, freed)
     wrapped_key = _Rewrapping(source.owner_id, target.owner_id).key(version.wrapped_key)
     number = versions.add(existing.entry_id, version.version_id, person.email, wrapped_key)
+    if version.mode is None and not version.link_target:
+        _keep_mode(Version.get_by_id(existing.version_id), number)
     path = inside(target.owner_path, existing.name)
     versions.prune(target.owner_id, existing.entry_id, path, number, keep)
     return Copied(existing.entry_id, 1, 0, version.size_bytes)
+
+
+def _keep_mode(earlier: Version, number: int) -> None:
+    """Give a new version the earlier one's mode, as an upload does, so that a private file stays private."""
+    if earlier.mode is not None and not earlier.link_target:
+        is_new = (Version.entry == earlier.entry_id) & (Version.number == number)
+        Version.update(mode=earlier.mode).where(is_new).execute()
 
 
 def _copy_file(person: Person, source: Reached, target: Reached, name: str) -> Copied:

@@ -11,9 +11,9 @@ from typing import TYPE_CHECKING
 from cloudgrpc.core.files.attributes import Attributes
 from cloudgrpc.core.transfers.content import Content
 from cloudgrpc.errors import ConditionFailed, DavRefused, LockUnknown, NameTaken, PathLocked
-from cloudgrpc.meta.files import changes, copying
+from cloudgrpc.meta.files import changes, copying, tree
 from cloudgrpc.meta.files.attributes import set_attributes
-from cloudgrpc.meta.models import new_id
+from cloudgrpc.meta.models import Version, new_id
 from cloudgrpc.meta.transfers import uploads
 from cloudgrpc.meta.webdav import locks, properties
 from cloudgrpc.meta.webdav.checks import check_conditions, check_unlocked, held
@@ -29,6 +29,7 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.webdav.places import DavRequest, Place
     from cloudgrpc.meta.webdav.reading import ShownLock
 
+UNKNOWN_TYPE = "application/octet-stream"
 EMPTY_LEASE_US = 60_000_000  # of an upload that begins and ends in one transaction
 
 
@@ -36,6 +37,7 @@ EMPTY_LEASE_US = 60_000_000  # of an upload that begins and ends in one transact
 class Destination:
     names: Names
     may_replace: bool
+    mime_type: str  # by its name
     is_deep: bool = True  # a folder is copied with its contents
 
 
@@ -78,6 +80,7 @@ def move(request: DavRequest, to: Destination, limits: Limits) -> bool:
         changes.trash(request.person, entry.entry_id)
     else:
         changes.move(request.person, entry.entry_id, changes.Move(folder_id, target.name), limits)
+    _fill_type(folder_id, to)
     return target.exists
 
 
@@ -141,6 +144,13 @@ def _release(request: DavRequest, place: Place) -> Reached:
     check_unlocked(request, place, removes=True)
     locks.remove_within(place)
     return entry
+
+
+def _fill_type(folder_id: str, to: Destination) -> None:
+    """Give a file that was uploaded under a temporary name the type of its final name, which previews need."""
+    if (moved := tree.live_child(folder_id, to.names[-1])) and moved.version_id:
+        is_unknown = (Version.version_id == moved.version_id) & (Version.mime_type == UNKNOWN_TYPE)
+        Version.update(mime_type=to.mime_type).where(is_unknown).execute()
 
 
 def _becomes_version(source: Place, target: Place) -> bool:
