@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from contextlib import closing
+from contextlib import ExitStack, closing
 from typing import TYPE_CHECKING
 
 import pytest
@@ -190,6 +190,19 @@ def test_a_running_upload_respects_a_newer_version_or_lock(dav: Dav, status: int
         line.sendall(b"late")
         assert status_on(line) == status
     assert dav.read("/a") != b"late"
+
+
+def test_each_of_many_uploads_at_once_gets_its_own_answer(dav: Dav) -> None:
+    limit_quota(dav.user, 1000)
+    sizes = [2000 if number % 3 == 1 else number + 1 for number in range(40)]
+    heads = [f"PUT /dav/{n} HTTP/1.1\r\nContent-Length: {size}\r\nExpect: 100-continue" for n, size in enumerate(sizes)]
+    with ExitStack() as ending:
+        lines = [ending.enter_context(dav.connect(head)) for head in heads]
+        assert set(map(status_on, lines)) == {100}
+        for line, size in zip(lines, sizes, strict=True):
+            line.sendall(content(size))
+        assert list(map(status_on, lines)) == [507 if size > 1000 else 201 for size in sizes]
+    assert all(dav.read(f"/{number}") == content(size) for number, size in enumerate(sizes) if size < 1000)
 
 
 def test_a_lock_holds_against_other_people_until_it_expires(calm_on_either: Cluster) -> None:

@@ -8,9 +8,12 @@ from collections import Counter
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
+from cloudgrpc.actions.transfers.intake import ByteReader
+from cloudgrpc.actions.transfers.small_uploads import SmallFile
 from cloudgrpc.actions.transfers.spool import PIECE_BYTES, spooled
+from cloudgrpc.actions.transfers.upload_groups import FILE_BYTES, UploadGroups
 from cloudgrpc.core.units import format_size
-from cloudgrpc.errors import PeerSilent, QuotaExceeded
+from cloudgrpc.errors import PeerSilent, QuotaExceeded, UploadSizeWrong
 from cloudgrpc.meta.transfers.uploads import UploadRequest
 from cloudgrpc.meta.webdav import checks, reading
 
@@ -42,9 +45,12 @@ class Incoming:
 class PathUploads:
     """`folder`: where files of unknown size wait until they are complete."""
 
-    def __init__(self, database: Database, uploads: Uploads, settings: Drive, folder: Path) -> None:
+    def __init__(
+        self, database: Database, uploads: Uploads, groups: UploadGroups, settings: Drive, folder: Path
+    ) -> None:
         self._db = database
         self._uploads = uploads
+        self._groups = groups
         self._settings = settings
         self._folder = folder
         self._spooled_bytes: Counter[str] = Counter()  # by drive; together they stay within its free quota
@@ -73,7 +79,12 @@ class PathUploads:
             expected_version=target.expected_version,
             attributes=file.attributes,
         )
-        return await self._uploads.upload(upload, read)
+        if upload.size_bytes > FILE_BYTES:
+            return await self._uploads.upload(upload, read)
+        reader = ByteReader(read, upload.size_bytes, self._settings.silence_s, UploadSizeWrong, count=lambda _: None)
+        content = b"".join(await reader.take(upload.size_bytes))
+        await reader.expect_end()
+        return await self._groups.upload(SmallFile(upload, content))
 
     async def _spool(self, request: DavRequest, target: UploadTarget, file: Incoming, began: float) -> Answer:
         left, quota = await self._db.read(reading.upload_limit, request.person, target, self._settings.keep_versions)

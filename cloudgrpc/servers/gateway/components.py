@@ -61,6 +61,7 @@ from cloudgrpc.actions.transfers.budget import Budget
 from cloudgrpc.actions.transfers.downloads import Downloads
 from cloudgrpc.actions.transfers.intake import Parts
 from cloudgrpc.actions.transfers.small_uploads import SmallUploads
+from cloudgrpc.actions.transfers.upload_groups import UploadGroups
 from cloudgrpc.actions.transfers.upload_sessions import UploadSessions
 from cloudgrpc.actions.transfers.uploads import Uploads
 from cloudgrpc.actions.upkeep import Upkeep
@@ -232,6 +233,7 @@ def build_components(
     trash, versions = Trash(database, config.drive), Versions(database, config.drive)
     reclaiming = Reclaiming(database, nodes, garbage_collector, trash, config)
     sharing, uploads = Sharing(database), Uploads(parts, config.drive)
+    groups = UploadGroups(SmallUploads(parts, config.drive, refused=lambda _: None))  # each request reports its own
     page = page_address(config, trust).rstrip("/") if config.web.port or config.web.public_url else ""
     link_key, passwords = LinkKey(digest_key), Passwords(database, config.links.password_tries_per_hour)
     reconciler = PaymentReconciler(database, external.campay, config.payments.look_s)
@@ -290,7 +292,7 @@ def build_components(
         sessions=UploadSessions(parts, downloads, config.drive),
         downloads=downloads,
         resources=Resources(database, config.drive),
-        path_uploads=PathUploads(database, uploads, config.drive, config.data_folder),
+        path_uploads=PathUploads(database, uploads, groups, config.drive, config.data_folder),
         reconciler=reconciler,
         payments=Payments(database, external.campay, reconciler, config, overcommit, digest_key=digest_key),
         payment_admin=PaymentAdmin(database, external.campay, reconciler),
