@@ -36,6 +36,8 @@ CODES |= {
 CODES |= dict.fromkeys(["PaymentService/CheckPaymentStatus", "PaymentService/CancelPayment"], "payment_unknown")
 ID_FIELDS = (
     "file_id",
+    "link_id",
+    "key_id",
     "folder_id",
     "parent_folder_id",
     "session_id",

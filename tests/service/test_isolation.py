@@ -525,6 +525,7 @@ def test_with_the_admin_key_operators_get_what_they_ask_for(stranger: grpc.Chann
     # The database is neither empty nor restored.
     works |= dict.fromkeys(["RestoreMetadata", "ReconcileCluster"], "FAILED_PRECONDITION")
     works["RemoveUser"] = "INVALID_ARGUMENT"  # not confirmed, because the other calls need the account
+    works["AddUserKey"] = "PERMISSION_DENIED"  # only for service accounts
     for name in names(Needs.ADMIN_KEY):
         outcome = call(stranger, name, RPCS[name].ask(carol))
         assert outcome.status == works.get(name.partition("/")[2], "OK"), f"{name}: {outcome}"
