@@ -265,8 +265,8 @@ def _add_node(roles: argparse._SubParsersAction[argparse.ArgumentParser], common
         "node",
         parents=[common],
         help="run a storage node",
-        description="""Run a storage node. It stores chunks in DIR/node_storage_ID/ and joins the
-gateway as soon as that is reachable.""",
+        description="""Run a storage node. It stores chunks in DIR/node_storage_ID/ or in an object
+store, and joins the gateway as soon as that is reachable.""",
         epilog="examples:\n  cloudgrpc node node1 9001 2\n  cloudgrpc node node4 9004 5 --host 192.0.2.14 --join -",
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
@@ -277,6 +277,12 @@ gateway as soon as that is reachable.""",
         "--host",
         default="127.0.0.1",
         help="address to listen on, at which the gateway and other nodes reach this node (default: 127.0.0.1)",
+    )
+    node.add_argument(
+        "--store",
+        metavar="URL",
+        help="keep the chunks in an object store: s3://BUCKET/PREFIX, gs://BUCKET/PREFIX or az://CONTAINER/PREFIX;"
+        " its address and credentials are the settings in [store]",
     )
     node.add_argument("--cpus", type=int, metavar="N", help="number of CPU cores to report (default: all)")
     node.add_argument(

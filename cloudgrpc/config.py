@@ -49,6 +49,7 @@ SECRET_KEYS = frozenset(
         ("database", "password"),
         ("cluster", "secret"),
         ("encryption", "master_key"),
+        ("store", "secret"),
         ("mail", "password"),
         ("campay", "password"),
         ("campay", "webhook_key"),
@@ -158,6 +159,19 @@ class Node(Struct, frozen=True, forbid_unknown_fields=True):
     disk_reserve_mb: Annotated[int, Meta(ge=0, le=1_000_000_000)] = 256
     zone: Annotated[str, Meta(pattern=r"^([A-Za-z0-9][A-Za-z0-9._-]{0,62})?$")] = ""
     http_port: Annotated[int, Meta(ge=0, le=65535)] = 0
+
+
+class Store(Struct, frozen=True, forbid_unknown_fields=True):
+    """How a node with --store reaches its object store."""
+
+    endpoint: str = ""
+    region: str = ""
+    credentials: Annotated[str, Meta(pattern="^(settings|environment)$")] = "settings"
+    key_id: str = ""
+    secret: str = ""
+    ca_file: str = ""
+    timeout_s: Pause = 30.0
+    retry_s: Pause = 4.0
 
 
 class Drive(Struct, frozen=True, forbid_unknown_fields=True):
@@ -348,6 +362,7 @@ class Config(Struct, frozen=True, forbid_unknown_fields=True):
     encryption: Encryption = Encryption()
     tls: Tls = Tls()
     node: Node = Node()
+    store: Store = Store()
     drive: Drive = Drive()
     mail: Mail = Mail()
     payments: Payments = Payments()

@@ -725,6 +725,24 @@ class FolderInUse(NotNow):
     hint = "Stop that process first, or use another folder."
 
 
+class StoreForeign(NotNow):
+    code = "store_foreign"
+    words = "{url} belongs to {owner}."
+    hint = "Give each node a prefix of its own, and run each node only once."
+
+
+class StoreMismatch(NotNow):
+    code = "store_mismatch"
+    words = "Node {node_id} would start without its chunks: {reason}."
+    hint = "Start it as before. For another store, use a new node ID."
+
+
+class StoreUnusable(NotNow):
+    code = "store_unusable"
+    words = "The object store {url} cannot be used: {reason}."
+    hint = "Check the bucket, and the settings in [store]."
+
+
 class DatabaseInUse(NotNow):
     code = "database_in_use"
     words = "{database} is in use by {user}. Nothing was changed."

@@ -16,6 +16,7 @@ from cluster_harness import CALM, Cluster
 from postgres import Postgres
 from program import clean_environment, free_port
 from reaper import Reaper
+from s3_server import S3Server
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Generator, Iterator
@@ -151,6 +152,16 @@ def postgres_database(postgres: Postgres) -> Iterator[Database]:
     database = postgres.fresh_database()
     yield database
     postgres.drop(database)
+
+
+@pytest.fixture(scope="session")
+def s3() -> Iterator[S3Server]:
+    """An S3 server. Each test takes a prefix of its own with `new_url`."""
+    server = S3Server()
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("NO_PROXY", "127.0.0.1", prepend=",")
+        yield server
+    server.close()
 
 
 @pytest.fixture

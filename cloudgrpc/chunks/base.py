@@ -1,6 +1,6 @@
 """The chunk, and the interface of every chunk store.
 
-The stores for a disk, for a remote node and for several replicas all implement `ChunkStore`.
+The stores for a disk, for a bucket, for a remote node and for several replicas all implement `ChunkStore`.
 """
 
 from __future__ import annotations
@@ -15,9 +15,16 @@ from cloudgrpc.errors import ChunkCorrupt, InvalidField
 from cloudgrpc.network import wire
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Callable, Sequence
+    from pathlib import Path
+    from typing import TypeVar
 
+    from cloudgrpc.chunks.disk import DiskRoom, DiskUsage
+    from cloudgrpc.chunks.folder import Identity
+    from cloudgrpc.errors import CloudError
     from cloudgrpc.network.wire import Fill
+
+    Answer = TypeVar("Answer")
 
 CHUNK_ID = re.compile(r"[0-9a-f]{32}\Z")
 CHECKSUM = re.compile(r"[0-9a-f]{32}\Z")
@@ -82,6 +89,41 @@ class Fetching(ChunkStore, Protocol):
 
     async def fetch(self, chunk_id: str) -> Chunk:
         """Return the chunk as `get` does, but unverified: the caller must compare the bytes with the checksum."""
+
+
+class NodeStore(ChunkStore, Protocol):
+    """A store in which a node keeps its chunks."""
+
+    capacity_bytes: int
+    used_bytes: int
+    chunk_count: int
+    reads_at_once: int  # how many chunks a scrub reads concurrently
+
+    @property
+    def identity(self) -> Identity:
+        """The node and the cluster to which the chunks belong."""
+
+    @property
+    def path(self) -> Path | str:
+        """The folder or URL of the chunks."""
+
+    async def put_each(self, chunks: Sequence[Chunk]) -> list[CloudError | None]:
+        """Store chunks with different IDs, and return None or the error for each. Raises: InvalidField."""
+
+    async def get_as(self, chunk_id: str, make: Callable[[Chunk], Answer]) -> Answer:
+        """Return what `make` returns for the chunk, whose bytes are valid only until then. Raises: as `get`."""
+
+    async def adopt(self, cluster_id: str) -> None:
+        """Assign this store to a cluster. Raises: NodeForeign, DiskFailed, NodeUnavailable."""
+
+    async def usage(self) -> DiskUsage:
+        """Return what the node reports in a heartbeat. Raises: NodeUnavailable if it must not send one."""
+
+    async def room(self) -> DiskRoom:
+        """Return the free space and the number of chunks in quarantine. Raises: DiskFailed."""
+
+    def close(self) -> None:
+        """Release the store for other processes."""
 
 
 def check_id(chunk_id: str, field: str = "chunk_id") -> str:

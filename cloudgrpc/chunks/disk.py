@@ -69,6 +69,8 @@ class DiskRoom:
 class DiskStore:
     """The chunk store of one node. Create it with `open`, which locks and reads the folder."""
 
+    reads_at_once = 1
+
     def __init__(
         self,
         folder: NodeFolder,

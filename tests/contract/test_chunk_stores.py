@@ -7,8 +7,9 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from chunk_stores import KNOWN, Driven, chunk_of, driving, open_disk, random_chunk, serving, tree
+from chunk_stores import GIB, KNOWN, Driven, chunk_of, driving, open_disk, random_chunk, serving, tree
 from cloudgrpc.chunks.base import Chunk, ChunkStore, checksum_of
+from cloudgrpc.chunks.bucket_store import BucketStore
 from cloudgrpc.chunks.remote import RemoteStore
 from cloudgrpc.chunks.replicated import ReplicatedStore
 from cloudgrpc.errors import ChunkMissing, ChunkRefused, InvalidField
@@ -38,7 +39,11 @@ def no_trouble(store: str, chunk_id: str, error: object) -> None:
     """Ignore errors of single stores, which these tests do not check."""
 
 
-async def open_store(kind: str, folder: Path, stack: contextlib.AsyncExitStack) -> ChunkStore:
+async def open_store(request: pytest.FixtureRequest, folder: Path, stack: contextlib.AsyncExitStack) -> ChunkStore:
+    kind = request.param
+    if kind == "bucket":
+        s3 = request.getfixturevalue("s3")
+        return await BucketStore.open(s3.bucket(s3.new_url()), "node1", capacity_bytes=GIB)
     if kind == "memory":
         return MemoryStore()
     disks = [
@@ -56,10 +61,10 @@ async def open_store(kind: str, folder: Path, stack: contextlib.AsyncExitStack) 
     return remote
 
 
-@pytest.fixture(params=["memory", "disk", "remote", "replicated"])
+@pytest.fixture(params=["memory", "disk", "bucket", "remote", "replicated"])
 def store(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Any]:
     with driving() as (runner, stack):
-        yield Driven(runner, runner.run(open_store(request.param, tmp_path, stack)))
+        yield Driven(runner, runner.run(open_store(request, tmp_path, stack)))
 
 
 @pytest.mark.parametrize("size", [0, 1, 127, 128, 70_000, 4 << 20])

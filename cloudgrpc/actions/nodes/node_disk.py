@@ -2,19 +2,19 @@
 
 from __future__ import annotations
 
+import asyncio
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Protocol
 
 from cloudgrpc.chunks.base import check_after, check_chunk, check_id
 from cloudgrpc.core.nodes.node_registration import NODE_ID
 from cloudgrpc.core.replication.scrub import Verified
-from cloudgrpc.errors import ChunkCorrupt, CloudError, DiskFailed, InvalidField, ListTooLong
+from cloudgrpc.errors import ChunkCorrupt, CloudError, DiskFailed, InvalidField, ListTooLong, NodeUnavailable
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from cloudgrpc.chunks.base import Chunk
-    from cloudgrpc.chunks.disk import DiskStore
+    from cloudgrpc.chunks.base import Chunk, NodeStore
 
 MAX_PAGE = 50_000
 MAX_DELETE = 10_000
@@ -45,7 +45,7 @@ class NodeDisk:
     `reach(node_id, host, port)`: connects to another node. If `node_id` is "", any node at that address is accepted.
     """
 
-    def __init__(self, store: DiskStore, reach: Callable[[str, str, int], Source]) -> None:
+    def __init__(self, store: NodeStore, reach: Callable[[str, str, int], Source]) -> None:
         self.store = store
         self._reach = reach
 
@@ -63,11 +63,11 @@ class NodeDisk:
         return [outcomes[chunk.chunk_id] for chunk in chunks]
 
     async def verify(self, claims: Sequence[tuple[str, str]]) -> Verified:
-        """Read chunks one after another, and compare each with its own checksum and with the claimed one.
+        """Read chunks, and compare each with its own checksum and with the claimed one.
 
         `claims`: chunk IDs with their claimed checksums, "" for none. The store moves damaged files to quarantine. A
         file that matches its own checksum but not the claimed one stays, because the claim may be wrong: it may come
-        from the database of another cluster. Raises: InvalidField before anything is read.
+        from the database of another cluster. Raises: InvalidField before anything is read; NodeUnavailable.
         """
         if len(claims) > MAX_VERIFY:
             raise InvalidField(field="chunks", reason=f"must be at most {MAX_VERIFY} per call")
@@ -75,15 +75,22 @@ class NodeDisk:
             check_id(chunk_id)
         outcomes: list[CloudError | None] = []
         bytes_read = 0
-        for chunk_id, claimed in claims:
-            try:
-                checksum, length = await self.store.get_as(chunk_id, lambda chunk: (chunk.checksum, len(chunk.data)))
-            except CloudError as error:
-                outcomes.append(error)
-            else:
+        at_once = self.store.reads_at_once
+        for start in range(0, len(claims), at_once):
+            reads = [self._verify_one(*claim) for claim in claims[start : start + at_once]]
+            for outcome, length in await asyncio.gather(*reads):
+                if isinstance(outcome, NodeUnavailable):
+                    raise outcome  # otherwise a scrub would pass over chunks that it has not read
+                outcomes.append(outcome)
                 bytes_read += length
-                outcomes.append(None if claimed in {"", checksum} else ChunkCorrupt(chunk_id=chunk_id))
         return Verified(outcomes, bytes_read)
+
+    async def _verify_one(self, chunk_id: str, claimed: str) -> tuple[CloudError | None, int]:
+        try:
+            checksum, length = await self.store.get_as(chunk_id, lambda chunk: (chunk.checksum, len(chunk.data)))
+        except CloudError as error:
+            return error, 0
+        return None if claimed in {"", checksum} else ChunkCorrupt(chunk_id=chunk_id), length
 
     async def list_ids(self, node_id: str, page_size: int, page_token: str) -> IdPage:
         """Return a page of chunk IDs. `page_size`: 0 for all in one page. Raises: InvalidField, ListTooLong."""

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.actions.monitoring.overview import NodeView, Overviews, Status
     from cloudgrpc.actions.monitoring.readiness import Readiness, Ready
-    from cloudgrpc.chunks.disk import DiskStore
+    from cloudgrpc.chunks.base import NodeStore
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meters import Meters
 
@@ -87,7 +87,7 @@ class GatewayFigures(_Figures):
 class NodeFigures(_Figures):
     """The metrics of a node. `look` returns whether it can do its work."""
 
-    def __init__(self, meters: Meters, store: DiskStore, look: Callable[[], Awaitable[Ready]]) -> None:
+    def __init__(self, meters: Meters, store: NodeStore, look: Callable[[], Awaitable[Ready]]) -> None:
         super().__init__(meters)
         self._store = store
         self._reading = SingleFlight(self._disk, PATIENCE_S)

@@ -35,7 +35,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
 
     from cloudgrpc.actions.nodes.refusals import Refusals
-    from cloudgrpc.chunks.disk import DiskStore
+    from cloudgrpc.chunks.base import NodeStore
     from cloudgrpc.core.encryption.rotation import AnySecret
     from cloudgrpc.trust.credentials import Credentials
     from cloudgrpc.trust.identity import PresentedCertificate
@@ -89,7 +89,7 @@ class Membership:
 
     def __init__(
         self,
-        store: DiskStore,
+        store: NodeStore,
         profile: NodeProfile,
         gateway_address: str,
         secret: AnySecret,

@@ -1,4 +1,4 @@
-"""Run a storage node: open its folder, serve chunks, and stay registered with the gateway."""
+"""Run a storage node: open its store, serve chunks, and stay registered with the gateway."""
 
 from __future__ import annotations
 
@@ -15,15 +15,14 @@ from cloudgrpc.api.grpc.health import HealthReporter, services_of
 from cloudgrpc.api.grpc.identities import AT_NODES, Identities
 from cloudgrpc.api.grpc.interceptors import ClusterSecret, ErrorsToStatuses, RequestMeter
 from cloudgrpc.api.services.node_disk import NodeReadyInterceptor, add_node_disk
-from cloudgrpc.chunks.disk import DiskStore
 from cloudgrpc.chunks.remote import RemoteStore
-from cloudgrpc.config import GIB, MIB
+from cloudgrpc.config import GIB
 from cloudgrpc.core.nodes.node_registration import MOST_BYTES, NODE_ID, ZONE, ZONE_RULE
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import UsageWrong
 from cloudgrpc.meters import Meters
 from cloudgrpc.network import rpc
-from cloudgrpc.servers.node import joining
+from cloudgrpc.servers.node import joining, storage
 from cloudgrpc.servers.node.membership import Membership, NodeProfile, Trust
 from cloudgrpc.servers.process import parent_gone, run_async, stop_event, until_stopped
 from cloudgrpc.servers.renewal import by_gateway, keep_renewed
@@ -36,6 +35,7 @@ from cloudgrpc.trust.secrets import cluster_secret
 if TYPE_CHECKING:
     import argparse
 
+    from cloudgrpc.chunks.base import NodeStore
     from cloudgrpc.config import Config
     from cloudgrpc.core.encryption.rotation import AnySecret
     from cloudgrpc.servers.http_listener import HttpListener
@@ -48,7 +48,7 @@ def run(config: Config, args: argparse.Namespace) -> None:
     """Run `cloudgrpc node`.
 
     `args`: node_id, port, capacity_gb, host, cpus (None: all CPU cores of this machine), zone and http_port (None: use
-    the settings), join (where to read the join code; None: do not join now), exit_with_parent.
+    the settings), join (where to read the join code; None: do not join now), store, exit_with_parent.
     """
     rpc.tune_allocator()
     cpus = args.cpus or os.cpu_count() or 1
@@ -66,6 +66,7 @@ def run(config: Config, args: argparse.Namespace) -> None:
         zone=zone,
         http_port=http_port,
         code=code,
+        store_url=args.store,
         exit_with_parent=with_parent,
     )
     run_async(role)
@@ -82,11 +83,13 @@ async def serve(
     zone: str = "",
     http_port: int = 0,
     code: str | None = None,
+    store_url: str | None = None,
     exit_with_parent: bool = False,
 ) -> None:
     """Run the node until a signal stops it.
 
     `port`: 0 for any free port. `http_port`: 0 for no HTTP. `code`: join the cluster with this code first.
+    `store_url`: the object store for the chunks; None for the data folder.
 
     Raises: the errors of `joining.join`, PapersExpired, UsageWrong, PlaintextRefused, PortInUse, FolderForeign,
     FolderInUse, ClusterSecretWrong, NodeForeign, NodeRemoved.
@@ -108,12 +111,9 @@ async def serve(
             rpc.check_http(host, config.cluster.allow_plaintext)
         secret = cluster_secret(config)
         stop = stop_event()
-        store = DiskStore.open(
-            config.data_folder / f"node_storage_{node_id}",
-            node_id,
-            capacity_bytes=int(capacity_gb * GIB),
-            reserve_bytes=config.node.disk_reserve_mb * MIB,
-        )
+        store = await storage.open_store(config, node_id, store_url, int(capacity_gb * GIB), stop)
+        if store is None:
+            return
         try:
             readiness, meters = NodeReadyInterceptor(node_id), Meters()
             health = HealthReporter(readiness.look, services_of("NodeService"))
@@ -146,6 +146,7 @@ async def serve(
                     stop,
                     membership.keep(),
                     health.run(),
+                    *storage.background_work(store, config),
                     *(
                         [keep_renewed(credentials, by_gateway(credentials, gateway_host, gateway_port, secret))]
                         if credentials
@@ -178,7 +179,7 @@ def _check_usage(node_id: str, port: int, capacity_gb: float, zone: str, http_po
 
 
 def _build_server(
-    store: DiskStore,
+    store: NodeStore,
     readiness: NodeReadyInterceptor,
     secret: AnySecret,
     timeout_s: float,
@@ -204,7 +205,7 @@ def _build_server(
 
 
 def _http_listener(
-    meters: Meters, store: DiskStore, readiness: NodeReadyInterceptor, host: str, port: int
+    meters: Meters, store: NodeStore, readiness: NodeReadyInterceptor, host: str, port: int
 ) -> HttpListener:
     # Imported here, so that nodes without an HTTP port start faster.
     from cloudgrpc.api.http.metrics import NodeFigures
@@ -214,7 +215,7 @@ def _http_listener(
     return HttpListener(build_app(NodeFigures(meters, store, readiness.look)), host, port, "--http-port")
 
 
-def _announce(store: DiskStore, address: str, gateway: str, http_address: str, read_only_reason: str) -> None:
+def _announce(store: NodeStore, address: str, gateway: str, http_address: str, read_only_reason: str) -> None:
     print(
         f"{store.name} listens on {address}, keeps up to {format_size(store.capacity_bytes)} in {store.path}\n"
         f"  now {format_size(store.used_bytes)} in {store.chunk_count} chunks; joins the gateway at {gateway}"

@@ -1,0 +1,184 @@
+"""Read and write the objects below one prefix of S3, Google Cloud Storage or Azure. Only this module knows obstore."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import re
+from datetime import timedelta
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from cloudgrpc.errors import LocalFile, StoreUnusable, UsageWrong
+
+if TYPE_CHECKING:
+    from collections.abc import AsyncGenerator, Iterator
+
+    from obstore.store import ClientConfig, ObjectStore, RetryConfig
+
+    from cloudgrpc.config import Store
+
+URL = re.compile(r"(s3|gs|az)://[a-z0-9][a-z0-9._-]{1,221}(/[A-Za-z0-9_][A-Za-z0-9._=-]{0,99}){0,8}/?\Z")
+ENDPOINT = re.compile(r"https?://([\w.-]+|\[[0-9a-f:]+\])(:(?P<port>\d{1,5}))?(/[\w.-]*)*\Z", re.ASCII)
+PROVIDER_VARIABLES = ("AWS_", "GOOGLE_", "AZURE_", "AZURITE_")
+# Words in the library's reports and their meanings, the most specific first.
+CAUSES = {
+    "InvalidCertificate": "its TLS certificate is not trusted; see ca_file",
+    "BadScheme": "an http:// address must be set as endpoint in [store]",
+    "TimedOut": "no answer in time",
+    "ConnectionRefused": "the connection was refused",
+    "dns error": "its host name cannot be resolved",
+    "error sending request": "the connection failed",
+}
+LIST_PAGE = 1000  # the most that S3 lists in one reply
+
+
+class BucketError(Exception):
+    """A request failed after its retries. `status`: the HTTP status, or 0 without an answer."""
+
+    def __init__(self, reason: str, status: int = 0) -> None:
+        super().__init__(reason)
+        self.status = status
+
+    @property
+    def is_transient(self) -> bool:
+        return self.status in {0, 408, 429} or self.status >= 500
+
+
+class Bucket:
+    """The objects below a prefix. Every method raises BucketError."""
+
+    def __init__(self, url: str, settings: Store) -> None:
+        """Check the settings, without a request. Raises: UsageWrong, StoreUnusable, LocalFile."""
+        if not URL.match(url):  # the message omits the URL, which may contain a password
+            raise UsageWrong(
+                reason="--store must be s3://BUCKET/PREFIX, gs://BUCKET/PREFIX or az://CONTAINER/PREFIX,"
+                " with names of letters, digits and . _ -"
+            )
+        self.url = url.rstrip("/")
+        self._client = _client(self.url, settings)
+
+    async def read(self, key: str) -> memoryview | None:
+        """Return an object, or None if it or the whole bucket does not exist."""
+        with _failures(), contextlib.suppress(FileNotFoundError):
+            return memoryview(await (await self._client.get_async(key)).bytes_async())
+        return None
+
+    async def size(self, key: str) -> int | None:
+        with _failures(), contextlib.suppress(FileNotFoundError):
+            return (await self._client.head_async(key))["size"]
+        return None
+
+    async def write(self, key: str, data: bytes) -> None:
+        with _failures():
+            # One request, because the parts of an interrupted multipart upload stay and are billed.
+            await self._client.put_async(key, data, use_multipart=False)
+
+    async def create(self, key: str, data: bytes) -> None:
+        """Write an object unless it exists. A server without conditional writes overwrites it."""
+        from obstore.exceptions import AlreadyExistsError
+
+        try:
+            with _failures(), contextlib.suppress(AlreadyExistsError):
+                await self._client.put_async(key, data, mode="create")
+        except BucketError as error:
+            if error.status != 501:  # Not Implemented
+                raise
+            await self.write(key, data)
+
+    async def delete(self, key: str) -> None:
+        with _failures(), contextlib.suppress(FileNotFoundError):
+            await self._client.delete_async(key)
+
+    async def listing(self, folder: str, after: str = "") -> AsyncGenerator[tuple[str, int]]:
+        """Yield the keys below a folder that are greater than `after`, in order, with their sizes."""
+        with _failures():
+            async for page in self._client.list(folder or None, offset=after or None, chunk_size=LIST_PAGE):
+                for entry in page:
+                    yield entry["path"], entry["size"]
+
+
+def _client(url: str, settings: Store) -> ObjectStore:
+    _check_settings(url, settings)
+    options = _provider_options(url, settings)
+    try:
+        from obstore.exceptions import BaseError
+        from obstore.store import from_url
+    except ImportError as error:
+        reason = "the package obstore is missing; install CloudGrpc by pip with the extra [store]"
+        raise StoreUnusable(url=url, reason=reason) from error
+    if settings.credentials == "settings":
+        # obstore mixes these into any configuration, so a stray one could send the chunks to another server.
+        for name in [name for name in os.environ if name.startswith(PROVIDER_VARIABLES)]:
+            del os.environ[name]
+    retries: RetryConfig = {
+        "retry_timeout": timedelta(seconds=settings.retry_s),
+        "backoff": {"init_backoff": timedelta(milliseconds=50), "max_backoff": timedelta(seconds=1), "base": 3},
+        "max_retries": 100,
+    }
+    try:
+        client: ObjectStore = from_url(url, client_options=_http_options(settings), retry_config=retries, **options)
+    except (BaseError, ValueError):
+        # The library's message may quote the secret.
+        raise StoreUnusable(url=url, reason="the credentials or ca_file are incomplete or malformed") from None
+    return client
+
+
+def _check_settings(url: str, settings: Store) -> None:
+    """Refuse values that fit no URL or header. The library would notice them only when it signs a request."""
+    endpoint = ENDPOINT.match(settings.endpoint)
+    if settings.endpoint and not (endpoint and int(endpoint["port"] or 0) <= 65535):
+        raise StoreUnusable(url=url, reason="endpoint must be https://HOST[:PORT] or http://HOST[:PORT]")
+    if not re.fullmatch(r"[A-Za-z0-9._-]*", settings.region):
+        raise StoreUnusable(url=url, reason="region must be a name such as eu-west-3")
+    if not re.fullmatch(r"[!-~]*", settings.key_id):
+        raise StoreUnusable(url=url, reason="key_id must be ASCII without spaces")
+
+
+def _provider_options(url: str, settings: Store) -> dict[str, Any]:
+    """Translate the settings to the provider's names. Raises: StoreUnusable if credentials are missing."""
+    names = {
+        "s3": {"endpoint": "endpoint", "region": "region", "key_id": "access_key_id", "secret": "secret_access_key"},
+        "gs": {"endpoint": "base_url", "secret": "service_account_key"},
+        "az": {"endpoint": "endpoint", "key_id": "account_name", "secret": "account_key"},
+    }[url[:2]]
+    missing = [key for key in ("key_id", "secret") if key in names and not getattr(settings, key)]
+    if missing and settings.credentials == "settings":
+        raise StoreUnusable(url=url, reason=f'set {" and ".join(missing)}, or credentials = "environment"')
+    return {name: getattr(settings, key) for key, name in names.items() if getattr(settings, key)}
+
+
+def _http_options(settings: Store) -> ClientConfig:
+    options: ClientConfig = {
+        "allow_http": settings.endpoint.startswith("http://"),
+        "timeout": timedelta(seconds=settings.timeout_s),
+    }
+    if settings.ca_file:
+        try:
+            options["root_certificate"] = Path(settings.ca_file).expanduser().read_bytes()
+        except OSError as error:
+            raise LocalFile(path=settings.ca_file, reason=error.strerror or error) from error
+    return options
+
+
+@contextlib.contextmanager
+def _failures() -> Iterator[None]:
+    from obstore.exceptions import BaseError
+
+    try:
+        yield
+    except (BaseError, OSError, ValueError, NotImplementedError) as error:
+        raise _summary(str(error)) from None
+
+
+def _summary(report: str) -> BucketError:
+    """Reduce the library's report to its cause. The whole has dozens of lines, and may contain signed URLs."""
+    if status := re.search(r"status code: ((\d{3})[\w ]*)", report):
+        code = re.search(r"<Code>(\w+)</Code>", report)
+        return BucketError(f"HTTP {status[1]}" + (f" ({code[1]})" if code else ""), int(status[2]))
+    if "redirect" in report:
+        return BucketError("the bucket is in another region", 301)
+    for mark, reason in CAUSES.items():
+        if mark in report:
+            return BucketError(reason)
+    return BucketError(re.sub(r"\?\S*", "", report.partition("\n")[0])[:300])

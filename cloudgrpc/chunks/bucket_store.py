@@ -1,0 +1,354 @@
+"""A chunk store below a prefix of an object store.
+
+identity.json          see bucket_owner.py
+chunks/0/ … chunks/f/  chunks in the format of disk.py, by the first digit of their IDs
+quarantine/            damaged objects, kept for inspection
+probe                  written to test whether writing works
+
+An outage raises NodeUnavailable. ChunkMissing or DiskFailed would make the gateway count intact copies as bad.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import logging
+import secrets
+from typing import TYPE_CHECKING, TypeVar
+from weakref import WeakValueDictionary
+
+from cloudgrpc.chunks.base import CHUNK_ID, Chunk, check_after, check_chunk, check_id, checksum_of
+from cloudgrpc.chunks.bucket import Bucket, BucketError
+from cloudgrpc.chunks.bucket_owner import BucketOwner
+from cloudgrpc.chunks.disk import FLAGS, HEADER, MAGIC, VERSION, DiskRoom, DiskUsage
+from cloudgrpc.core.units import format_size
+from cloudgrpc.errors import (
+    ChunkCorrupt,
+    ChunkMissing,
+    ChunkRefused,
+    CloudError,
+    DiskFailed,
+    DiskFull,
+    InvalidField,
+    NodeUnavailable,
+    StoreForeign,
+)
+
+if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable, Iterator, Sequence
+
+    from cloudgrpc.chunks.folder import Identity
+
+Item = TypeVar("Item")
+Answer = TypeVar("Answer")
+
+log = logging.getLogger(__name__)
+
+AT_ONCE = 32  # concurrent requests for one batch, because each takes tens of milliseconds in a cloud
+UNREADABLE = frozenset({403, 500})  # the statuses of an object that was archived, or that the server has lost
+
+
+class BucketStore:
+    """The chunk store of one node. Create it with `open`, and run `watch` while it serves."""
+
+    reads_at_once = 8
+
+    def __init__(self, bucket: Bucket, owner: BucketOwner, capacity_bytes: int) -> None:
+        self.path = bucket.url
+        self.capacity_bytes = capacity_bytes
+        self.used_bytes = 0
+        self.chunk_count = 0
+        self._bucket = bucket
+        self._owner = owner
+        self._quarantined = 0
+        self._locks: WeakValueDictionary[str, asyncio.Lock] = WeakValueDictionary()
+        # A change without an answer may have happened. Such a chunk counts, with this length, until it is looked up.
+        self._unconfirmed: dict[str, int] = {}
+        self._outage = ""
+        self._write_failure = ""
+        self._is_probe_due = False
+
+    @classmethod
+    async def open(cls, bucket: Bucket, node_id: str, *, capacity_bytes: int, instance_id: str = "") -> BucketStore:
+        """Claim the prefix and count its chunks. Raises: as `BucketOwner.claim`."""
+        store = cls(bucket, await BucketOwner.claim(bucket, node_id, instance_id), capacity_bytes)
+        await _each(store._count_folder, [f"chunks/{digit:x}" for digit in range(16)])
+        store._quarantined = len([key async for key, _ in bucket.listing("quarantine")])
+        return store
+
+    @property
+    def name(self) -> str:
+        return self.identity.node_id
+
+    @property
+    def identity(self) -> Identity:
+        return self._owner.identity
+
+    async def put(self, chunk: Chunk) -> tuple[str, ...]:
+        check_chunk(chunk)
+        if checksum_of(chunk.data) != chunk.checksum:
+            raise ChunkRefused(chunk_id=chunk.chunk_id)
+        async with self._lock(chunk.chunk_id):
+            with self._failures():
+                await self._put(chunk)
+        return (self.name,)
+
+    async def put_each(self, chunks: Sequence[Chunk]) -> list[CloudError | None]:
+        for chunk in chunks:
+            check_chunk(chunk)
+        return [outcome if isinstance(outcome, CloudError) else None for outcome in await _each(self.put, chunks)]
+
+    async def get(self, chunk_id: str) -> Chunk:
+        check_id(chunk_id)
+        with self._failures():
+            if chunk := _unpack(chunk_id, await self._read(chunk_id)):
+                return chunk
+            async with self._lock(chunk_id):
+                # Read again: the damage may have happened on the way, or a writer may have replaced the object.
+                stored = await self._read(chunk_id)
+                if chunk := _unpack(chunk_id, stored):
+                    return chunk
+                with contextlib.suppress(BucketError):  # the gateway must learn of the damage in any case
+                    await self._quarantine(chunk_id, stored)
+        raise ChunkCorrupt(chunk_id=chunk_id)
+
+    async def get_as(self, chunk_id: str, make: Callable[[Chunk], Answer]) -> Answer:
+        return make(await self.get(chunk_id))
+
+    async def get_each(self, chunk_ids: Sequence[str], most_bytes: int) -> list[Chunk | CloudError]:
+        for chunk_id in chunk_ids:
+            check_id(chunk_id)
+        outcomes: list[Chunk | CloudError] = []
+        for start in range(0, len(chunk_ids), AT_ONCE):
+            outcomes += await _each(self.get, chunk_ids[start : start + AT_ONCE])
+            if sum(len(one.data) for one in outcomes if isinstance(one, Chunk)) > most_bytes:
+                raise InvalidField(field="chunk_ids", reason=f"must name at most {most_bytes} bytes per call")
+        return [
+            Chunk(one.chunk_id, bytes(one.data), one.checksum) if isinstance(one, Chunk) else one for one in outcomes
+        ]
+
+    async def delete(self, chunk_ids: Sequence[str]) -> list[str]:
+        for chunk_id in chunk_ids:
+            check_id(chunk_id)
+        with self._failures():
+            await self._owner.check()
+        failures = await _each(self._delete, chunk_ids)
+        return [chunk_id for chunk_id, failure in zip(chunk_ids, failures, strict=True) if failure]
+
+    async def page(self, after: str, limit: int) -> list[str]:
+        check_after(after)
+        ids: list[str] = []
+        with self._failures():
+            async with contextlib.aclosing(self._bucket.listing("chunks", after and _key(after))) as listing:
+                async for key, _ in listing:
+                    if not _is_chunk(key):
+                        continue
+                    if key[-32:] <= (ids[-1] if ids else after):  # the gateway would take skipped chunks for lost
+                        raise BucketError("it does not list objects in order")
+                    ids.append(key[-32:])
+                    if len(ids) >= limit:
+                        return ids[:limit]
+            await self._owner.check()  # a prefix that has vanished lists as empty
+        return ids
+
+    async def adopt(self, cluster_id: str) -> None:
+        with self._failures():
+            await self._owner.adopt(cluster_id)
+
+    async def usage(self) -> DiskUsage:
+        """Raises: NodeUnavailable during an outage. Heartbeats then stop, so that the cluster restores the copies."""
+        if self._outage:
+            raise self._unavailable(self._outage)
+        reason = self._write_failure and f"its object store refuses writes: {self._write_failure}"
+        if self.used_bytes >= self.capacity_bytes:
+            reason = f"full: {format_size(self.used_bytes)} of {format_size(self.capacity_bytes)} used"
+        return DiskUsage(self.used_bytes, self.chunk_count, reason)
+
+    async def room(self) -> DiskRoom:
+        return DiskRoom(max(self.capacity_bytes - self.used_bytes, 0), self._quarantined)
+
+    def close(self) -> None:
+        """Do nothing: the next process takes the prefix over."""
+
+    async def watch(self, interval_s: float) -> None:
+        """Call `check` until cancelled. Raises: StoreForeign."""
+        while True:
+            await asyncio.sleep(interval_s)
+            await self.check()
+
+    async def check(self) -> None:
+        """Find out whether the store can be read and written. Raises: StoreForeign if it is no longer ours."""
+        try:
+            await self._owner.check()
+        except BucketError as error:
+            if not self._outage:
+                log.warning("%s failed, so this node goes offline until it works again: %s", self.path, error)
+            self._outage = str(error)
+            return
+        if self._is_probe_due:
+            await self._probe()
+        if self._outage:
+            log.info("%s works again", self.path)
+        self._outage = ""
+        idle = [chunk_id for chunk_id in self._unconfirmed if not self._lock(chunk_id).locked()]
+        await _each(self._look_up, idle[:AT_ONCE])
+
+    async def _probe(self) -> None:
+        try:
+            await self._bucket.write("probe", b"probe")
+        except BucketError as error:
+            self._write_failure = str(error)
+        else:
+            self._write_failure, self._is_probe_due = "", False
+
+    async def _put(self, chunk: Chunk) -> None:
+        chunk_id = chunk.chunk_id
+        await self._confirm(chunk_id)
+        # Look first, because some servers ignore the condition of a conditional write.
+        try:
+            stored = await self._bucket.read(_key(chunk_id))
+        except BucketError as error:
+            if error.status not in UNREADABLE:
+                raise
+            await self._replace_unreadable(chunk)
+            return
+        if stored is not None:
+            if (kept := _unpack(chunk_id, stored)) and kept.checksum == chunk.checksum:
+                return
+            await self._quarantine(chunk_id, stored)
+        await self._write_new(chunk)
+
+    async def _replace_unreadable(self, chunk: Chunk) -> None:
+        """Overwrite the object. Deleting it first could lose a copy that is unreadable only for now."""
+        size = await self._bucket.size(_key(chunk.chunk_id))
+        if size is None:
+            await self._write_new(chunk)
+        else:
+            await self._write(chunk)
+            self._count(0, len(chunk.data) - _length(size))
+
+    async def _write_new(self, chunk: Chunk) -> None:
+        length = len(chunk.data)
+        if self.used_bytes + length > self.capacity_bytes:
+            raise DiskFull(node_id=self.name)
+        self._count(1, length)  # before the write, so that concurrent writers cannot overfill the node
+        self._unconfirmed[chunk.chunk_id] = length
+        await self._write(chunk)
+        del self._unconfirmed[chunk.chunk_id]
+
+    async def _write(self, chunk: Chunk) -> None:
+        try:
+            await self._bucket.write(_key(chunk.chunk_id), _header(chunk) + chunk.data)
+        except (BucketError, asyncio.CancelledError):
+            self._is_probe_due = True
+            raise
+
+    async def _read(self, chunk_id: str) -> memoryview:
+        """Return a chunk's object. Blame the chunk for a failure only if the rest of the prefix can be read."""
+        try:
+            stored = await self._bucket.read(_key(chunk_id))
+        except BucketError as error:
+            if error.status not in UNREADABLE:
+                raise
+            await self._owner.check()
+            raise DiskFailed(node_id=self.name, reason=f"chunk {chunk_id} cannot be read: {error}") from error
+        if stored is None:
+            await self._owner.check()
+            raise ChunkMissing(chunk_id=chunk_id)
+        return stored
+
+    async def _quarantine(self, chunk_id: str, stored: memoryview) -> None:
+        target = f"quarantine/{chunk_id}.{secrets.token_hex(4)}"
+        await self._bucket.write(target, bytes(stored))
+        self._quarantined += 1
+        await self._remove(chunk_id, len(stored))
+        log.error("chunk %s is damaged; it was moved to %s/%s", chunk_id, self.path, target)
+
+    async def _delete(self, chunk_id: str) -> None:
+        async with self._lock(chunk_id):
+            with self._failures():
+                if (size := await self._bucket.size(_key(chunk_id))) is not None:
+                    await self._remove(chunk_id, size)
+
+    async def _remove(self, chunk_id: str, size: int) -> None:
+        self._unconfirmed[chunk_id] = _length(size)
+        await self._bucket.delete(_key(chunk_id))
+        self._count(-1, -self._unconfirmed.pop(chunk_id))
+
+    async def _look_up(self, chunk_id: str) -> None:
+        async with self._lock(chunk_id):
+            with contextlib.suppress(BucketError):
+                await self._confirm(chunk_id)
+
+    async def _confirm(self, chunk_id: str) -> None:
+        if chunk_id in self._unconfirmed:
+            if await self._bucket.size(_key(chunk_id)) is None:
+                self._count(-1, -self._unconfirmed[chunk_id])
+            del self._unconfirmed[chunk_id]
+
+    async def _count_folder(self, folder: str) -> None:
+        async for key, size in self._bucket.listing(folder):
+            if _is_chunk(key):
+                self._count(1, _length(size))
+
+    def _count(self, chunks: int, length: int) -> None:
+        # Objects that others changed after they were counted could make the sums negative.
+        self.chunk_count = max(self.chunk_count + chunks, 0)
+        self.used_bytes = max(self.used_bytes + length, 0)
+
+    def _lock(self, chunk_id: str) -> asyncio.Lock:
+        return self._locks.setdefault(chunk_id, asyncio.Lock())
+
+    @contextlib.contextmanager
+    def _failures(self) -> Iterator[None]:
+        try:
+            yield
+        except (BucketError, StoreForeign) as error:
+            if not self._outage:
+                log.warning("%s: %s", self.path, error)
+            raise self._unavailable(str(error)) from error
+
+    def _unavailable(self, reason: str) -> NodeUnavailable:
+        return NodeUnavailable(node_id=self.name, reason=f"its object store failed: {reason.rstrip('.')}")
+
+
+async def _each(work: Callable[[Item], Awaitable[Answer]], items: Sequence[Item]) -> list[Answer | CloudError]:
+    """Return the result or the CloudError of `work` for each item. Any other error cancels the rest."""
+    slots = asyncio.Semaphore(AT_ONCE)
+
+    async def outcome(item: Item) -> Answer | CloudError:
+        async with slots:
+            try:
+                return await work(item)
+            except CloudError as error:
+                return error
+
+    tasks = [asyncio.create_task(outcome(item)) for item in items]
+    try:
+        return await asyncio.gather(*tasks)
+    finally:
+        for task in tasks:
+            task.cancel()
+
+
+def _key(chunk_id: str) -> str:
+    return f"chunks/{chunk_id[0]}/{chunk_id}"
+
+
+def _is_chunk(key: str) -> bool:
+    return bool(CHUNK_ID.match(key[-32:])) and key == _key(key[-32:])
+
+
+def _length(object_bytes: int) -> int:
+    return max(object_bytes - HEADER.size, 0)
+
+
+def _header(chunk: Chunk) -> bytes:
+    return HEADER.pack(MAGIC, VERSION, FLAGS, len(chunk.data), bytes.fromhex(chunk.checksum))
+
+
+def _unpack(chunk_id: str, stored: memoryview) -> Chunk | None:
+    """Return the chunk in an object, or None if it is damaged."""
+    data = stored[HEADER.size :]
+    chunk = Chunk(chunk_id, data, checksum_of(data))
+    return chunk if stored[: HEADER.size] == _header(chunk) else None

@@ -1,0 +1,109 @@
+"""Open a node's chunk store: its folder, or its prefix of an object store.
+
+A node that registers with an empty store makes the gateway count all its copies as lost. So the data folder records
+which object store the node used, and a forgotten or mistyped --store is refused.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from typing import TYPE_CHECKING, Any
+
+import msgspec
+
+from cloudgrpc.chunks.bucket import Bucket, BucketError
+from cloudgrpc.chunks.bucket_store import BucketStore
+from cloudgrpc.chunks.disk import DiskStore
+from cloudgrpc.chunks.durable import NewFile, Os, write_durably
+from cloudgrpc.config import MIB
+from cloudgrpc.errors import LocalFile, StoreMismatch, StoreUnusable
+from cloudgrpc.servers.process import until_stopped
+
+if TYPE_CHECKING:
+    from collections.abc import Coroutine
+    from pathlib import Path
+
+    from cloudgrpc.chunks.base import NodeStore
+    from cloudgrpc.config import Config
+
+log = logging.getLogger(__name__)
+
+RETRY_S = 1.0
+
+
+class UsedStore(msgspec.Struct, frozen=True):
+    """The content of node_store_<id>.json."""
+
+    url: str
+    instance_id: str
+
+
+async def open_store(
+    config: Config, node_id: str, url: str | None, capacity_bytes: int, stop: asyncio.Event
+) -> NodeStore | None:
+    """Open the object store at `url`, or the node's folder without one. Return None if `stop` is set first.
+
+    Raises: StoreMismatch, StoreForeign, StoreUnusable, UsageWrong, and the errors of `DiskStore.open`.
+    """
+    folder = config.data_folder / f"node_storage_{node_id}"
+    record = config.data_folder / f"node_store_{node_id}.json"
+    used = _read(record)
+    if url is None:
+        if used:
+            raise StoreMismatch(node_id=node_id, reason=f"it needs --store {used.url}")
+        reserve_bytes = config.node.disk_reserve_mb * MIB
+        return DiskStore.open(folder, node_id, capacity_bytes=capacity_bytes, reserve_bytes=reserve_bytes)
+    bucket = Bucket(url, config.store)
+    if (folder / "identity.json").exists():
+        raise StoreMismatch(node_id=node_id, reason=f"they are in {folder}")
+    store: BucketStore | None = None
+
+    async def open_and_record() -> None:
+        nonlocal store
+        store = await _wait_for(bucket, node_id, capacity_bytes, used.instance_id if used else "")
+        if (using := UsedStore(bucket.url, store.identity.instance_id)) != used:
+            _write(record, using)
+
+    await until_stopped(stop, open_and_record())
+    return store
+
+
+def background_work(store: NodeStore, config: Config) -> list[Coroutine[Any, Any, None]]:
+    """Return what must run while the store serves."""
+    return [store.watch(config.cluster.heartbeat_s)] if isinstance(store, BucketStore) else []
+
+
+async def _wait_for(bucket: Bucket, node_id: str, capacity_bytes: int, instance_id: str) -> BucketStore:
+    logged_status = None
+    while True:
+        try:
+            return await BucketStore.open(bucket, node_id, capacity_bytes=capacity_bytes, instance_id=instance_id)
+        except BucketError as error:
+            if not error.is_transient:
+                raise StoreUnusable(url=bucket.url, reason=error) from error
+            if error.status != logged_status:
+                log.warning("waiting for the object store %s: %s", bucket.url, error)
+            logged_status = error.status
+        await asyncio.sleep(RETRY_S)
+
+
+def _read(path: Path) -> UsedStore | None:
+    try:
+        return msgspec.json.decode(path.read_bytes(), type=UsedStore)
+    except (FileNotFoundError, NotADirectoryError):
+        return None
+    except OSError as error:
+        raise LocalFile(path=path, reason=error.strerror or error) from error
+    except ValueError as error:
+        raise LocalFile(path=path, reason=error) from error
+
+
+def _write(path: Path, used: UsedStore) -> None:
+    aside = path.with_suffix(".json.new")
+    try:
+        path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+        aside.unlink(missing_ok=True)
+        write_durably(Os(), NewFile(aside, path, [msgspec.json.encode(used) + b"\n"]))
+    except OSError as error:
+        raise LocalFile(path=path, reason=error.strerror or error) from error
