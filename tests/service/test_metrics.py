@@ -45,13 +45,6 @@ METRIC = re.compile(r"\b(?:cloudgrpc|process)_[a-z_]+\b")
 MIB = 1 << 20
 # Metrics that the Grafana dashboard does not show.
 UNTOLD = {
-    "cloudgrpc_clock_confirmed",
-    "cloudgrpc_copies_promised",
-    "cloudgrpc_pool_bytes",
-    "cloudgrpc_copies_wanted",
-    "cloudgrpc_restored",
-    # The gateway's metrics have the same figures.
-    *(f"cloudgrpc_disk_{name}" for name in ("up", "chunks", "used_bytes", "capacity_bytes")),
     "cloudgrpc_request_seconds",  # the dashboard shows its buckets, sum and count instead
 }
 
