@@ -8,6 +8,7 @@
     --only start    measure only the executable's size and start-up; builds it if necessary
     --only web      measure only the page in Chromium, and transfers by HTTP against gRPC
     --only dav      measure only WebDAV, by default in one round; needs rclone
+    --only scale    measure only one gateway against two, and the metadata of --rows 200000 generated files
 
 It reads /proc, so it runs on Linux only. bench_ops.py and bench_start.py explain what is measured and how, and
 roofline.py explains the comparison with bare gRPC.
@@ -79,7 +80,8 @@ def arguments(words: list[str]) -> argparse.Namespace:
     parser.add_argument("--files", type=positive, default=1000, help="how many small files (1000)")
     parser.add_argument("--rounds", type=positive, help="in turns with the roofline (3; for dav 1)")
     parser.add_argument("--disk", type=Path, default=default_disk(), help="where the nodes' chunks lie (%(default)s)")
-    parser.add_argument("--only", choices=["start", "web", "dav"], help="only the start, the page or WebDAV")
+    parser.add_argument("--only", choices=["start", "web", "dav", "scale"], help="only this part")
+    parser.add_argument("--rows", type=positive, default=200_000, help="generated files of --only scale (200000)")
     parser.add_argument("--json", action="store_true", help="print the figures as JSON")
     options = parser.parse_args(words)
     options.rounds = options.rounds or (1 if options.only == "dav" else 3)
@@ -104,6 +106,10 @@ def main(words: list[str]) -> int:
         return start_up(options.rounds, is_json=options.json)
     if not options.disk.is_dir():
         return refuse(f"{options.disk}: no such folder")
+    return scale(options) if options.only == "scale" else transfers(options)
+
+
+def transfers(options: argparse.Namespace) -> int:
     # Every round stores its file on two nodes, and so do the eight parallel uploads. Small files occupy whole disk
     # blocks.
     needed = options.size * 2 * (options.rounds + 1) + options.files * options.rounds * 32_768
@@ -121,6 +127,15 @@ def main(words: list[str]) -> int:
         print(json.dumps({"rows": [rounded(row) for row in rows]}))
     else:
         show(rows, options, in_memory)
+    return 0
+
+
+def scale(options: argparse.Namespace) -> int:
+    import bench_scale
+
+    with folder_in(options.disk) as disk:
+        figures = bench_scale.measure(disk, options.rows, seconds=options.rounds)
+    print(json.dumps(asdict(figures)) if options.json else figures)
     return 0
 
 
