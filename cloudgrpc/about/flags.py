@@ -6,6 +6,7 @@ Every start of the program imports this module, so it must import little itself.
 from __future__ import annotations
 
 import argparse
+from pathlib import Path
 
 
 def add_about(roles: argparse._SubParsersAction[argparse.ArgumentParser], common: argparse.ArgumentParser) -> None:
@@ -30,6 +31,13 @@ the mail server and to Campay, but send no mail and buy nothing.
 """,
         epilog="exit codes: 0 no problems   1 problems found",
         formatter_class=argparse.RawDescriptionHelpFormatter,
+    )
+    doctor.add_argument(
+        "--production", action="store_true", help="add the checklist for production; run it beside a gateway"
+    )
+    doctor.add_argument("--webhook", metavar="URL", help="with --production: its address, if not on the page's host")
+    doctor.add_argument(
+        "--try-restore", metavar="FILE", type=Path, help="restore a backup into a temporary database, and note the day"
     )
     doctor.add_argument("--json", action="store_true", help="print as JSON")
 

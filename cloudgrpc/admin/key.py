@@ -15,11 +15,13 @@ if TYPE_CHECKING:
     from cloudgrpc.config import Config
 
 
-def admin_key(config: Config) -> str:
+def admin_key(config: Config, *, may_ask: bool = True) -> str:
     """Return the admin key. Raises: AdminKeyMissing, LocalFile; SettingsWrong if other users can read the file."""
     path = folder_of(config) / "admin.key"
     # The file exists only on the machine of the gateway.
-    key = config.admin.key or text_files.decode_leniently(private_files.read(path) or b"").strip() or _ask_for_key()
+    key = config.admin.key or text_files.decode_leniently(private_files.read(path) or b"").strip()
+    if not key and may_ask:
+        key = _ask_for_key()
     if not key:
         raise AdminKeyMissing(place=path)
     return key

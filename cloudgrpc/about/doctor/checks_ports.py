@@ -5,8 +5,10 @@ from __future__ import annotations
 import contextlib
 from pathlib import Path
 from typing import TYPE_CHECKING
+from urllib.parse import urlsplit
 
 from cloudgrpc.about.doctor.findings import Finding, failed, note, ok, wrong
+from cloudgrpc.config import Web
 from cloudgrpc.console.trusted_gateways import connect
 from cloudgrpc.errors import CallTooSlow, CloudError, GatewayUnreachable, PortInUse
 from cloudgrpc.network import rpc
@@ -16,9 +18,11 @@ from cloudgrpc.trust.join_record import read_joined
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+    from cloudgrpc.client.session import Gateway
     from cloudgrpc.config import Config
 
 GATEWAY, PORTS = "gateway", "ports"
+WEB_FLAG = "[web] port"
 CALL_S = 3.0
 # Address on which a server listens -> address to which a client on this machine connects.
 ANYWHERE = {"0.0.0.0": "127.0.0.1", "::": "::1", "[::]": "[::1]"}
@@ -28,7 +32,8 @@ LISTENING = "0A"  # the state of a listening socket in /proc/net/tcp
 def look(config: Config) -> Iterator[Finding]:
     host, port = config.gateway.host, config.gateway.port
     try:
-        if joined := read_joined(config.data_folder / FOLDER):
+        joined = read_joined(config.data_folder / FOLDER)
+        if joined and not (config.data_folder / FOLDER / "gateway.crt").exists():
             # This machine has only nodes. Their gateway runs on another machine.
             yield _call_gateway(config, rpc.address(joined.host, joined.port), is_needed=True)
             return
@@ -48,10 +53,18 @@ def look(config: Config) -> Iterator[Finding]:
     yield from _check_other_ports(config, is_ours=is_ours)
 
 
-def _check_other_ports(config: Config, *, is_ours: bool) -> Iterator[Finding]:
-    """Check the gateway's ports for nodes and for HTTP.
+def own_gateway(config: Config) -> Gateway:
+    """Connect to the gateway of these settings. A public certificate is valid only for its public name."""
+    host, port = config.gateway.host, config.gateway.port
+    if config.tls.certificate_file and not config.tls.ca_file and (name := urlsplit(config.web.public_url).hostname):
+        return connect(config, rpc.address(name, port), wants_system=True, remembers=False)
+    return connect(config, rpc.address(ANYWHERE.get(host, host), port), remembers=False)
 
-    `is_ours`: the gateway runs on this machine, so assume that it uses the ports that are in use.
+
+def _check_other_ports(config: Config, *, is_ours: bool) -> Iterator[Finding]:
+    """Check the gateway's ports for nodes, for HTTP and for the page.
+
+    `is_ours`: the gateway runs on this machine.
     """
     places = []
     if (config.data_folder / FOLDER).is_dir():
@@ -62,19 +75,36 @@ def _check_other_ports(config: Config, *, is_ours: bool) -> Iterator[Finding]:
         except CloudError as error:
             yield failed(PORTS, error)
         places.append((config.http.host, config.http.port, "[http] port"))
+    if config.web.port:
+        yield from _check_web_host(config)
+        places.append((config.web_host, config.web.port, WEB_FLAG))
     for host, port, flag in places:
         found = _check_port(host, port, flag)
         if found is None:
-            yield (
-                ok(PORTS, f"{rpc.address(host, port)} is also used by the gateway")
-                if is_ours
-                else _port_in_use(host, port, flag)
-            )
+            yield _judge_user(config, host, port, flag, is_ours=is_ours)
         elif is_ours and found.standing == "ok":
             words = f"the gateway runs, but does not listen on {rpc.address(host, port)}"
             yield note(PORTS, words, f"{flag} was changed after its start. Restart the gateway.")
         else:
             yield found
+
+
+def _check_web_host(config: Config) -> Iterator[Finding]:
+    if config.web.host and not (config.data_folder / FOLDER).is_dir():
+        try:
+            rpc.check_listen(config.web.host, config.cluster.allow_plaintext)
+        except CloudError as error:
+            yield failed(PORTS, error)
+
+
+def _judge_user(config: Config, host: str, port: int, flag: str, *, is_ours: bool) -> Finding:
+    """Judge a port that is in use. If it is the page's default port, a gateway runs without the page."""
+    if is_ours and (flag != WEB_FLAG or holder(port) == holder(config.gateway.port)):
+        return ok(PORTS, f"{rpc.address(host, port)} is also used by the gateway")
+    found = _port_in_use(host, port, flag)
+    if (flag, port) == (WEB_FLAG, Web().port):
+        return note(PORTS, f"{found.words}; the page is not served", found.to_do)
+    return found
 
 
 def _check_port(host: str, port: int, flag: str) -> Finding | None:
@@ -91,7 +121,7 @@ def _check_port(host: str, port: int, flag: str) -> Finding | None:
 def _call_gateway(config: Config, address: str, *, is_needed: bool) -> Finding:
     """Call the health service of a gateway. `is_needed`: nodes on this machine depend on this gateway."""
     try:
-        with connect(config, address, remembers=False) as gateway:
+        with connect(config, address, remembers=False) if is_needed else own_gateway(config) as gateway:
             is_serving = gateway.is_serving(CALL_S)
     except (GatewayUnreachable, CallTooSlow) as error:
         if is_needed:
@@ -121,12 +151,17 @@ def _port_in_use(host: str, port: int, flag: str) -> Finding:
 def holder(port: int) -> str:
     """Return the name of the program that listens on a port of this machine, or "" if it is unknown."""
     sockets = {f"socket:[{inode}]" for inode in _inodes(port)}
-    for descriptor in Path("/proc").glob("[0-9]*/fd/*") if sockets else ():
-        with contextlib.suppress(OSError):
-            if str(descriptor.readlink()) in sockets:
-                process = descriptor.parents[1]
+    for process in Path("/proc").glob("[0-9]*") if sockets else ():
+        with contextlib.suppress(OSError):  # the process has ended, or is another user's
+            if not sockets.isdisjoint(_open_files(process)):
                 return f"{(process / 'comm').read_text(encoding='utf-8').strip()} (process {process.name})"
     return ""
+
+
+def _open_files(process: Path) -> Iterator[str]:
+    for descriptor in (process / "fd").iterdir():
+        with contextlib.suppress(OSError):
+            yield str(descriptor.readlink())
 
 
 def _inodes(port: int) -> Iterator[str]:

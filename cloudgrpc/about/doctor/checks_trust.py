@@ -106,7 +106,9 @@ def _check_plaintext(config: Config) -> Iterator[Finding]:
         yield failed(CERTIFICATES, error)
         return
     if rpc.is_loopback(config.gateway.host):
-        yield note(CERTIFICATES, "none; connections are not encrypted, but do not leave this machine")
+        # With allow_plaintext, the gateway may have got another address by --host.
+        reach = "" if config.cluster.allow_plaintext else ", but do not leave this machine"
+        yield note(CERTIFICATES, f"none; connections are not encrypted{reach}")
     else:
         yield note(
             CERTIFICATES,

@@ -20,7 +20,7 @@ from cloudgrpc import __version__
 from cloudgrpc.about.doctor.findings import CheckStatus, Finding, note, ok, wrong
 from cloudgrpc.console import render
 from cloudgrpc.console.stream_table import terminal_width
-from cloudgrpc.errors import Exit
+from cloudgrpc.errors import CloudError, Exit, UsageWrong
 
 if TYPE_CHECKING:
     import argparse
@@ -41,6 +41,16 @@ CHECKS: dict[str, tuple[str, str]] = {
     "mail": ("cloudgrpc.about.doctor.checks_integrations", "look_at_mail"),
     "campay": ("cloudgrpc.about.doctor.checks_integrations", "look_at_campay"),
 }
+PRODUCTION_CHECKS: dict[str, tuple[str, str]] = {
+    "tls": ("cloudgrpc.about.doctor.checks_public", "look_at_tls"),
+    "payments": ("cloudgrpc.about.doctor.checks_public", "look_at_payments"),
+    "webhook": ("cloudgrpc.about.doctor.checks_public", "look_at_webhook"),
+    "monitoring": ("cloudgrpc.about.doctor.checks_public", "look_at_monitoring"),
+    "keys": ("cloudgrpc.about.doctor.checks_recovery", "look_at_keys"),
+    "replica": ("cloudgrpc.about.doctor.checks_recovery", "look_at_replica"),
+    "cluster": ("cloudgrpc.about.doctor.checks_recovery", "look_at_cluster"),
+    "restore": ("cloudgrpc.about.doctor.restore_trial", "look"),
+}
 MARGIN = 21  # column in which the descriptions begin
 SIGNS = {CheckStatus.OK: "32", CheckStatus.NOTE: "33", CheckStatus.WRONG: "1;31"}  # ANSI styles
 
@@ -49,23 +59,29 @@ def run(load: Callable[[list[str]], Config], args: argparse.Namespace) -> int:
     """Run all checks, and print their results. Return the exit code, which is 0 if nothing is wrong."""
     # gRPC must not print its own messages, because doctor reports why a connection fails.
     os.environ.setdefault("GRPC_VERBOSITY", "NONE")
+    if args.webhook and not args.production:
+        raise UsageWrong(reason="--webhook needs --production")
     config, found = _settings(load, args)
-    checks = [RunningCheck(name, module, function, config) for name, (module, function) in CHECKS.items()]
+    if args.try_restore:
+        from cloudgrpc.about.doctor import restore_trial
+
+        found.append(restore_trial.attempt(config, args.try_restore))  # without a time limit
+    checks = _start_checks(config, args)
     deadline = time.monotonic() + PATIENCE_S
     if not args.json:
         _show(found)
     for check in checks:
         # Print the results in the order of CHECKS. Print each as soon as it and all earlier ones are known.
-        findings = check.findings(deadline)
+        findings = [_for_production(each) if args.production else each for each in check.findings(deadline)]
         found += findings
         if not args.json:
             _show(findings)
-    if not any(each.check == "clock" for each in found):
+    if checks and not any(each.check == "clock" for each in found):
         unknown = [note("clock", "there is nothing here to compare it with", "Check it with: date -u")]
         found += unknown
         if not args.json:
             _show(unknown)
-    _sum_up(found, is_json=args.json)
+    _sum_up(found, is_json=args.json, to_do=_left_to_do(found) if args.production else None)
     sys.stdout.flush()
     code = Exit.FAILED if any(each.standing is CheckStatus.WRONG for each in found) else Exit.OK
     if any(check.is_running for check in checks):
@@ -73,14 +89,39 @@ def run(load: Callable[[list[str]], Config], args: argparse.Namespace) -> int:
     return code
 
 
+def _start_checks(config: Config, args: argparse.Namespace) -> list[RunningCheck]:
+    if args.try_restore and not args.production:
+        return []
+    chosen = CHECKS | (PRODUCTION_CHECKS if args.production else {})
+    return [
+        RunningCheck(name, module, function, (config, args.webhook) if name == "webhook" else (config,))
+        for name, (module, function) in chosen.items()
+    ]
+
+
+def _for_production(finding: Finding) -> Finding:
+    """Count missing mail as a problem, because people cannot sign in without it."""
+    is_needed = (finding.check, finding.standing) == ("mail", CheckStatus.NOTE)
+    return wrong(finding.check, finding.words, finding.to_do) if is_needed else finding
+
+
+def _left_to_do(found: list[Finding]) -> list[Finding]:
+    """Return one finding for each piece of advice, problems before notes."""
+    first: dict[str, Finding] = {}
+    for each in sorted(found, key=lambda each: each.standing is not CheckStatus.WRONG):
+        if each.to_do or each.standing is CheckStatus.WRONG:
+            first.setdefault(each.to_do or each.words, each)
+    return list(first.values())
+
+
 class RunningCheck:
     """A check that runs in its own thread. The constructor starts it."""
 
-    def __init__(self, name: str, module: str, function: str, config: Config) -> None:
+    def __init__(self, name: str, module: str, function: str, arguments: tuple[object, ...]) -> None:
         self._name = name
         self._findings: list[Finding] = []
         self._thread = threading.Thread(
-            target=self._run, args=(module, function, config), name=f"doctor-{name}", daemon=True
+            target=self._run, args=(module, function, arguments), name=f"doctor-{name}", daemon=True
         )
         self._thread.start()
 
@@ -103,10 +144,12 @@ class RunningCheck:
             )
         return result
 
-    def _run(self, module: str, function: str, config: Config) -> None:
+    def _run(self, module: str, function: str, arguments: tuple[object, ...]) -> None:
         try:
-            for finding in getattr(importlib.import_module(module), function)(config):
+            for finding in getattr(importlib.import_module(module), function)(*arguments):
                 self._findings.append(finding)
+        except CloudError as error:
+            self._findings.append(wrong(self._name, f"could not be checked: {error}", error.advice))
         except OSError as error:
             words = f"could not be checked: {error.filename or self._name}: {error.strerror or error}"
             self._findings.append(wrong(self._name, words, "Run doctor as the same user as the gateway or node."))
@@ -157,17 +200,23 @@ def _folded(text: str, more: int = 0) -> str:
     return f"\n{'':{MARGIN + more}}".join(lines)
 
 
-def _sum_up(found: list[Finding], *, is_json: bool) -> None:
+def _sum_up(found: list[Finding], *, is_json: bool, to_do: list[Finding] | None) -> None:
     problems = sum(each.standing is CheckStatus.WRONG for each in found)
     notes = sum(each.standing is CheckStatus.NOTE for each in found)
     if is_json:
-        render.print_json({"version": __version__, "wrong": problems, "notes": notes, "checks": list(_facts(found))})
+        facts = {"version": __version__, "wrong": problems, "notes": notes, "checks": list(_facts(found))}
+        render.print_json(facts if to_do is None else facts | {"to_do": list(_facts(to_do))})
         return
     notes_words = f", {_count(notes, 'note')}" if notes else ""
     if problems:
         print(f"\n{_count(problems, 'problem')} found{notes_words}.")
     else:
         print(f"\nNo problems found{notes_words}.")
+    if to_do is not None:
+        print("\nLeft to do:" if to_do else "Nothing is left to do.")
+        for each in to_do:
+            urgency = "must" if each.standing is CheckStatus.WRONG else "should"
+            print(f"{urgency:<7}{each.check:<14}{_folded(each.to_do or each.words)}")
 
 
 def _facts(found: list[Finding]) -> Iterator[dict[str, str]]:

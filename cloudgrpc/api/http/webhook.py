@@ -31,6 +31,7 @@ if TYPE_CHECKING:
 log = logging.getLogger(__name__)
 
 PATH = "/webhooks/campay"
+UNSIGNED = "the signature is wrong"  # by this answer, doctor recognizes the webhook
 MOST_BYTES = 16 << 10
 MOST_FIELDS = 100
 PATIENCE_S = 10.0  # for the body to arrive
@@ -89,7 +90,7 @@ class Webhook:
             return _response(503, "cannot be checked now")
         if not is_signed(parameters.get("signature", ""), self._key):
             log.warning("a webhook call without a valid signature was refused")
-            return _response(403, "the signature is wrong")
+            return _response(403, UNSIGNED)
         payment_id, reference = _id(parameters.get("external_reference", "")), _id(parameters.get("reference", ""))
         try:
             await self._payments.ring(payment_id, reference)

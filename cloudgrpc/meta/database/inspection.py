@@ -41,6 +41,12 @@ SELECT current_setting('server_version_num')::int / 10000,
            AND current_setting('synchronous_commit') <> 'off',
        pg_is_in_recovery()
 """
+# Ordinary users see the rows of pg_stat_replication, but not their states.
+STANDBYS = """
+SELECT (SELECT count(*)::int FROM pg_stat_replication WHERE application_name <> 'pg_basebackup'),
+       current_setting('synchronous_standby_names') <> ''
+           AND current_setting('synchronous_commit') NOT IN ('off', 'local')
+"""
 UNUSABLE = """
 SELECT c.relname FROM pg_class c WHERE c.relnamespace = current_schema()::regnamespace AND c.relkind = 'r'
    AND NOT (has_table_privilege(c.oid, 'SELECT') AND has_table_privilege(c.oid, 'INSERT')
@@ -128,6 +134,13 @@ def clock_state(settings: config.Database, path: Path) -> ClockState | None:
         with _sqlite(path) as connection:
             row = connection.execute(query).fetchone()
     return ClockState(*row) if row else None
+
+
+def standbys(settings: config.Database) -> tuple[int, bool]:
+    """Return how many standbys are connected, and whether commits wait for one. Raises: DatabaseUnavailable."""
+    with _postgres(settings, CONNECT_S) as cursor:
+        connected, is_synchronous = _one(cursor, STANDBYS)
+        return connected, is_synchronous
 
 
 def look_at_postgres(settings: config.Database) -> PostgresLook:

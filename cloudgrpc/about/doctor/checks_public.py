@@ -1,0 +1,134 @@
+"""Check for production what others reach by HTTP: the page with its TLS, Campay's webhook, and the metrics."""
+
+from __future__ import annotations
+
+import http.client
+import ssl
+import time
+from contextlib import closing
+from dataclasses import dataclass
+from pathlib import Path
+from typing import TYPE_CHECKING
+from urllib.parse import urlsplit
+
+from cloudgrpc.about.doctor.checks_ports import ANYWHERE
+from cloudgrpc.about.doctor.checks_trust import OWN_DAYS
+from cloudgrpc.about.doctor.findings import Finding, note, ok, wrong
+from cloudgrpc.api.http import webhook
+from cloudgrpc.network import rpc
+from cloudgrpc.trust.authority import DAY_S
+from cloudgrpc.trust.credentials import FOLDER
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from cloudgrpc.config import Config
+
+CALL_S = 5.0
+MOST_BYTES = 1 << 20
+METRIC = b"# HELP cloudgrpc_"
+
+
+@dataclass(frozen=True)
+class Answer:
+    """`summary`: the status in words, or why there is no answer. `days_left`: of the server's certificate."""
+
+    summary: str
+    status: int = 0
+    body: bytes = b""
+    days_left: float = 0
+
+
+def look_at_tls(config: Config) -> Iterator[Finding]:
+    has_certificates = (config.data_folder / FOLDER / "gateway.crt").exists()
+    if has_certificates:
+        yield ok("tls", "gateway and nodes use certificates")
+    elif config.cluster.allow_plaintext:
+        yield note("tls", "gateway and nodes talk unencrypted", "Keep the network of gateway and nodes private.")
+    if config.web.port:
+        yield from _page(config, has_own_tls=has_certificates and not rpc.is_loopback(config.web_host))
+    elif not has_certificates and config.gateway.behind_proxy:
+        yield note("tls", "left to the proxy, and not checked", "Check that the shell connects with --tls.")
+    elif not has_certificates:
+        yield wrong("tls", "people cannot connect by TLS", "Create certificates with: cloudgrpc certs init")
+
+
+def _page(config: Config, *, has_own_tls: bool) -> Iterator[Finding]:
+    url = config.web.public_url.rstrip("/")
+    if not url.startswith("https:"):
+        yield wrong("tls", "the page has no public HTTPS address", "Serve it by HTTPS, and set [web] public_url.")
+        return
+    if not has_own_tls and not config.gateway.behind_proxy:
+        yield wrong("tls", "everybody behind the proxy shares one rate limit", "Set [gateway] behind_proxy.")
+    page = _get(config, url)
+    if page.status != 200:
+        yield wrong("tls", f"{url} {page.summary}", "Check [web] public_url, the proxy and its certificate.")
+        return
+    words = f"{url} answers; its certificate is trusted, and valid for {page.days_left:.0f} more days"
+    yield note("tls", words, "Renew the page's certificate.") if page.days_left < OWN_DAYS else ok("tls", words)
+    if METRIC in _get(config, f"{url}/metrics").body:
+        yield wrong("monitoring", f"anybody can read {url}/metrics", f"Forward only {webhook.PATH} to [http] port.")
+
+
+def look_at_payments(config: Config) -> Iterator[Finding]:
+    if config.campay.mode == "production":
+        yield ok("payments", "live mode")
+    elif config.campay.mode:
+        words = f"{config.campay.mode} mode: people get storage without paying its price"
+        yield wrong("payments", words, "Set [campay] base_url to https://www.campay.net/api, with a live app.")
+
+
+def look_at_webhook(config: Config, url: str | None) -> Iterator[Finding]:
+    """Call the webhook without a signature. The words of its refusal tell it from a proxy's."""
+    if not config.campay.mode:
+        return
+    if not (config.campay.webhook_key and config.http.port):
+        yield note("webhook", "off, so payments are noticed later", "Set [campay] webhook_key and [http] port.")
+        return
+    url = url or config.web.public_url.rstrip("/") + webhook.PATH
+    if not url.startswith("https://"):
+        yield wrong("webhook", "it has no HTTPS address", "Set [web] public_url, or give --webhook https://…")
+        return
+    answer = _get(config, url)
+    if answer.body.strip() == webhook.UNSIGNED.encode():
+        yield ok("webhook", f"{url} leads from this machine to a gateway, which checks signatures")
+    else:
+        advice = f"Forward {webhook.PATH} to [http] port. If it has another address, give --webhook URL."
+        yield wrong("webhook", f"{url} {answer.summary}", advice)
+
+
+def look_at_monitoring(config: Config) -> Iterator[Finding]:
+    if not config.http.port:
+        yield wrong("monitoring", "no metrics are served", "Set [http] port, and let Prometheus read /metrics there.")
+        return
+    url = f"http://{rpc.address(ANYWHERE.get(config.http.host, config.http.host), config.http.port)}/metrics"
+    answer = _get(config, url)
+    if METRIC in answer.body:
+        yield ok("monitoring", f"{url} serves metrics")
+    else:
+        yield wrong("monitoring", f"no metrics: {url} {answer.summary}", "Start the gateway with these settings.")
+
+
+def _get(config: Config, url: str) -> Answer:
+    """Request an address, without following redirects."""
+    try:
+        with closing(_connection(config, url)) as connection:
+            connection.request("GET", urlsplit(url).path or "/")
+            shown = connection.sock.getpeercert() if isinstance(connection.sock, ssl.SSLSocket) else None
+            left_s = ssl.cert_time_to_seconds(str(shown["notAfter"])) - time.time() if shown else 0
+            with connection.getresponse() as reply:
+                return Answer(f"answers with {reply.status}", reply.status, reply.read(MOST_BYTES), left_s / DAY_S)
+    except ssl.SSLCertVerificationError as error:
+        return Answer(f"has a certificate that is not trusted: {error.verify_message}")
+    except (OSError, ValueError, http.client.HTTPException) as error:
+        return Answer(f"cannot be reached: {error}")
+
+
+def _connection(config: Config, url: str) -> http.client.HTTPConnection:
+    parts = urlsplit(url)
+    if parts.scheme == "http":
+        return http.client.HTTPConnection(parts.netloc, timeout=CALL_S)
+    context = ssl.create_default_context()
+    if config.tls.ca_file:
+        context.load_verify_locations(Path(config.tls.ca_file).expanduser())
+    return http.client.HTTPSConnection(parts.netloc, timeout=CALL_S, context=context)

@@ -1,0 +1,106 @@
+"""Check for production that the drive survives a loss: saved keys, a backup, a standby, and space for one node less."""
+
+from __future__ import annotations
+
+from datetime import datetime, timedelta
+from typing import TYPE_CHECKING
+
+from cloudgrpc.about.doctor.checks_ports import own_gateway
+from cloudgrpc.about.doctor.findings import Finding, note, ok, wrong
+from cloudgrpc.admin.client import AdminClient, Kinds, Start
+from cloudgrpc.admin.key import admin_key
+from cloudgrpc.core.monitoring.cluster_health import SAVE_SECRETS
+from cloudgrpc.core.units import day, format_size
+from cloudgrpc.meta.database import inspection
+from cloudgrpc.trust.secret_files import kept
+from cloudgrpc.trust.secrets import NAMES, is_generated
+from cloudgrpc.trust.secrets_backup import last
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from cloudgrpc.config import Config
+    from cloudgrpc.pb import cloud_storage_pb2 as pb
+
+BACKUP_HOURS = 26  # a nightly backup, with time to finish
+SPACE = "spare space"
+
+
+def look_at_keys(config: Config) -> Iterator[Finding]:
+    saved, generated = last(config), {name for key, name in NAMES.items() if is_generated(config, key)}
+    here = [each for each in kept(config) if each.name in generated and each.fingerprints]
+    if unsaved := [each.name for each in here if not {*each.fingerprints} <= {*saved.fingerprints}]:
+        yield wrong("keys", f"not saved: {', '.join(unsaved)}", f"Save a copy elsewhere: {SAVE_SECRETS}")
+    elif here:
+        yield ok("keys", f"saved to {saved.file} on {day(saved.made_at * 1_000_000)}")
+    if given := [name for name in NAMES.values() if name not in generated]:
+        words = f"from the settings, so `secrets backup` does not save them: {', '.join(given)}"
+        yield note("keys", words, "Make sure that you have a copy of the configured keys elsewhere.")
+
+
+def look_at_replica(config: Config) -> Iterator[Finding]:
+    if config.database.host:
+        yield judge_standbys(*inspection.standbys(config.database))
+    else:
+        words = "SQLite has none, so a lost disk loses all changes since the last backup"
+        yield note("replica", words, "Move to PostgreSQL with a synchronous standby.")
+
+
+def judge_standbys(connected: int, is_synchronous: bool) -> Finding:
+    if is_synchronous and connected:
+        return ok("replica", f"commits wait for a standby; {connected} connected")
+    if is_synchronous:
+        return wrong("replica", "commits wait for a standby, but none is connected", "Start the standby.")
+    if connected:
+        words = "commits do not wait for the standby, so a failover can lose confirmed changes"
+        return wrong("replica", words, "Set synchronous_standby_names, and synchronous_commit = on.")
+    return note("replica", "no standby is connected", "Add a synchronous standby, unless your provider has one.")
+
+
+def look_at_cluster(config: Config) -> Iterator[Finding]:
+    with own_gateway(config) as gateway:
+        client = AdminClient(gateway, admin_key(config, may_ask=False))
+        status = client.status()
+        yield _health(status)
+        # Full nodes give up deleted chunks, so those do not count.
+        copy_bytes = status.disk.live_bytes + status.disk.history_bytes
+        yield judge_space(client.nodes(), status.chunks.copies_promised, copy_bytes)
+        yield _backup(client, datetime.fromisoformat(status.asked_at), config.upkeep.grace_s)
+
+
+def _health(status: pb.SystemStatusResponse) -> Finding:
+    words = "; ".join(each.message for each in status.concerns if each.kind != "key_unsaved")
+    advice = "Resolve the warnings of: cloudgrpc admin --status"
+    if status.chunks.lost or not status.can_write or status.mode != "open":
+        return wrong("cluster", words, advice)
+    return note("cluster", words, advice) if words else ok("cluster", "accepts files, and has no warnings")
+
+
+def judge_space(nodes: Sequence[pb.NodeInfo], copies: int, copy_bytes: int) -> Finding:
+    """Judge whether `copies` of everything fit without the largest node. `copy_bytes`: the size of one."""
+    if copies == 1:
+        advice = "Raise [cluster] replication_factor, unless all nodes use a store that keeps copies itself."
+        return note(SPACE, "each chunk has one copy, which is lost with its node", advice)
+    staying = [node for node in nodes if not (node.offline_since or node.draining_since)]
+    if len(staying) <= copies:
+        words = f"{copies} copies need {copies + 1} nodes to outlast the loss of one; online: {len(staying)}"
+        return wrong(SPACE, words, "Add a node.")
+    # A node with a reason accepts no more chunks.
+    sizes = sorted((node.storage_used if node.reason else node.storage_capacity, node.node_id) for node in staying)
+    _, largest = sizes.pop()
+    # However large a node is, it holds only one copy of each chunk.
+    if (lacking := copy_bytes * copies - sum(min(size, copy_bytes) for size, _ in sizes)) > 0:
+        return wrong(SPACE, f"without {largest}, {format_size(lacking)} of copies would not fit", "Add a node.")
+    return ok(SPACE, f"all copies fit without {largest}, the largest node")
+
+
+def _backup(client: AdminClient, now: datetime, grace_s: float) -> Finding:
+    # After the grace period, nodes may have deleted chunks that the backup refers to.
+    hour = timedelta(hours=1)
+    limit = min(BACKUP_HOURS * hour, timedelta(seconds=grace_s))
+    events = client.events(Kinds(["backup.made"]), Start(since=(now - limit).isoformat()), stop_at_end=True)
+    age = min((now - datetime.fromisoformat(event.timestamp) for event in events), default=limit)
+    if age >= limit:
+        advice = "Run this every night, and copy the file elsewhere: cloudgrpc admin backup FILE"
+        return wrong("backup", f"none in the last {limit / hour:.3g} hours", advice)
+    return ok("backup", f"the last one is {abs(age) / hour:.1f} hours old")

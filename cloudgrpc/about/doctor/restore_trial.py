@@ -1,0 +1,70 @@
+"""Restore a backup into a temporary database, and remember in the data folder when that last worked."""
+
+from __future__ import annotations
+
+import tempfile
+import time
+from contextlib import closing
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from cloudgrpc.about.doctor.findings import Finding, failed, ok, wrong
+from cloudgrpc.admin.commands import backup_file
+from cloudgrpc.config import Database
+from cloudgrpc.core.units import day
+from cloudgrpc.errors import CloudError
+from cloudgrpc.meta import db, schema
+from cloudgrpc.meta.database import restoring
+from cloudgrpc.meta.encryption import sealing
+from cloudgrpc.trust import private_files
+from cloudgrpc.trust.authority import DAY_S
+from cloudgrpc.trust.secrets import MASTER, NO_KEYS, file_of, master_keys
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from cloudgrpc.config import Config
+
+CHECK = "restore"
+RECORD = "restore-tried"  # its time of change is that of the trial
+VALID_DAYS = 90
+ADVICE = "Fetch a backup from where you keep it, and run: cloudgrpc doctor --try-restore FILE"
+
+
+def look(config: Config) -> Iterator[Finding]:
+    record = config.data_folder / RECORD
+    if not record.exists():
+        yield wrong(CHECK, "never tried on this machine", ADVICE)
+        return
+    tried_s = record.stat().st_mtime
+    words = f"last worked on {day(int(tried_s * 1_000_000))}"
+    yield wrong(CHECK, words, ADVICE) if time.time() - tried_s > VALID_DAYS * DAY_S else ok(CHECK, words)
+
+
+def attempt(config: Config, path: Path) -> Finding:
+    """Restore the backup with this machine's master keys. The drive's own database is not opened."""
+    try:
+        made_at = backup_file.read(path).made_at
+        # Not in the system's temporary folder, which is often small and in memory.
+        with tempfile.TemporaryDirectory(prefix="restore-trial-", dir=config.data_folder) as folder:
+            rows = _restore(config, path, Path(folder)).rows
+        words = f"{path} of {made_at} can be restored with the keys of this machine: {sum(rows.values()):,} rows"
+        private_files.write(config.data_folder / RECORD, f"{made_at}\n".encode())
+    except CloudError as error:
+        return failed(CHECK, error)
+    except OSError as error:
+        words = f"could not be tried in {config.data_folder}: {error.strerror or error}"
+        return wrong(CHECK, words, "Run doctor as the gateway's user, with its data folder.")
+    return ok(CHECK, words)
+
+
+def _restore(config: Config, path: Path, folder: Path) -> restoring.Restored:
+    key_file = file_of(config, MASTER)
+    keys = NO_KEYS if key_file and not key_file.exists() else master_keys(config)  # which would create one
+    sealing.bind(lambda: keys)
+    try:
+        with path.open("rb") as file, closing(db.open_database(Database(), folder)) as database:
+            database.call(schema.migrate)
+            return database.call(restoring.restore, file, "doctor")
+    finally:
+        sealing.bind(None)
