@@ -1,0 +1,27 @@
+# Build in the root of the repository: docker build -f scripts/deploy/Dockerfile -t cloudgrpc:0.1.0 .
+FROM python:3.11-slim-bookworm AS build
+WORKDIR /source
+COPY scripts/locks/run.txt ./
+RUN python3 -m venv /opt/cloudgrpc \
+    && /opt/cloudgrpc/bin/pip install --no-cache-dir --no-deps --require-hashes -r run.txt
+COPY pyproject.toml README.md LICENSE config.toml ./
+COPY cloudgrpc cloudgrpc
+RUN /opt/cloudgrpc/bin/pip install --no-cache-dir --no-deps . \
+    && /opt/cloudgrpc/bin/pip uninstall --yes pip setuptools
+
+FROM python:3.11-slim-bookworm
+RUN groupadd --gid 10001 cloudgrpc \
+    && useradd --no-log-init --uid 10001 --gid 10001 --home-dir /data cloudgrpc \
+    && install -d -o 10001 -g 10001 -m 700 /data
+COPY --from=build /opt/cloudgrpc /opt/cloudgrpc
+ENV PATH=/opt/cloudgrpc/bin:$PATH PYTHONUNBUFFERED=1 CLOUDGRPC_HTTP_PORT=9090
+USER 10001:10001
+# The program writes only here and in /tmp.
+WORKDIR /data
+VOLUME /data
+EXPOSE 8080 9090 50051
+# A node needs --http-port 9090 for this.
+HEALTHCHECK --interval=15s --timeout=10s --start-period=60s \
+    CMD ["python3", "-c", "from urllib.request import urlopen; urlopen('http://127.0.0.1:9090/healthz', timeout=5)"]
+ENTRYPOINT ["cloudgrpc"]
+CMD ["gateway", "--host", "0.0.0.0"]

@@ -1,0 +1,104 @@
+# A drive on one machine: proxy, gateway, PostgreSQL and three nodes. See docs/deployment.md.
+name: cloudgrpc
+
+x-confined: &confined
+  restart: unless-stopped
+  user: "10001:10001"
+  read_only: true
+  tmpfs: [/tmp]
+  cap_drop: [ALL]
+  security_opt: ["no-new-privileges:true"]
+  ulimits:
+    nofile: 65536
+
+x-program: &program
+  <<: *confined
+  image: cloudgrpc:0.1.0
+  pull_policy: never
+  init: true
+
+x-node: &node
+  <<: *program
+  networks: [inner]
+  secrets: [cluster.key]
+  environment:
+    CLOUDGRPC_CLUSTER_ALLOW_PLAINTEXT: "true"
+    CLOUDGRPC_CLUSTER_SECRET_FILE: /run/secrets/cluster.key
+    CLOUDGRPC_GATEWAY_HOST: gateway
+    CLOUDGRPC_NODE_HTTP_PORT: "9090"
+
+services:
+  proxy:
+    <<: *confined
+    image: nginxinc/nginx-unprivileged:1.28-alpine
+    ports: ["443:8443"]
+    networks: [outer]
+    environment:
+      DRIVE_PORT: "8443"
+      DRIVE_GATEWAY: gateway
+      DRIVE_GRPC: grpc
+    tmpfs: [/tmp, "/etc/nginx/conf.d:uid=10001"]
+    volumes:
+      - ./nginx.conf.template:/etc/nginx/templates/default.conf.template:ro
+      - ./tls:/etc/cloudgrpc/tls:ro
+    depends_on:
+      # nginx looks the gateway's address up only at its start.
+      gateway: {condition: service_started, restart: true}
+
+  gateway:
+    <<: *program
+    build: {context: ../.., dockerfile: scripts/deploy/Dockerfile}
+    networks: [outer, inner]
+    environment:
+      CLOUDGRPC_CONFIG: /etc/cloudgrpc/gateway.toml
+    volumes:
+      - gateway:/data
+      - ./gateway.toml:/etc/cloudgrpc/gateway.toml:ro
+      - ./secrets:/run/keys:ro
+    depends_on:
+      postgres: {condition: service_healthy}
+
+  node1:
+    <<: *node
+    command: [node, node1, "9001", "${NODE_GB:-100}", --host, 0.0.0.0]
+    volumes: ["node1:/data"]
+
+  node2:
+    <<: *node
+    command: [node, node2, "9001", "${NODE_GB:-100}", --host, 0.0.0.0]
+    volumes: ["node2:/data"]
+
+  node3:
+    <<: *node
+    command: [node, node3, "9001", "${NODE_GB:-100}", --host, 0.0.0.0]
+    volumes: ["node3:/data"]
+
+  postgres:
+    image: postgres:17-bookworm
+    restart: unless-stopped
+    shm_size: 256mb
+    networks: [inner]
+    secrets: [database.password]
+    environment:
+      POSTGRES_USER: cloudgrpc
+      POSTGRES_PASSWORD_FILE: /run/secrets/database.password
+    volumes: ["postgres:/var/lib/postgresql/data"]
+    healthcheck:
+      test: [CMD, pg_isready, --host, 127.0.0.1, --username, cloudgrpc]
+      interval: 5s
+      start_period: 60s
+
+networks:
+  outer: {}
+  inner: {internal: true}
+
+secrets:
+  cluster.key: {file: ./secrets/cluster.key}
+  database.password: {file: ./secrets/database.password}
+
+volumes:
+  gateway: {}
+  node1: {}
+  node2: {}
+  node3: {}
+  postgres: {}
