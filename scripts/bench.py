@@ -8,7 +8,7 @@
     --only start    measure only the executable's size and start-up; builds it if necessary
     --only web      measure only the page in Chromium, and transfers by HTTP against gRPC
     --only dav      measure only WebDAV, by default in one round; needs rclone
-    --only scale    measure only one gateway against two, and the metadata of --rows 200000 generated files
+    --only scale    measure only one gateway against two, and the metadata of --rows 100000 generated files
 
 It reads /proc, so it runs on Linux only. bench_ops.py and bench_start.py explain what is measured and how, and
 roofline.py explains the comparison with bare gRPC.
@@ -81,7 +81,7 @@ def arguments(words: list[str]) -> argparse.Namespace:
     parser.add_argument("--rounds", type=positive, help="in turns with the roofline (3; for dav 1)")
     parser.add_argument("--disk", type=Path, default=default_disk(), help="where the nodes' chunks lie (%(default)s)")
     parser.add_argument("--only", choices=["start", "web", "dav", "scale"], help="only this part")
-    parser.add_argument("--rows", type=positive, default=200_000, help="generated files of --only scale (200000)")
+    parser.add_argument("--rows", type=positive, default=100_000, help="generated files of --only scale (100000)")
     parser.add_argument("--json", action="store_true", help="print the figures as JSON")
     options = parser.parse_args(words)
     options.rounds = options.rounds or (1 if options.only == "dav" else 3)
