@@ -1,8 +1,8 @@
 """Upload many small files with one message. All of them go through the steps of `uploads` at the same time.
 
-begin    reserve quota and open the uploads                              (one transaction, a savepoint each)
+begin    reserve quota and open the uploads                              (one transaction)
 chunks   seal -> checksum -> choose nodes; chunks for one node are sent together
-commit   record receipts, make each upload its file's newest version     (one transaction, a savepoint each)
+commit   record receipts, make each upload its file's newest version     (one transaction)
 abandon  drop the uploads whose chunk or commit failed                   (one transaction)
 """
 
@@ -157,6 +157,7 @@ class SmallUploads:
 
     async def _send_all(self, uploads: Sequence[_Upload]) -> None:
         await _seal(uploads)
+        await self._parts.nodes.view()  # if it is stale, each of the tasks would read it again
         async with asyncio.TaskGroup() as sending:
             for upload in uploads:
                 sending.create_task(self._send(upload))

@@ -1,13 +1,13 @@
 """Begin, commit or abandon many small uploads in one transaction.
 
-This is faster than a transaction for each upload, because each transaction waits for the disk. Each upload has its own
-savepoint, so that the failure of one does not affect the others.
+This is faster than a transaction for each upload, because each transaction waits for the disk. The failure of one
+upload does not affect the others.
 """
 
 from __future__ import annotations
 
+from contextlib import suppress
 from dataclasses import dataclass
-from functools import partial
 from typing import TYPE_CHECKING, TypeVar
 
 from cloudgrpc.errors import CloudError, Missing
@@ -24,6 +24,7 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.transfers.uploads import Answer, Opened, Planned, Stored, UploadRequest
 
 T = TypeVar("T")
+Item = TypeVar("Item")
 
 
 @dataclass(frozen=True)
@@ -48,26 +49,22 @@ def begin(wanted: Sequence[PlannedUpload], lease_us: int, limits: Limits) -> lis
     owners = _owners([one.wish for one in wanted])
     # Lock all drives at once. Two batches that locked their drives one after another could deadlock.
     tree.lock(owner for owner in owners if isinstance(owner, str))
-    reaching = Reaching()
 
-    def opened(one: PlannedUpload) -> Answer | Opened:
+    def opened(one: PlannedUpload, reaching: Reaching) -> Answer | Opened:
         return uploads.begin_locked(one.upload_id, one.wish, one.planned, lease_us, limits, reaching=reaching)
 
-    return [
-        owner if isinstance(owner, CloudError) else _in_savepoint(partial(opened, one))
-        for one, owner in zip(wanted, owners, strict=True)
-    ]
+    begun = iter(_each(opened, [one for one, owner in zip(wanted, owners, strict=True) if isinstance(owner, str)]))
+    return [owner if isinstance(owner, CloudError) else next(begun) for owner in owners]
 
 
 def commit(sent: Sequence[Sent], keep: int) -> list[Answer | CloudError]:
     """Do the same as `uploads.commit` for each upload, in order. Return the result or the error of each one."""
     _lock_drives([one.upload_id for one in sent])
-    reaching = Reaching()
 
-    def committed(one: Sent) -> Answer:
+    def committed(one: Sent, reaching: Reaching) -> Answer:
         return uploads.commit_locked(one.upload_id, one.stored, one.digest, one.quorum, keep, reaching=reaching)
 
-    return [_in_savepoint(partial(committed, one)) for one in sent]
+    return _each(committed, sent)
 
 
 def abandon(upload_ids: Sequence[str]) -> None:
@@ -101,9 +98,21 @@ def _lock_drives(upload_ids: Sequence[str]) -> None:
         )
 
 
-def _in_savepoint(work: Callable[[], T]) -> T | CloudError:
+def _each(work: Callable[[Item, Reaching], T], items: Sequence[Item]) -> list[T | CloudError]:
+    """Run `work` for all items in one savepoint. If one fails, start again with a savepoint for each.
+
+    A savepoint for each costs SQLite 70 % more CPU time, because it copies every changed page again.
+    """
+    reaching = Reaching()
+    with suppress(CloudError), DATABASE.atomic():
+        return [work(item, reaching) for item in items]
+    reaching = Reaching()
+    return [_in_savepoint(work, item, reaching) for item in items]
+
+
+def _in_savepoint(work: Callable[[Item, Reaching], T], item: Item, reaching: Reaching) -> T | CloudError:
     try:
         with DATABASE.atomic():
-            return work()
+            return work(item, reaching)
     except CloudError as error:
         return error
