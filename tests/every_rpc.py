@@ -303,6 +303,9 @@ RPCS: dict[str, Rpc] = {
         )
     ),
     "FileService/DownloadFile": _ones_own(lambda p: pb.DownloadFileRequest(session_token=p.token, file_id=p.file_id)),
+    "FileService/DownloadFiles": _ones_own(
+        lambda p: pb.DownloadFilesRequest(session_token=p.token, file_ids=[p.file_id])
+    ),
     "FileService/ListFiles": _ones_own(
         lambda p: pb.ListFilesRequest(session_token=p.token, folder_id=p.folder_id, page_size=1)
     ),
@@ -427,6 +430,7 @@ RPCS: dict[str, Rpc] = {
     "NodeService/RetrieveChunk": _nodes(lambda p: pb.RetrieveChunkRequest(chunk_id=p.chunk_id)),
     "NodeService/DeleteChunk": _nodes(lambda p: pb.DeleteChunkRequest(chunk_id=p.chunk_id)),
     "NodeService/ListChunks": _nodes(lambda p: pb.ListChunksRequest(page_size=1)),
+    "NodeService/RetrieveChunks": _nodes(lambda p: pb.RetrieveChunksRequest(chunk_ids=[p.chunk_id])),
     "NodeService/StoreChunks": _nodes(lambda p: pb.StoreChunksRequest(chunks=[_new_chunk()])),
     "NodeService/DeleteChunks": _nodes(lambda p: pb.DeleteChunksRequest(chunk_ids=[p.chunk_id])),
     "NodeService/VerifyChunks": _nodes(

@@ -115,7 +115,7 @@ class FakeGateway(stubs.FileServiceServicer):
 
     ListFiles = DeleteFile = GetFileMetadata = CreateFolder = _not_offered  # type: ignore[assignment]
     ShareFile = GetSharedFiles = ResolvePath = MoveFile = RenameFile = _not_offered  # type: ignore[assignment]
-    CopyFile = DeleteFolder = SearchFiles = _not_offered  # type: ignore[assignment]
+    CopyFile = DeleteFolder = SearchFiles = DownloadFiles = _not_offered  # type: ignore[assignment]
 
 
 class FakeUploads(stubs.UploadServiceServicer):

@@ -109,7 +109,11 @@ def with_id(name: str, messages: Sequence[Message], entry_id: str) -> list[Messa
     fields = dict.fromkeys(ID_FIELDS, entry_id)
     if name == "SharingService/UnshareFile":
         del fields["file_id"]  # the request must contain either file_id or share_token
-    return with_fields(messages, **fields)
+    changed = with_fields(messages, **fields)
+    for message in changed:
+        if hasattr(message, "file_ids"):
+            message.file_ids[:] = [entry_id]
+    return changed
 
 
 @contextmanager

@@ -53,7 +53,7 @@ OFFERED = frozenset(
             for name in ("WhoAmI", "ListSessions", "ExportAccount", "ListAccessKeys", "EndAccessKey")
         ),
         *(f"FileService/{name}" for name in ("DownloadFile", "ListFiles", "GetFileMetadata", "GetSharedFiles")),
-        *(f"FileService/{name}" for name in ("ResolvePath", "SearchFiles")),
+        *(f"FileService/{name}" for name in ("ResolvePath", "SearchFiles", "DownloadFiles")),
         *(f"HistoryService/{name}" for name in ("ListTrash", "ListVersions", "ListHistory")),
         *(f"SharingService/{name}" for name in ("ListShares", "OpenShare", "ListLinks", "EndLink")),
         *(f"UploadService/{name}" for name in ("GetUpload", "ListUploads")),

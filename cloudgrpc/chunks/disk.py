@@ -25,7 +25,7 @@ from cloudgrpc.chunks.base import CHUNK_ID, Chunk, check_after, check_chunk, che
 from cloudgrpc.chunks.durable import FULL_ERRNOS, NewFile, Os, in_turn, write_together
 from cloudgrpc.chunks.folder import PREFIXES, Identity, NodeFolder
 from cloudgrpc.chunks.read_only import ReadOnly
-from cloudgrpc.errors import ChunkCorrupt, ChunkMissing, ChunkRefused, CloudError, DiskFailed, DiskFull
+from cloudgrpc.errors import ChunkCorrupt, ChunkMissing, ChunkRefused, CloudError, DiskFailed, DiskFull, InvalidField
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
@@ -161,6 +161,12 @@ class DiskStore:
         check_id(chunk_id)
         return await self._threaded(lambda: self._get(chunk_id, make))
 
+    async def get_each(self, chunk_ids: Sequence[str], most_bytes: int) -> list[Chunk | CloudError]:
+        """Return for each ID what `get` would return or raise. Raises: InvalidField, also beyond `most_bytes`."""
+        for chunk_id in chunk_ids:
+            check_id(chunk_id)
+        return await self._threaded(lambda: list(self._get_each(chunk_ids, most_bytes)))
+
     async def delete(self, chunk_ids: Sequence[str]) -> list[str]:
         for chunk_id in chunk_ids:
             check_id(chunk_id)
@@ -269,6 +275,18 @@ class DiskStore:
                     except ChunkCorrupt:
                         self._quarantine(path)
                         raise
+
+    def _get_each(self, chunk_ids: Sequence[str], free_bytes: int) -> Iterator[Chunk | CloudError]:
+        for chunk_id in chunk_ids:
+            try:
+                chunk = self._get(chunk_id, lambda read: Chunk(read.chunk_id, bytes(read.data), read.checksum))
+            except CloudError as error:
+                yield error
+                continue
+            free_bytes -= len(chunk.data)
+            if free_bytes < 0:
+                raise InvalidField(field="chunk_ids", reason="name more bytes than fit into one reply")
+            yield chunk
 
     def _read(self, path: Path) -> Chunk:
         """Return the chunk. `Os.read` may reuse the memory that holds its bytes.

@@ -113,6 +113,33 @@ class RemoteStore:
         data, rest = split_data(packed)
         return Chunk(chunk_id, data, pb.RetrieveChunkResponse.FromString(rest).checksum)
 
+    async def fetch_each(self, chunk_ids: Sequence[str]) -> list[Chunk | CloudError]:
+        """Return for up to 64 small chunks what `fetch` would return or raise. Raises: NodeUnavailable."""
+        request = pb.RetrieveChunksRequest(chunk_ids=map(check_id, chunk_ids))
+        try:
+            response = await self._call(lambda calls: calls.stub.RetrieveChunks, request, watch=lambda _: None)
+        except CloudError as error:
+            cause = error.__cause__
+            if isinstance(cause, grpc.aio.AioRpcError) and cause.code() is grpc.StatusCode.UNIMPLEMENTED:
+                return await asyncio.gather(*map(self._fetch_outcome, chunk_ids))  # an older node, and no failure
+            if not self._closed:
+                self._watch(error)
+            raise
+        if len(response.chunks) != len(chunk_ids):
+            raise self._unavailable("it did not tell what became of each chunk")
+        outcomes: list[Chunk | CloudError] = []
+        for chunk_id, one in zip(chunk_ids, response.chunks, strict=True):
+            failure = _outcome(one.outcome)
+            self._watch(failure)
+            outcomes.append(failure or Chunk(chunk_id, one.chunk_data, one.checksum))
+        return outcomes
+
+    async def _fetch_outcome(self, chunk_id: str) -> Chunk | CloudError:
+        try:
+            return await self.fetch(chunk_id)
+        except CloudError as error:
+            return error
+
     async def delete(self, chunk_ids: Sequence[str]) -> list[str]:
         for chunk_id in chunk_ids:
             check_id(chunk_id)

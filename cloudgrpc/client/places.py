@@ -144,19 +144,31 @@ class Places:
         found = {place.path: place for word in words for place in self._expand(word)}
         return list(found.values())
 
-    def children(self, folder: RemotePlace, prefix: str = "", page: int = PAGE) -> Iterator[RemotePlace]:
+    def children(
+        self, folder: RemotePlace, prefix: str = "", page: int = PAGE, *, with_checksums: bool = True
+    ) -> Iterator[RemotePlace]:
         """Yield what a folder contains, folders first, each kind sorted by name.
 
         `prefix`: only entries whose names begin with it. `page`: the number of entries per request. Raises: Missing.
         """
-        return (place for each in self.pages(folder, prefix, size=page) for place in each)
+        return (
+            place for each in self.pages(folder, prefix, size=page, with_checksums=with_checksums) for place in each
+        )
 
     def pages(
-        self, folder: RemotePlace, prefix: str = "", *, with_trash: bool = False, size: int = PAGE
+        self,
+        folder: RemotePlace,
+        prefix: str = "",
+        *,
+        with_trash: bool = False,
+        size: int = PAGE,
+        with_checksums: bool = True,
+        ahead: bool = False,
     ) -> Iterator[list[RemotePlace]]:
         """Yield what a folder contains in lists of at most `size` entries.
 
-        `prefix`: only entries whose names begin with it. `with_trash`: include deleted entries. Raises: Missing.
+        `prefix`: only entries whose names begin with it. `with_trash`: include deleted entries.
+        `ahead`: request the next page while the caller works on this one. Raises: Missing.
         """
         if folder.is_shared_list:
             yield [place for place in self._shared_children(folder) if _begins(place.name, prefix)]
@@ -167,9 +179,13 @@ class Places:
             include_deleted=with_trash,
             page_size=size,
             name_prefix="" if prefix in NO_NAMES else prefix,
+            without_checksums=not with_checksums,
         )
+        method = self.session.gateway.files.ListFiles
+        page = self.session.call(method, request)
         while True:
-            page = self.session.call(self.session.gateway.files.ListFiles, request)
+            request.page_token = page.next_page_token
+            following = self.session.gateway.begin(method, request) if ahead and page.next_page_token else None
             # Filter here, too: an older gateway ignores the prefix and sends all entries.
             yield [
                 *(_inner_folder(folder, entry) for entry in page.folders if _begins(entry.folder_name, prefix)),
@@ -177,7 +193,7 @@ class Places:
             ]
             if not page.next_page_token:
                 return
-            request.page_token = page.next_page_token
+            page = following() if following else self.session.call(method, request)
 
     def address(self, word: str) -> Address:
         """Return the address of a path that was typed in the current folder, whether it exists or not."""
@@ -329,7 +345,7 @@ def _as_stored(address: Address, stored_path: str, count: int) -> Address:
 
 
 def _begins(name: str, prefix: str) -> bool:
-    return name_key(name).startswith(name_key(prefix))
+    return not prefix or name_key(name).startswith(name_key(prefix))
 
 
 def _place(reply: pb.ResolvePathResponse, path: str) -> RemotePlace:

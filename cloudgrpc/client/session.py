@@ -120,6 +120,18 @@ class Gateway:
         self._report_first_answer()
         return reply
 
+    def begin(self, method: grpc.UnaryUnaryMultiCallable[Request, Reply], request: Request) -> Callable[[], Reply]:
+        """Begin a call, and return a function that waits for the reply and raises as `call` does."""
+        future = method.future(request, timeout=CALL_TIMEOUT_S, metadata=self._introduction)
+
+        def reply() -> Reply:
+            try:
+                return future.result()
+            except grpc.RpcError as failure:
+                raise self.error_of(failure) from failure
+
+        return reply
+
     def is_serving(self, timeout_s: float) -> bool | None:
         """Return whether the gateway reports that it can do all its work, or None if another kind of server answers.
 

@@ -26,6 +26,7 @@ if TYPE_CHECKING:
 
 PIPE_WIDTH = 100_000  # columns to assume in a pipe, so that no line wraps
 BOLD, DIM, FOLDER = "1", "2", "1;34"  # codes of ANSI styles
+LOCAL_TIME = "%Y-%m-%d %H:%M"
 NOT_ASCII = re.compile("[^\n -~]")
 
 
@@ -45,7 +46,7 @@ def local_time(rfc3339: str) -> str:
         moment = datetime.fromisoformat(rfc3339)
     except ValueError:
         return printable(rfc3339)
-    return moment.astimezone().strftime("%Y-%m-%d %H:%M")
+    return moment.astimezone().strftime(LOCAL_TIME)
 
 
 def count(number: int, noun: str) -> str:

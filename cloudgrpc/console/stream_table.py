@@ -33,29 +33,35 @@ class StreamTable:
         """Print rows. `styles`: an ANSI style for the last cell of each row."""
         if not rows:
             return
-        for index in range(len(self._titles) - 1):
-            self._widths[index] = max(self._widths[index], *(cells(row[index]) for row in rows))
+        *columns, lasts = zip(self._titles, *rows, strict=True)
+        padded = [self._padded(index, column) for index, column in enumerate(columns)]
+        head, *starts = map(GAP.join, zip(*padded, [""] * len(lasts), strict=True))
         if not self._is_begun:
             self._is_begun = True
-            print(styled(self._line(self._titles).rstrip(), BOLD))
-        for index, row in enumerate(rows):
-            self._print(row, styles[index] if styles else "")
+            print(styled(f"{head}{lasts[0]}".rstrip(), BOLD))
+        screen = terminal_width() if sys.stdout.isatty() else 0
+        lines = []
+        for start, last, style in zip(starts, lasts[1:], styles or [""] * len(rows), strict=True):
+            width, before = screen - len(start), start
+            for part in folded(last, width) if width >= LEAST_FOLD else [last]:
+                lines.append(f"{before}{styled(part, style)}".rstrip())
+                before = " " * len(start)
+        _print_lines(lines)
 
-    def _print(self, row: Sequence[str], style: str) -> None:
-        start = self._line((*row[:-1], ""))
-        width = terminal_width() - len(start) if sys.stdout.isatty() else 0
-        parts = folded(row[-1], width) if width >= LEAST_FOLD else [row[-1]]
-        for part in parts:
-            print(f"{start}{styled(part, style)}".rstrip())
-            start = " " * len(start)
+    def _padded(self, index: int, column: Sequence[str]) -> list[str]:
+        """Return the cells of a column with equal widths, and widen the column if necessary."""
+        widths = list(map(cells, column))
+        most = self._widths[index] = max(self._widths[index], *widths)
+        pad = str.rjust if self._right[index] else str.ljust
+        return [pad(cell, most + len(cell) - width) for cell, width in zip(column, widths, strict=True)]
 
-    def _line(self, row: Sequence[str]) -> str:
-        padded = [self._padded(index, cell) for index, cell in enumerate(row[:-1])]
-        return GAP.join([*padded, row[-1]])
 
-    def _padded(self, index: int, cell: str) -> str:
-        space = " " * (self._widths[index] - cells(cell))
-        return space + cell if self._right[index] else cell + space
+def _print_lines(lines: Sequence[str]) -> None:
+    try:
+        print("\n".join(lines))
+    except UnicodeEncodeError:  # print what comes before, and let the error name only its own line
+        for line in lines:
+            print(line)
 
 
 def cells(text: str) -> int:

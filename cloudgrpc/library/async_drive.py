@@ -59,9 +59,10 @@ class AsyncDrive:
         ca_file: StrPath | None = None,
         tls: bool = False,
         limit_bytes_s: int | None = None,
+        flush: bool = False,
     ) -> None:
         """Prepare a connection as Drive does."""
-        self._drive = Drive(gateway, key=key, ca_file=ca_file, tls=tls, limit_bytes_s=limit_bytes_s)
+        self._drive = Drive(gateway, key=key, ca_file=ca_file, tls=tls, limit_bytes_s=limit_bytes_s, flush=flush)
         self._threads = ThreadPoolExecutor(THREADS, "cloudgrpc")
 
     async def close(self) -> None:

@@ -55,14 +55,17 @@ class Drive:
         ca_file: StrPath | None = None,
         tls: bool = False,
         limit_bytes_s: int | None = None,
+        flush: bool = False,
     ) -> None:
         """Prepare a connection; the first call opens it.
 
         `gateway`: HOST:PORT. `key`: an access key. Both default to the environment, and then to the shell's sign-in.
         `ca_file`: trust this authority. `tls`: trust the system's authorities. `limit_bytes_s`: for each transfer.
+        `flush`: wait until large downloads are on the disk, too.
         """
         if limit_bytes_s is not None and limit_bytes_s < 1:
             raise InvalidField(field="limit_bytes_s", reason="must be at least 1")
+        self._flush = flush
         self._limit_bytes_s = limit_bytes_s and int(limit_bytes_s)
         self._session = open_session(gateway, key, ca_file, tls)
 
@@ -346,7 +349,9 @@ class Drive:
         from cloudgrpc.client.transfers.transfer import Transfers
 
         on_grown = (lambda *_: None) if may_grow else None
-        transfers = Transfers(self._session, limit_bytes_s=self._limit_bytes_s, on_grown=on_grown, owns_process=False)
+        transfers = Transfers(
+            self._session, limit_bytes_s=self._limit_bytes_s, on_grown=on_grown, owns_process=False, flush=self._flush
+        )
         return Operation(transfers, progress)
 
     def _store(

@@ -65,10 +65,11 @@ class DriveFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has n
         ca_file: StrPath | None = None,
         tls: bool = False,
         limit_bytes_s: int | None = None,
+        flush: bool = False,
         **options: Any,
     ) -> None:
         super().__init__(**options)
-        self.drive = Drive(gateway, key=key, ca_file=ca_file, tls=tls, limit_bytes_s=limit_bytes_s)
+        self.drive = Drive(gateway, key=key, ca_file=ca_file, tls=tls, limit_bytes_s=limit_bytes_s, flush=flush)
 
     @classmethod
     def _strip_protocol(cls, path: Any) -> Any:

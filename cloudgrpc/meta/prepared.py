@@ -65,6 +65,11 @@ class Prepared:
         row = cursor.fetchone()
         return row and {column[0]: value for column, value in zip(cursor.description, row, strict=True)}
 
+    def all_named(self, **values: object) -> list[dict[str, Any]]:
+        cursor = self._run(values)
+        names = [column[0] for column in cursor.description]
+        return [dict(zip(names, row, strict=True)) for row in cursor.fetchall()]
+
     def all(self, **values: object) -> list[Any]:
         return list(self._run(values).fetchall())
 

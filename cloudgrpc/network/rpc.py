@@ -46,8 +46,8 @@ PIECE_BYTES = 1 << 20
 MESSAGE_BYTES = 4 << 20  # the largest message in the API's documentation
 MESSAGE_SLACK = 64 << 10  # added to the limit, because a chunk of 4 MiB is sent with its ID and checksum
 
-# Limits of one UploadFiles call: the number of files, their total size, and the size of each. With its encrypted
-# copies, such a call needs no more memory than one chunk.
+# Limits of UploadFiles and DownloadFiles: the number of files, their total size, and the size of each. With its
+# encrypted copies, such a call needs no more memory than one chunk.
 BATCH_FILES, BATCH_BYTES, SMALL_FILE_BYTES = 64, 2 << 20, 256 << 10
 WORDS_BYTES = 2_000  # longest error message; on the wire it can triple, because each byte may be escaped
 

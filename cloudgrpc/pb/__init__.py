@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 65cb56210011c158b67ecad39264fbe85c6d105e0d650fed0d85f2c2238b32ca
+# sha256 of the proto: 4a3e6b6f7ba0b761ddc5af0184642c478384256d099fb08b4ec7cc8e57d03918

@@ -837,6 +837,11 @@ class FileServiceStub:
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.UploadFilesRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.UploadFilesResponse.FromString,
                 _registered_method=True)
+        self.DownloadFiles = channel.unary_unary(
+                '/cloudstorage.FileService/DownloadFiles',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.DownloadFilesRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.DownloadFilesResponse.FromString,
+                _registered_method=True)
         self.SetAttributes = channel.unary_unary(
                 '/cloudstorage.FileService/SetAttributes',
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetAttributesRequest.SerializeToString,
@@ -945,6 +950,13 @@ class FileServiceServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def DownloadFiles(self, request, context):
+        """Added: download the newest versions of many small files in one call.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
     def SetAttributes(self, request, context):
         """Added: change the time or mode of a folder, or of a file's newest version. This adds no version.
         """
@@ -1029,6 +1041,11 @@ def add_FileServiceServicer_to_server(servicer, server):
                     servicer.UploadFiles,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.UploadFilesRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.UploadFilesResponse.SerializeToString,
+            ),
+            'DownloadFiles': grpc.unary_unary_rpc_method_handler(
+                    servicer.DownloadFiles,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.DownloadFilesRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.DownloadFilesResponse.SerializeToString,
             ),
             'SetAttributes': grpc.unary_unary_rpc_method_handler(
                     servicer.SetAttributes,
@@ -1441,6 +1458,33 @@ class FileService:
             '/cloudstorage.FileService/UploadFiles',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.UploadFilesRequest.SerializeToString,
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.UploadFilesResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def DownloadFiles(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.FileService/DownloadFiles',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.DownloadFilesRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.DownloadFilesResponse.FromString,
             options,
             channel_credentials,
             insecure,
@@ -2863,6 +2907,11 @@ class NodeServiceStub:
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.StoreChunksRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.StoreChunksResponse.FromString,
                 _registered_method=True)
+        self.RetrieveChunks = channel.unary_unary(
+                '/cloudstorage.NodeService/RetrieveChunks',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RetrieveChunksRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RetrieveChunksResponse.FromString,
+                _registered_method=True)
         self.DeleteChunks = channel.unary_unary(
                 '/cloudstorage.NodeService/DeleteChunks',
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.DeleteChunksRequest.SerializeToString,
@@ -2935,6 +2984,13 @@ class NodeServiceServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def RetrieveChunks(self, request, context):
+        """Added, served by a node: read several small chunks. Each succeeds or fails separately.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
     def DeleteChunks(self, request, context):
         """Added, served by a node: delete many chunks. Missing chunks count as deleted.
         """
@@ -2998,6 +3054,11 @@ def add_NodeServiceServicer_to_server(servicer, server):
                     servicer.StoreChunks,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.StoreChunksRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.StoreChunksResponse.SerializeToString,
+            ),
+            'RetrieveChunks': grpc.unary_unary_rpc_method_handler(
+                    servicer.RetrieveChunks,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RetrieveChunksRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RetrieveChunksResponse.SerializeToString,
             ),
             'DeleteChunks': grpc.unary_unary_rpc_method_handler(
                     servicer.DeleteChunks,
@@ -3231,6 +3292,33 @@ class NodeService:
             '/cloudstorage.NodeService/StoreChunks',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.StoreChunksRequest.SerializeToString,
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.StoreChunksResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def RetrieveChunks(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.NodeService/RetrieveChunks',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.RetrieveChunksRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.RetrieveChunksResponse.FromString,
             options,
             channel_credentials,
             insecure,

@@ -254,6 +254,8 @@ class FileServiceStub:
     """Added: find files and folders at any depth below a folder. The trash is not searched."""
     UploadFiles: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.UploadFilesRequest, _cloud_storage_pb2.UploadFilesResponse]
     """Added: upload many small files in one call. Each file succeeds or fails separately."""
+    DownloadFiles: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.DownloadFilesRequest, _cloud_storage_pb2.DownloadFilesResponse]
+    """Added: download the newest versions of many small files in one call."""
     SetAttributes: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetAttributesRequest, _cloud_storage_pb2.SetAttributesResponse]
     """Added: change the time or mode of a folder, or of a file's newest version. This adds no version."""
 
@@ -284,6 +286,8 @@ class FileServiceAsyncStub(FileServiceStub):
     """Added: find files and folders at any depth below a folder. The trash is not searched."""
     UploadFiles: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.UploadFilesRequest, _cloud_storage_pb2.UploadFilesResponse]  # type: ignore[assignment]
     """Added: upload many small files in one call. Each file succeeds or fails separately."""
+    DownloadFiles: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.DownloadFilesRequest, _cloud_storage_pb2.DownloadFilesResponse]  # type: ignore[assignment]
+    """Added: download the newest versions of many small files in one call."""
     SetAttributes: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetAttributesRequest, _cloud_storage_pb2.SetAttributesResponse]  # type: ignore[assignment]
     """Added: change the time or mode of a folder, or of a file's newest version. This adds no version."""
 
@@ -401,6 +405,14 @@ class FileServiceServicer(metaclass=_abc_1.ABCMeta):
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.UploadFilesResponse, _abc.Awaitable[_cloud_storage_pb2.UploadFilesResponse]]:
         """Added: upload many small files in one call. Each file succeeds or fails separately."""
+
+    @_abc_1.abstractmethod
+    def DownloadFiles(
+        self,
+        request: _cloud_storage_pb2.DownloadFilesRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.DownloadFilesResponse, _abc.Awaitable[_cloud_storage_pb2.DownloadFilesResponse]]:
+        """Added: download the newest versions of many small files in one call."""
 
     @_abc_1.abstractmethod
     def SetAttributes(
@@ -815,6 +827,8 @@ class NodeServiceStub:
     ListChunks: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListChunksRequest, _cloud_storage_pb2.ListChunksResponse]
     StoreChunks: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.StoreChunksRequest, _cloud_storage_pb2.StoreChunksResponse]
     """Added, served by a node: store several small chunks. Each succeeds or fails separately."""
+    RetrieveChunks: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RetrieveChunksRequest, _cloud_storage_pb2.RetrieveChunksResponse]
+    """Added, served by a node: read several small chunks. Each succeeds or fails separately."""
     DeleteChunks: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.DeleteChunksRequest, _cloud_storage_pb2.DeleteChunksResponse]
     """Added, served by a node: delete many chunks. Missing chunks count as deleted."""
     CopyChunk: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.CopyChunkRequest, _cloud_storage_pb2.CopyChunkResponse]
@@ -837,6 +851,8 @@ class NodeServiceAsyncStub(NodeServiceStub):
     ListChunks: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListChunksRequest, _cloud_storage_pb2.ListChunksResponse]  # type: ignore[assignment]
     StoreChunks: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.StoreChunksRequest, _cloud_storage_pb2.StoreChunksResponse]  # type: ignore[assignment]
     """Added, served by a node: store several small chunks. Each succeeds or fails separately."""
+    RetrieveChunks: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RetrieveChunksRequest, _cloud_storage_pb2.RetrieveChunksResponse]  # type: ignore[assignment]
+    """Added, served by a node: read several small chunks. Each succeeds or fails separately."""
     DeleteChunks: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.DeleteChunksRequest, _cloud_storage_pb2.DeleteChunksResponse]  # type: ignore[assignment]
     """Added, served by a node: delete many chunks. Missing chunks count as deleted."""
     CopyChunk: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.CopyChunkRequest, _cloud_storage_pb2.CopyChunkResponse]  # type: ignore[assignment]
@@ -904,6 +920,14 @@ class NodeServiceServicer(metaclass=_abc_1.ABCMeta):
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.StoreChunksResponse, _abc.Awaitable[_cloud_storage_pb2.StoreChunksResponse]]:
         """Added, served by a node: store several small chunks. Each succeeds or fails separately."""
+
+    @_abc_1.abstractmethod
+    def RetrieveChunks(
+        self,
+        request: _cloud_storage_pb2.RetrieveChunksRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.RetrieveChunksResponse, _abc.Awaitable[_cloud_storage_pb2.RetrieveChunksResponse]]:
+        """Added, served by a node: read several small chunks. Each succeeds or fails separately."""
 
     @_abc_1.abstractmethod
     def DeleteChunks(

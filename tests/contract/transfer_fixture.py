@@ -20,6 +20,7 @@ from cloudgrpc.actions.transfers.uploads import Uploads
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.errors import (
     ChunkMissing,
+    CloudError,
     NodeUnavailable,
 )
 from cloudgrpc.meta.nodes import nodes
@@ -70,6 +71,9 @@ class FakeNode(MemoryStore):
         if chunk_id not in self.chunks:
             raise ChunkMissing(chunk_id=chunk_id)
         return self.chunks[chunk_id]
+
+    async def fetch_each(self, chunk_ids: Sequence[str]) -> list[Chunk | CloudError]:
+        return [await self.fetch(chunk_id) for chunk_id in chunk_ids]
 
     async def _reach(self, chunk_id: str) -> None:
         if self.is_away:

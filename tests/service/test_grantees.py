@@ -26,6 +26,7 @@ if TYPE_CHECKING:
 # RPCs that take an ID and only read. All others that take an ID change something.
 LOOKS = {
     "FileService/DownloadFile",
+    "FileService/DownloadFiles",
     "FileService/ListFiles",
     "FileService/GetFileMetadata",
     "FileService/ResolvePath",

@@ -16,6 +16,7 @@ from watching import Watch, check_refused, check_told_nothing, with_id
 
 READS = {
     *("WhoAmI", "DownloadFile", "ListFiles", "GetFileMetadata", "ResolvePath", "SearchFiles", "GetSharedFiles"),
+    "DownloadFiles",
     *("OpenShare", "ListTrash", "ListVersions", "GetUpload", "ListUploads", "GetStorageInfo", "GetStorageUsage"),
 }
 WRITES = {

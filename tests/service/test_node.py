@@ -56,6 +56,7 @@ REQUESTS = {
     "DeleteChunk": pb.DeleteChunkRequest(chunk_id="a" * 32),
     "ListChunks": pb.ListChunksRequest(),
     "DeleteChunks": pb.DeleteChunksRequest(chunk_ids=["a" * 32]),
+    "RetrieveChunks": pb.RetrieveChunksRequest(chunk_ids=["a" * 32]),
     "VerifyChunks": pb.VerifyChunksRequest(chunks=[pb.ChunkClaim(chunk_id="a" * 32)]),
     "CopyChunk": pb.CopyChunkRequest(chunk_id="a" * 32, checksum="0" * 32, source_host="127.0.0.1", source_port=1),
 }
@@ -163,6 +164,7 @@ def test_no_call_takes_what_is_not_an_id(nodes: Nodes, chunk_id: str) -> None:
         "RetrieveChunk": pb.RetrieveChunkRequest(chunk_id=chunk_id),
         "DeleteChunk": pb.DeleteChunkRequest(chunk_id=chunk_id),
         "DeleteChunks": pb.DeleteChunksRequest(chunk_ids=["a" * 32, chunk_id]),
+        "RetrieveChunks": pb.RetrieveChunksRequest(chunk_ids=["a" * 32, chunk_id]),
         "VerifyChunks": pb.VerifyChunksRequest(chunks=[pb.ChunkClaim(chunk_id=one) for one in ("a" * 32, chunk_id)]),
         "CopyChunk": pb.CopyChunkRequest(
             chunk_id=chunk_id, checksum="0" * 32, source_host="127.0.0.1", source_port=node.port

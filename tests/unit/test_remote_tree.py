@@ -35,7 +35,7 @@ def folder(name: str, entry_id: str = "") -> RemotePlace:
 def listing(children: dict[str, list[RemotePlace]]) -> Places:
     """Return a stand-in for Places that lists these entries by the id of their folder."""
 
-    def listed(place: RemotePlace) -> Iterator[RemotePlace]:
+    def listed(place: RemotePlace, **_: object) -> Iterator[RemotePlace]:
         return iter(children.get(place.entry_id, []))
 
     return cast("Places", SimpleNamespace(children=listed))

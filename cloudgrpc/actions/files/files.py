@@ -38,7 +38,15 @@ class Files:
         return await self._db.run(changes.make_folder, person, parent_id, name, self._limits, _without_link(attributes))
 
     async def list(
-        self, person: Person, folder_id: str, page_size: int, page_token: str, *, with_trash: bool, prefix: str = ""
+        self,
+        person: Person,
+        folder_id: str,
+        page_size: int,
+        page_token: str,
+        *,
+        with_trash: bool,
+        prefix: str = "",
+        with_digests: bool = True,
     ) -> tuple[Page, str]:
         """Return a page of a folder and the next page's token ("" after the last).
 
@@ -57,6 +65,7 @@ class Files:
             after=_read_place(page_token),
             limit=page_size or WHOLE_LIST_MOST,
             prefix=prefix,
+            with_digests=with_digests,
         )
         if page.last and not page_size:
             raise ListTooLong

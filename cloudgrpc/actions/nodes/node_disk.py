@@ -19,6 +19,7 @@ if TYPE_CHECKING:
 MAX_PAGE = 50_000
 MAX_DELETE = 10_000
 MAX_VERIFY = 1000
+MAX_GET, MAX_GET_BYTES = 64, 3 << 20
 MAX_PUT = 1000  # far more than gateways send at once; without a limit, a message could hold two million empty chunks
 # How many IDs fit in a reply of 4 MiB. Each ID takes 34 bytes, and 64 bytes are left for the other fields.
 MAX_WHOLE_LIST = ((4 << 20) - 64) // 34
@@ -61,6 +62,12 @@ class NodeDisk:
         for duplicate in (chunk for chunk in chunks if chunk is not firsts[chunk.chunk_id]):
             (outcomes[duplicate.chunk_id],) = await self.store.put_each([duplicate])
         return [outcomes[chunk.chunk_id] for chunk in chunks]
+
+    async def get_each(self, chunk_ids: Sequence[str]) -> list[Chunk | CloudError]:
+        """Return for each ID the chunk or the error. Raises: InvalidField if they are too many or too large."""
+        if len(chunk_ids) > MAX_GET:
+            raise InvalidField(field="chunk_ids", reason=f"must be at most {MAX_GET} per call")
+        return await self.store.get_each(chunk_ids, MAX_GET_BYTES)
 
     async def verify(self, claims: Sequence[tuple[str, str]]) -> Verified:
         """Read chunks, and compare each with its own checksum and with the claimed one.

@@ -9,7 +9,7 @@ import time
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Protocol
 
-from cloudgrpc.chunks.base import ChunkStore, Fetching
+from cloudgrpc.chunks.base import Chunk, ChunkStore, Fetching
 from cloudgrpc.core.nodes import health
 from cloudgrpc.core.nodes.health import Vitals
 from cloudgrpc.core.nodes.node_registration import could_be_a_node
@@ -53,6 +53,8 @@ class NodeStore(Fetching, Protocol):
     """A chunk store on a node. It can also fetch chunks from other nodes, and verify its own without sending them."""
 
     async def copy_from(self, chunk_id: str, checksum: str, host: str, port: int, source_id: str = "") -> None: ...
+
+    async def fetch_each(self, chunk_ids: Sequence[str]) -> list[Chunk | CloudError]: ...
 
     async def verify(self, claims: Sequence[Claim]) -> Verified: ...
 

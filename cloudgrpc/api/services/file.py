@@ -21,6 +21,7 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.files.searching import Searching
     from cloudgrpc.actions.files.sharing import Sharing
     from cloudgrpc.actions.transfers.downloads import Downloads
+    from cloudgrpc.actions.transfers.small_downloads import SmallDownloads
     from cloudgrpc.actions.transfers.small_uploads import SmallUploads
     from cloudgrpc.actions.transfers.uploads import Uploads
     from cloudgrpc.config import Drive
@@ -37,6 +38,7 @@ class FileService(FileServiceServicer):
         *,
         uploads: Uploads,
         small_uploads: SmallUploads,
+        small_downloads: SmallDownloads,
         downloads: Downloads,
         sharing: Sharing,
         searching: Searching,
@@ -46,6 +48,7 @@ class FileService(FileServiceServicer):
         self._files = files
         self._uploads = uploads
         self._small_uploads = small_uploads
+        self._small_downloads = small_downloads
         self._downloads = downloads
         self._sharing = sharing
         self._searching = searching
@@ -84,6 +87,11 @@ class FileService(FileServiceServicer):
         await context.write(pb.DownloadFileResponse(file_info=info).SerializeToString())
         await self._downloads.send(opened, lambda piece: context.write(piece.packed()))
 
+    async def DownloadFiles(self, request: pb.DownloadFilesRequest, _context: Context) -> pb.DownloadFilesResponse:
+        caller = await self._accounts.reader(request.session_token)
+        found = await self._small_downloads.download(caller, small_files.file_ids(request))
+        return pb.DownloadFilesResponse(success=True, files=[small_files.downloaded(*one) for one in found])
+
     async def ListFiles(self, request: pb.ListFilesRequest, _context: Context) -> pb.ListFilesResponse:
         caller = await self._accounts.reader(request.session_token)
         folder_id = serializers.folder_id(request.folder_id)
@@ -96,6 +104,7 @@ class FileService(FileServiceServicer):
             request.page_token,
             with_trash=request.include_deleted,
             prefix=request.name_prefix,
+            with_digests=not request.without_checksums,
         )
         response = pb.ListFilesResponse(
             success=True,

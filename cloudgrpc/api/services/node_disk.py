@@ -81,6 +81,11 @@ class NodeDiskService(NodeServiceServicer):
         self._count_out(length)
         return packed
 
+    async def RetrieveChunks(self, request: pb.RetrieveChunksRequest, context: Context) -> pb.RetrieveChunksResponse:
+        found = await self._disk.get_each(request.chunk_ids)
+        self._count_out(sum(len(one.data) for one in found if isinstance(one, Chunk)))
+        return pb.RetrieveChunksResponse(success=True, chunks=map(_retrieved, found))
+
     async def DeleteChunk(self, request: pb.DeleteChunkRequest, context: Context) -> pb.DeleteChunkResponse:
         await self._disk.delete_one(request.chunk_id)
         return pb.DeleteChunkResponse(success=True)
@@ -153,6 +158,12 @@ def add_node_disk(disk: NodeDisk, server: grpc.aio.Server, meters: Meters) -> No
 
 def _outcome(failure: CloudError | None) -> pb.StoreOutcome:
     return pb.StoreOutcome(error_code=failure.code, message=str(failure)) if failure else pb.StoreOutcome()
+
+
+def _retrieved(found: Chunk | CloudError) -> pb.RetrievedChunk:
+    if isinstance(found, Chunk):
+        return pb.RetrievedChunk(chunk_data=bytes(found.data), checksum=found.checksum)
+    return pb.RetrievedChunk(outcome=_outcome(found))
 
 
 def _pack_chunk(chunk: Chunk) -> tuple[bytes, int]:

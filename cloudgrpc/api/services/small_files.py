@@ -5,13 +5,14 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.transfers.small_uploads import SmallFile
-from cloudgrpc.api.services import upload_stream
+from cloudgrpc.api.services import serializers, upload_stream
 from cloudgrpc.errors import CloudError, InvalidField, UploadSizeWrong
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
     from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.meta.files.files import File
     from cloudgrpc.meta.transfers.uploads import Answer
 
 
@@ -38,6 +39,17 @@ def small_file(caller: Caller, file: pb.SmallFile) -> SmallFile | CloudError:
     except CloudError as error:
         return error
     return SmallFile(request, file.content)
+
+
+def file_ids(request: pb.DownloadFilesRequest) -> list[str]:
+    """Return the IDs of the files to download. Raises: InvalidField, Missing."""
+    if not 1 <= len(request.file_ids) <= rpc.BATCH_FILES:
+        raise InvalidField(field="file_ids", reason=f"must be 1 to {rpc.BATCH_FILES}")
+    return [serializers.file_id(text) for text in request.file_ids]
+
+
+def downloaded(file: File, content: bytes) -> pb.DownloadedFile:
+    return pb.DownloadedFile(file_id=file.file_id, info=serializers.info(file, 0, len(content)), content=content)
 
 
 def outcome(result: Answer | CloudError) -> pb.UploadOutcome:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import stat
 from contextlib import suppress
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.transfers.local_files import has_content
@@ -34,6 +35,15 @@ def drive_attributes(entry: pb.FileEntry | pb.FolderEntry | pb.FileInfo | None) 
         given.mode & MODE_BITS if given.HasField("mode") and not given.link_target else None,
         given.link_target,
     )
+
+
+def attributes_for(path: Path, info: pb.FileInfo) -> Attributes:
+    """Return the attributes of a download. If the drive knows no mode, a replaced file passes on its own."""
+    attributes = drive_attributes(info)
+    with suppress(OSError):
+        if attributes.mode is None and stat.S_ISREG((state := path.lstat()).st_mode):
+            return replace(attributes, mode=local_attributes(state).mode)
+    return attributes
 
 
 def message_of(attributes: Attributes) -> pb.FileAttributes:

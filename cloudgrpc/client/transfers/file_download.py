@@ -7,22 +7,18 @@ beginning.
 
 from __future__ import annotations
 
-import stat
-from contextlib import ExitStack, closing, contextmanager, suppress
-from dataclasses import dataclass, replace
+from contextlib import ExitStack, closing, contextmanager
+from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 import grpc
 from blake3 import blake3
 
-from cloudgrpc.client.transfers.attributes import (
-    drive_attributes,
-    local_attributes,
-)
+from cloudgrpc.client.transfers.attributes import attributes_for
 from cloudgrpc.client.transfers.local_files import destination
 from cloudgrpc.client.transfers.partial_file import forget_others, part_of
 from cloudgrpc.client.transfers.retries import AWAY_OR_SLOW
-from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, Attributes
+from cloudgrpc.core.files.attributes import NO_ATTRIBUTES
 from cloudgrpc.errors import ContentDiffers, Missing
 from cloudgrpc.network.wire import split_data
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -170,7 +166,7 @@ class FileDownload:
         return self._resume(stack)
 
     def _open_part(self, stack: ExitStack, path: Path, info: pb.FileInfo) -> PartialFile:
-        self._attributes = _attributes_for(path, info)
+        self._attributes = attributes_for(path, info)
         is_private = self._attributes.mode is not None
         part = self._part = stack.enter_context(
             part_of(path, self._reader.file_id, info.version, is_private=is_private)
@@ -190,7 +186,7 @@ class FileDownload:
             self._meter.moved(len(piece))
         if (part.size, part.checksum) != (info.file_size, info.checksum):
             raise ContentDiffers(name=info.filename)
-        part.become(path, self._attributes)
+        part.become(path, self._attributes, flush=self._calls.is_flushing)
         if part.size > LITTER_BYTES:
             forget_others(path, self._reader.file_id)
         return Downloaded(path, info.checksum, info.file_size, info.version, self._resumed_bytes)
@@ -199,15 +195,6 @@ class FileDownload:
         if self._part is not None:
             self._meter.moved(-self._part.size)
             self._part.start_over()
-
-
-def _attributes_for(path: Path, info: pb.FileInfo) -> Attributes:
-    """Return the attributes of a download. If the drive knows no mode, a replaced file passes on its own."""
-    attributes = drive_attributes(info)
-    with suppress(OSError):
-        if attributes.mode is None and stat.S_ISREG((state := path.lstat()).st_mode):
-            return replace(attributes, mode=local_attributes(state).mode)
-    return attributes
 
 
 @dataclass(frozen=True)

@@ -11,6 +11,7 @@ import os
 import sys
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
+from functools import cached_property
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.transfers.attributes import (
@@ -22,6 +23,7 @@ from cloudgrpc.client.transfers.attributes import (
 )
 from cloudgrpc.client.transfers.digest_cache import stamp_of
 from cloudgrpc.client.transfers.excludes import NOTHING, Excludes
+from cloudgrpc.client.transfers.file_download import Downloaded
 from cloudgrpc.client.transfers.local_files import local_fault
 from cloudgrpc.client.transfers.parallel import WorkerPool
 from cloudgrpc.client.transfers.partial_file import place_link
@@ -50,9 +52,13 @@ class RemoteEntry:
     depth: int = 0  # the number of folders between it and the folder that a person named
     is_different: bool = False  # `path` is known not to have this content
 
-    @property
+    @cached_property
     def attributes(self) -> Attributes:
         return drive_attributes(self.place.file or self.place.folder)
+
+    @property
+    def file(self) -> pb.FileEntry:
+        return self.place.file or pb.FileEntry()
 
     @property
     def leads_out(self) -> bool:
@@ -104,7 +110,7 @@ def tree_into(places: Places, found: Sequence[RemotePlace], folder: Path, exclud
         names.add(_key(place.name))
         path = folder / check_name(place.name, "name") if place.name else folder
         if place.is_folder:
-            walk(places, place, path, tree, excludes)
+            walk(places, place, path, tree, excludes, with_checksums=os.path.lexists(path))  # only for comparing
         elif excludes.matches(path, folder, is_folder=False):
             tree.excluded.append(RemoteEntry(place, path))
         else:
@@ -112,14 +118,22 @@ def tree_into(places: Places, found: Sequence[RemotePlace], folder: Path, exclud
     return tree
 
 
-def walk(places: Places, top: RemotePlace, path: Path, found: RemoteTree, excludes: Excludes = NOTHING) -> None:
+def walk(
+    places: Places,
+    top: RemotePlace,
+    path: Path,
+    found: RemoteTree,
+    excludes: Excludes = NOTHING,
+    *,
+    with_checksums: bool = True,
+) -> None:
     """Add `top` and everything below it to `found`. `path` is what `top` becomes. Raises: what the gateway reports."""
     waiting = [RemoteEntry(top, path, depth=-1)]
     while waiting:
         folder = waiting.pop()
         found.folders.append(folder)
         inner: list[RemoteEntry] = []
-        for entry in _list_folder(places, folder, found):
+        for entry in _list_folder(places, folder, found, with_checksums):
             is_excluded = excludes.matches(entry.path, path, is_folder=entry.place.is_folder)
             (found.excluded if is_excluded else inner).append(entry)
         found.files += [entry for entry in inner if not entry.place.is_folder]
@@ -143,7 +157,12 @@ class TreeDownload:
             self._pool.failed(failure)
         missing = self._make_folders(found)
         files = [file for file in found.files if file.path.parent not in missing]
-        self._pool.move((file for file in files if not file.attributes.link_target), self._download)
+        self._pool.move(
+            (file for file in files if not file.attributes.link_target),
+            self._download,
+            self._download_batch,
+            is_download=True,
+        )
         self._pool.move((file for file in files if file.attributes.link_target), self._download)
         for folder in found.folders:
             if folder.path not in missing:
@@ -168,26 +187,51 @@ class TreeDownload:
 
     def _download(self, entry: RemoteEntry) -> bool:
         """Download a file unless it is here already, and return whether it was transferred."""
-        file = entry.place.file or pb.FileEntry()
-        attributes = with_time(file) if self._is_keeping_times else entry.attributes
-        is_here = not entry.is_different and is_equal(entry.path, file, self._meter.kept)
-        if is_here:
-            restore(entry.path, attributes)
-        elif entry.leads_out:
+        if self._keep_existing(entry):
+            return False
+        if entry.leads_out:
             raise LocalFile(path=entry.path, reason=OUTSIDE)
-        elif attributes.link_target:
-            place_link(entry.path, attributes)
+        if entry.attributes.link_target:
+            place_link(entry.path, self._attributes_of(entry))
             self._meter.moved(entry.size)
+            self._meter.file_done()
         else:
-            done = self._transfers.download_file(file.file_id, entry.path, self._meter, is_exact=True)
-            if attributes != entry.attributes:
-                restore(entry.path, attributes)
-            with suppress(OSError):
-                state = entry.path.lstat()
-                if (state.st_size, state.st_mtime_ns) == (done.size, attributes.modified_ns):
-                    self.checksums[stamp_of(state, is_own_write=True)] = done.checksum
+            done = self._transfers.download_file(entry.file.file_id, entry.path, self._meter, is_exact=True)
+            self._finish(entry, done)
+        return True
+
+    def _download_batch(self, entries: Sequence[RemoteEntry]) -> list[bool | CloudError | None]:
+        """Download several small files. The arguments and results are those of `many` in `WorkerPool.move`."""
+        outcomes: list[bool | CloudError | None] = [False] * len(entries)
+        missing = {index: entry for index, entry in enumerate(entries) if not self._keep_existing(entry)}
+        results = self._transfers.download_together([(entry.file, entry.path) for entry in missing.values()])
+        for (index, entry), result in zip(missing.items(), results, strict=True):
+            if isinstance(result, Downloaded):
+                self._meter.moved(result.size)
+                self._finish(entry, result)
+            outcomes[index] = True if isinstance(result, Downloaded) else result
+        return outcomes
+
+    def _keep_existing(self, entry: RemoteEntry) -> bool:
+        """If this computer has the content already, update its time and mode and return True."""
+        if entry.is_different or not is_equal(entry.path, entry.file, self._meter.kept):
+            return False
+        restore(entry.path, self._attributes_of(entry))
         self._meter.file_done()
-        return not is_here
+        return True
+
+    def _finish(self, entry: RemoteEntry, done: Downloaded) -> None:
+        attributes = self._attributes_of(entry)
+        if attributes != entry.attributes:
+            restore(entry.path, attributes)
+        with suppress(OSError):
+            state = entry.path.lstat()
+            if (state.st_size, state.st_mtime_ns) == (done.size, attributes.modified_ns):
+                self.checksums[stamp_of(state, is_own_write=True)] = done.checksum
+        self._meter.file_done()
+
+    def _attributes_of(self, entry: RemoteEntry) -> Attributes:
+        return with_time(entry.file) if self._is_keeping_times else entry.attributes
 
 
 def with_time(file: pb.FileEntry) -> Attributes:
@@ -216,10 +260,10 @@ def _make_folder(path: Path, mode: int | None, is_chosen: bool) -> bool:
     return True
 
 
-def _list_folder(places: Places, folder: RemoteEntry, found: RemoteTree) -> list[RemoteEntry]:
+def _list_folder(places: Places, folder: RemoteEntry, found: RemoteTree, with_checksums: bool) -> list[RemoteEntry]:
     by_name: dict[str, RemoteEntry] = {}
     try:
-        for place in places.children(folder.place):
+        for place in places.children(folder.place, with_checksums=with_checksums):
             try:
                 path = folder.path / check_name(place.name, "name")
             except InvalidField as error:

@@ -12,14 +12,10 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import TYPE_CHECKING, Protocol, TypeVar
 
+from cloudgrpc.client.transfers.retries import HOPELESS
 from cloudgrpc.errors import (
-    AccessKeyFolderGone,
-    AccessKeyReadOnly,
     CloudError,
-    GatewayUnreachable,
     LocalFile,
-    NodesTooFew,
-    NotSignedIn,
 )
 from cloudgrpc.network.rpc import BATCH_FILES, PIECE_BYTES, SMALL_FILE_BYTES
 
@@ -34,8 +30,6 @@ TOGETHER_BYTES = 1 << 20
 WORKERS = 32  # small files mostly wait: 16 threads moved about 163 of them per second, 32 threads 177
 BATCHES = 4  # concurrent batches: the gateway works on two, and the next two arrive meanwhile
 LARGE_WORKERS = 4  # threads that also transfer large files; each needs about 16 MiB of memory, and four fill most lines
-# After these errors every further file would fail in the same way, each after its own long wait.
-HOPELESS = (GatewayUnreachable, NodesTooFew, NotSignedIn, AccessKeyReadOnly, AccessKeyFolderGone)
 
 
 class Sized(Protocol):
@@ -75,7 +69,14 @@ class WorkerPool:
         self._transfers = transfers
         self._lock = threading.Lock()
 
-    def move(self, items: Iterable[Item], one: Callable[[Item], bool], many: Many[Item] | None = None) -> None:
+    def move(
+        self,
+        items: Iterable[Item],
+        one: Callable[[Item], bool],
+        many: Many[Item] | None = None,
+        *,
+        is_download: bool = False,
+    ) -> None:
         """Transfer all items.
 
         `one` transfers one item. It returns True, or False if the destination already had the item, or raises a
@@ -92,7 +93,7 @@ class WorkerPool:
         separate = [item for item in known if item.size > SMALL_FILE_BYTES] if batches else known
         # In an upload only LARGE_WORKERS threads send files that are too large for a batch. A gateway accepts no more
         # separate chunks at once, and on a slow line it refuses those that wait.
-        small_bytes = SMALL_FILE_BYTES if many else PIECE_BYTES
+        small_bytes = SMALL_FILE_BYTES if many and not is_download else PIECE_BYTES
         small = deque(item for item in separate if item.size <= small_bytes)
         large = deque(item for item in separate if item.size > small_bytes)
         works = [partial(self._transfer_separately, [large, small], one)] * LARGE_WORKERS

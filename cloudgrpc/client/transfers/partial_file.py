@@ -25,6 +25,7 @@ from cloudgrpc.client.transfers.attributes import (
 from cloudgrpc.client.transfers.local_files import destination, flush_folder, local_fault
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, Attributes
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
+from cloudgrpc.network.rpc import SMALL_FILE_BYTES
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -35,6 +36,7 @@ NAME = re.compile(r"\..*\.[0-9a-f]{8}(v\d+)?\.part\Z", re.DOTALL)
 # In the name of the partial file, the target's name is cut to this length. Otherwise the whole name could exceed the
 # 255 bytes that file systems allow.
 MOST_BYTES = 200
+WRITE_BYTES = 1 << 20  # writes of 4 MiB cost three times the CPU time
 FLAGS = os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC
 
 
@@ -67,7 +69,7 @@ class PartialFile:
         """Append bytes and hash them. Raises: OSError."""
         self._digest.update(piece)
         while piece:
-            written = os.write(self._handle, piece)
+            written = os.write(self._handle, piece[:WRITE_BYTES])
             self.size += written
             piece = piece[written:]
 
@@ -78,12 +80,30 @@ class PartialFile:
         self.size = self.unread = 0
         self._digest = blake3()
 
-    def become(self, target: Path, attributes: Attributes = NO_ATTRIBUTES) -> None:
-        """Flush the content to the disk, then rename the file to `target`. Raises: OSError."""
+    def become(self, target: Path, attributes: Attributes = NO_ATTRIBUTES, *, flush: bool = True) -> None:
+        """Rename the file to `target`. Without `flush`, only a small file waits for the disk. Raises: OSError."""
+        flush = flush or self.size <= SMALL_FILE_BYTES
+        self.set_attributes(attributes)
+        if flush:
+            self.flush()
+        self.rename(target)
+        if flush:
+            flush_folder(target.parent)
+
+    def set_attributes(self, attributes: Attributes) -> None:
         restore(self._handle, attributes)
+
+    def begin_flush(self) -> None:
+        """Make Linux begin to write the content to the disk, without waiting for it."""
+        if hasattr(os, "posix_fadvise"):
+            with suppress(OSError):
+                os.posix_fadvise(self._handle, 0, 0, os.POSIX_FADV_DONTNEED)
+
+    def flush(self) -> None:
         os.fsync(self._handle)
-        self.path.replace(target)
-        flush_folder(target.parent)
+
+    def rename(self, target: Path) -> None:
+        os.replace(self.path, target)  # noqa: PTH105 - Path would parse the target again
 
 
 @contextmanager

@@ -7,7 +7,18 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING, Protocol, TypeVar
 
 from cloudgrpc.client.transfers.rate_limit import RateLimit
-from cloudgrpc.errors import CallTooSlow, CloudError, PeerSilent, TooManyCalls, Unavailable
+from cloudgrpc.errors import (
+    AccessKeyFolderGone,
+    AccessKeyReadOnly,
+    CallTooSlow,
+    CloudError,
+    GatewayUnreachable,
+    NodesTooFew,
+    NotSignedIn,
+    PeerSilent,
+    TooManyCalls,
+    Unavailable,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -19,6 +30,8 @@ RETRY_PAUSES_S = (0.2, 0.5, 1.0, 2.0, 4.0)  # in total, longer than a gateway ta
 # The errors after which a transfer is repeated: AWAY if it must start over, AWAY_OR_SLOW if it can resume.
 AWAY: tuple[type[CloudError], ...] = (Unavailable,)
 AWAY_OR_SLOW: tuple[type[CloudError], ...] = (Unavailable, PeerSilent, CallTooSlow)
+# After these errors every further file would fail in the same way, each after its own long wait.
+HOPELESS = (GatewayUnreachable, NodesTooFew, NotSignedIn, AccessKeyReadOnly, AccessKeyFolderGone)
 
 
 class Live(Protocol):
@@ -34,7 +47,8 @@ class Stopped(Exception):
 class Calls:
     """The running calls of all transfers. Safe to use from several threads."""
 
-    def __init__(self, limit_bytes_s: int | None = None) -> None:
+    def __init__(self, limit_bytes_s: int | None = None, *, is_flushing: bool = False) -> None:
+        self.is_flushing = is_flushing  # whether large downloads wait for the disk, too
         self._live: set[Live] = set()
         self._lock = threading.Lock()
         self._is_stopped = threading.Event()

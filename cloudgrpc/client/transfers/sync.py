@@ -14,7 +14,7 @@ from cloudgrpc.client.transfers.attributes import (
 from cloudgrpc.client.transfers.folder_download import RemoteEntry, RemoteTree, TreeDownload
 from cloudgrpc.client.transfers.folder_upload import TreeUpload
 from cloudgrpc.client.transfers.local_tree import LocalFolder, LocalTree
-from cloudgrpc.client.transfers.parallel import HOPELESS
+from cloudgrpc.client.transfers.retries import HOPELESS
 from cloudgrpc.client.transfers.reuse import Reuse
 from cloudgrpc.core.files.attributes import Attributes
 from cloudgrpc.core.files.sync import Act, Item, Kind, Step, compare, doubtful, maybe_renamed, reusing, sparing_links

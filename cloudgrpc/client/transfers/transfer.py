@@ -1,14 +1,16 @@
 """Upload and download files in constant memory, and resume interrupted transfers.
 
-The modules `sending`, `batches` and `resumable_upload` send files. The module `file_download` receives them.
+The modules `sending`, `batches` and `resumable_upload` send files. `file_download` and `batch_download` receive them.
 """
 
 from __future__ import annotations
 
+import threading
 from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.progress import Unwatched
+from cloudgrpc.client.transfers.batch_download import BatchDownloads
 from cloudgrpc.client.transfers.batches import Batch, Parcel, pack
 from cloudgrpc.client.transfers.file_download import FileDownload, Reader, copy_out
 from cloudgrpc.client.transfers.file_source import LONG_BYTES, Pieces, source_of
@@ -49,6 +51,7 @@ class Transfers:
         limit_bytes_s: int | None = None,
         on_grown: OnGrown | None = None,
         owns_process: bool = True,
+        flush: bool = False,
     ) -> None:
         """Prepare transfers; this sends nothing yet.
 
@@ -56,16 +59,19 @@ class Transfers:
         `on_grown`: if given, a file that only grows during its upload, such as a log, is stored as it was when it was
         opened, and this function gets its path and that size. Otherwise such a file raises FileChanged.
         `owns_process`: False within another program, whose memory allocator must stay as it is.
+        `flush`: wait until every download is on the disk. Otherwise only small files are flushed.
         """
         if owns_process:
             rpc.tune_allocator()
         self._session = session
-        self._calls = Calls(limit_bytes_s)
+        self._calls = Calls(limit_bytes_s, is_flushing=flush)
+        self._batch_downloads = BatchDownloads(session, self._calls)
         self.limit_bytes_s = limit_bytes_s
         self._on_grown = on_grown
         self._sender = Sender(session, self._calls)
         self._uploads: set[ResumableUpload] = set()  # running or interrupted
         self._downloads: set[FileDownload] = set()
+        self._packing = threading.Lock()  # one batch at a time, so that the first is sent while the next is read
         self._takes_batches = True  # whether the gateway accepts batches; older ones do not
 
     def upload_file(
@@ -119,7 +125,8 @@ class Transfers:
         An outcome is what `upload_file` would return or raise. None means that the file was not sent and needs
         `upload_file`: it has grown too large, or the gateway is too old for batches.
         """
-        packed = [self._pack(*file) for file in files]
+        with self._packing:
+            packed = [self._pack(*file) for file in files]
         free_bytes, parcels = rpc.BATCH_BYTES, list[Parcel]()
         for parcel in packed:
             if isinstance(parcel, Parcel) and parcel.size <= free_bytes:
@@ -153,6 +160,13 @@ class Transfers:
         downloaded = download.run()
         self._downloads.discard(download)
         return downloaded
+
+    def download_together(self, files: Sequence[tuple[pb.FileEntry, Path]]) -> list[Downloaded | CloudError | None]:
+        """Download up to 64 small files in one call, each to exactly its path, and return one outcome for each.
+
+        An outcome is what `download_file` would return or raise. None means that the file needs `download_file`.
+        """
+        return self._batch_downloads.run(files)
 
     def copy_out(self, reader: Reader, out: BinaryIO, extent: Extent, meter: Meter = UNWATCHED) -> pb.FileInfo:
         """Write a file's bytes to `out` as they arrive, and return the file's details.

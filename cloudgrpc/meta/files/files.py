@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import hashlib
 import itertools
 from dataclasses import dataclass, field, replace
@@ -11,13 +12,14 @@ from peewee import JOIN, Case, fn
 
 from cloudgrpc.core.files import paths
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, Attributes
+from cloudgrpc.core.transfers import chunking
 from cloudgrpc.errors import InvalidField, Missing, VersionUnknown
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.link_models import Link
 from cloudgrpc.meta.models import Account, Chunk, Copy, Entry, Extent, Share, Version
-from cloudgrpc.meta.prepared import Prepared, blank
+from cloudgrpc.meta.prepared import Prepared, blank, some, spread
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -32,7 +34,7 @@ KINDS = ("folder", "file")  # lists show all folders first
 MODIFIED_NS = fn.COALESCE(Version.modified_ns, Entry.modified_ns)  # of a file or a folder
 
 
-@dataclass(frozen=True)
+@dataclass(slots=True)  # frozen, it would take five times as long to create, which long lists notice
 class File:
     """A file with its newest version or the requested one. Times are microseconds since 1970."""
 
@@ -143,6 +145,12 @@ def readable(file: Reached) -> File:
     return _file_to_read(_NEWEST.named(entry_id=file.entry_id), set(), is_top=file.is_top)
 
 
+def unsealed(row: dict[str, Any]) -> File:
+    """Return a row of `listed` as `readable` does. The caller must have checked the access."""
+    seal = sealing.seal_of(row["owners_key"], row["wrapped_key"])
+    return _file_to_list(row, set(), chunk_count=chunking.chunk_count(row["size_bytes"]), seal=seal)
+
+
 def describe(entry: Reached) -> File | Folder:
     """Return an entry as a list does, but without counts and whether it is shared."""
     row, is_top = _NEWEST.named(entry_id=entry.entry_id), entry.is_top
@@ -186,23 +194,25 @@ def page(
     after: tuple[str, str, str] | None,
     limit: int,
     prefix: str = "",
+    with_digests: bool = True,
 ) -> Page:
     """Return up to `limit` entries of a folder whose names begin with `prefix`. Folders come first, sorted by name.
 
     With `with_trash`, the folder's owner also gets the entries that were moved from it to the trash. `after` is
-    `Page.last` of the previous page, or None for the first page.
+    `Page.last` of the previous page, or None for the first page. Decrypting the digests takes most of the time.
 
     Raises: Missing.
     """
     folder = tree.reach_folder(person, folder_id)
-    places = [Entry.parent == folder.entry_id]
-    if with_trash and folder.is_own and not tree.is_confined(person):
-        places.append((Entry.trashed_from_id == folder.entry_id) & Entry.trashed_at.is_null(False))
+    places = [False, True] if with_trash and folder.is_own and not tree.is_confined(person) else [False]
+    start = paths.name_key(prefix)
     found: list[dict[str, Any]] = []
     for kind in KINDS[KINDS.index(after[0]) if after else 0 :]:
+        key, entry_id = max((start, ""), after[1:]) if after and after[0] == kind else (start, "")
+        bounds = {"key": key, "entry_id": entry_id, "end": start + "\U0010ffff", "limit": limit + 1 - len(found)}
         # Each kind and each place has its own query. An index then returns the rows in order, so that few are read.
-        query = _of_kind(kind, prefix, after).limit(limit + 1 - len(found))
-        rows_of_kind = [row for place in places for row in query.where(place)]
+        queries = (_of_kind(kind, in_trash, bool(prefix), with_digests) for in_trash in places)
+        rows_of_kind = [row for query in queries for row in query.all_named(folder_id=folder.entry_id, **bounds)]
         found += sorted(rows_of_kind, key=lambda row: (row["name_key"], row["entry_id"]))
         if len(found) > limit:
             break
@@ -308,6 +318,14 @@ _NEWEST = Prepared(lambda: listed().where(Entry.entry_id == blank("entry_id")))
 _NUMBERED = Prepared(lambda: _files(_IS_NUMBERED).where(Entry.entry_id == blank("entry_id")))
 _CHUNK_COUNT = Prepared(lambda: Extent.select(fn.COUNT(Extent.position)).where(Extent.version == blank("version_id")))
 _SHARED = Prepared(lambda: _lasting(Share, [blank("id")], blank("now")) + _lasting(Link, [blank("id")], blank("now")))
+_SHARED_OF = Prepared(lambda: _lasting(Share, some("id"), blank("now")) + _lasting(Link, some("id"), blank("now")))
+_CHILD_COUNTS = Prepared(
+    lambda: (
+        Entry.select(Entry.parent, Entry.kind, fn.COUNT(Entry.entry_id))
+        .where(Entry.parent.in_(some("id")))
+        .group_by(Entry.parent, Entry.kind)
+    )
+)
 _PIECES = Prepared(
     lambda: (
         Extent.select(
@@ -362,23 +380,28 @@ def _locate(reached: Reached) -> LocatedEntry:
     return LocatedEntry(_file_to_list(row, shared, is_top=reached.is_top, chunk_count=count), reached)
 
 
-def _of_kind(kind: str, prefix: str, after: tuple[str, str, str] | None) -> Any:
-    """Return a query for entries of one kind in the order of their names.
+@functools.cache
+def _of_kind(kind: str, in_trash: bool, has_end: bool, with_digests: bool) -> Prepared:
+    """Return a query for a folder's entries of one kind in the order of their names, after `key` and `entry_id`."""
 
-    If `after` is an entry of this kind, the query begins after it.
-    """
-    query = _files(_IS_NEWEST, JOIN.LEFT_OUTER).where(Entry.kind == kind).order_by(Entry.name_key, Entry.entry_id)
-    if prefix:
-        key = paths.name_key(prefix)
-        query = query.where((Entry.name_key >= key) & (Entry.name_key < key + "\U0010ffff"))
-    if after and after[0] == kind:
-        _, key, entry_id = after
-        # `name_key >= key` is redundant, but only with it can the database use an index.
-        query = query.where((Entry.name_key >= key) & ((Entry.name_key > key) | (Entry.entry_id > entry_id)))
-    return query
+    def build() -> Any:
+        key, folder_id = blank("key"), blank("folder_id")
+        is_trashed = (Entry.trashed_from_id == folder_id) & Entry.trashed_at.is_null(False)
+        query = _files(_IS_NEWEST, JOIN.LEFT_OUTER, with_digests=with_digests).where(
+            Entry.kind == kind,
+            is_trashed if in_trash else Entry.parent == folder_id,
+            Entry.name_key >= key,  # apart from the next condition, so that the database can use an index
+            (Entry.name_key > key) | (Entry.entry_id > blank("entry_id")),
+        )
+        if has_end:
+            query = query.where(Entry.name_key < blank("end"))
+        return query.order_by(Entry.name_key, Entry.entry_id).limit(blank("limit"))
+
+    return Prepared(build)
 
 
-def _files(version: peewee.Expression, join: str = JOIN.INNER) -> Any:
+def _files(version: peewee.Expression, join: str = JOIN.INNER, *, with_digests: bool = True) -> Any:
+    sealed = Version.digest, Version.wrapped_key, sealing.owners_key(Entry.account).alias("owners_key")
     return (
         Entry.select(
             Entry.entry_id,
@@ -393,12 +416,10 @@ def _files(version: peewee.Expression, join: str = JOIN.INNER) -> Any:
             Version.number,
             Version.size_bytes,
             Version.mime_type,
-            Version.digest,
             MODIFIED_NS.alias("modified_ns"),
             fn.COALESCE(Version.mode, Entry.mode).alias("mode"),
             Version.link_target,
-            Version.wrapped_key,
-            sealing.owners_key(Entry.account).alias("owners_key"),
+            *(sealed if with_digests else ()),
         )
         .join(Version, join, on=version)
         .dicts()
@@ -415,8 +436,11 @@ def _file_to_list(
     row: dict[str, Any], shared: set[str], *, is_top: bool = False, chunk_count: int = 0, seal: Seal | None = None
 ) -> File:
     """Return a file for a list, which needs no `seal`."""
-    stored = row["digest"]
-    digest = seal.open_digest(stored) if seal else sealing.listed_digest(row["owners_key"], row["wrapped_key"], stored)
+    digest = row.get("digest", "")
+    if seal:
+        digest = seal.open_digest(digest)
+    elif digest:
+        digest = sealing.listed_digest(row["owners_key"], row["wrapped_key"], digest)
     return File(
         file_id=row["entry_id"],
         parent_id=_parent(row, is_top=is_top),
@@ -469,11 +493,7 @@ def _own_shared(entry: Reached) -> set[str]:
 def _shared_ids(entry_ids: Sequence[str]) -> set[str]:
     """Return the IDs of those entries that are shared now, with somebody or by a public link."""
     moment = now()
-    return {
-        entry_id
-        for batch in tree.batches(entry_ids)
-        for (entry_id,) in rows(_lasting(Share, batch, moment) + _lasting(Link, batch, moment))
-    }
+    return {entry_id for ids in spread("id", entry_ids) for (entry_id,) in _SHARED_OF.all(now=moment, **ids)}
 
 
 def _lasting(table: type[Share | Link], entry_ids: Sequence[str], moment: int) -> Any:
@@ -483,6 +503,5 @@ def _lasting(table: type[Share | Link], entry_ids: Sequence[str], moment: int) -
 
 def _child_counts(folder_ids: Sequence[str]) -> dict[tuple[str, str], int]:
     """Count what lies directly in folders, by the folder's ID and the kind of entry."""
-    counts = Entry.select(Entry.parent, Entry.kind, fn.COUNT(Entry.entry_id)).group_by(Entry.parent, Entry.kind)
-    found = (row for batch in tree.batches(folder_ids) for row in rows(counts.where(Entry.parent.in_(batch))))
+    found = (row for ids in spread("id", folder_ids) for row in _CHILD_COUNTS.all(**ids))
     return {(parent_id, kind): count for parent_id, kind, count in found}

@@ -60,6 +60,7 @@ from cloudgrpc.actions.replication.surplus_copies import SurplusCopies
 from cloudgrpc.actions.transfers.budget import Budget
 from cloudgrpc.actions.transfers.downloads import Downloads
 from cloudgrpc.actions.transfers.intake import Parts
+from cloudgrpc.actions.transfers.small_downloads import SmallDownloads
 from cloudgrpc.actions.transfers.small_uploads import SmallUploads
 from cloudgrpc.actions.transfers.upload_groups import UploadGroups
 from cloudgrpc.actions.transfers.upload_sessions import UploadSessions
@@ -148,6 +149,7 @@ class GatewayComponents:
     thumbnails: Thumbnails
     uploads: Uploads
     small_uploads: SmallUploads
+    small_downloads: SmallDownloads
     sessions: UploadSessions
     downloads: Downloads
     resources: Resources
@@ -288,6 +290,7 @@ def build_components(
         archiving=Archiving(database),
         thumbnails=Thumbnails(database),
         uploads=uploads,
+        small_downloads=SmallDownloads(parts),
         small_uploads=SmallUploads(parts, config.drive, partial(audit.refused, UPLOAD_FILES)),
         sessions=UploadSessions(parts, downloads, config.drive),
         downloads=downloads,
@@ -354,6 +357,7 @@ def build_services(components: GatewayComponents, config: Config) -> dict[str, A
         components.files,
         uploads=components.uploads,
         small_uploads=components.small_uploads,
+        small_downloads=components.small_downloads,
         downloads=components.downloads,
         sharing=components.sharing,
         searching=components.searching,

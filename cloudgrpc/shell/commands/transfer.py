@@ -43,10 +43,14 @@ def _with_common_options(parser: Parser) -> Parser:
     return parser
 
 
+def _add_flush(parser: Parser) -> None:
+    parser.add_argument("--flush", action="store_true", help="wait until large downloads are on the disk, too")
+
+
 def _common_options(args: argparse.Namespace) -> CommonOptions:
     from cloudgrpc.shell.transfers.options import CommonOptions
 
-    return CommonOptions(args.limit_rate, args.exclude or (), args.exclude_from or ())
+    return CommonOptions(args.limit_rate, args.exclude or (), args.exclude_from or (), getattr(args, "flush", False))
 
 
 def _upload_parser() -> Parser:
@@ -132,6 +136,7 @@ def _download_parser() -> Parser:
         ("--keep-both", "leave existing files, and download under a name such as 'a (2).txt'"),
     ):
         existing.add_argument(flag, dest="existing", action="store_const", const=flag, help=effect)
+    _add_flush(parser)
     return _with_common_options(parser)
 
 
@@ -170,6 +175,7 @@ def _sync_parser() -> Parser:
     )
     parser.add_argument("--yes", action="store_true", help="with --delete: continue even if SOURCE is empty")
     parser.add_argument("--json", action="store_true", help="print the differences and the result as JSON")
+    _add_flush(parser)
     return _with_common_options(parser)
 
 

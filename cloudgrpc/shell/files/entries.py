@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import stat
+import time
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.places import UNTOLD
@@ -74,6 +75,8 @@ def file_count(place: RemotePlace) -> int | None:
 
 def modified_cell(place: RemotePlace) -> str:
     entry = place.file or place.folder
+    if entry and (modified_ns := entry.attributes.modified_ns):
+        return time.strftime(render.LOCAL_TIME, time.localtime(modified_ns // 1_000_000_000))
     return render.local_time(modified_at(entry)) if entry else ""
 
 

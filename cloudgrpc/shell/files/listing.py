@@ -65,29 +65,34 @@ class Listing:
             if not found.is_folder:
                 yield facts(found)
                 continue
-            for _, pages in self._levels(found):
+            for _, pages in self._levels(found, with_checksums=True):
                 yield from (facts(place) for page in pages for place in page)
 
     def _show_folder(self, top: RemotePlace, is_headed: bool, is_first: bool) -> None:
-        for folder, pages in self._levels(top):
+        for folder, pages in self._levels(top, with_checksums=False):
             if is_headed:
                 print(("" if is_first else "\n") + f"{render.printable(folder.path)}:")
             is_first = False
             self._print(pages, lambda place: place.name)
 
-    def _levels(self, top: RemotePlace) -> Iterator[tuple[RemotePlace, Iterator[list[RemotePlace]]]]:
+    def _levels(
+        self, top: RemotePlace, with_checksums: bool
+    ) -> Iterator[tuple[RemotePlace, Iterator[list[RemotePlace]]]]:
         """Yield the folder with its pages. For a recursive listing, continue with all folders below it."""
         waiting = [top]
         while waiting:
             folder = waiting.pop()
             inner: list[RemotePlace] = []
-            yield folder, self._read_pages(inner, folder, folder is top)
+            yield folder, self._read_pages(inner, folder, folder is top, with_checksums)
             waiting += reversed(inner)
 
-    def _read_pages(self, inner: list[RemotePlace], folder: RemotePlace, is_top: bool) -> Iterator[list[RemotePlace]]:
+    def _read_pages(
+        self, inner: list[RemotePlace], folder: RemotePlace, is_top: bool, with_checksums: bool
+    ) -> Iterator[list[RemotePlace]]:
         """Yield the pages of a folder. For a recursive listing, add the subfolders to `inner`."""
         try:
-            for page in self._places.pages(folder, with_trash=self._options.with_trash):
+            with_trash = self._options.with_trash
+            for page in self._places.pages(folder, with_trash=with_trash, with_checksums=with_checksums, ahead=True):
                 if self._options.is_recursive:
                     inner += [place for place in page if place.is_folder and not place.is_deleted]
                 yield page
@@ -104,9 +109,7 @@ class Listing:
             if table is None:
                 columns = self._columns(page, names)
                 table = StreamTable([*columns, "Name"], right=["Size", "Version"])
-            rows = [
-                [*(cell(place) for cell in columns.values()), shown] for place, shown in zip(page, names, strict=True)
-            ]
+            rows = list(zip(*(map(cell, page) for cell in columns.values()), names, strict=True))
             table.add(rows, [name_style(place) for place in page])
         if table is None:
             print("The folder is empty.")

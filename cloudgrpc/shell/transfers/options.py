@@ -21,9 +21,10 @@ class CommonOptions:
     limit_bytes_s: int | None = None
     patterns: Sequence[str] = ()
     pattern_files: Sequence[str] = ()
+    flush: bool = False
 
     def transfers(self, session: Session) -> Transfers:
-        return Transfers(session, limit_bytes_s=self.limit_bytes_s, on_grown=tell_grown)
+        return Transfers(session, limit_bytes_s=self.limit_bytes_s, on_grown=tell_grown, flush=self.flush)
 
     def excludes(self) -> Excludes:
         """Read all patterns. Raises: LocalFile, UsageWrong."""
@@ -35,4 +36,5 @@ class CommonOptions:
             *([f"--limit-rate={self.limit_bytes_s}"] if self.limit_bytes_s else []),
             *(f"--exclude={pattern}" for pattern in self.patterns),
             *(f"--exclude-from={file}" for file in self.pattern_files),
+            *(["--flush"] if self.flush else []),
         ]

@@ -1,0 +1,103 @@
+"""Download many small files with one message: one transaction finds them, and each node is asked once."""
+
+from __future__ import annotations
+
+import asyncio
+import random
+from collections import defaultdict
+from typing import TYPE_CHECKING
+
+from cloudgrpc.chunks.base import checksum_of, expected
+from cloudgrpc.core.encryption.sealing import TAG_BYTES
+from cloudgrpc.errors import ChunkCorrupt, CloudError
+from cloudgrpc.meta.transfers import small_downloads
+from cloudgrpc.network.rpc import BATCH_BYTES, SMALL_FILE_BYTES
+from cloudgrpc.network.wire import filled
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator, Sequence
+
+    from cloudgrpc.actions.nodes.nodes import NodeStore
+    from cloudgrpc.actions.transfers.intake import Parts
+    from cloudgrpc.chunks.base import Chunk
+    from cloudgrpc.meta.files.files import File, Piece
+    from cloudgrpc.meta.files.tree import Person
+
+
+class SmallDownloads:
+    def __init__(self, parts: Parts) -> None:
+        self._db, self._nodes, self._budget = parts.db, parts.nodes, parts.budget
+        self._count_out = parts.meters.transferred_bytes.labels("out").inc
+
+    async def download(self, person: Person, file_ids: Sequence[str]) -> list[tuple[File, bytes]]:
+        """Return files with their verified contents. Raises: Missing, MasterKeyMissing, KeyDamaged.
+
+        Files that do not fit or have no good copy within reach are left to `Downloads`, which tries harder.
+        """
+        found = list(_fitting(await self._db.read(small_downloads.find, person, file_ids)))
+        slot = await self._budget.take_to_send()
+        try:
+            contents = await self._fetch({piece.chunk_id: piece for _, piece in found if piece}.values())
+        finally:
+            slot.release()
+        read = ((file, contents.get(piece.chunk_id, b"") if piece else b"") for file, piece in found)
+        whole = [(file, content) for file, content in read if len(content) == file.size_bytes]
+        self._count_out(sum(file.size_bytes for file, _ in whole))
+        return whole
+
+    async def _fetch(self, pieces: Iterable[Piece]) -> dict[str, bytes]:
+        """Return contents by chunk ID. Each round asks the next holder for the chunks that are still missing."""
+        view = await self._nodes.view()
+        # One order for the whole batch keeps the number of calls low, and its randomness spreads the batches.
+        online = [node_id for node_id, node in view.items() if node.is_online]
+        order = sorted(random.sample(online, len(online)), key=self._nodes.is_suspect)
+        waiting = [(piece, {holder.node_id for holder in piece.holders if holder.is_good}) for piece in pieces]
+        contents: dict[str, bytes] = {}
+        while waiting:
+            asked = defaultdict(list)
+            for piece, untried in waiting:
+                if node_id := next((node_id for node_id in order if node_id in untried), None):
+                    untried.remove(node_id)
+                    asked[node_id].append(piece)
+            if not asked:
+                break
+            calls = (self._fetch_from(self._nodes.store(view[node_id]), wanted) for node_id, wanted in asked.items())
+            for fetched in await asyncio.gather(*calls):
+                contents |= fetched
+            order.sort(key=self._nodes.is_suspect)
+            waiting = [(piece, untried) for piece, untried in waiting if piece.chunk_id not in contents]
+        return contents
+
+    async def _fetch_from(self, store: NodeStore, pieces: Sequence[Piece]) -> dict[str, bytes]:
+        try:
+            outcomes = await store.fetch_each([piece.chunk_id for piece in pieces])
+        except CloudError as error:
+            self._nodes.report(store.name, "", error)
+            return {}
+        contents = {}
+        for piece, outcome in zip(pieces, outcomes, strict=True):
+            try:
+                contents[piece.chunk_id] = _content(piece, outcome)
+            except CloudError as error:
+                self._nodes.report(store.name, piece.chunk_id, error)
+        return contents
+
+
+def _fitting(found: Iterable[tuple[File, Piece | None]]) -> Iterator[tuple[File, Piece | None]]:
+    free_bytes = BATCH_BYTES
+    for file, piece in found:
+        if file.size_bytes <= min(SMALL_FILE_BYTES, free_bytes):
+            free_bytes -= file.size_bytes
+            yield file, piece
+
+
+def _content(piece: Piece, outcome: Chunk | CloudError) -> bytes:
+    """Return the plain bytes of a node's copy. Raises: the node's error, ChunkCorrupt."""
+    if isinstance(outcome, CloudError):
+        raise outcome
+    data, seal = expected(outcome, piece.checksum).data, piece.seal
+    if checksum_of(data) != piece.checksum:
+        raise ChunkCorrupt(chunk_id=piece.chunk_id)
+    if seal is None:
+        return bytes(data)
+    return filled(max(len(data) - TAG_BYTES, 0), lambda buffer: seal.open(piece.chunk_id, 0, data, buffer))

@@ -1,0 +1,118 @@
+"""Download small files in batches: one call fetches dozens, and they are flushed together before they get their names.
+
+A file that does not succeed here is left to a download of its own, which resumes, retries and reports the reason.
+"""
+
+from __future__ import annotations
+
+import threading
+from contextlib import ExitStack, suppress
+from typing import TYPE_CHECKING
+
+import grpc
+
+from cloudgrpc.client.transfers.attributes import attributes_for
+from cloudgrpc.client.transfers.batches import TIMEOUT_S
+from cloudgrpc.client.transfers.file_download import Downloaded
+from cloudgrpc.client.transfers.local_files import destination, flush_folder
+from cloudgrpc.client.transfers.partial_file import part_of
+from cloudgrpc.client.transfers.retries import AWAY, HOPELESS
+from cloudgrpc.errors import CallTooSlow, CloudError, LocalFile, NotOffered
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+    from pathlib import Path
+
+    from cloudgrpc.client.session import Session
+    from cloudgrpc.client.transfers.partial_file import PartialFile
+    from cloudgrpc.client.transfers.retries import Calls
+
+WRITERS = 2  # batches whose files are open at once; macOS allows a process 256 descriptors
+
+
+class BatchDownloads:
+    """Downloads batches of small files. Safe to use from several threads."""
+
+    def __init__(self, session: Session, calls: Calls) -> None:
+        self._session = session
+        self._calls = calls
+        self._is_possible = True  # not with an older gateway, or on a line that is too slow
+        self._writers = threading.Semaphore(WRITERS)
+        self._creating = threading.Lock()  # threads that alternate at every system call only slow each other down
+
+    def run(self, files: Sequence[tuple[pb.FileEntry, Path]]) -> list[Downloaded | CloudError | None]:
+        """Write each file to its path. An outcome of None means that the file needs a download of its own."""
+        if not files or not self._is_possible:
+            return [None] * len(files)
+        try:
+            fetched = self._calls.persistently(lambda: self._fetch([file for file, _ in files]), AWAY)
+        except CloudError as error:
+            if isinstance(error, NotOffered | CallTooSlow):
+                self._is_possible = False
+            return [error if isinstance(error, HOPELESS) else None] * len(files)
+        written: dict[Path, Downloaded] = {}
+        with self._writers, suppress(OSError, LocalFile):
+            written = self._write({path: fetched[file.file_id] for file, path in files if file.file_id in fetched})
+        return [written.get(path) for _, path in files]
+
+    def _fetch(self, files: Sequence[pb.FileEntry]) -> dict[str, pb.DownloadedFile]:
+        if self._calls.limit:
+            self._calls.limit.wait_in_turns(sum(file.file_size for file in files))
+        request = pb.DownloadFilesRequest(session_token=self._session.token, file_ids=[file.file_id for file in files])
+        future = self._session.gateway.files.DownloadFiles.future(request, timeout=TIMEOUT_S)
+        with self._calls.under_way(future):
+            try:
+                return {file.file_id: file for file in future.result().files}
+            except grpc.RpcError as failure:
+                raise self._session.gateway.error_of(failure) from failure
+
+    def _write(self, files: dict[Path, pb.DownloadedFile]) -> dict[Path, Downloaded]:
+        with ExitStack() as stack:
+            with self._creating:
+                parts = {path: part for path, file in files.items() if (part := _write_aside(stack, path, file))}
+            _flush(list(parts.values()))
+            with self._creating:
+                for path, part in parts.items():
+                    part.rename(path)
+                stack.close()
+        for folder in {path.parent for path in parts}:
+            flush_folder(folder)
+        return {
+            path: Downloaded(path, part.checksum, part.size, files[path].info.version, kept_bytes=0)
+            for path, part in parts.items()
+        }
+
+
+def _write_aside(stack: ExitStack, path: Path, file: pb.DownloadedFile) -> PartialFile | None:
+    """Return the verified partial file, or None if the path or the content is wrong. Raises: OSError."""
+    info = file.info
+    try:
+        attributes = attributes_for(destination(path, None), info)
+        part = stack.enter_context(part_of(path, file.file_id, info.version, is_private=attributes.mode is not None))
+    except LocalFile:
+        return None
+    if part.unread:
+        part.start_over()
+    part.write(memoryview(file.content))
+    if (part.size, part.checksum) != (info.file_size, info.checksum):
+        part.start_over()
+        return None
+    part.set_attributes(attributes)
+    return part
+
+
+def _flush(parts: Sequence[PartialFile]) -> None:
+    """Send all files to the disk before waiting for any, so that they share one commit of the file system.
+
+    `syncfs` would also wait for the large downloads, and for all that other programs have written.
+    """
+    for part in parts:
+        part.begin_flush()
+    try:
+        for part in parts:
+            part.flush()
+    except OSError:
+        for part in parts:
+            part.start_over()  # a second flush of the same bytes may report success without writing them
+        raise
