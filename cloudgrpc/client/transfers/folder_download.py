@@ -11,7 +11,6 @@ import os
 import sys
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
-from functools import cached_property
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.transfers.attributes import (
@@ -52,7 +51,7 @@ class RemoteEntry:
     depth: int = 0  # the number of folders between it and the folder that a person named
     is_different: bool = False  # `path` is known not to have this content
 
-    @cached_property
+    @property
     def attributes(self) -> Attributes:
         return drive_attributes(self.place.file or self.place.folder)
 
@@ -61,9 +60,13 @@ class RemoteEntry:
         return self.place.file or pb.FileEntry()
 
     @property
+    def link_target(self) -> str:
+        return self.file.attributes.link_target
+
+    @property
     def leads_out(self) -> bool:
         """Whether this is a link that must not be created."""
-        target = self.attributes.link_target
+        target = self.link_target
         return bool(target) and not is_kept_link(target, self.depth)
 
     @property
@@ -149,21 +152,21 @@ class TreeDownload:
         self._meter = meter
         self._is_keeping_times = is_keeping_times
         self._pool = WorkerPool(transfers)
-        self.checksums: dict[str, str] = {}  # of the files that were written, by `digest_cache.stamp_of`
+        self.checksums: dict[str, str] = {}  # of the files that a sync has written, by `digest_cache.stamp_of`
 
     def run(self, found: RemoteTree) -> Outcome:
         """Download everything, and return the outcome with all failures. Ctrl-C ends all transfers and is raised."""
         for failure in found.failures:
             self._pool.failed(failure)
         missing = self._make_folders(found)
-        files = [file for file in found.files if file.path.parent not in missing]
+        files = [file for file in found.files if not missing or file.path.parent not in missing]
         self._pool.move(
-            (file for file in files if not file.attributes.link_target),
+            (file for file in files if not file.link_target),
             self._download,
             self._download_batch,
             is_download=True,
         )
-        self._pool.move((file for file in files if file.attributes.link_target), self._download)
+        self._pool.move((file for file in files if file.link_target), self._download)
         for folder in found.folders:
             if folder.path not in missing:
                 restore(folder.path, Attributes(folder.attributes.modified_ns))
@@ -221,6 +224,11 @@ class TreeDownload:
         return True
 
     def _finish(self, entry: RemoteEntry, done: Downloaded) -> None:
+        if self._is_keeping_times:
+            self._note_for_sync(entry, done)
+        self._meter.file_done()
+
+    def _note_for_sync(self, entry: RemoteEntry, done: Downloaded) -> None:
         attributes = self._attributes_of(entry)
         if attributes != entry.attributes:
             restore(entry.path, attributes)
@@ -228,7 +236,6 @@ class TreeDownload:
             state = entry.path.lstat()
             if (state.st_size, state.st_mtime_ns) == (done.size, attributes.modified_ns):
                 self.checksums[stamp_of(state, is_own_write=True)] = done.checksum
-        self._meter.file_done()
 
     def _attributes_of(self, entry: RemoteEntry) -> Attributes:
         return with_time(entry.file) if self._is_keeping_times else entry.attributes

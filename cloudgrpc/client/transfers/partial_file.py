@@ -234,7 +234,7 @@ def _is_file_at(path: Path, handle: int) -> bool:
 
 def _version_label(file_id: str, version: object) -> str:
     # The ID comes from the gateway, too, and must not lead to another folder.
-    return f"{''.join(letter for letter in file_id[:8] if letter.isalnum())}v{version}"
+    return f"{''.join(filter(str.isalnum, file_id[:8]))}v{version}"
 
 
 def _beside(target: Path, label: str) -> Path:

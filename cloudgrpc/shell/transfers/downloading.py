@@ -26,7 +26,6 @@ from cloudgrpc.console.progress_bar import metered
 from cloudgrpc.console.terminal import can_ask, choose
 from cloudgrpc.core.files.attributes import Attributes
 from cloudgrpc.errors import InvalidField, Missing, UsageWrong
-from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.shell.transfers.interrupted import going_on_words, line_of, resumable
 from cloudgrpc.shell.transfers.outcomes import (
     excluded_words,
@@ -212,11 +211,11 @@ class Downloading:
     def _compare(self, tree: RemoteTree) -> tuple[list[RemoteEntry], list[RemoteEntry]]:
         """Return the files that this computer has already, and the others."""
         blocked = tree.behind_links()
-        existing = [entry for entry in tree.files if entry.path.parent not in blocked and os.path.lexists(entry.path)]
+        existing = [entry for entry in tree.files if os.path.lexists(entry.path) and entry.path.parent not in blocked]
         equal = {}
         with metered("Comparing", sum(entry.size for entry in existing), len(existing)) as meter:
             for entry in existing:
-                if is_equal(entry.path, entry.place.file or pb.FileEntry(), meter.moved):
+                if is_equal(entry.path, entry.file, meter.moved):
                     equal[entry.path] = entry
                 meter.file_done()
         return list(equal.values()), [entry for entry in tree.files if entry.path not in equal]
@@ -226,11 +225,11 @@ class Downloading:
         overwriting = Overwriting(self._options.existing, (entry.path for entry in (*tree.folders, *tree.files)))
         blocked, wanted = tree.behind_links(), []
         for entry in files:
-            if entry.path.parent in blocked:
+            if blocked and entry.path.parent in blocked:
                 wanted.append(entry)  # the download refuses its folder, and counts it as missing
             elif entry.leads_out:
                 tell(f"{entry.place.path} {OUTSIDE}")
-            elif path := overwriting.path_for(entry.path, partial(is_equal, file=entry.place.file or pb.FileEntry())):
+            elif path := overwriting.path_for(entry.path, partial(is_equal, file=entry.file)):
                 wanted.append(replace(entry, path=path, is_different=path == entry.path))
         return wanted
 
