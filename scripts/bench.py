@@ -9,6 +9,7 @@
     --only web      measure only the page in Chromium, and transfers by HTTP against gRPC
     --only dav      measure only WebDAV, by default in one round; needs rclone
     --only scale    measure only one gateway against two, and the metadata of --rows 100000 generated files
+    --only direct   measure whole commands through the gateway and straight to the nodes, by default in one round
 
 It reads /proc, so it runs on Linux only. bench_ops.py and bench_start.py explain what is measured and how, and
 roofline.py explains the comparison with bare gRPC.
@@ -78,13 +79,13 @@ def arguments(words: list[str]) -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="bench.py", description=(__doc__ or "").partition("\n")[0])
     parser.add_argument("--size", type=size_of, default=size_of("1GiB"), help="of the big file (1GiB)")
     parser.add_argument("--files", type=positive, default=1000, help="how many small files (1000)")
-    parser.add_argument("--rounds", type=positive, help="in turns with the roofline (3; for dav 1)")
+    parser.add_argument("--rounds", type=positive, help="in turns with the roofline (3; for dav and direct 1)")
     parser.add_argument("--disk", type=Path, default=default_disk(), help="where the nodes' chunks lie (%(default)s)")
-    parser.add_argument("--only", choices=["start", "web", "dav", "scale"], help="only this part")
+    parser.add_argument("--only", choices=["start", "web", "dav", "scale", "direct"], help="only this part")
     parser.add_argument("--rows", type=positive, default=100_000, help="generated files of --only scale (100000)")
     parser.add_argument("--json", action="store_true", help="print the figures as JSON")
     options = parser.parse_args(words)
-    options.rounds = options.rounds or (1 if options.only == "dav" else 3)
+    options.rounds = options.rounds or (1 if options.only in {"dav", "direct"} else 3)
     return options
 
 
@@ -114,14 +115,16 @@ def transfers(options: argparse.Namespace) -> int:
     # blocks.
     needed = options.size * 2 * (options.rounds + 1) + options.files * options.rounds * 32_768
     needed += min(options.size, COMPARED_BYTES) * 4 * (COMPARED_ROUNDS + 1)
-    needed *= {"web": 3, "dav": 2}.get(options.only, 1)  # they upload by two protocols, web also beside small calls
+    needed *= {"web": 3, "dav": 2}.get(options.only, 1)  # they upload in several ways
+    if options.only == "direct":  # each round deletes its clusters
+        needed = options.size * 14 + options.files * 65_536
     in_memory = MEMORY.is_dir() and shutil.disk_usage(MEMORY).free > options.size * 2
     needed += 0 if in_memory else options.size * 2
     if shutil.disk_usage(options.disk).free < needed * 1.2:
         return refuse(f"{options.disk} has not the {needed * 1.2 / (1 << 30):.1f} GiB free that this takes; see --disk")
     with folder_in(options.disk) as disk, folder_in(MEMORY if in_memory else options.disk) as files:
-        if options.only in {"web", "dav"}:
-            return web(options, disk, files)
+        if options.only:
+            return (direct if options.only == "direct" else web)(options, disk, files)
         rows = measure(options, disk, files)
     if options.json:
         print(json.dumps({"rows": [rounded(row) for row in rows]}))
@@ -163,6 +166,18 @@ def web(options: argparse.Namespace, disk: Path, files: Path) -> int:
     else:
         figures = bench_web.measure(disk, files, options.size, options.rounds)
     print(json.dumps({"figures": [asdict(one) for one in figures]}) if options.json else "\n".join(map(str, figures)))
+    return 0
+
+
+def direct(options: argparse.Namespace, disk: Path, files: Path) -> int:
+    import bench_direct
+
+    if not shutil.which("curl"):
+        return refuse("curl is not installed, and downloads are compared with it")
+    figures = bench_direct.measure(disk, files, options.size, options.files, options.rounds)
+    print(
+        json.dumps({"figures": figures}) if options.json else bench_direct.table(figures, options.size, options.files)
+    )
     return 0
 
 

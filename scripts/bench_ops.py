@@ -100,6 +100,9 @@ class Meter:
         # For the nodes, take the highest value, because each single node must stay small.
         growth.update(gateway=grown.pop("gateway"), nodes=max(grown.values()))
 
+    def peak_mib(self, name: str) -> float:
+        return _status(self._pids[name], "VmHWM") / 1024
+
     def _cpu(self) -> dict[str, float]:
         times = {name: psutil.Process(pid).cpu_times() for name, pid in self._pids.items()}
         return {name: each.user + each.system for name, each in times.items()}

@@ -190,6 +190,7 @@ export interface ListFilesRequest {
   pageToken?: string;
   namePrefix?: string;
   withStamp?: boolean;
+  withoutChecksums?: boolean;
 }
 
 export interface ListFilesResponse {
@@ -427,6 +428,33 @@ export interface UploadOutcome {
   chunksStored?: number;
   checksum?: string;
   version?: number;
+}
+
+export interface DownloadFilesRequest {
+  fileIds?: string[];
+}
+
+export interface DownloadFilesResponse {
+  success?: boolean;
+  files?: DownloadedFile[];
+}
+
+export interface DownloadedFile {
+  fileId?: string;
+  info?: FileInfo;
+  content?: string;
+}
+
+export interface FileInfo {
+  filename?: string;
+  fileSize?: string;
+  mimeType?: string;
+  totalChunks?: number;
+  checksum?: string;
+  version?: number;
+  offset?: string;
+  length?: string;
+  attributes?: FileAttributes;
 }
 
 export interface SetAttributesRequest {
@@ -1604,6 +1632,7 @@ export interface Requests {
   "FileService/DeleteFolder": DeleteFolderRequest;
   "FileService/SearchFiles": SearchFilesRequest;
   "FileService/UploadFiles": UploadFilesRequest;
+  "FileService/DownloadFiles": DownloadFilesRequest;
   "FileService/SetAttributes": SetAttributesRequest;
   "HistoryService/ListTrash": ListTrashRequest;
   "HistoryService/RestoreFile": RestoreFileRequest;
@@ -1662,6 +1691,7 @@ export interface Answers {
   "FileService/DeleteFolder": DeleteFolderResponse;
   "FileService/SearchFiles": SearchFilesResponse;
   "FileService/UploadFiles": UploadFilesResponse;
+  "FileService/DownloadFiles": DownloadFilesResponse;
   "FileService/SetAttributes": SetAttributesResponse;
   "HistoryService/ListTrash": ListTrashResponse;
   "HistoryService/RestoreFile": RestoreFileResponse;
