@@ -14,7 +14,7 @@ import pytest
 
 from chunk_stores import KNOWN, SECRET, open_disk, serving
 from cloudgrpc import config
-from cloudgrpc.errors import DiskFailed, NodeRemoved, NodesTooFew
+from cloudgrpc.errors import DiskFailed, NodeRemoved, NodesTooFew, PoolFull
 from cloudgrpc.meta import schema
 from cloudgrpc.meta.models import Node, RemovedNode
 from cloudgrpc.network import rpc
@@ -224,3 +224,18 @@ def remove(node_id: str) -> None:
     row = Node.get_by_id(node_id)
     RemovedNode.insert(instance_id=row.instance_id, node_id=node_id, removed_at=1).execute()
     Node.delete().where(Node.node_id == node_id).execute()
+
+
+def test_a_pool_whose_free_nodes_are_away_is_not_called_full(meta: Meta, tmp_path: Path) -> None:
+    async def main() -> None:
+        async with town(meta, tmp_path) as here:
+            for node_id in ("full", "free", "away"):
+                await here.add(node_id)
+            meta.set_offline("away")
+            for node_id, error in (("full", NodesTooFew), ("away", PoolFull)):
+                meta.sql(f"UPDATE node SET used_bytes = capacity_bytes WHERE node_id = '{node_id}'")
+                here.house.nodes.forget_view()
+                with pytest.raises(error):
+                    await here.upload()
+
+    asyncio.run(main())

@@ -222,8 +222,22 @@ class Nodes:
         takers = list(self._takers_of(view, quorum).values())
         ordered = placement.order(takers, length, [random.uniform(1e-9, 1) for _ in takers])  # noqa: S311 - no secret
         if len(ordered) < quorum:
-            raise PoolFull(candidates=len(ordered), quorum=quorum)
+            raise self.lack_of_nodes(length, len(ordered), quorum, {one.node_id for one in ordered})
         return Placing([self.store(view[one.node_id]) for one in ordered], wanted, quorum)
+
+    def lack_of_nodes(self, length: int, usable: int, quorum: int, chosen: set[str]) -> CloudError:
+        """Return the error for a chunk that only `usable` of the `chosen` nodes can take.
+
+        The pool is not full if enough other nodes have free storage and are only offline or unwell.
+        """
+        away = sum(
+            not node.is_online or self.health(node).is_unwell
+            for node in self._view.values()
+            if node.node_id not in chosen and not node.barred and self._free_bytes(node) >= max(length, 1)
+        )
+        if usable + away >= quorum:
+            return NodesTooFew(online=usable, quorum=quorum)
+        return PoolFull(candidates=usable, quorum=quorum)
 
     async def copies(self) -> tuple[int, int]:
         """Return how many copies of a new chunk are wanted, and how many are required."""

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from cloudgrpc.chunks.replicated import ReplicatedStore
-from cloudgrpc.errors import DiskFull, PoolFull, QuorumMissed
+from cloudgrpc.errors import DiskFull, QuorumMissed
 
 if TYPE_CHECKING:
     from cloudgrpc.actions.nodes.nodes import Nodes
@@ -41,7 +41,8 @@ async def store(nodes: Nodes, chunk: Chunk) -> StoredCopies:
         if not all(isinstance(trouble, DiskFull) for trouble in troubles):
             raise
         # The nodes had less free storage than they last reported.
-        raise PoolFull(candidates=len(placing.stores) - len(troubles), quorum=placing.quorum) from error
+        usable = len(placing.stores) - len(troubles)
+        raise nodes.lack_of_nodes(len(chunk.data), usable, placing.quorum, set(heard_at)) from error
     for name in names:
         nodes.note_placed(name, len(chunk.data), heard_at[name])
     return StoredCopies(names, placing.quorum)
