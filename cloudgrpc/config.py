@@ -106,6 +106,11 @@ class Database(Struct, frozen=True, forbid_unknown_fields=True):
     sslmode: Annotated[str, Meta(pattern="^(|disable|allow|prefer|require|verify-ca|verify-full)$")] = ""
     ca_file: str = ""
     target_session_attrs: Annotated[str, Meta(pattern="^(|any|read-write|primary)$")] = ""
+    wait_at_start: bool = True
+    lock_timeout_s: Pause = 30
+    idle_timeout_s: Pause = 15
+    statement_timeout_s: Pause = 600
+    scan_timeout_s: Pause = 21600
 
     @property
     def servers(self) -> list[tuple[str, int]]:
@@ -156,6 +161,7 @@ class Tls(Struct, frozen=True, forbid_unknown_fields=True):
 class Node(Struct, frozen=True, forbid_unknown_fields=True):
     """The disk, zone and HTTP port of a storage node."""
 
+    gateways: str = ""
     disk_reserve_mb: Annotated[int, Meta(ge=0, le=1_000_000_000)] = 256
     zone: Annotated[str, Meta(pattern=r"^([A-Za-z0-9][A-Za-z0-9._-]{0,62})?$")] = ""
     http_port: Annotated[int, Meta(ge=0, le=65535)] = 0
@@ -610,6 +616,11 @@ def _broken_rules(config: Config) -> list[str]:
         (
             not config.database.host or all(_is_server(*server) for server in config.database.servers),
             "[database] host: must be HOST or HOST:PORT, or several of these with commas between",
+        ),
+        (
+            not config.node.gateways
+            or all(one.strip() and _is_address(one.strip()) for one in config.node.gateways.split(",")),
+            "[node] gateways, --gateway: must be HOST:PORT, or several of these with commas between",
         ),
         (_is_address(cluster.listen), "[cluster] listen: must be HOST:PORT"),
         (

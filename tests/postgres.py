@@ -16,12 +16,14 @@ import importlib.util
 import itertools
 import os
 import shutil
+import signal
 import subprocess
 import tempfile
 import time
-from contextlib import closing
+from contextlib import closing, suppress
 from dataclasses import dataclass
 from pathlib import Path
+from typing import Any
 
 import psycopg2
 
@@ -57,18 +59,19 @@ class Database:
 
 
 class Postgres:
-    """A PostgreSQL server on a free port of 127.0.0.1, without passwords."""
+    """A PostgreSQL server on a free port of 127.0.0.1, without passwords. `primary`: the server that it follows."""
 
     host = "127.0.0.1"
     user = "postgres"
 
-    def __init__(self, reaper: Reaper) -> None:
+    def __init__(self, reaper: Reaper, primary: Postgres | None = None, port: int = 0) -> None:
         self.reaper = reaper
         self.folder = reaper.new_folder("cloudgrpc-postgres-")
         self._names = (f"test_{number}" for number in itertools.count(1))
-        self.port = free_port()
+        self.port = port or free_port()
         try:
-            self._start()
+            self._create(primary)
+            self.start()
         except BaseException:
             self.stop()
             raise
@@ -87,14 +90,52 @@ class Postgres:
             self._run("pg_ctl", "stop", "-D", self.folder / "data", "-m", "immediate", "-w")
         shutil.rmtree(self.folder, ignore_errors=True)
 
-    def _start(self) -> None:
+    def standby(self, port: int = 0) -> Postgres:
+        """Start a streaming standby. From now on, each commit waits for it."""
+        standby = Postgres(self.reaper, self, port)
+        self._wait_for_standbys("*")
+        deadline = time.monotonic() + START_S
+        while not self._sql("SELECT 1 FROM pg_stat_replication WHERE sync_state = 'sync'"):
+            assert time.monotonic() < deadline, "the standby does not follow"
+            time.sleep(0.05)
+        return standby
+
+    def promote(self) -> None:
+        self._wait_for_standbys("")
+        self._run("pg_ctl", "promote", "-D", self.folder / "data", "-w", "-t", START_S)
+
+    def kill(self) -> None:
+        """End all processes of the server with SIGKILL."""
+        pid_file = self.folder / "data" / "postmaster.pid"
+        children = [pid for (pid,) in self._sql("SELECT pid FROM pg_stat_activity WHERE pid <> pg_backend_pid()")]
+        for pid in (int(pid_file.read_text().split()[0]), *children):
+            with suppress(ProcessLookupError):
+                os.kill(pid, signal.SIGKILL)
+        pid_file.unlink()
+
+    def _wait_for_standbys(self, names: str) -> None:
+        self._sql(f"ALTER SYSTEM SET synchronous_standby_names = '{names}'")
+        self._sql("ALTER SYSTEM SET synchronous_commit = on")
+        self._sql("SELECT pg_reload_conf()")
+
+    def _create(self, primary: Postgres | None) -> None:
         if _is_root():
             self.folder.chmod(0o755)
             _copy_install(self.folder)
             shutil.chown(self.folder, OS_USER)
         data = self.folder / "data"
+        if primary:
+            source = ("-h", primary.host, "-p", primary.port, "-U", primary.user)
+            self._run("pg_basebackup", "-D", data, *source, "-R", "--checkpoint=fast", "--no-sync")
+            return
         encoding = ("-E", "UTF8", "--locale=C")
         self._run("initdb", "-D", data, "-U", self.user, "-A", "trust", "--no-sync", *encoding)
+        # Not on the command line, where `standby` could not override it.
+        with (data / "postgresql.conf").open("a") as file:
+            file.write("synchronous_commit = off\n")
+
+    def start(self) -> None:
+        data = self.folder / "data"
         # fsync is off, because the tests check SQL, not durability. A test about durability must turn it on.
         settings = {
             "listen_addresses": self.host,
@@ -102,7 +143,6 @@ class Postgres:
             # Autovacuum would collect statistics at random times and so change query plans. The tested plans are those
             # without statistics.
             "autovacuum": "off",
-            "synchronous_commit": "off",
             "full_page_writes": "off",
             "max_connections": "200",
         }
@@ -134,11 +174,12 @@ class Postgres:
             told = log.read_text(errors="replace") if log.exists() else ""
             raise RuntimeError(f"{program} failed with {ran.returncode}:\n{words_said}\n{told[-4000:]}")
 
-    def _sql(self, statement: str) -> None:
+    def _sql(self, statement: str) -> list[tuple[Any, ...]]:
         with closing(psycopg2.connect(host=self.host, port=self.port, user=self.user, dbname="postgres")) as connection:
             connection.autocommit = True
             with connection.cursor() as cursor:
                 cursor.execute(statement)
+                return cursor.fetchall() if cursor.description else []
 
 
 def wheel_install() -> Path:

@@ -13,7 +13,7 @@ import secrets
 import time
 from typing import TYPE_CHECKING
 
-from cloudgrpc.errors import CloudError
+from cloudgrpc.errors import CloudError, DatabaseUnavailable
 from cloudgrpc.meta.nodes import nodes
 from cloudgrpc.meta.transfers import uploads
 
@@ -143,7 +143,11 @@ class Upkeep:
         async with state.lock:
             moment = time.monotonic()
             if moment >= state.until_s:
-                state.leads = await self._db.run(nodes.take_lease, lease, self._holder, lease_us(round_s))
+                try:
+                    state.leads = await self._db.run(nodes.take_lease, lease, self._holder, lease_us(round_s))
+                except DatabaseUnavailable:
+                    self._awake_since = time.monotonic()  # heartbeats could not be recorded either
+                    raise
                 state.until_s = moment + round_s
             return state.leads
 

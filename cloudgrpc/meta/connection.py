@@ -19,6 +19,21 @@ PROTECTION = {
     "verify-ca": "encrypted, but the server's name is not verified",
     VERIFIED: "encrypted and verified",
 }
+# With these, the server ends the sessions of a vanished machine after 30 s instead of two hours. They are set by SQL,
+# because poolers refuse libpq's `options`.
+SERVER_KEEPALIVES = (
+    "SET tcp_keepalives_idle = 15; SET tcp_keepalives_interval = 5; SET tcp_keepalives_count = 3;"
+    " SET tcp_user_timeout = 30000"
+)
+# Parts of libpq's messages about faults that waiting does not mend. A failed connection has no error code.
+WRONG_SETTINGS = (
+    "authentication failed",
+    "no password",
+    "does not exist",
+    "pg_hba.conf",
+    "certificate",
+    "SSL was required",
+)
 
 
 def parameters(settings: config.Database, program: str) -> dict[str, Any]:
@@ -26,8 +41,7 @@ def parameters(settings: config.Database, program: str) -> dict[str, Any]:
     servers = settings.servers
     # libpq takes a parameter that is None from its own environment variables.
     return {
-        "host": ",".join(host for host, _ in servers),
-        "port": ",".join(str(port) for _, port in servers),
+        **hosts_and_ports(servers),
         "user": settings.user,
         "password": settings.password or None,
         "sslmode": settings.sslmode or None,
@@ -36,12 +50,21 @@ def parameters(settings: config.Database, program: str) -> dict[str, Any]:
         "connect_timeout": 5,
         # Without these settings, a running call would notice only after 15 minutes that the server is gone. An idle
         # connection would notice it after two hours.
-        "keepalives_idle": 15,
+        "keepalives_idle": 5,
         "keepalives_interval": 5,
-        "keepalives_count": 3,
-        "tcp_user_timeout": 30_000,  # milliseconds
+        "keepalives_count": 2,
+        "tcp_user_timeout": 15_000,  # milliseconds
         "application_name": f"cloudgrpc {program}",
     }
+
+
+def hosts_and_ports(servers: list[tuple[str, int]]) -> dict[str, str]:
+    return {"host": ",".join(host for host, _ in servers), "port": ",".join(str(port) for _, port in servers)}
+
+
+def is_misconfigured(reason: str) -> bool:
+    """Return whether a connection failed because of a wrong password, name or certificate."""
+    return any(words in reason for words in WRONG_SETTINGS)
 
 
 def addresses(settings: config.Database) -> str:

@@ -17,14 +17,15 @@ from concurrent.futures import Future
 from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar
 
 import peewee
-import psycopg2.errors
-from playhouse.pool import PooledPostgresqlDatabase
+import psycopg2
 
 from cloudgrpc.errors import DatabaseUnavailable, SqliteTooOld
 from cloudgrpc.meta import connection
 from cloudgrpc.meta.events import event_notifier
 from cloudgrpc.meta.events.event_notifier import EventNotifier, PostgresNotifier
 from cloudgrpc.meta.models import DATABASE
+from cloudgrpc.meta.postgres_pool import PostgresPool, Timeouts
+from cloudgrpc.meta.postgres_transactions import Postponed, Transactions
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -41,8 +42,7 @@ READERS = 4
 WRITES_PER_COMMIT = 256
 CONNECTIONS = 20
 LOCK_WAIT_S = 10
-TRIES = 4
-SNAPSHOT = "REPEATABLE READ READ ONLY"  # for PostgreSQL: all statements see the same state
+SHORTEST_PAUSE_S, LONGEST_PAUSE_S = 0.05, 1.0  # of a postponed call
 
 SQLITE_FILE = "metadata.sqlite3"
 OLDEST_SQLITE = (3, 34, 0)  # the version of RHEL 9 is 3.34.1; UPDATE … FROM needs at least 3.33
@@ -57,6 +57,11 @@ class Call:
         self.is_read = is_read
         self.future: Future[Any] = Future()
         self.future.set_running_or_notify_cancel()  # a queued call runs even if its caller is cancelled
+        self.postponed_s = 0.0  # when that first happened, by the monotonic clock
+
+    @property
+    def waited_s(self) -> float:
+        return time.monotonic() - self.postponed_s if self.postponed_s else 0.0
 
 
 class Lane:
@@ -67,6 +72,7 @@ class Lane:
         self._batch = batch
         self._serve = serve
         self._is_closed = False
+        self._closing = threading.Lock()
         self._busy: set[int] = set()  # IDs of the threads that are running calls
         self._threads = [threading.Thread(target=self._loop, name=f"{name}-{n}", daemon=True) for n in range(threads)]
         for thread in self._threads:
@@ -75,11 +81,20 @@ class Lane:
     def submit(self, work: Callable[[], T], *, is_read: bool = False) -> Future[T]:
         """Queue a call and return the future of its result."""
         call = Call(work, is_read=is_read)
-        if self._is_closed:  # no thread would take the call from the queue, and its caller would wait forever
-            call.future.set_exception(DatabaseUnavailable(reason="it is closed"))
-        else:
-            self._calls.put(call)
+        self._put(call)
         return call.future
+
+    def postpone(self, call: Call) -> None:
+        """Queue a call again after a pause, which grows with the time that it has waited."""
+        call.postponed_s = call.postponed_s or time.monotonic()
+        threading.Timer(min(SHORTEST_PAUSE_S + call.waited_s / 2, LONGEST_PAUSE_S), self._put, [call]).start()
+
+    def _put(self, call: Call) -> None:
+        with self._closing:
+            if self._is_closed:  # no thread would take the call from the queue, and its caller would wait forever
+                call.future.set_exception(DatabaseUnavailable(reason="it is closed"))
+            else:
+                self._calls.put(call)
 
     @property
     def waiting(self) -> int:
@@ -97,7 +112,8 @@ class Lane:
 
     def close(self) -> None:
         """Run the queued calls, then end the threads and close their connections."""
-        self._is_closed = True
+        with self._closing:
+            self._is_closed = True
         for _ in self._threads:
             self._calls.put(None)
         for thread in self._threads:
@@ -157,8 +173,8 @@ class Database:
         if self._readers is not self._writers:
             self._readers.close()
         self.bell.close()
-        if isinstance(self.engine, PooledPostgresqlDatabase):
-            self.engine.close_all()
+        if isinstance(self.engine, PostgresPool):
+            self.engine.leave_server()
 
 
 def open_database(settings: config.Database, folder: Path) -> Database:
@@ -195,6 +211,12 @@ def now() -> int:
 
 def is_postgres() -> bool:
     return isinstance(DATABASE.obj, peewee.PostgresqlDatabase)
+
+
+def lift_timeouts() -> None:
+    """Let the current transaction take any time. Keepalives still end it if this machine vanishes."""
+    if is_postgres():
+        DATABASE.execute_sql(Timeouts(0, 0, 0).sql)
 
 
 def locked(query: peewee.ModelSelect[Any]) -> peewee.ModelSelect[Any]:
@@ -272,87 +294,32 @@ def _read_snapshot(engine: peewee.SqliteDatabase, calls: list[Call]) -> None:
 
 
 def _open_postgres(settings: config.Database) -> Database:
-    engine = PooledPostgresqlDatabase(
-        settings.name,
-        **connection.parameters(settings, "gateway"),
-        max_connections=CONNECTIONS,
-        stale_timeout=300,
-        timeout=LOCK_WAIT_S,
-    )
+    engine = PostgresPool(settings)
     DATABASE.initialize(engine)
-    notifier = PostgresNotifier(lambda: psycopg2.connect(**engine.connect_params, dbname=settings.name))
-    lane = Lane("postgres", CONNECTIONS, 1, functools.partial(_run_pooled, engine, notifier))
-    return Database(engine, lane, lane, notifier)
+    notifier = PostgresNotifier(engine.new_connection)
+    transactions = Transactions(engine, settings)
 
-
-def _run_pooled(engine: PooledPostgresqlDatabase, notifier: EventNotifier, calls: list[Call]) -> None:
-    for call in calls:
+    def serve(calls: list[Call]) -> None:
+        (call,) = calls
         try:
-            result = _with_retries(engine, call)
+            result = transactions.read(call.work) if call.is_read else transactions.write(call.work, call.waited_s)
+        except Postponed:
+            lane.postpone(call)
         except Exception as error:  # noqa: BLE001 - the caller gets it
             _set_result(call, None, _translate_error(error))
         else:
             notifier.committed()
             _set_result(call, result, None)
 
-
-def _with_retries(engine: PooledPostgresqlDatabase, call: Call) -> object:
-    """Run the call's transaction. Repeat it after a conflict with another one, a broken connection or a failover.
-
-    If the connection broke during the commit, the transaction is not repeated, because it may have been committed.
-    """
-    for tries_left in reversed(range(TRIES)):
-        is_committing = False
-        try:
-            event_notifier.forget()
-            engine.connect(reuse_if_open=True)
-            with engine.atomic(*([SNAPSHOT] if call.is_read else [])):
-                result = call.work()
-                is_committing = True
-        except (peewee.OperationalError, peewee.InterfaceError) as error:
-            engine.manual_close()
-            if not tries_left or (is_committing and not _lost_race(error)):
-                raise
-        except peewee.IntegrityError as error:
-            if not tries_left or not _lost_race(error):
-                raise
-        except (peewee.InternalError, psycopg2.InternalError) as error:
-            if call.is_read or not _is_refused_by_reader(error):  # a write in a snapshot is our own bug
-                raise
-            # The idle connections lead to the same server. New ones resolve the name again, and try each host.
-            engine.manual_close()
-            engine.close_idle()
-            if not tries_left:
-                raise peewee.OperationalError from error
-        else:
-            engine.close()
-            return result
-        time.sleep(0.02)
-    raise AssertionError("the last try returns or raises")
-
-
-def _is_refused_by_reader(error: Exception) -> bool:
-    """Return whether the server refused a write because it only reads, as a former primary does after a failover."""
-    return isinstance(getattr(error, "orig", error), psycopg2.errors.ReadOnlySqlTransaction)
-
-
-def _lost_race(error: peewee.PeeweeException) -> bool:
-    """Return whether a transaction failed because of a concurrent one, so that it may succeed when repeated.
-
-    The cause is a deadlock, or a row that the other transaction inserted or deleted after this one had looked for it.
-    """
-    return isinstance(
-        getattr(error, "orig", None),
-        psycopg2.errors.DeadlockDetected
-        | psycopg2.errors.SerializationFailure
-        | psycopg2.errors.UniqueViolation
-        | psycopg2.errors.ForeignKeyViolation,
-    )
+    lane = Lane("postgres", CONNECTIONS, 1, serve)
+    return Database(engine, lane, lane, notifier)
 
 
 def _translate_error(error: Exception) -> Exception:
     """Return DatabaseUnavailable if the error means that the database does not work, otherwise the error itself."""
-    is_foreign = isinstance(error, peewee.OperationalError | peewee.InterfaceError | sqlite3.OperationalError)
+    is_foreign = isinstance(
+        error, peewee.OperationalError | peewee.InterfaceError | sqlite3.OperationalError | psycopg2.OperationalError
+    )
     if is_foreign or type(error) is peewee.DatabaseError:  # a damaged file; subclasses are our own bugs
         reason = _first_reason(error)
         log.warning("database: %s", reason)

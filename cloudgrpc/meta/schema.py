@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from playhouse.migrations import Runner
 
 from cloudgrpc.errors import CopyUnfinished, SchemaNewer
-from cloudgrpc.meta.db import is_postgres, now
+from cloudgrpc.meta.db import is_postgres, lift_timeouts, now
 from cloudgrpc.meta.models import DATABASE, Cluster, new_id
 
 if TYPE_CHECKING:
@@ -70,5 +70,6 @@ def cluster_id() -> str:
 
 def _lock_schema() -> None:
     """Lock the schema until the transaction ends. SQLite needs no lock, because it has only one writer at a time."""
+    lift_timeouts()
     if is_postgres():
         DATABASE.execute_sql("SELECT pg_advisory_xact_lock(%s)", (LOCK,))

@@ -259,7 +259,7 @@ def test_what_stands_in_the_way_of_the_data_is_told_without_a_traceback(idle: Cl
 def test_a_postgresql_that_does_not_answer_is_told_without_a_traceback_or_the_password(idle: Cluster) -> None:
     password = "a-password-nobody-sees"
     settings = {"database_host": HOST, "database_port": free_port(), "database_password": password}
-    ran = gateway(idle, **settings)
+    ran = gateway(idle, database_wait_at_start=False, **settings)
     assert ran.returncode == Exit.UNAVAILABLE
     assert "database is unavailable" in ran.stderr
     assert "Traceback" not in ran.stderr

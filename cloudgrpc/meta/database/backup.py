@@ -9,7 +9,7 @@ from peewee import BooleanField
 
 from cloudgrpc.core.database.backup_format import FORMAT, Counts, Header, Heading, Packer
 from cloudgrpc.meta import schema
-from cloudgrpc.meta.db import is_postgres, now
+from cloudgrpc.meta.db import is_postgres, lift_timeouts, now
 from cloudgrpc.meta.files.tree import below
 from cloudgrpc.meta.key_models import AccessKey
 from cloudgrpc.meta.link_models import Notice
@@ -59,6 +59,7 @@ def write(file: BinaryIO, program: str) -> Made:
 
     Call this in a read transaction. `program` is the running version of CloudGrpc. Raises: OSError.
     """
+    lift_timeouts()
     file.seek(0)  # after a lost connection, this function is called again with the same file
     file.truncate()
     packer, counts = Packer(), dict[str, int]()

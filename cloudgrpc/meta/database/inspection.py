@@ -189,10 +189,10 @@ def _postgres(settings: config.Database, connect_s: int) -> Iterator[Any]:
         connection = psycopg2.connect(
             **parameters(settings, "doctor") | {"connect_timeout": connect_s},
             dbname=settings.name,
-            options=f"-c statement_timeout={STATEMENT_MS}",
         )
         connection.readonly = True  # only now, because a read-only session does not count as read-write
         with contextlib.closing(connection), connection.cursor() as cursor:
+            cursor.execute(f"SET LOCAL statement_timeout = {STATEMENT_MS}")
             yield cursor
     except psycopg2.Error as error:
         words = " ".join(str(error).split()) or "no reason given"

@@ -15,7 +15,7 @@ from cloudgrpc.errors import BackupUnreadable, GatewayNotEmpty
 from cloudgrpc.meta import bulk, schema
 from cloudgrpc.meta.database import restore_mode
 from cloudgrpc.meta.database.backup import KEPT, columns_of, name_of
-from cloudgrpc.meta.db import is_postgres, now, rows
+from cloudgrpc.meta.db import is_postgres, lift_timeouts, now, rows
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.models import (
@@ -67,6 +67,7 @@ def restore(file: BinaryIO, operator: str) -> Restored:
 
     Raises: GatewayNotEmpty, BackupUnreadable, MasterKeyMissing (without that key, files could not be read).
     """
+    lift_timeouts()
     _lock_tables()
     check_empty()
     own_keys = [name for (name,) in rows(AdminKey.select(AdminKey.name))]

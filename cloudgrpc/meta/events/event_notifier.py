@@ -29,6 +29,7 @@ log = logging.getLogger(__name__)
 CHANNEL = "cloudgrpc_events"
 GAP_S = 0.1  # shortest time between two NOTIFY, and between two checks for those of other gateways
 RETRY_S = 2.0
+POOLED_POLL_MS = 500  # between two checks for events behind a pooler, which does not deliver notifications
 
 _THREAD = threading.local()  # whether this thread's current transaction recorded an event
 
@@ -130,19 +131,22 @@ class PostgresNotifier(EventNotifier):
     def _serve(self, database: connection) -> None:
         database.autocommit = True
         with database.cursor() as cursor:
-            cursor.execute(f"LISTEN {CHANNEL}")
+            cursor.execute("SELECT pg_backend_pid()")
+            is_pooled = cursor.fetchone() != (database.info.backend_pid,)  # a pooler makes up the ID that it reports
+            if not is_pooled:  # it would stay on a session that the pooler lends to others
+                cursor.execute(f"LISTEN {CHANNEL}")
             super().ring()  # notifications from before LISTEN are lost, so check for events now
             poller = select.poll()  # select() fails for descriptors above 1023, which a busy gateway has
             for source in (database, self._wake_receiver):
                 poller.register(source, select.POLLIN)
             while not self._is_closed.is_set():
-                poller.poll()
+                poller.poll(POOLED_POLL_MS if is_pooled else None)
                 self._drain()
                 database.poll()
                 if self._must_notify:
                     self._must_notify = False
                     cursor.execute(f"NOTIFY {CHANNEL}")
-                if any(notice.pid != database.info.backend_pid for notice in database.notifies):
+                if is_pooled or any(notice.pid != database.info.backend_pid for notice in database.notifies):
                     super().ring()
                 database.notifies.clear()
                 self._is_closed.wait(GAP_S)

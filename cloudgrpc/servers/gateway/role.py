@@ -11,7 +11,7 @@ from cloudgrpc import __version__
 from cloudgrpc.core.encryption.rotation import fingerprint
 from cloudgrpc.core.monitoring.cluster_health import SAVE_SECRETS
 from cloudgrpc.core.units import format_size
-from cloudgrpc.errors import MasterKeyElsewhere, SettingsWrong
+from cloudgrpc.errors import DatabaseUnavailable, MasterKeyElsewhere, SettingsWrong
 from cloudgrpc.meta import connection, db, schema
 from cloudgrpc.meta.encryption import claims, sealing
 from cloudgrpc.meta.nodes import nodes
@@ -54,6 +54,7 @@ if TYPE_CHECKING:
 log = logging.getLogger(__name__)
 
 GRACE_S = 2.0
+FIRST_WAIT_S, LONGEST_WAIT_S = 0.25, 5.0  # between attempts to reach the database at the start
 PAYMENTS = {
     "": "not configured, storage cannot be bought",
     "sandbox": "sandbox, no money is charged",
@@ -85,9 +86,10 @@ async def serve(config: Config, *, exit_with_parent: bool = False) -> None:
         contextlib.closing(db.open_database(config.database, config.data_folder)) as database,
         contextlib.ExitStack() as cleanup,
     ):
-        await database.run(schema.migrate)
-        cluster_id = await database.run(schema.cluster_id)
-        await _bind_keys(config, database)
+        if exit_with_parent:
+            cleanup.callback(asyncio.create_task(parent_gone(stop)).cancel)
+        if (cluster_id := await _prepare_database(config, database, stop)) is None:
+            return
         secret = cluster_secret(config)
         mailer = _mailer(config)
         campay = _campay(config)
@@ -125,7 +127,6 @@ async def serve(config: Config, *, exit_with_parent: bool = False) -> None:
                 if trust
                 else []
             ),
-            *([parent_gone(stop)] if exit_with_parent else []),
         ]
         try:
             await until_stopped(stop, *work)
@@ -139,6 +140,27 @@ async def serve(config: Config, *, exit_with_parent: bool = False) -> None:
             await components.close()
             if campay is not None:
                 campay.close()
+
+
+async def _prepare_database(config: Config, database: db.Database, stop: asyncio.Event) -> str | None:
+    """Wait for PostgreSQL, migrate, and load the keys. Return the cluster's ID, or None if `stop` came first."""
+    settings, wait_s, logged = config.database, FIRST_WAIT_S, ""
+    while not stop.is_set():
+        try:
+            await database.run(schema.migrate)
+            cluster_id = await database.run(schema.cluster_id)
+            await _bind_keys(config, database)
+        except DatabaseUnavailable as error:
+            if not settings.host or not settings.wait_at_start or connection.is_misconfigured(str(error)):
+                raise
+            if str(error) != logged:
+                log.warning("waiting for %s. %s", db.describe(settings, config.data_folder), error)
+            logged = str(error)
+        else:
+            return cluster_id
+        await until_stopped(stop, asyncio.sleep(wait_s))
+        wait_s = min(2 * wait_s, LONGEST_WAIT_S)
+    return None
 
 
 def _note_handshake(components: GatewayComponents, config: Config, failed: FailedHandshake) -> None:

@@ -1,0 +1,126 @@
+"""Keep connections to PostgreSQL's primary, and begin each transaction with its timeouts.
+
+peewee's own pool connects, and checks idle connections, under one lock. After a server has vanished, all threads would
+wait for one network timeout after another.
+"""
+
+from __future__ import annotations
+
+import collections
+import contextlib
+import math
+import time
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any
+
+import peewee
+import psycopg2.extensions
+
+from cloudgrpc.meta import connection
+
+if TYPE_CHECKING:
+    from cloudgrpc import config
+
+STANDBY = "the server is a read-only standby"
+LIFETIME_S = 300  # of a connection, so that a host name is resolved again
+
+
+@dataclass(frozen=True)
+class Timeouts:
+    """How long a transaction may wait for a lock, run one statement, and pause between two. 0 means no limit."""
+
+    lock_s: float
+    statement_s: float
+    idle_s: float
+
+    @property
+    def sql(self) -> str:
+        # LOCAL, because a pooler may give each transaction another session.
+        limits = {"lock": self.lock_s, "statement": self.statement_s, "idle_in_transaction_session": self.idle_s}
+        return "; ".join(f"SET LOCAL {name}_timeout = {math.ceil(limit * 1000)}" for name, limit in limits.items())
+
+
+class _Connection(psycopg2.extensions.connection):
+    server: tuple[str, int]
+    ends_s: float  # by the monotonic clock
+
+
+class PostgresPool(peewee.PostgresqlDatabase):
+    """Lends a connection to each thread from `connect` to `close`. The number of threads limits the connections."""
+
+    def __init__(self, settings: config.Database) -> None:
+        super().__init__(settings.name, **connection.parameters(settings, "gateway"))
+        self._lock = contextlib.nullcontext()  # threads share only the deque, which needs no lock
+        self._idle: collections.deque[_Connection] = collections.deque()
+        self._servers = settings.servers
+
+    def begin(self, isolation_level: str | None = None, timeouts: Timeouts | None = None) -> None:
+        """Begin a transaction in one round trip. Refuse a standby, which may still show what has been revoked."""
+        begin = f"BEGIN ISOLATION LEVEL {isolation_level}" if isolation_level else "BEGIN"
+        cursor = self.lent.cursor()
+        cursor.execute(f"{begin}; {timeouts.sql if timeouts else ''}; SELECT pg_is_in_recovery()")
+        if cursor.fetchone() == (True,):
+            raise peewee.OperationalError(STANDBY)
+
+    def new_connection(self) -> _Connection:
+        """Open a connection to the primary that is not part of the pool. Raises: psycopg2.Error."""
+        errors = []
+        for server in self._servers:
+            try:
+                opened = self._connect_to(server)
+            except psycopg2.Error as error:
+                errors.append(error)
+            else:
+                # Ask this server first from now on. A vanished one before it would cost each connection a timeout.
+                self._servers = sorted(self._servers, key=server.__ne__)
+                return opened
+        raise max(errors, key=lambda error: connection.is_misconfigured(str(error)))
+
+    def _connect_to(self, server: tuple[str, int]) -> _Connection:
+        """Ask by SQL whether the server writes: libpq believes a pooler's greeting, which may predate a failover."""
+        wanted = self.connect_params["target_session_attrs"]
+        # With the second attempt, libpq tries the other addresses of the name.
+        for attrs in ("any", wanted) if wanted else (None,):
+            parameters = self.connect_params | connection.hosts_and_ports([server]) | {"target_session_attrs": attrs}
+            opened: _Connection = psycopg2.connect(dbname=self.database, connection_factory=_Connection, **parameters)
+            opened.autocommit, opened.server, opened.ends_s = True, server, time.monotonic() + LIFETIME_S
+            cursor = opened.cursor()
+            cursor.execute(f"{connection.SERVER_KEEPALIVES}; SHOW transaction_read_only")
+            if wanted in {None, "any"} or cursor.fetchone() == ("off",):
+                return opened
+            opened.close()
+        raise psycopg2.OperationalError(STANDBY)
+
+    @property
+    def lent(self) -> _Connection:
+        """The connection of this thread."""
+        lent: _Connection = self.connection()  # type: ignore[no-untyped-call]
+        return lent
+
+    def leave_server(self) -> None:
+        """Close this thread's connection and the idle ones, which lead to the same server, and ask that server last."""
+        if not self.is_closed():
+            self._servers = sorted(self._servers, key=self.lent.server.__eq__)
+            self.lent.close()
+        self.close()
+        while idle := self._take_idle():
+            idle.close()
+
+    def _take_idle(self) -> _Connection | None:
+        try:
+            return self._idle.pop()
+        except IndexError:
+            return None
+
+    def _connect(self) -> _Connection:
+        while idle := self._take_idle():
+            if time.monotonic() < idle.ends_s:
+                return idle
+            idle.close()
+        return self.new_connection()
+
+    def _close(self, conn: Any) -> None:
+        if not conn.closed and conn.get_transaction_status() == psycopg2.extensions.TRANSACTION_STATUS_IDLE:
+            self._idle.append(conn)
+        else:
+            conn.close()

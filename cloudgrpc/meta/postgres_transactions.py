@@ -1,0 +1,123 @@
+"""Run transactions on PostgreSQL: repeat those that may be repeated, and limit how many wait for locks."""
+
+from __future__ import annotations
+
+import contextlib
+import threading
+import time
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+import peewee
+import psycopg2.errors
+
+from cloudgrpc.meta.events import event_notifier
+from cloudgrpc.meta.postgres_pool import Timeouts
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+
+    from cloudgrpc import config
+    from cloudgrpc.meta.postgres_pool import PostgresPool
+
+TRIES = 4
+SNAPSHOT = "REPEATABLE READ READ ONLY"  # all statements see the same state
+# How many transactions may wait for locks on a connection. Those that were postponed before have more places, so that
+# new ones cannot starve them.
+WAITERS, WAITERS_WITH_POSTPONED = 10, 14
+BRIEF_WAIT_S = 0.02  # for a lock, by all other transactions
+
+# A deadlock, or a row that another transaction inserted or deleted after this one had looked for it.
+LOST_RACE = (
+    psycopg2.errors.DeadlockDetected,
+    psycopg2.errors.SerializationFailure,
+    psycopg2.errors.UniqueViolation,
+    psycopg2.errors.ForeignKeyViolation,
+)
+TIMED_OUT = (psycopg2.errors.LockNotAvailable, psycopg2.errors.QueryCanceled)
+BROKEN = (peewee.OperationalError, psycopg2.OperationalError, psycopg2.InterfaceError)
+
+
+class Postponed(Exception):
+    """The transaction met a lock and was rolled back, to free its connection. Run it again later."""
+
+
+class Transactions:
+    """Runs functions as transactions in the calling thread."""
+
+    def __init__(self, pool: PostgresPool, settings: config.Database) -> None:
+        self._pool = pool
+        self._writing = Timeouts(settings.lock_timeout_s, settings.statement_timeout_s, settings.idle_timeout_s)
+        self._reading = Timeouts(settings.lock_timeout_s, settings.scan_timeout_s, settings.scan_timeout_s)
+        self._waiters = 0
+        self._lock = threading.Lock()
+
+    def read(self, work: Callable[[], object]) -> object:
+        return self._with_retries(work, SNAPSHOT, self._reading)
+
+    def write(self, work: Callable[[], object], waited_s: float) -> object:
+        """Run a transaction that may lock rows. `waited_s`: since it was first postponed, or 0. Raises: Postponed."""
+        left_s = max(self._writing.lock_s - waited_s, BRIEF_WAIT_S)
+        with self._place_among(WAITERS_WITH_POSTPONED if waited_s else WAITERS) as may_wait:
+            lock_s = left_s if may_wait else BRIEF_WAIT_S
+            try:
+                return self._with_retries(work, None, replace(self._writing, lock_s=lock_s))
+            except BROKEN as error:
+                # PostgreSQL may report a lock timeout as a cancellation if the lock comes at the same moment.
+                if lock_s < left_s and isinstance(_original(error), TIMED_OUT):
+                    raise Postponed from error
+                raise
+
+    @contextlib.contextmanager
+    def _place_among(self, most: int) -> Iterator[bool]:
+        with self._lock:
+            has_place = self._waiters < most
+            self._waiters += has_place
+        try:
+            yield has_place
+        finally:
+            with self._lock:
+                self._waiters -= has_place
+
+    def _with_retries(self, work: Callable[[], object], isolation: str | None, timeouts: Timeouts) -> object:
+        """Run a transaction. Repeat it after a conflict with another one, a broken connection or a failover.
+
+        If the connection broke during the commit, it is not repeated, because it may have been committed.
+        """
+        for tries_left in reversed(range(TRIES)):
+            event_notifier.forget()
+            self._pool.connect(reuse_if_open=True)
+            is_committing, began_s = False, time.monotonic()
+            try:
+                with self._pool.atomic(isolation, timeouts):
+                    result = work()
+                    is_committing = True
+            except (peewee.PeeweeException, psycopg2.Error) as error:
+                if self._is_server_lost(_original(error), is_read=isolation == SNAPSHOT):
+                    self._pool.leave_server()
+                    if is_committing or not tries_left:
+                        raise peewee.OperationalError from error
+                elif not tries_left or not isinstance(_original(error), LOST_RACE):
+                    raise
+            else:
+                return result
+            finally:
+                self._pool.close()
+            if time.monotonic() - began_s > timeouts.idle_s:
+                # This gateway lives, so the server may have ended a large change that only computed for too long.
+                timeouts = replace(timeouts, idle_s=min(4 * timeouts.idle_s, timeouts.statement_s))
+            time.sleep(0.02)
+        raise AssertionError("the last try returns or raises")
+
+    def _is_server_lost(self, error: Exception, *, is_read: bool) -> bool:
+        if isinstance(error, psycopg2.errors.ReadOnlySqlTransaction):
+            return not is_read  # a write in a snapshot is our own bug
+        is_broken = isinstance(error, BROKEN) or bool(self._pool.lent.closed)
+        return is_broken and not isinstance(error, LOST_RACE + TIMED_OUT)
+
+
+def _original(error: Exception) -> Exception:
+    """Return the driver's error, which peewee may have wrapped more than once."""
+    while isinstance(inner := getattr(error, "orig", None), Exception):
+        error = inner
+    return error
