@@ -63,7 +63,10 @@ Try it all on this machine:   cloudgrpc demo-cluster
 then, in another terminal:    cloudgrpc shell
 or one command of the shell:  cloudgrpc ls
 """
-GATEWAY_HELP = "gateway to connect to (default: that of the settings, else of the last sign-in, else 127.0.0.1:50051)"
+GATEWAY_HELP = (
+    "gateway to connect to, or several with commas between"
+    " (default: that of the settings, else of the last sign-in, else 127.0.0.1:50051)"
+)
 EXIT_CODES = """exit codes:
   0 done   1 failed   2 wrong usage or settings   3 copies are missing   4 data is lost (3 and 4: health reports)
   10 unavailable   11 not signed in   12 not found   13 already exists
@@ -294,7 +297,12 @@ store, and joins the gateway as soon as that is reachable.""",
         type=int,
         help="port for /metrics, /healthz and /readyz over HTTP (default: none)",
     )
-    node.add_argument("--gateway", metavar="HOST:PORT", help="the gateway to join (default: 127.0.0.1:50051)")
+    node.add_argument(
+        "--gateway",
+        metavar="HOST:PORT",
+        help="the gateway to join (default: 127.0.0.1:50051), or several with commas between;"
+        " a node with a certificate lists their ports for nodes",
+    )
     node.add_argument(
         "--join",
         metavar="-|FILE",
@@ -403,9 +411,11 @@ def _load_config(args: argparse.Namespace, tolerated: list[str] | None = None) -
         flags["tls", "ca_file"] = setting_path(args.ca)
     if args.role == "gateway":
         flags |= {("gateway", key): given[key] for key in ("host", "port") if given[key] is not None}
-    if args.role == "node" and args.gateway:
+    if args.role == "node" and "," in (args.gateway or ""):
+        flags["node", "gateways"] = args.gateway
+    elif args.role == "node" and args.gateway:
         host, _, port = args.gateway.rpartition(":")
-        flags |= {("gateway", "host"): host or port, ("gateway", "port"): port}
+        flags |= {("gateway", "host"): host or port, ("gateway", "port"): port, ("node", "gateways"): ""}
     path = args.config or (Path(os.environ["CLOUDGRPC_CONFIG"]) if os.environ.get("CLOUDGRPC_CONFIG") else None)
     keys: set[Key] = set()
     loaded = config.load(path, flags=flags, tolerated=tolerated, given=keys)

@@ -80,7 +80,11 @@ confirmation, unless --yes is given:
 """,
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
-    admin.add_argument("--gateway", metavar="HOST:PORT", help="gateway to connect to (default: 127.0.0.1:50051)")
+    admin.add_argument(
+        "--gateway",
+        metavar="HOST:PORT",
+        help="gateway to connect to, or several with commas between (default: 127.0.0.1:50051)",
+    )
     add_trust_flags(admin)
     views = admin.add_argument_group("views")
     views.add_argument(
@@ -160,7 +164,11 @@ Through the gateway, with the admin key:
 """,
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
-    certs.add_argument("--gateway", metavar="HOST:PORT", help="gateway to connect to (default: 127.0.0.1:50051)")
+    certs.add_argument(
+        "--gateway",
+        metavar="HOST:PORT",
+        help="gateway to connect to, or several with commas between (default: 127.0.0.1:50051)",
+    )
     add_trust_flags(certs)
     certs.add_argument("words", metavar="SUBCOMMAND …", nargs=argparse.REMAINDER)
 

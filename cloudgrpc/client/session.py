@@ -29,6 +29,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
 
     from cloudgrpc.errors import CloudError
+    from cloudgrpc.network.failover_channel import FailoverChannel
 
 CALL_TIMEOUT_S = 10.0
 TREE_TIMEOUT_S = 600.0  # for calls that change a folder and all its contents in one transaction
@@ -53,9 +54,9 @@ class SignIn(msgspec.Struct, frozen=True):
 
 
 class Gateway:
-    """A connection to one gateway. Close it with `close`, or use it as a context manager.
+    """A connection to a gateway. Close it with `close`, or use it as a context manager.
 
-    `address`: HOST:PORT.
+    `address`: HOST:PORT, or several gateways of one cluster with commas between.
     `tls`: the certificates to present and to trust. None means plaintext.
     `on_met`: is called once, when the gateway has answered for the first time.
     `way_out`: what an error advises people to do if the gateway does not speak TLS.
@@ -77,11 +78,8 @@ class Gateway:
         self._tls = tls
         self._on_met: Callable[[], object] | None = on_met
         self._way_out = way_out
-        options = [*AHEAD, *rpc.CHANNEL_OPTIONS, *KEEPALIVE, *ONE_THREAD]
-        if tls is None:
-            self._channel = grpc.insecure_channel(address, options=options)
-        else:
-            self._channel = grpc.secure_channel(address, rpc.channel_credentials(tls), options=options)
+        self._failover = _failover_channel(address, tls) if "," in address else None
+        self._channel = cast("grpc.Channel", self._failover) if self._failover else _open_channel(address, tls)
         self._introduction = ((rpc.CLIENT_KEY, client_words(os.uname().nodename)),)
         self.auth = stubs.AuthServiceStub(self._channel)
         self.files = stubs.FileServiceStub(self._channel)
@@ -164,6 +162,8 @@ class Gateway:
         If no connection was possible, this connects once more to find the reason, which can take a few seconds.
         """
         call = cast("grpc.Call", failure)
+        if self._failover:
+            self._failover.note(call)
         error = rpc.error_of(call, self.address)
         if isinstance(error, GatewayUnreachable):
             return self._diagnose(call.details() or "") or error
@@ -181,7 +181,7 @@ class Gateway:
         """Return why client and gateway could not agree on TLS or plaintext, or None if that was not the problem."""
         if not tls_diagnosis.is_diagnosable(details):
             return None
-        host, _, port = self.address.rpartition(":")
+        host, _, port = (self._failover or self).address.rpartition(":")
         return tls_diagnosis.diagnose(host, int(port), self._tls, way_out=self._way_out)
 
     def close(self) -> None:
@@ -193,6 +193,19 @@ class Gateway:
 
     def __exit__(self, *_: object) -> None:
         self.close()
+
+
+def _open_channel(address: str, tls: rpc.Tls | None) -> grpc.Channel:
+    options = [*AHEAD, *rpc.CHANNEL_OPTIONS, *KEEPALIVE, *ONE_THREAD]
+    if tls is None:
+        return grpc.insecure_channel(address, options=options)
+    return grpc.secure_channel(address, rpc.channel_credentials(tls), options=options)
+
+
+def _failover_channel(listed: str, tls: rpc.Tls | None) -> FailoverChannel:
+    from cloudgrpc.network.failover_channel import FailoverChannel
+
+    return FailoverChannel({address: _open_channel(address, tls) for address in rpc.addresses(listed)})
 
 
 class Session:

@@ -28,8 +28,10 @@ def usual_address(store: SessionStore, default: str, *, is_terminal: bool) -> st
 
 
 def gateway_address(address: str, option: str = "--gateway") -> str:
-    """Return `address` if it is HOST:PORT. Raises: UsageWrong."""
-    host, _, port = address.rpartition(":")
-    if not host or not port.isdecimal() or not 1 <= int(port) <= 65535 or any(letter.isspace() for letter in address):
-        raise UsageWrong(reason=f"{option} needs HOST:PORT, not {address!r}")
-    return address
+    """Return `address` if it is HOST:PORT, or several of these with commas between. Raises: UsageWrong."""
+    listed = address.replace(", ", ",")
+    for one in listed.split(","):
+        host, _, port = one.rpartition(":")
+        if not host or not port.isdecimal() or not 1 <= int(port) <= 65535 or any(letter.isspace() for letter in one):
+            raise UsageWrong(reason=f"{option} needs HOST:PORT, not {one or address!r}")
+    return listed

@@ -40,6 +40,13 @@ class KnownGateways:
         """
         return self._read().get(_key(address))
 
+    def entry_for(self, address: str) -> str:
+        """Return the entry that applies to `address`. A gateway keeps its TLS in any list, and alone."""
+        known, named = self._read(), set(rpc.addresses(_key(address)))
+        if _key(address) in known:
+            return address
+        return next((entry for entry in known if named.intersection(rpc.addresses(entry))), address)
+
     def remember(self, address: str, roots: str) -> None:
         self._set(address, roots)
 
@@ -91,15 +98,16 @@ def connect(config: Config, address: str, *, wants_system: bool = False, remembe
     if roots is None and address == config.gateway_address:
         roots = _local_authorities(config, address)  # prefer them to remembered authorities, which may be outdated
     is_remembered = roots is None
+    entry = known.entry_for(address) if is_remembered else address
     if roots is None:
-        roots = known.roots(address)
+        roots = known.roots(entry)
     if roots is None:
         own = _local_authorities(config, address)
         if own is None:
             rpc.check_call(address, config.cluster.allow_plaintext)
         return Gateway(address) if own is None else Gateway(address, Tls(b"", b"", own.encode()))
     used = roots
-    way_out = f"run: cloudgrpc gateways forget {address}" if is_remembered else "leave out --tls and --ca."
+    way_out = f"run: cloudgrpc gateways forget {entry}" if is_remembered else "leave out --tls and --ca."
 
     def remember_gateway() -> None:
         try:
@@ -124,7 +132,7 @@ def _local_authorities(config: Config, address: str) -> str | None:
 
     Return None if the gateway is on another machine, or has no certificates in this folder.
     """
-    is_here = address == config.gateway_address or rpc.is_loopback(address.rpartition(":")[0])
+    is_here = address == config.gateway_address or rpc.are_loopback(address)
     path = config.data_folder / OWN_CA
     return _authorities(path) if is_here and not config.tls.certificate_file and path.is_file() else None
 

@@ -146,6 +146,10 @@ def is_loopback(host: str) -> bool:
         return False
 
 
+def are_loopback(listed: str) -> bool:
+    return all(is_loopback(one.rpartition(":")[0]) for one in addresses(listed))
+
+
 def check_listen(host: str, allow_plaintext: bool) -> None:
     """Refuse to listen in plaintext for other machines, unless the settings allow it. Raises: PlaintextRefused."""
     if not allow_plaintext and not is_loopback(host):
@@ -159,11 +163,11 @@ def check_http(host: str, allow_plaintext: bool) -> None:
 
 
 def check_call(address: str, allow_plaintext: bool) -> None:
-    """Refuse to call another machine in plaintext, unless the settings allow it. `address`: HOST:PORT.
+    """Refuse to call another machine in plaintext, unless the settings allow it. `address`: as for `addresses`.
 
     Raises: PlaintextCall.
     """
-    if not allow_plaintext and not is_loopback(address.rpartition(":")[0]):
+    if not allow_plaintext and not are_loopback(address):
         raise PlaintextCall(address=address)
 
 
@@ -256,6 +260,16 @@ def address(host: str, port: int) -> str:
     return f"[{host}]:{port}" if ":" in host and not host.startswith("[") else f"{host}:{port}"
 
 
+def addresses(listed: str) -> list[str]:
+    """Split HOST:PORT, or several of these with commas between."""
+    return list(dict.fromkeys(one.strip() for one in listed.split(",")))
+
+
+def places(listed: str) -> list[tuple[str, int]]:
+    """Return the host and port of each of `addresses`."""
+    return [(host, int(port)) for host, _, port in (one.rpartition(":") for one in addresses(listed))]
+
+
 def status_of(error: CloudError) -> grpc.StatusCode:
     return grpc.StatusCode[error.status]
 
@@ -275,12 +289,19 @@ def short(message: str) -> str:
     return message if len(encoded) <= WORDS_BYTES else encoded[:WORDS_BYTES].decode(errors="ignore") + " …"
 
 
+def status_seen(failure: grpc.Call | grpc.aio.AioRpcError) -> grpc.StatusCode:
+    """Return the status of a failed call, and UNAVAILABLE if a stopping server has cancelled it."""
+    # A cancellation on this side has other details.
+    is_dropped = failure.code() is grpc.StatusCode.CANCELLED and failure.details() == "CANCELLED"
+    return grpc.StatusCode.UNAVAILABLE if is_dropped else failure.code()
+
+
 def error_of(failure: grpc.Call | grpc.aio.AioRpcError, peer: str) -> CloudError:
     """Return the error for a failed gRPC call: the server's own, or GatewayUnreachable or CallTooSlow if it sent none.
 
     `peer`: the server's name in these two errors.
     """
-    status: grpc.StatusCode = failure.code()
+    status = status_seen(failure)
     details: str = failure.details() or ""
     code = _code_in(failure.trailing_metadata() or ())
     if code not in CATALOGUE and status is grpc.StatusCode.UNAVAILABLE:

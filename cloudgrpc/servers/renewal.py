@@ -5,15 +5,11 @@ from __future__ import annotations
 import asyncio
 import logging
 import time
-from typing import TYPE_CHECKING, Any
-
-import grpc
+from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import AuthorityMissing, CloudError
-from cloudgrpc.network import rpc
-from cloudgrpc.network.cluster_channel import ClusterChannel
+from cloudgrpc.network.gateway_channels import GatewayChannels
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.pb.cloud_storage_pb2_grpc import NodeServiceStub
 from cloudgrpc.trust.gateway_credentials import certify
 from cloudgrpc.trust.identity import THE_GATEWAY
 
@@ -72,21 +68,16 @@ def by_authority(authority: Authority | None, credentials: Credentials) -> Renew
     return renew
 
 
-def by_gateway(credentials: Credentials, host: str, port: int, secret: AnySecret) -> Renew:
-    """Return the function that renews a node's certificate. `host`, `port`: where the gateway serves nodes."""
+def by_gateway(credentials: Credentials, gateways: str, secret: AnySecret) -> Renew:
+    """Return the function that renews a node's certificate. `gateways`: the addresses at which they serve nodes."""
 
     async def renew() -> None:
         request = pb.RenewCertificateRequest(
             node_id=credentials.identity.name, csr=await asyncio.to_thread(credentials.request)
         )
-        channel: ClusterChannel[Any] = ClusterChannel(
-            host, port, NodeServiceStub, current_tls=lambda: credentials.tls, expected=THE_GATEWAY.host
-        )
+        channel = GatewayChannels(gateways, lambda: credentials.tls, THE_GATEWAY.host)
         try:
-            metadata = ((rpc.SECRET_KEY, secret.current),)
-            reply = await channel.calls.RenewCertificate(request, timeout=CALL_S, metadata=metadata)
-        except grpc.aio.AioRpcError as failure:
-            raise await channel.why(failure) or rpc.error_of(failure, channel.address) from failure
+            reply = await channel.call("RenewCertificate", request, secret.current, CALL_S)
         finally:
             await channel.close()
         await asyncio.to_thread(credentials.accept, reply.certificate, reply.authorities)

@@ -120,3 +120,9 @@ def test_a_status_of_no_error_of_ours_is_told_as_it_came() -> None:
     assert isinstance(told, errors.Internal)
     assert "OUT_OF_RANGE" in str(told)
     assert "too far" in str(told)
+
+
+@pytest.mark.parametrize(("details", "code"), [("CANCELLED", "gateway_unreachable"), ("Channel closed!", "internal")])
+def test_only_a_cancellation_by_a_stopping_server_counts_as_an_outage(details: str, code: str) -> None:
+    failure = grpc.aio.AioRpcError(grpc.StatusCode.CANCELLED, grpc.aio.Metadata(), grpc.aio.Metadata(), details)
+    assert rpc.error_of(failure, "the gateway").code == code

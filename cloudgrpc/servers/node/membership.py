@@ -7,27 +7,23 @@ import logging
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-import grpc
-
 from cloudgrpc.errors import (
     BadInput,
     CertificateRevoked,
     CloudError,
     ClusterSecretWrong,
     Disagreed,
-    GatewayUnreachable,
     IdentityWrong,
     Missing,
     NodeForeign,
     NodeIdTaken,
     NodeRemoved,
     NotNow,
+    NotOffered,
 )
 from cloudgrpc.machine_clocks import MachineClocks, clock_id
-from cloudgrpc.network import rpc
-from cloudgrpc.network.cluster_channel import ClusterChannel
+from cloudgrpc.network.gateway_channels import GatewayChannels
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.pb.cloud_storage_pb2_grpc import NodeServiceStub
 from cloudgrpc.trust.ca_bundle import bundle_digest
 from cloudgrpc.trust.identity import THE_GATEWAY
 
@@ -37,10 +33,9 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.nodes.refusals import Refusals
     from cloudgrpc.chunks.base import NodeStore
     from cloudgrpc.core.encryption.rotation import AnySecret
+    from cloudgrpc.network import rpc
     from cloudgrpc.trust.credentials import Credentials
     from cloudgrpc.trust.identity import PresentedCertificate
-
-    GatewayChannel = ClusterChannel[Any]  # Any, because the generated stubs have types only for synchronous calls
 
 log = logging.getLogger(__name__)
 
@@ -81,7 +76,7 @@ class Trust:
 
 
 class Membership:
-    """Keep a node registered with its gateway.
+    """Keep a node registered with its cluster. `gateway_address`: HOST:PORT, or several with commas between.
 
     `on_joined` is called after every registration, with the capacity of the whole cluster in bytes. `trust`: None for
     plaintext.
@@ -112,11 +107,7 @@ class Membership:
         Raises: ClusterSecretWrong, NodeForeign, NodeRemoved, BadInput, CertificateRevoked, IdentityWrong. These errors
         need a person to act.
         """
-        host, _, port = self._gateway.rpartition(":")
-        tls = self._trust.tls if self._trust else None
-        channel: GatewayChannel = ClusterChannel(
-            host, int(port), NodeServiceStub, current_tls=tls, expected=THE_GATEWAY.host
-        )
+        channel = GatewayChannels(self._gateway, self._trust.tls if self._trust else None, THE_GATEWAY.host)
         try:
             while True:
                 heartbeat_s = await self._register(channel)
@@ -124,7 +115,7 @@ class Membership:
         finally:
             await channel.close()
 
-    async def _register(self, channel: GatewayChannel) -> float:
+    async def _register(self, channel: GatewayChannels) -> float:
         """Register at the gateway, retrying until it succeeds. Return the seconds between heartbeats."""
         wait_s = FIRST_WAIT_S
         while True:
@@ -148,7 +139,7 @@ class Membership:
             await asyncio.sleep(wait_s)
             wait_s = min(wait_s * 2, LONGEST_WAIT_S)
 
-    async def _heartbeat_until_forgotten(self, channel: GatewayChannel, heartbeat_s: float) -> None:
+    async def _heartbeat_until_forgotten(self, channel: GatewayChannels, heartbeat_s: float) -> None:
         while True:
             await asyncio.sleep(heartbeat_s)
             try:
@@ -169,7 +160,7 @@ class Membership:
                     log.info("the gateway at %s answers again", self._gateway)
                 self._logged = None
 
-    async def _heartbeat(self, channel: GatewayChannel) -> None:
+    async def _heartbeat(self, channel: GatewayChannels) -> None:
         refused = self._trust.refusals.waiting() if self._trust else []
         request = await self._heartbeat_request()
         request.refused.extend(
@@ -221,14 +212,8 @@ class Membership:
             read_only_reason=usage.read_only_reason,
         )
 
-    async def _call(self, channel: GatewayChannel, method: str, request: object) -> Any:
-        metadata = ((rpc.SECRET_KEY, self._secret.current),)
-        try:
-            return await getattr(channel.calls, method)(request, timeout=CALL_S, metadata=metadata)
-        except grpc.aio.AioRpcError as failure:
-            error = rpc.error_of(failure, self._gateway)
-            why = await channel.why(failure) if isinstance(error, GatewayUnreachable) else None
-            raise why or error from failure
+    async def _call(self, channel: GatewayChannels, method: str, request: object) -> Any:
+        return await channel.call(method, request, self._secret.current, CALL_S)
 
     def _log_once(self, error: CloudError) -> None:
         """Log an error, unless the last one was of the same kind. The node retries until it succeeds."""
@@ -237,5 +222,7 @@ class Membership:
         self._logged = type(error)
         if isinstance(error, NodeIdTaken):
             log.warning("%s Waiting until it is offline; this takes a few seconds if it has just stopped.", error)
+        elif isinstance(error, NotOffered):
+            log.warning("no gateway serves nodes at %s; name the port of its [cluster] listen", self._gateway)
         else:
             log.warning("waiting for the gateway at %s: %s", self._gateway, error)

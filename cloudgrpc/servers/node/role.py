@@ -125,11 +125,10 @@ async def serve(
             if http is not None:
                 await http.start()
             await server.start()
-            gateway_host, gateway_port = _gateway_place(config, trust)
-            gateway = rpc.address(gateway_host, gateway_port)
+            gateway = config.node.gateways or rpc.address(*_gateway_place(config, trust))
             http_address = rpc.address(host, http_port) if http_port else ""
             _announce(store, rpc.address(host, port), gateway, http_address, (await store.usage()).read_only_reason)
-            reachable_host = _reachable_host(host, gateway_host, gateway_port)
+            reachable_host = _reachable_host(host, gateway)
             profile = NodeProfile(
                 reachable_host, port, cpus, zone, rpc.address(reachable_host, http_port) if http_port else ""
             )
@@ -147,11 +146,7 @@ async def serve(
                     membership.keep(),
                     health.run(),
                     *storage.background_work(store, config),
-                    *(
-                        [keep_renewed(credentials, by_gateway(credentials, gateway_host, gateway_port, secret))]
-                        if credentials
-                        else []
-                    ),
+                    *([keep_renewed(credentials, by_gateway(credentials, gateway, secret))] if credentials else []),
                     *([parent_gone(stop)] if exit_with_parent else []),
                 )
             finally:
@@ -236,17 +231,20 @@ def _gateway_place(config: Config, trust: Trust | None) -> tuple[str, int]:
     return (joined.cluster_host, joined.cluster_port) if joined else config.cluster_place
 
 
-def _reachable_host(host: str, gateway_host: str, gateway_port: int) -> str:
+def _reachable_host(host: str, gateways: str) -> str:
     """Return the host name or address at which the gateway can reach this node.
 
     A node that listens on all addresses reports the address from which it connects to the gateway.
     """
     if host not in {"0.0.0.0", "::", "[::]"}:
         return host
-    with contextlib.suppress(OSError):
-        # Connecting a datagram socket sends nothing. It only makes the system choose the local address.
-        family, kind, *_, address = socket.getaddrinfo(gateway_host, gateway_port, type=socket.SOCK_DGRAM)[0]
-        with socket.socket(family, kind) as probe:
-            probe.connect(address)
-            return str(probe.getsockname()[0])
+    for gateway_host, gateway_port in rpc.places(gateways):
+        with contextlib.suppress(OSError):
+            # Connecting a datagram socket sends nothing. It only makes the system choose the local address.
+            family, kind, *_, address = socket.getaddrinfo(
+                gateway_host.strip("[]"), gateway_port, type=socket.SOCK_DGRAM
+            )[0]
+            with socket.socket(family, kind) as probe:
+                probe.connect(address)
+                return str(probe.getsockname()[0])
     return socket.gethostname()

@@ -1,0 +1,128 @@
+"""A client's channel to several gateways of one cluster: it stays with one while that works, then takes the next."""
+
+from __future__ import annotations
+
+import enum
+import functools
+import threading
+import time
+from typing import TYPE_CHECKING, Any, cast
+
+import grpc
+from grpc_health.v1 import health_pb2, health_pb2_grpc
+
+from cloudgrpc.network import rpc, tls_diagnosis
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+PROBE_S = 3.0
+RECONNECT_S = 3.0  # a gateway that has just returned seems absent until gRPC connects again
+QUIET_S = 5.0  # after such a pause the gateway is probed again, so that no change is sent to a vanished one
+PROBED = "cloudstorage.AuthService"  # serves while the gateway reaches its database
+READING = ("Get", "List", "Search", "Resolve", "WhoAmI", "CheckPaymentStatus")  # how the names of reading RPCs begin
+AWAY = (grpc.StatusCode.UNAVAILABLE, grpc.StatusCode.DEADLINE_EXCEEDED)
+
+
+class State(enum.IntEnum):
+    """The result of a probe. If no gateway serves, the highest one gives the most useful error."""
+
+    ABSENT = 0
+    SLOW = 1
+    ANSWERING = 2
+    SERVING = 3
+
+
+class FailoverChannel:
+    """Offers what stubs need of a `grpc.Channel`. `channels`: by address, in order of preference."""
+
+    def __init__(self, channels: Mapping[str, grpc.Channel]) -> None:
+        self.channels = channels
+        self.address = next(iter(channels))  # of the gateway in use
+        self._trusted_until_s = 0.0
+        self._has_failed = False
+        self._state = State.ABSENT
+        self._lock = threading.Lock()
+        self.unary_unary = functools.partial(_UnaryMethod, self, "unary_unary")
+        self.unary_stream = functools.partial(_Method, self, "unary_stream")
+        self.stream_unary = functools.partial(_Method, self, "stream_unary")
+
+    def choose(self) -> str:
+        """Return the address for the next call. After a failure or a pause, this probes the gateways."""
+        with self._lock:
+            if self._has_failed or time.monotonic() >= self._trusted_until_s:
+                self._has_failed = False  # first, so that a failure during the probes counts
+                self._choose_again()
+            self._trusted_until_s = time.monotonic() + QUIET_S
+            return self.address
+
+    def note(self, failure: grpc.Call) -> None:
+        """Let the next call choose again if this failure may be the gateway's own."""
+        if rpc.status_seen(failure) in AWAY:
+            self._has_failed = True
+
+    def close(self) -> None:
+        for channel in self.channels.values():
+            channel.close()
+
+    def _choose_again(self) -> None:
+        until_s = time.monotonic() + (RECONNECT_S if self._state is State.SERVING else 0)
+        while True:
+            self.address, self._state = self._best()
+            if self._state is State.SERVING or time.monotonic() >= until_s:
+                return
+            time.sleep(0.2)
+
+    def _best(self) -> tuple[str, State]:
+        states = {}
+        for address in sorted(self.channels, key=lambda address: address != self.address):
+            states[address] = _probe(self.channels[address])
+            if states[address] is State.SERVING:
+                break
+        return max(states.items(), key=lambda found: found[1])
+
+
+class _Method:
+    """An RPC that goes to the gateway in use."""
+
+    def __init__(self, owner: FailoverChannel, kind: str, path: str, **options: Any) -> None:
+        self._owner = owner
+        self._name = path.rpartition("/")[2]
+        self._at = {address: getattr(channel, kind)(path, **options) for address, channel in owner.channels.items()}
+
+    def __call__(self, request: object, **options: Any) -> Any:
+        return self._at[self._owner.choose()](request, **options)
+
+    def future(self, request: object, **options: Any) -> Any:
+        return self._at[self._owner.choose()].future(request, **options)
+
+
+class _UnaryMethod(_Method):
+    """An RPC that is repeated at another gateway if it only reads, or was never sent."""
+
+    def __call__(self, request: object, **options: Any) -> Any:
+        untried, address = dict(self._at), self._owner.choose()
+        while True:
+            try:
+                return untried.pop(address)(request, **options)
+            except grpc.RpcError as error:
+                failure = cast("grpc.Call", error)
+                self._owner.note(failure)
+                if not self._may_repeat(failure) or (address := self._owner.choose()) not in untried:
+                    raise
+
+    def _may_repeat(self, failure: grpc.Call) -> bool:
+        is_unsent = (failure.details() or "").startswith(tls_diagnosis.NEVER_CONNECTED)
+        return rpc.status_seen(failure) in AWAY and (is_unsent or self._name.startswith(READING))
+
+
+def _probe(channel: grpc.Channel) -> State:
+    try:
+        reply = health_pb2_grpc.HealthStub(channel).Check(health_pb2.HealthCheckRequest(service=PROBED), PROBE_S)
+    except grpc.RpcError as error:
+        failure = cast("grpc.Call", error)
+        if failure.code() is grpc.StatusCode.DEADLINE_EXCEEDED:
+            return State.SLOW
+        has_answered = rpc.status_seen(failure) not in AWAY or tls_diagnosis.is_diagnosable(failure.details() or "")
+        return State.ANSWERING if has_answered else State.ABSENT
+    return State.SERVING if reply.status == health_pb2.HealthCheckResponse.SERVING else State.ANSWERING
