@@ -47,6 +47,7 @@ class Fault:
     status: int = 0  # the answer in place of the server's, or HANG_UP
     delay_s: float = 0
     is_applied: bool = False  # the server gets the request despite `status`
+    without: str = ""  # a pattern that is removed from the path and query
     times: float = math.inf
     seen: int = 0
 
@@ -138,7 +139,7 @@ class _Forwarder(BaseHTTPRequestHandler):
         fault = self.server.fault_for(self.requestline)
         time.sleep(fault.delay_s)
         if fault.is_applied or not fault.status:
-            answer = self.server.forward(self.command, self.path, body, dict(self.headers))
+            answer = self.server.forward(self.command, re.sub(fault.without, "", self.path), body, dict(self.headers))
         if not fault.status:
             self._answer(*answer)
         elif fault.status != HANG_UP:

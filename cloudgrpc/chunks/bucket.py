@@ -95,7 +95,8 @@ class Bucket:
         with _failures():
             async for page in self._client.list(folder or None, offset=after or None, chunk_size=LIST_PAGE):
                 for entry in page:
-                    yield entry["path"], entry["size"]
+                    if entry["path"] > after:  # some servers, such as Azurite, ignore the offset
+                        yield entry["path"], entry["size"]
 
 
 def _client(url: str, settings: Store) -> ObjectStore:

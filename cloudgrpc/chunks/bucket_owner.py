@@ -91,5 +91,5 @@ async def _read_existing(bucket: Bucket) -> Record:
 async def _refuse_used(bucket: Bucket) -> None:
     async with contextlib.aclosing(bucket.listing("")) as listing:
         async for key, _ in listing:
-            if key not in {"", KEY}:  # "" is the empty folder that a provider's console creates
+            if key != KEY:
                 raise StoreForeign(url=bucket.url, owner=f"another program: it contains objects, but no {KEY}")

@@ -120,6 +120,13 @@ def test_a_slow_or_broken_list_is_whole_or_an_error(s3: S3Server, start: Any) ->
         assert counts(start()) == (22, 22)
 
 
+def test_pages_are_right_if_the_server_ignores_their_start(s3: S3Server, start: Any) -> None:
+    store = start()
+    store.put_each([chunk_of(b"x", digit * 32) for digit in "0af"])
+    with s3.failing(LISTS, without="&start-after=[^&]*"):
+        assert store.page(ID, 9) == ["f" * 32]
+
+
 def test_a_server_that_hangs_times_out(s3: S3Server, url: str) -> None:
     with s3.failing("", HANG_UP, delay_s=5), pytest.raises(BucketError, match="no answer in time"):
         asyncio.run(s3.bucket(url, timeout_s=0.2, retry_s=NO_RETRY).read(KEY))
