@@ -78,6 +78,7 @@ FAMILIAR = {
 PREFIX = "CLOUDGRPC_"
 OUTSIDE_SECTIONS = frozenset({"CLOUDGRPC_CONFIG"})  # variables with this prefix that are no settings; cli.py reads them
 KEY_VARIABLES = frozenset({"CLOUDGRPC_KEY", "CLOUDGRPC_KEY_FILE"})  # client/access_key.py reads them
+DIRECT_VARIABLE = "CLOUDGRPC_DIRECT"  # client/node_reach.py reads it
 
 
 class Data(Struct, frozen=True, forbid_unknown_fields=True):
@@ -159,12 +160,17 @@ class Tls(Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class Node(Struct, frozen=True, forbid_unknown_fields=True):
-    """The disk, zone and HTTP port of a storage node."""
+    """The disk, zone and ports of a storage node."""
 
     gateways: str = ""
     disk_reserve_mb: Annotated[int, Meta(ge=0, le=1_000_000_000)] = 256
     zone: Annotated[str, Meta(pattern=r"^([A-Za-z0-9][A-Za-z0-9._-]{0,62})?$")] = ""
     http_port: Annotated[int, Meta(ge=0, le=65535)] = 0
+    direct: bool = True
+    direct_port: Annotated[int, Meta(ge=0, le=65535)] = 0
+    direct_host: Annotated[str, Meta(pattern=r"^([A-Za-z0-9._-]{0,253}|[0-9A-Fa-f]*:[0-9A-Fa-f]*:[0-9A-Fa-f:.]*)$")] = (
+        ""
+    )
 
 
 class Store(Struct, frozen=True, forbid_unknown_fields=True):
@@ -528,6 +534,9 @@ def _from_environment(variables: Mapping[str, str | None], source: str, faults: 
         elif name in KEY_VARIABLES:
             if source == ".env":  # ignoring it would run a command with the rights of a session
                 faults.append(f"{source}: {name}: is read only from the environment; export it, or use --key-file")
+        elif name == DIRECT_VARIABLE:
+            if source == ".env":
+                faults.append(f"{source}: {name}: is read only from the environment; export it")
         elif name.startswith(PREFIX) and name not in OUTSIDE_SECTIONS:
             section, _, key = name.removeprefix(PREFIX).lower().partition("_")
             if _is_known(section, key):

@@ -390,6 +390,16 @@ RPCS: dict[str, Rpc] = {
     ),
     "UploadService/GetUpload": _ones_own(lambda p: pb.GetUploadRequest(session_token=p.token, upload_id=p.upload_id)),
     "UploadService/ListUploads": _session(lambda p: pb.ListUploadsRequest(session_token=p.token)),
+    "DirectService/ListDirectNodes": _session(lambda p: pb.ListDirectNodesRequest(session_token=p.token)),
+    "DirectService/GetDownloadTickets": _ones_own(
+        lambda p: pb.GetDownloadTicketsRequest(session_token=p.token, file_id=p.file_id, length=1)
+    ),
+    "DirectService/GetUploadTickets": _ones_own(
+        lambda p: pb.GetUploadTicketsRequest(session_token=p.token, upload_id=p.upload_id, count=1)
+    ),
+    "DirectService/RecordReceipts": _ones_own(
+        lambda p: pb.RecordReceiptsRequest(session_token=p.token, upload_id=p.upload_id)
+    ),
     "UploadService/FinishUpload": _ones_own(
         lambda p: pb.FinishUploadRequest(session_token=p.token, upload_id=p.whole_upload_id)
     ),
@@ -436,6 +446,7 @@ RPCS: dict[str, Rpc] = {
     "NodeService/VerifyChunks": _nodes(
         lambda p: pb.VerifyChunksRequest(chunks=[pb.ChunkClaim(chunk_id=p.chunk_id, checksum=p.chunk_checksum)])
     ),
+    "NodeService/GetDirectAccess": _nodes(lambda p: pb.GetDirectAccessRequest()),
     "NodeService/CopyChunk": _nodes(
         lambda p: pb.CopyChunkRequest(
             chunk_id=p.chunk_id,

@@ -32,7 +32,7 @@ CODES |= dict.fromkeys(["SharingService/ChangeLink", "SharingService/EndLink"], 
 CODES["AuthService/EndAccessKey"] = "access_key_unknown"
 CODES |= {
     f"UploadService/{name}": "upload_unknown" for name in ("PutChunks", "GetUpload", "FinishUpload", "CancelUpload")
-}
+} | {f"DirectService/{name}": "upload_unknown" for name in ("GetUploadTickets", "RecordReceipts")}
 CODES |= dict.fromkeys(["PaymentService/CheckPaymentStatus", "PaymentService/CancelPayment"], "payment_unknown")
 ID_FIELDS = (
     "file_id",

@@ -41,6 +41,7 @@ REFUSED = frozenset(
         *(f"HistoryService/{name}" for name in ("RestoreFile", "EmptyTrash", "RestoreVersion", "DeleteVersion")),
         *(f"SharingService/{name}" for name in ("UnshareFile", "CreateLink", "ChangeLink")),
         *(f"UploadService/{name}" for name in ("BeginUpload", "PutChunks", "FinishUpload", "CancelUpload")),
+        *(f"DirectService/{name}" for name in ("GetUploadTickets", "RecordReceipts")),
         *(f"PaymentService/{name}" for name in ("InitiatePayment", "CancelPayment")),
     }
 )
@@ -57,6 +58,7 @@ OFFERED = frozenset(
         *(f"HistoryService/{name}" for name in ("ListTrash", "ListVersions", "ListHistory")),
         *(f"SharingService/{name}" for name in ("ListShares", "OpenShare", "ListLinks", "EndLink")),
         *(f"UploadService/{name}" for name in ("GetUpload", "ListUploads")),
+        *(f"DirectService/{name}" for name in ("ListDirectNodes", "GetDownloadTickets")),
         *(f"StorageService/{name}" for name in ("GetStorageInfo", "GetStorageUsage")),
         *(f"PaymentService/{name}" for name in ("GetStorageTiers", "CheckPaymentStatus", "GetPaymentHistory")),
     }

@@ -1,6 +1,7 @@
 """A chunk store in a folder on a disk.
 
-Once the store has confirmed a chunk, the chunk survives a power failure. Every chunk is verified when it is read.
+Once the store has confirmed a chunk, the chunk survives a power failure. Every chunk is verified when it is read,
+except for clients, which verify it by its encryption.
 
 <chunk ID>    header: magic, version, flags, length, XXH3-128 checksum of the bytes; then the bytes
 """
@@ -30,7 +31,7 @@ from cloudgrpc.errors import ChunkCorrupt, ChunkMissing, ChunkRefused, CloudErro
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
     from pathlib import Path
-    from typing import TypeVar
+    from typing import BinaryIO, TypeVar
 
     Answer = TypeVar("Answer")
 
@@ -150,6 +151,27 @@ class DiskStore:
             check_chunk(chunk)
         return await self._threaded(lambda: self._put_each(chunks))
 
+    def put_new(self, chunk: Chunk) -> None:
+        """Store a client's chunk, and block until it is on disk.
+
+        Raises: as `put`; ChunkRefused also if an intact chunk with other bytes has this ID.
+        """
+        check_chunk(chunk)
+        (outcome,) = self._threads.submit(self._put_each, [chunk], may_replace=False).result()
+        if outcome is not None:
+            raise outcome
+
+    def open_unverified(self, chunk_id: str, length: int) -> BinaryIO:
+        """Open a chunk's file: HEADER, then `length` bytes. Raises: ChunkMissing, ChunkCorrupt, DiskFailed."""
+        path = self._folder.of(check_id(chunk_id))
+        with self._failures():
+            try:
+                if path.stat().st_size != HEADER.size + length:
+                    raise ChunkCorrupt(chunk_id=chunk_id)
+                return path.open("rb", buffering=0)
+            except FileNotFoundError:
+                raise ChunkMissing(chunk_id=chunk_id) from None
+
     async def get(self, chunk_id: str) -> Chunk:
         return await self.get_as(chunk_id, lambda chunk: replace(chunk, data=bytes(chunk.data)))
 
@@ -197,7 +219,7 @@ class DiskStore:
     async def _threaded(self, work: Callable[[], Answer]) -> Answer:
         return await asyncio.get_running_loop().run_in_executor(self._threads, work)
 
-    def _put_each(self, chunks: Sequence[Chunk]) -> list[CloudError | None]:
+    def _put_each(self, chunks: Sequence[Chunk], *, may_replace: bool = True) -> list[CloudError | None]:
         outcomes: dict[int, CloudError | None] = {}
         files: dict[int, NewFile] = {}
         with contextlib.ExitStack() as locks:
@@ -205,7 +227,7 @@ class DiskStore:
                 locks.enter_context(self._writing[prefix])
             for number, chunk in enumerate(chunks):
                 try:
-                    file = self._prepare(chunk)
+                    file = self._prepare(chunk, may_replace=may_replace)
                 except CloudError as error:
                     outcomes[number] = error
                 else:
@@ -227,7 +249,7 @@ class DiskStore:
             shares = [items[number::FLUSHES] for number in range(min(FLUSHES, len(items)))]
             list(self._flushing.map(partial(in_turn, work), shares))
 
-    def _prepare(self, chunk: Chunk) -> NewFile | None:
+    def _prepare(self, chunk: Chunk, *, may_replace: bool) -> NewFile | None:
         """Reserve storage for a chunk and return the file to write, or None if the chunk is already stored.
 
         Raises: ChunkRefused, DiskFull, DiskFailed.
@@ -236,7 +258,7 @@ class DiskStore:
             raise ChunkRefused(chunk_id=chunk.chunk_id)
         path = self._folder.of(chunk.chunk_id)
         with self._failures(writing=True):
-            if self._keeps_already(path, chunk.checksum):
+            if self._keeps_already(path, chunk.checksum, may_replace=may_replace):
                 # An earlier attempt may have ended between its rename and this flush.
                 self._disk.fsync_folder(path.parent)
                 return None
@@ -244,13 +266,18 @@ class DiskStore:
         aside = self._folder.tmp / f"{chunk.chunk_id}.{secrets.token_hex(4)}"
         return NewFile(aside, path, [_header(chunk), chunk.data])
 
-    def _keeps_already(self, path: Path, checksum: str) -> bool:
-        """Return whether this exact chunk is stored intact. Any other file in its place goes into quarantine."""
+    def _keeps_already(self, path: Path, checksum: str, *, may_replace: bool) -> bool:
+        """Return whether this exact chunk is stored intact. Any other file in its place goes into quarantine.
+
+        Raises: ChunkRefused if that is another intact chunk, unless `may_replace`.
+        """
         if not path.exists():
             return False
         try:
             if self._read(path).checksum == checksum:
                 return True
+            if not may_replace:
+                raise ChunkRefused(chunk_id=path.name)
         except ChunkMissing:
             return False
         except ChunkCorrupt:

@@ -12,6 +12,7 @@ import grpc
 from cloudgrpc.chunks.base import Chunk, check_after, check_chunk, check_id, checksum_of
 from cloudgrpc.chunks.put_batches import PutBatcher
 from cloudgrpc.core.replication.scrub import Verified
+from cloudgrpc.core.transfers.tickets import DirectAccess
 from cloudgrpc.errors import CATALOGUE, ChunkCorrupt, CloudError, Internal, NodeUnavailable
 from cloudgrpc.network import rpc
 from cloudgrpc.network.cluster_channel import ClusterChannel
@@ -196,6 +197,14 @@ class RemoteStore:
         if len(outcomes) != len(claims):
             raise self._unavailable("it did not tell what became of each chunk")
         return Verified(outcomes, response.bytes_read)
+
+    async def direct_access(self) -> DirectAccess | None:
+        """Return how this node serves clients, or None if it does not. Raises: NodeUnavailable, NotOffered."""
+        request = pb.GetDirectAccessRequest()
+        # Not watched, because an older node that lacks the call is not unhealthy.
+        reply = await self._call(lambda calls: calls.stub.GetDirectAccess, request, watch=lambda _: None)
+        is_offered = 0 < reply.port <= 65535 and reply.keys
+        return DirectAccess(reply.host, reply.port, reply.keys[:2], reply.clock_ms) if is_offered else None
 
     async def _put_batch(self, packed: Sequence[bytes]) -> list[CloudError | None]:
         """Store several small chunks, and return one outcome for each: None or the error.

@@ -20,6 +20,7 @@ import grpc
 import msgspec
 
 from cloudgrpc import __version__
+from cloudgrpc.client.node_reach import NodeReach
 from cloudgrpc.errors import CallTooSlow, GatewayUnreachable, LocalFile, Missing, NotOffered, SessionEnded
 from cloudgrpc.network import rpc, tls_diagnosis
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -99,6 +100,8 @@ class Gateway:
         self.uploads = stubs.UploadServiceStub(self._channel)
         self.payments = stubs.PaymentServiceStub(self._channel)
         self.admin = stubs.AdminServiceStub(self._channel)
+        self.direct = stubs.DirectServiceStub(self._channel)
+        self.node_reach = NodeReach(address, self._list_nodes, is_tls=tls is not None)
 
     def call(
         self,
@@ -170,6 +173,9 @@ class Gateway:
         if not isinstance(error, CallTooSlow):
             self._report_first_answer()
         return error
+
+    def _list_nodes(self, token: str) -> pb.ListDirectNodesResponse:
+        return self.call(self.direct.ListDirectNodes, pb.ListDirectNodesRequest(session_token=token))
 
     def _report_first_answer(self) -> None:
         """Call `on_met` after the gateway's first answer. With TLS, the gateway has proved its identity by then."""

@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 4a3e6b6f7ba0b761ddc5af0184642c478384256d099fb08b4ec7cc8e57d03918
+# sha256 of the proto: 169c70e9b1f6a5e7f68518aa82a55c7cb0c820968566196f38b269ab937972bf

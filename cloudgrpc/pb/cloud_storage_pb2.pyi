@@ -1339,6 +1339,7 @@ class DownloadFileRequest(_message.Message):
     VERSION_FIELD_NUMBER: _builtins.int
     OFFSET_FIELD_NUMBER: _builtins.int
     LENGTH_FIELD_NUMBER: _builtins.int
+    PREFERS_DIRECT_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     file_id: _builtins.str
     version: _builtins.int
@@ -1347,6 +1348,8 @@ class DownloadFileRequest(_message.Message):
     """the first byte to return; at most the file's size"""
     length: _builtins.int
     """number of bytes; if absent or too large: up to the end of the file"""
+    prefers_direct: _builtins.bool
+    """send no content if DirectService suits this part"""
     def __init__(
         self,
         *,
@@ -1355,10 +1358,11 @@ class DownloadFileRequest(_message.Message):
         version: _builtins.int = ...,
         offset: _builtins.int = ...,
         length: _builtins.int | None = ...,
+        prefers_direct: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_length", b"_length", "length", b"length"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_length", b"_length", "file_id", b"file_id", "length", b"length", "offset", b"offset", "session_token", b"session_token", "version", b"version"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_length", b"_length", "file_id", b"file_id", "length", b"length", "offset", b"offset", "prefers_direct", b"prefers_direct", "session_token", b"session_token", "version", b"version"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__length: _TypeAlias = _typing.Literal["length"]  # noqa: Y015
     _WhichOneofArgType__length: _TypeAlias = _typing.Literal["_length", b"_length"]  # noqa: Y015
@@ -1403,6 +1407,7 @@ class FileInfo(_message.Message):
     VERSION_FIELD_NUMBER: _builtins.int
     OFFSET_FIELD_NUMBER: _builtins.int
     LENGTH_FIELD_NUMBER: _builtins.int
+    SUITS_DIRECT_FIELD_NUMBER: _builtins.int
     ATTRIBUTES_FIELD_NUMBER: _builtins.int
     filename: _builtins.str
     file_size: _builtins.int
@@ -1415,6 +1420,8 @@ class FileInfo(_message.Message):
     """of the first byte that follows"""
     length: _builtins.int
     """of the content that follows"""
+    suits_direct: _builtins.bool
+    """the part is large and encrypted, so DirectService can serve it"""
     @_builtins.property
     def attributes(self) -> Global___FileAttributes: ...
     def __init__(
@@ -1428,11 +1435,12 @@ class FileInfo(_message.Message):
         version: _builtins.int = ...,
         offset: _builtins.int = ...,
         length: _builtins.int = ...,
+        suits_direct: _builtins.bool = ...,
         attributes: Global___FileAttributes | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["attributes", b"attributes"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["attributes", b"attributes", "checksum", b"checksum", "file_size", b"file_size", "filename", b"filename", "length", b"length", "mime_type", b"mime_type", "offset", b"offset", "total_chunks", b"total_chunks", "version", b"version"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["attributes", b"attributes", "checksum", b"checksum", "file_size", b"file_size", "filename", b"filename", "length", b"length", "mime_type", b"mime_type", "offset", b"offset", "suits_direct", b"suits_direct", "total_chunks", b"total_chunks", "version", b"version"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -3725,12 +3733,17 @@ class FinishUploadRequest(_message.Message):
     CHECKSUM_FIELD_NUMBER: _builtins.int
     EXPECTED_VERSION_FIELD_NUMBER: _builtins.int
     ATTRIBUTES_FIELD_NUMBER: _builtins.int
+    CHUNK_IDS_DIGEST_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     upload_id: _builtins.str
     checksum: _builtins.str
     """"blake3:<hex>" of the content; "" if unknown"""
     expected_version: _builtins.int
     """replaces the value from BeginUpload; as in FileMetadata"""
+    chunk_ids_digest: _builtins.bytes
+    """BLAKE3 of all chunk IDs in order, from a client that hashed exactly the bytes that it encrypted under them. If these
+    are the upload's chunks, the gateway accepts `checksum` without reading the content back.
+    """
     @_builtins.property
     def attributes(self) -> Global___FileAttributes:
         """a time or mode replaces that from BeginUpload; link_target is ignored"""
@@ -3743,10 +3756,11 @@ class FinishUploadRequest(_message.Message):
         checksum: _builtins.str = ...,
         expected_version: _builtins.int | None = ...,
         attributes: Global___FileAttributes | None = ...,
+        chunk_ids_digest: _builtins.bytes = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_expected_version", b"_expected_version", "attributes", b"attributes", "expected_version", b"expected_version"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_expected_version", b"_expected_version", "attributes", b"attributes", "checksum", b"checksum", "expected_version", b"expected_version", "session_token", b"session_token", "upload_id", b"upload_id"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_expected_version", b"_expected_version", "attributes", b"attributes", "checksum", b"checksum", "chunk_ids_digest", b"chunk_ids_digest", "expected_version", b"expected_version", "session_token", b"session_token", "upload_id", b"upload_id"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__expected_version: _TypeAlias = _typing.Literal["expected_version"]  # noqa: Y015
     _WhichOneofArgType__expected_version: _TypeAlias = _typing.Literal["_expected_version", b"_expected_version"]  # noqa: Y015
@@ -8599,3 +8613,397 @@ class UserDetailsResponse(_message.Message):
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___UserDetailsResponse: _TypeAlias = UserDetailsResponse  # noqa: Y015
+
+@_typing.final
+class DirectNode(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    NODE_ID_FIELD_NUMBER: _builtins.int
+    HOST_FIELD_NUMBER: _builtins.int
+    PORT_FIELD_NUMBER: _builtins.int
+    CERTIFICATE_NAME_FIELD_NUMBER: _builtins.int
+    node_id: _builtins.str
+    host: _builtins.str
+    port: _builtins.int
+    certificate_name: _builtins.str
+    """which the node's certificate must contain"""
+    def __init__(
+        self,
+        *,
+        node_id: _builtins.str = ...,
+        host: _builtins.str = ...,
+        port: _builtins.int = ...,
+        certificate_name: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["certificate_name", b"certificate_name", "host", b"host", "node_id", b"node_id", "port", b"port"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___DirectNode: _TypeAlias = DirectNode  # noqa: Y015
+
+@_typing.final
+class ListDirectNodesRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SESSION_TOKEN_FIELD_NUMBER: _builtins.int
+    session_token: _builtins.str
+    def __init__(
+        self,
+        *,
+        session_token: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["session_token", b"session_token"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ListDirectNodesRequest: _TypeAlias = ListDirectNodesRequest  # noqa: Y015
+
+@_typing.final
+class ListDirectNodesResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    NODES_FIELD_NUMBER: _builtins.int
+    AUTHORITIES_FIELD_NUMBER: _builtins.int
+    ONLINE_NODES_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    authorities: _builtins.bytes
+    """PEM, of the nodes' certificates; empty for plaintext"""
+    online_nodes: _builtins.int
+    """including those that serve no clients"""
+    @_builtins.property
+    def nodes(self) -> _containers.RepeatedCompositeFieldContainer[Global___DirectNode]: ...
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+        nodes: _abc.Iterable[Global___DirectNode] | None = ...,
+        authorities: _builtins.bytes = ...,
+        online_nodes: _builtins.int = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["authorities", b"authorities", "nodes", b"nodes", "online_nodes", b"online_nodes", "success", b"success"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ListDirectNodesResponse: _TypeAlias = ListDirectNodesResponse  # noqa: Y015
+
+@_typing.final
+class GetDownloadTicketsRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SESSION_TOKEN_FIELD_NUMBER: _builtins.int
+    FILE_ID_FIELD_NUMBER: _builtins.int
+    VERSION_FIELD_NUMBER: _builtins.int
+    OFFSET_FIELD_NUMBER: _builtins.int
+    LENGTH_FIELD_NUMBER: _builtins.int
+    DOUBTED_NODE_ID_FIELD_NUMBER: _builtins.int
+    session_token: _builtins.str
+    file_id: _builtins.str
+    version: _builtins.int
+    """0: the newest version"""
+    offset: _builtins.int
+    length: _builtins.int
+    doubted_node_id: _builtins.str
+    """instead of returning tickets, let this node verify its copy of the chunk at `offset`"""
+    def __init__(
+        self,
+        *,
+        session_token: _builtins.str = ...,
+        file_id: _builtins.str = ...,
+        version: _builtins.int = ...,
+        offset: _builtins.int = ...,
+        length: _builtins.int = ...,
+        doubted_node_id: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["doubted_node_id", b"doubted_node_id", "file_id", b"file_id", "length", b"length", "offset", b"offset", "session_token", b"session_token", "version", b"version"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___GetDownloadTicketsRequest: _TypeAlias = GetDownloadTicketsRequest  # noqa: Y015
+
+@_typing.final
+class GetUploadTicketsRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SESSION_TOKEN_FIELD_NUMBER: _builtins.int
+    UPLOAD_ID_FIELD_NUMBER: _builtins.int
+    FIRST_FIELD_NUMBER: _builtins.int
+    COUNT_FIELD_NUMBER: _builtins.int
+    AVOIDED_NODE_IDS_FIELD_NUMBER: _builtins.int
+    session_token: _builtins.str
+    upload_id: _builtins.str
+    first: _builtins.int
+    count: _builtins.int
+    """at most 32"""
+    @_builtins.property
+    def avoided_node_ids(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """that the client does not reach"""
+
+    def __init__(
+        self,
+        *,
+        session_token: _builtins.str = ...,
+        upload_id: _builtins.str = ...,
+        first: _builtins.int = ...,
+        count: _builtins.int = ...,
+        avoided_node_ids: _abc.Iterable[_builtins.str] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["avoided_node_ids", b"avoided_node_ids", "count", b"count", "first", b"first", "session_token", b"session_token", "upload_id", b"upload_id"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___GetUploadTicketsRequest: _TypeAlias = GetUploadTicketsRequest  # noqa: Y015
+
+@_typing.final
+class NodeTicket(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    NODE_FIELD_NUMBER: _builtins.int
+    TICKET_FIELD_NUMBER: _builtins.int
+    IS_SPARE_FIELD_NUMBER: _builtins.int
+    ticket: _builtins.str
+    is_spare: _builtins.bool
+    """use it only if no other node took the chunk"""
+    @_builtins.property
+    def node(self) -> Global___DirectNode: ...
+    def __init__(
+        self,
+        *,
+        node: Global___DirectNode | None = ...,
+        ticket: _builtins.str = ...,
+        is_spare: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["node", b"node"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["is_spare", b"is_spare", "node", b"node", "ticket", b"ticket"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___NodeTicket: _TypeAlias = NodeTicket  # noqa: Y015
+
+@_typing.final
+class ChunkTickets(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    POSITION_FIELD_NUMBER: _builtins.int
+    CHUNK_ID_FIELD_NUMBER: _builtins.int
+    TICKETS_FIELD_NUMBER: _builtins.int
+    position: _builtins.int
+    chunk_id: _builtins.str
+    @_builtins.property
+    def tickets(self) -> _containers.RepeatedCompositeFieldContainer[Global___NodeTicket]:
+        """the best first; without any, the chunk must pass the gateway"""
+
+    def __init__(
+        self,
+        *,
+        position: _builtins.int = ...,
+        chunk_id: _builtins.str = ...,
+        tickets: _abc.Iterable[Global___NodeTicket] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["chunk_id", b"chunk_id", "position", b"position", "tickets", b"tickets"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ChunkTickets: _TypeAlias = ChunkTickets  # noqa: Y015
+
+@_typing.final
+class TicketsResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    DATA_KEY_FIELD_NUMBER: _builtins.int
+    CHUNKS_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    data_key: _builtins.bytes
+    """of this content; never encrypt different bytes under one chunk ID"""
+    @_builtins.property
+    def chunks(self) -> _containers.RepeatedCompositeFieldContainer[Global___ChunkTickets]:
+        """none: use DownloadFile or PutChunks"""
+
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+        data_key: _builtins.bytes = ...,
+        chunks: _abc.Iterable[Global___ChunkTickets] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["chunks", b"chunks", "data_key", b"data_key", "success", b"success"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___TicketsResponse: _TypeAlias = TicketsResponse  # noqa: Y015
+
+@_typing.final
+class NodeReceipt(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    NODE_ID_FIELD_NUMBER: _builtins.int
+    RECEIPT_FIELD_NUMBER: _builtins.int
+    node_id: _builtins.str
+    receipt: _builtins.str
+    def __init__(
+        self,
+        *,
+        node_id: _builtins.str = ...,
+        receipt: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["node_id", b"node_id", "receipt", b"receipt"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___NodeReceipt: _TypeAlias = NodeReceipt  # noqa: Y015
+
+@_typing.final
+class ChunkReceipts(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    CHUNK_ID_FIELD_NUMBER: _builtins.int
+    CHECKSUM_FIELD_NUMBER: _builtins.int
+    RECEIPTS_FIELD_NUMBER: _builtins.int
+    chunk_id: _builtins.str
+    checksum: _builtins.str
+    """XXH3-128 of the encrypted chunk, in hex"""
+    @_builtins.property
+    def receipts(self) -> _containers.RepeatedCompositeFieldContainer[Global___NodeReceipt]: ...
+    def __init__(
+        self,
+        *,
+        chunk_id: _builtins.str = ...,
+        checksum: _builtins.str = ...,
+        receipts: _abc.Iterable[Global___NodeReceipt] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["checksum", b"checksum", "chunk_id", b"chunk_id", "receipts", b"receipts"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ChunkReceipts: _TypeAlias = ChunkReceipts  # noqa: Y015
+
+@_typing.final
+class RecordReceiptsRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SESSION_TOKEN_FIELD_NUMBER: _builtins.int
+    UPLOAD_ID_FIELD_NUMBER: _builtins.int
+    CHUNKS_FIELD_NUMBER: _builtins.int
+    AVOIDED_NODE_IDS_FIELD_NUMBER: _builtins.int
+    session_token: _builtins.str
+    upload_id: _builtins.str
+    @_builtins.property
+    def chunks(self) -> _containers.RepeatedCompositeFieldContainer[Global___ChunkReceipts]:
+        """at most 32"""
+
+    @_builtins.property
+    def avoided_node_ids(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """that failed; they get copies last"""
+
+    def __init__(
+        self,
+        *,
+        session_token: _builtins.str = ...,
+        upload_id: _builtins.str = ...,
+        chunks: _abc.Iterable[Global___ChunkReceipts] | None = ...,
+        avoided_node_ids: _abc.Iterable[_builtins.str] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["avoided_node_ids", b"avoided_node_ids", "chunks", b"chunks", "session_token", b"session_token", "upload_id", b"upload_id"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___RecordReceiptsRequest: _TypeAlias = RecordReceiptsRequest  # noqa: Y015
+
+@_typing.final
+class RecordReceiptsResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    FAILED_CHUNK_IDS_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    @_builtins.property
+    def failed_chunk_ids(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """their positions must be sent again"""
+
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+        failed_chunk_ids: _abc.Iterable[_builtins.str] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["failed_chunk_ids", b"failed_chunk_ids", "success", b"success"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___RecordReceiptsResponse: _TypeAlias = RecordReceiptsResponse  # noqa: Y015
+
+@_typing.final
+class GetDirectAccessRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    def __init__(
+        self,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___GetDirectAccessRequest: _TypeAlias = GetDirectAccessRequest  # noqa: Y015
+
+@_typing.final
+class GetDirectAccessResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    HOST_FIELD_NUMBER: _builtins.int
+    PORT_FIELD_NUMBER: _builtins.int
+    KEYS_FIELD_NUMBER: _builtins.int
+    CLOCK_MS_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    host: _builtins.str
+    """"": the host with which the node has registered"""
+    port: _builtins.int
+    """0: the node serves no clients"""
+    clock_ms: _builtins.int
+    """the node's own clock, by which tickets expire"""
+    @_builtins.property
+    def keys(self) -> _containers.RepeatedScalarFieldContainer[_builtins.bytes]:
+        """of tickets and receipts, the newest first"""
+
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+        host: _builtins.str = ...,
+        port: _builtins.int = ...,
+        keys: _abc.Iterable[_builtins.bytes] | None = ...,
+        clock_ms: _builtins.int = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["clock_ms", b"clock_ms", "host", b"host", "keys", b"keys", "port", b"port", "success", b"success"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___GetDirectAccessResponse: _TypeAlias = GetDirectAccessResponse  # noqa: Y015

@@ -2927,6 +2927,11 @@ class NodeServiceStub:
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.VerifyChunksRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.VerifyChunksResponse.FromString,
                 _registered_method=True)
+        self.GetDirectAccess = channel.unary_unary(
+                '/cloudstorage.NodeService/GetDirectAccess',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetDirectAccessRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetDirectAccessResponse.FromString,
+                _registered_method=True)
 
 
 class NodeServiceServicer:
@@ -3012,6 +3017,13 @@ class NodeServiceServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def GetDirectAccess(self, request, context):
+        """Added, served by a node: report where it serves clients, and the keys for its tickets.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
 
 def add_NodeServiceServicer_to_server(servicer, server):
     rpc_method_handlers = {
@@ -3074,6 +3086,11 @@ def add_NodeServiceServicer_to_server(servicer, server):
                     servicer.VerifyChunks,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.VerifyChunksRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.VerifyChunksResponse.SerializeToString,
+            ),
+            'GetDirectAccess': grpc.unary_unary_rpc_method_handler(
+                    servicer.GetDirectAccess,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetDirectAccessRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetDirectAccessResponse.SerializeToString,
             ),
     }
     generic_handler = grpc.method_handlers_generic_handler(
@@ -3400,6 +3417,33 @@ class NodeService:
             '/cloudstorage.NodeService/VerifyChunks',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.VerifyChunksRequest.SerializeToString,
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.VerifyChunksResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def GetDirectAccess(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.NodeService/GetDirectAccess',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetDirectAccessRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetDirectAccessResponse.FromString,
             options,
             channel_credentials,
             insecure,
@@ -5477,6 +5521,214 @@ class AdminService:
             '/cloudstorage.AdminService/ListCertificates',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListCertificatesRequest.SerializeToString,
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListCertificatesResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+
+class DirectServiceStub:
+    """Added: move the encrypted chunks of large files straight between a client and nodes, by HTTP with tickets.
+    """
+
+    def __init__(self, channel):
+        """Constructor.
+
+        Args:
+            channel: A grpc.Channel.
+        """
+        self.ListDirectNodes = channel.unary_unary(
+                '/cloudstorage.DirectService/ListDirectNodes',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListDirectNodesRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListDirectNodesResponse.FromString,
+                _registered_method=True)
+        self.GetDownloadTickets = channel.unary_unary(
+                '/cloudstorage.DirectService/GetDownloadTickets',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetDownloadTicketsRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.TicketsResponse.FromString,
+                _registered_method=True)
+        self.GetUploadTickets = channel.unary_unary(
+                '/cloudstorage.DirectService/GetUploadTickets',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetUploadTicketsRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.TicketsResponse.FromString,
+                _registered_method=True)
+        self.RecordReceipts = channel.unary_unary(
+                '/cloudstorage.DirectService/RecordReceipts',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RecordReceiptsRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RecordReceiptsResponse.FromString,
+                _registered_method=True)
+
+
+class DirectServiceServicer:
+    """Added: move the encrypted chunks of large files straight between a client and nodes, by HTTP with tickets.
+    """
+
+    def ListDirectNodes(self, request, context):
+        """List the nodes that serve clients.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def GetDownloadTickets(self, request, context):
+        """Return tickets for up to 32 chunks of a part of a file.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def GetUploadTickets(self, request, context):
+        """Give chunks of an unfinished upload new IDs, and return tickets for them. What was stored there is dropped.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def RecordReceipts(self, request, context):
+        """Record chunks that nodes have confirmed. Nodes first make the copies that are missing.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+
+def add_DirectServiceServicer_to_server(servicer, server):
+    rpc_method_handlers = {
+            'ListDirectNodes': grpc.unary_unary_rpc_method_handler(
+                    servicer.ListDirectNodes,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListDirectNodesRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListDirectNodesResponse.SerializeToString,
+            ),
+            'GetDownloadTickets': grpc.unary_unary_rpc_method_handler(
+                    servicer.GetDownloadTickets,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetDownloadTicketsRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.TicketsResponse.SerializeToString,
+            ),
+            'GetUploadTickets': grpc.unary_unary_rpc_method_handler(
+                    servicer.GetUploadTickets,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetUploadTicketsRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.TicketsResponse.SerializeToString,
+            ),
+            'RecordReceipts': grpc.unary_unary_rpc_method_handler(
+                    servicer.RecordReceipts,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RecordReceiptsRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RecordReceiptsResponse.SerializeToString,
+            ),
+    }
+    generic_handler = grpc.method_handlers_generic_handler(
+            'cloudstorage.DirectService', rpc_method_handlers)
+    server.add_generic_rpc_handlers((generic_handler,))
+    server.add_registered_method_handlers('cloudstorage.DirectService', rpc_method_handlers)
+
+
+ # This class is part of an EXPERIMENTAL API.
+class DirectService:
+    """Added: move the encrypted chunks of large files straight between a client and nodes, by HTTP with tickets.
+    """
+
+    @staticmethod
+    def ListDirectNodes(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.DirectService/ListDirectNodes',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListDirectNodesRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListDirectNodesResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def GetDownloadTickets(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.DirectService/GetDownloadTickets',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetDownloadTicketsRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.TicketsResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def GetUploadTickets(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.DirectService/GetUploadTickets',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetUploadTicketsRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.TicketsResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def RecordReceipts(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.DirectService/RecordReceipts',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.RecordReceiptsRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.RecordReceiptsResponse.FromString,
             options,
             channel_credentials,
             insecure,

@@ -835,6 +835,8 @@ class NodeServiceStub:
     """Added, served by a node: copy a chunk from another node to this node."""
     VerifyChunks: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.VerifyChunksRequest, _cloud_storage_pb2.VerifyChunksResponse]
     """Added, served by a node: read chunks from disk and report which are intact. Damaged ones are moved to quarantine."""
+    GetDirectAccess: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetDirectAccessRequest, _cloud_storage_pb2.GetDirectAccessResponse]
+    """Added, served by a node: report where it serves clients, and the keys for its tickets."""
 
 @_typing.type_check_only
 class NodeServiceAsyncStub(NodeServiceStub):
@@ -859,6 +861,8 @@ class NodeServiceAsyncStub(NodeServiceStub):
     """Added, served by a node: copy a chunk from another node to this node."""
     VerifyChunks: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.VerifyChunksRequest, _cloud_storage_pb2.VerifyChunksResponse]  # type: ignore[assignment]
     """Added, served by a node: read chunks from disk and report which are intact. Damaged ones are moved to quarantine."""
+    GetDirectAccess: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetDirectAccessRequest, _cloud_storage_pb2.GetDirectAccessResponse]  # type: ignore[assignment]
+    """Added, served by a node: report where it serves clients, and the keys for its tickets."""
 
 class NodeServiceServicer(metaclass=_abc_1.ABCMeta):
     @_abc_1.abstractmethod
@@ -952,6 +956,14 @@ class NodeServiceServicer(metaclass=_abc_1.ABCMeta):
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.VerifyChunksResponse, _abc.Awaitable[_cloud_storage_pb2.VerifyChunksResponse]]:
         """Added, served by a node: read chunks from disk and report which are intact. Damaged ones are moved to quarantine."""
+
+    @_abc_1.abstractmethod
+    def GetDirectAccess(
+        self,
+        request: _cloud_storage_pb2.GetDirectAccessRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.GetDirectAccessResponse, _abc.Awaitable[_cloud_storage_pb2.GetDirectAccessResponse]]:
+        """Added, served by a node: report where it serves clients, and the keys for its tickets."""
 
 def add_NodeServiceServicer_to_server(servicer: NodeServiceServicer, server: _typing.Union[_grpc.Server, _aio.Server]) -> None: ...
 
@@ -1514,3 +1526,70 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
     ) -> _typing.Union[_cloud_storage_pb2.ListCertificatesResponse, _abc.Awaitable[_cloud_storage_pb2.ListCertificatesResponse]]: ...
 
 def add_AdminServiceServicer_to_server(servicer: AdminServiceServicer, server: _typing.Union[_grpc.Server, _aio.Server]) -> None: ...
+
+class DirectServiceStub:
+    """Added: move the encrypted chunks of large files straight between a client and nodes, by HTTP with tickets."""
+
+    @_typing.overload
+    def __new__(cls, channel: _grpc.Channel) -> _Self: ...
+    @_typing.overload
+    def __new__(cls, channel: _aio.Channel) -> DirectServiceAsyncStub: ...
+    ListDirectNodes: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListDirectNodesRequest, _cloud_storage_pb2.ListDirectNodesResponse]
+    """List the nodes that serve clients."""
+    GetDownloadTickets: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetDownloadTicketsRequest, _cloud_storage_pb2.TicketsResponse]
+    """Return tickets for up to 32 chunks of a part of a file."""
+    GetUploadTickets: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetUploadTicketsRequest, _cloud_storage_pb2.TicketsResponse]
+    """Give chunks of an unfinished upload new IDs, and return tickets for them. What was stored there is dropped."""
+    RecordReceipts: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RecordReceiptsRequest, _cloud_storage_pb2.RecordReceiptsResponse]
+    """Record chunks that nodes have confirmed. Nodes first make the copies that are missing."""
+
+@_typing.type_check_only
+class DirectServiceAsyncStub(DirectServiceStub):
+    """Added: move the encrypted chunks of large files straight between a client and nodes, by HTTP with tickets."""
+
+    def __init__(self, channel: _aio.Channel) -> None: ...
+    ListDirectNodes: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListDirectNodesRequest, _cloud_storage_pb2.ListDirectNodesResponse]  # type: ignore[assignment]
+    """List the nodes that serve clients."""
+    GetDownloadTickets: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetDownloadTicketsRequest, _cloud_storage_pb2.TicketsResponse]  # type: ignore[assignment]
+    """Return tickets for up to 32 chunks of a part of a file."""
+    GetUploadTickets: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetUploadTicketsRequest, _cloud_storage_pb2.TicketsResponse]  # type: ignore[assignment]
+    """Give chunks of an unfinished upload new IDs, and return tickets for them. What was stored there is dropped."""
+    RecordReceipts: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RecordReceiptsRequest, _cloud_storage_pb2.RecordReceiptsResponse]  # type: ignore[assignment]
+    """Record chunks that nodes have confirmed. Nodes first make the copies that are missing."""
+
+class DirectServiceServicer(metaclass=_abc_1.ABCMeta):
+    """Added: move the encrypted chunks of large files straight between a client and nodes, by HTTP with tickets."""
+
+    @_abc_1.abstractmethod
+    def ListDirectNodes(
+        self,
+        request: _cloud_storage_pb2.ListDirectNodesRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.ListDirectNodesResponse, _abc.Awaitable[_cloud_storage_pb2.ListDirectNodesResponse]]:
+        """List the nodes that serve clients."""
+
+    @_abc_1.abstractmethod
+    def GetDownloadTickets(
+        self,
+        request: _cloud_storage_pb2.GetDownloadTicketsRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.TicketsResponse, _abc.Awaitable[_cloud_storage_pb2.TicketsResponse]]:
+        """Return tickets for up to 32 chunks of a part of a file."""
+
+    @_abc_1.abstractmethod
+    def GetUploadTickets(
+        self,
+        request: _cloud_storage_pb2.GetUploadTicketsRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.TicketsResponse, _abc.Awaitable[_cloud_storage_pb2.TicketsResponse]]:
+        """Give chunks of an unfinished upload new IDs, and return tickets for them. What was stored there is dropped."""
+
+    @_abc_1.abstractmethod
+    def RecordReceipts(
+        self,
+        request: _cloud_storage_pb2.RecordReceiptsRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.RecordReceiptsResponse, _abc.Awaitable[_cloud_storage_pb2.RecordReceiptsResponse]]:
+        """Record chunks that nodes have confirmed. Nodes first make the copies that are missing."""
+
+def add_DirectServiceServicer_to_server(servicer: DirectServiceServicer, server: _typing.Union[_grpc.Server, _aio.Server]) -> None: ...

@@ -44,6 +44,7 @@ class Traveller(Person):
     def __init__(self, cluster: Cluster, user: User, folder: Path, line: Line) -> None:
         folder.mkdir()
         super().__init__(cluster, folder)
+        self.environment["CLOUDGRPC_DIRECT"] = "0"  # test_direct_faults.py has the other way
         self.line = line
         self.user = user
         self.film = self.write("film.mkv", FILM)

@@ -27,6 +27,7 @@ if TYPE_CHECKING:
 LOOKS = {
     "FileService/DownloadFile",
     "FileService/DownloadFiles",
+    "DirectService/GetDownloadTickets",
     "FileService/ListFiles",
     "FileService/GetFileMetadata",
     "FileService/ResolvePath",

@@ -15,6 +15,7 @@ from service.files_fixture import someone
 from watching import Watch, check_refused, check_told_nothing, with_id
 
 READS = {
+    *("ListDirectNodes", "GetDownloadTickets"),
     *("WhoAmI", "DownloadFile", "ListFiles", "GetFileMetadata", "ResolvePath", "SearchFiles", "GetSharedFiles"),
     "DownloadFiles",
     *("OpenShare", "ListTrash", "ListVersions", "GetUpload", "ListUploads", "GetStorageInfo", "GetStorageUsage"),
@@ -22,7 +23,7 @@ READS = {
 WRITES = {
     *("UploadFile", "UploadFiles", "CreateFolder", "DeleteFile", "DeleteFolder", "MoveFile", "RenameFile", "CopyFile"),
     *("SetAttributes", "RestoreFile", "EmptyTrash", "RestoreVersion", "DeleteVersion"),
-    *("BeginUpload", "PutChunks", "FinishUpload", "CancelUpload"),
+    *("BeginUpload", "PutChunks", "FinishUpload", "CancelUpload", "GetUploadTickets", "RecordReceipts"),
 }
 
 
@@ -80,7 +81,7 @@ def test_a_key_opens_nothing_but_files(owner, watch):
 def test_a_key_for_the_whole_drive_does_everything_with_files(owner):
     program = holder(owner)
     program.upload_id, program.whole_upload_id = program.user.begin("a", len(CONTENT)), program.user.begin("b", 0)
-    for name in sorted(among(READS | WRITES), key=lambda name: "/DeleteF" in name):
+    for name in sorted(among(READS | WRITES), key=lambda name: ("/DeleteF" in name, "/CancelUpload" in name)):
         assert ask(program, name).status == "OK", name
 
 

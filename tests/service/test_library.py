@@ -52,7 +52,8 @@ def drive(user: User) -> Iterator[Drive]:
 
 
 @pytest.fixture
-def line(calm: Cluster) -> Iterator[Line]:
+def line(calm: Cluster, monkeypatch: pytest.MonkeyPatch) -> Iterator[Line]:
+    monkeypatch.setenv("CLOUDGRPC_DIRECT", "0")  # so that all traffic passes the line
     with Line(int(calm.address.rpartition(":")[2])) as line:
         yield line
 

@@ -51,8 +51,9 @@ def alice(cluster: Cluster, user: User, tmp_path_factory: pytest.TempPathFactory
 
 
 @pytest.fixture
-def line(alice: Person, user: User) -> Iterator[Line]:
+def line(alice: Person, user: User, monkeypatch: pytest.MonkeyPatch) -> Iterator[Line]:
     """A proxy to the gateway that can hold up its traffic. Commands use it with `--gateway`."""
+    monkeypatch.setitem(alice.environment, "CLOUDGRPC_DIRECT", "0")
     with Line(alice.cluster.port) as line:
         alice.store.remember(line.address, SignIn(user.email, user.token))
         yield line

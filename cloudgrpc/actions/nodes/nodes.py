@@ -40,6 +40,7 @@ if TYPE_CHECKING:
     from cloudgrpc.core.nodes.health import Health
     from cloudgrpc.core.nodes.node_registration import NodeRegistration
     from cloudgrpc.core.replication.scrub import Claim, Verified
+    from cloudgrpc.core.transfers.tickets import DirectAccess
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.nodes.nodes import NodeState
 
@@ -57,6 +58,8 @@ class NodeStore(Fetching, Protocol):
     async def fetch_each(self, chunk_ids: Sequence[str]) -> list[Chunk | CloudError]: ...
 
     async def verify(self, claims: Sequence[Claim]) -> Verified: ...
+
+    async def direct_access(self) -> DirectAccess | None: ...
 
     async def close(self) -> None: ...
 

@@ -10,10 +10,11 @@ import random
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.chunks.base import expected
+from cloudgrpc.chunks.base import checksum_of, expected
 from cloudgrpc.chunks.replicated import first_whole
 from cloudgrpc.chunks.sealed import laid_open
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, chunk_count
+from cloudgrpc.core.transfers.tickets import DIRECT_BYTES
 from cloudgrpc.errors import (
     ChunkCorrupt,
     ChunkMissing,
@@ -64,6 +65,10 @@ class Opened:
     @property
     def end(self) -> int:
         return self.offset + self.length
+
+    @property
+    def suits_direct(self) -> bool:
+        return self.file.seal is not None and self.length > DIRECT_BYTES
 
 
 @dataclass(frozen=True)
@@ -282,17 +287,31 @@ class Downloads:
 
         known = sorted((holder for holder in holders if holder.node_id in view), key=rank)
         stores = [self._nodes.store(view[holder.node_id]) for holder in known]
-        return await first_whole(stores, piece.chunk_id, functools.partial(_decrypted, piece), self._nodes.report)
+        blameless: set[str] = set()
+
+        def report(node_id: str, chunk_id: str, error: CloudError) -> None:
+            if node_id not in blameless:
+                self._nodes.report(node_id, chunk_id, error)
+
+        return await first_whole(stores, piece.chunk_id, functools.partial(_decrypted, piece, blameless), report)
 
 
-async def _decrypted(piece: Piece, store: Fetching) -> Bytes:
-    """Return the plain bytes of a store's copy. A copy that does not match or does not decrypt counts as damaged."""
+async def _decrypted(piece: Piece, blameless: set[str], store: Fetching) -> Bytes:
+    """Return the plain bytes of a store's copy. Raises: ChunkCorrupt if it does not match or does not decrypt.
+
+    A client can upload bytes that do not decrypt. A store that has kept them unchanged is added to `blameless`.
+    """
     if piece.seal is None:
         return lay(expected(await store.get(piece.chunk_id), piece.checksum).data, PIECE_BYTES)
     # The authentication tag of the encryption detects damage more reliably than a checksum. Computing the checksum as
     # well cost 2 % of a download's CPU time.
     chunk = expected(await store.fetch(piece.chunk_id), piece.checksum)
-    return await laid_open(piece.seal, piece.position, chunk, PIECE_BYTES)
+    try:
+        return await laid_open(piece.seal, piece.position, chunk, PIECE_BYTES)
+    except ChunkCorrupt:
+        if checksum_of(chunk.data) == piece.checksum:
+            blameless.add(store.name)
+        raise
 
 
 async def _done_within(writing: asyncio.Future[None], seconds: float) -> bool:

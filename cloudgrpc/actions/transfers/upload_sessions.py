@@ -22,7 +22,8 @@ from cloudgrpc.actions.transfers.downloads import Chunks
 from cloudgrpc.actions.transfers.intake import ChunkRange, Intake
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, Attributes
 from cloudgrpc.core.paging import check_page_size, how_many_fit
-from cloudgrpc.core.transfers.content import Content
+from cloudgrpc.core.transfers.content import Content, ReportedContent
+from cloudgrpc.core.transfers.tickets import DIRECT_BYTES
 from cloudgrpc.errors import (
     CloudError,
     DataLost,
@@ -117,14 +118,23 @@ class UploadSessions:
         checksum: str,
         expected_version: int | None = None,
         attributes: Attributes = NO_ATTRIBUTES,
+        *,
+        chunk_ids_digest: bytes = b"",
     ) -> Answer:
         """Make the upload the file's newest version. If an earlier call did so, return its result again.
 
         `checksum`: the client's digest of the content, "" if it has none; `expected_version`: None for the value that
         `begin` was given. If the caller leaves while the content is read back, a second call continues from there.
+        `chunk_ids_digest`: names the chunks that the client hashed and encrypted itself; they are not read back.
         Raises: Missing, UploadEnded, UploadUnfinished, UploadBusy, UploadDiffers (nothing of the upload is kept),
         ReadOnlyShare, NameTaken, VersionMoved, CopiesUnreachable.
         """
+        if checksum and chunk_ids_digest:
+            reported = ReportedContent(checksum, chunk_ids_digest)
+            with suppress(UploadBusy):
+                return await self._finish(
+                    person, upload_id, checksum, expected_version, reported, attributes=attributes
+                )
         known = self._contents.furthest(upload_id)
         is_fresh = known.position == 0
         try:
@@ -147,13 +157,15 @@ class UploadSessions:
         upload_id: str,
         checksum: str,
         expected_version: int | None,
-        content: Content,
+        content: Content | ReportedContent,
         *,
         attributes: Attributes,
     ) -> Answer:
         quorum = await self._quorum()
         session = await self._db.read(sessions.check_finishable, person, upload_id, quorum, expected_version)
-        if session.answer is None:
+        if isinstance(content, ReportedContent) and (session.seal is None or session.size_bytes <= DIRECT_BYTES):
+            content = Content()  # such an upload gets no tickets
+        if session.answer is None and isinstance(content, Content):
             await self._read_back(session, content)
         try:
             answer = await self._db.run(

@@ -84,8 +84,10 @@ class FileService(FileServiceServicer):
         file_id = serializers.file_id(request.file_id)
         opened = await self._downloads.open(caller, file_id, request.version, request.offset, length)
         info = serializers.info(opened.file, opened.offset, opened.length)
+        info.suits_direct = opened.suits_direct
         await context.write(pb.DownloadFileResponse(file_info=info).SerializeToString())
-        await self._downloads.send(opened, lambda piece: context.write(piece.packed()))
+        if not (info.suits_direct and request.prefers_direct):
+            await self._downloads.send(opened, lambda piece: context.write(piece.packed()))
 
     async def DownloadFiles(self, request: pb.DownloadFilesRequest, _context: Context) -> pb.DownloadFilesResponse:
         caller = await self._accounts.reader(request.session_token)

@@ -21,8 +21,11 @@ if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
 
     from cloudgrpc.actions.nodes.node_disk import NodeDisk
+    from cloudgrpc.core.transfers.tickets import DirectAccess
     from cloudgrpc.errors import CloudError
     from cloudgrpc.meters import Meters
+
+    Direct = Callable[[], DirectAccess]
 
 SERVICE = "cloudstorage.NodeService"
 
@@ -36,8 +39,9 @@ class NodeDiskService(NodeServiceServicer):
     `meters` counts the bytes that they write to this disk and read from it.
     """
 
-    def __init__(self, disk: NodeDisk, meters: Meters) -> None:
+    def __init__(self, disk: NodeDisk, meters: Meters, direct: Direct | None) -> None:
         self._disk = disk
+        self._direct = direct
         self._count_in = meters.transferred_bytes.labels("in").inc
         self._count_out = meters.transferred_bytes.labels("out").inc
         self._count_scrubbed = meters.scrubbed_bytes.inc
@@ -85,6 +89,14 @@ class NodeDiskService(NodeServiceServicer):
         found = await self._disk.get_each(request.chunk_ids)
         self._count_out(sum(len(one.data) for one in found if isinstance(one, Chunk)))
         return pb.RetrieveChunksResponse(success=True, chunks=map(_retrieved, found))
+
+    async def GetDirectAccess(self, request: pb.GetDirectAccessRequest, context: Context) -> pb.GetDirectAccessResponse:
+        if self._direct is None:
+            return pb.GetDirectAccessResponse(success=True)
+        access = self._direct()
+        return pb.GetDirectAccessResponse(
+            success=True, host=access.host, port=access.port, keys=access.keys, clock_ms=access.clock_ms
+        )
 
     async def DeleteChunk(self, request: pb.DeleteChunkRequest, context: Context) -> pb.DeleteChunkResponse:
         await self._disk.delete_one(request.chunk_id)
@@ -143,8 +155,8 @@ class NodeReadyInterceptor(grpc.aio.ServerInterceptor):
         return self._opened.is_set()
 
 
-def add_node_disk(disk: NodeDisk, server: grpc.aio.Server, meters: Meters) -> None:
-    service = NodeDiskService(disk, meters)
+def add_node_disk(disk: NodeDisk, server: grpc.aio.Server, meters: Meters, direct: Direct | None = None) -> None:
+    service = NodeDiskService(disk, meters, direct)
     handlers: dict[str, Any] = {
         "RetrieveChunk": grpc.unary_unary_rpc_method_handler(service.RetrieveChunk, pb.RetrieveChunkRequest.FromString),
         "StoreChunk": grpc.unary_unary_rpc_method_handler(

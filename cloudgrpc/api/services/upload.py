@@ -61,7 +61,9 @@ class UploadService(UploadServiceServicer):
         caller = await self._accounts.writer(request.session_token)
         upload_id, checksum = valid_upload_id(request.upload_id), _checksum(request.checksum)
         expected_version, attributes = serializers.expected_version(request), serializers.attributes(request)
-        answer = await self._sessions.finish(caller, upload_id, checksum, expected_version, attributes)
+        answer = await self._sessions.finish(
+            caller, upload_id, checksum, expected_version, attributes, chunk_ids_digest=request.chunk_ids_digest
+        )
         return pb.FinishUploadResponse(
             success=True,
             message="The file is stored.",

@@ -7,6 +7,7 @@ beginning.
 
 from __future__ import annotations
 
+import time
 from contextlib import ExitStack, closing, contextmanager
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
@@ -19,6 +20,8 @@ from cloudgrpc.client.transfers.local_files import destination
 from cloudgrpc.client.transfers.partial_file import forget_others, part_of
 from cloudgrpc.client.transfers.retries import AWAY_OR_SLOW
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES
+from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
+from cloudgrpc.core.transfers.tickets import DIRECT_BYTES
 from cloudgrpc.errors import ContentDiffers, Missing
 from cloudgrpc.network.wire import split_data
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -35,6 +38,8 @@ if TYPE_CHECKING:
     from cloudgrpc.client.transfers.retries import Calls
 
 LEAST_RANGE_BYTES = 64 << 10  # the gateway reads a whole chunk for each range
+# A line is quick if a chunk takes less. Slower ones gain nothing from the nodes, which deliver only whole chunks.
+QUICK_S = 0.5
 LITTER_BYTES = 8 << 20  # after larger downloads, partial files of other versions are deleted
 
 
@@ -50,7 +55,7 @@ class Downloaded:
 
 
 class Reader:
-    """Reads one file from the gateway. The first answer determines the version, and later reads continue with it."""
+    """Reads one file of the drive. The first answer determines the version, and later reads continue with it."""
 
     def __init__(self, session: Session, calls: Calls, file_id: str, version: int) -> None:
         """Prepare to read a file; this sends nothing yet. `version`: 0 for the newest."""
@@ -63,17 +68,53 @@ class Reader:
     def stream(self, offset: int, length: int | None = None) -> Iterator[tuple[pb.FileInfo, Iterator[memoryview]]]:
         """Open the file's content from byte `offset` on. Yield the file's details and an iterator over its bytes.
 
+        Each piece is valid until the next one is requested.
         `length`: how many bytes to read; None for all. Raises: what the gateway reports, also during the iteration.
         """
         limit = self._calls.limit
         if limit is None:
-            with self._call(offset, length) as answer:
-                yield answer
+            reach = self._session.gateway.node_reach
+            prefers_direct = reach.is_line_quick and reach.is_worth_trying
+            with ExitStack() as call:
+                info, relayed = call.enter_context(self._call(offset, length, prefers_direct=prefers_direct))
+                if not info.suits_direct:
+                    yield info, relayed
+                    return
+                with closing(self._by_best_way(info, relayed, call)) as pieces:
+                    yield info, pieces
             return
         with self._call(offset, 0) as (info, _):
             end = info.file_size if length is None else min(info.file_size, offset + length)
         with closing(self._paced(offset, end, limit)) as pieces:
             yield info, pieces
+
+    def _by_best_way(self, info: pb.FileInfo, relayed: Iterator[memoryview], call: ExitStack) -> Generator[memoryview]:
+        """Yield what the gateway's `call` brings until the nodes are known to be the better way, and then use them."""
+        reach, token = self._session.gateway.node_reach, self._session.token
+        at, end, began = info.offset, info.offset + info.length, time.monotonic()
+        reach.explore(token, wait=False)
+        for piece in relayed:
+            yield piece
+            at += len(piece)
+            if not at % CHUNK_BYTES and at - info.offset >= CHUNK_BYTES:
+                reach.is_line_quick |= time.monotonic() - began < QUICK_S
+                began = time.monotonic()
+                if reach.is_line_quick and reach.share and end - at > DIRECT_BYTES:
+                    break
+        call.close()
+        if at < end:
+            # Imported here, because encryption would slow down the start of every command.
+            from cloudgrpc.client.transfers.direct.download import DirectDownload
+
+            reach.explore(token, wait=True)
+            download = DirectDownload(self._session, self.file_id, info, self._relayed)
+            at = yield from download.pieces(self._calls, at, end)
+        if at < end:
+            yield from self._relayed(at, end - at)
+
+    def _relayed(self, offset: int, length: int) -> Generator[memoryview]:
+        with self._call(offset, length) as (_, pieces):
+            yield from pieces
 
     def _paced(self, start: int, end: int, limit: RateLimit) -> Generator[memoryview]:
         """Request about a second's bytes at a time. Reading one stream slowly would let gRPC fetch megabytes ahead."""
@@ -81,13 +122,19 @@ class Reader:
         for offset in range(start, end, step):
             length = min(step, end - offset)
             limit.wait(length)
-            with self._call(offset, length) as (_, pieces):
-                yield from pieces
+            yield from self._relayed(offset, length)
 
     @contextmanager
-    def _call(self, offset: int, length: int | None) -> Iterator[tuple[pb.FileInfo, Iterator[memoryview]]]:
+    def _call(
+        self, offset: int, length: int | None, *, prefers_direct: bool = False
+    ) -> Iterator[tuple[pb.FileInfo, Iterator[memoryview]]]:
         request = pb.DownloadFileRequest(
-            session_token=self._session.token, file_id=self.file_id, version=self.version, offset=offset, length=length
+            session_token=self._session.token,
+            file_id=self.file_id,
+            version=self.version,
+            offset=offset,
+            length=length,
+            prefers_direct=prefers_direct,
         )
         call = self._session.gateway.download(request)
         with self._calls.under_way(call):
@@ -222,7 +269,7 @@ def copy_out(reader: Reader, calls: Calls, out: BinaryIO, extent: Extent, meter:
             for piece in pieces:
                 if done + len(piece) > wanted:
                     raise ContentDiffers(name=info.filename)
-                out.write(piece)
+                out.write(piece if piece.readonly else bytes(piece))  # `out` may keep what it gets
                 digest.update(piece)
                 done += len(piece)
                 meter.moved(len(piece))

@@ -1,7 +1,7 @@
 """Upload a large file in chunks that the gateway keeps as they arrive, so that an interrupted upload can be resumed.
 
 BeginUpload    reserves storage, under a `fingerprint` by which the same file is recognized after a restart
-PutChunks      sends the chunks of one gap; called once for each gap, in order
+PutChunks      sends the chunks of one gap; called once for each gap that `direct.upload` did not fill, in order
 FinishUpload   makes the content the file's newest version, if its digest is that of the local file
 
 After a lost connection, GetUpload returns the gaps that are left. After a restart of this program, ListUploads returns
@@ -21,6 +21,7 @@ from cloudgrpc.client.transfers.file_source import Pieces
 from cloudgrpc.client.transfers.retries import AWAY, AWAY_OR_SLOW
 from cloudgrpc.client.transfers.sending import Uploaded
 from cloudgrpc.core.transfers.chunking import chunk_count
+from cloudgrpc.core.transfers.content import ids_digest
 from cloudgrpc.errors import (
     CloudError,
     FileChanged,
@@ -41,6 +42,8 @@ if TYPE_CHECKING:
     from cloudgrpc.client.transfers.sending import Sender
 
 FINISH_TIMEOUT_S = 600.0  # long, because the gateway may have to read the whole content back from its nodes
+LEAST_SHARE = 0.5  # of nodes to reach for a direct upload; with fewer, these would get too many of the chunks
+DIRECT_TRIES = 2
 ASK_TIMEOUT_S = 5.0  # for calls after Ctrl-C, when a person waits
 
 # After these errors the upload can never be resumed, so it is cancelled. UploadEnded is not among them, because another
@@ -84,12 +87,16 @@ class ResumableUpload:
         self._is_stale = unfinished is not None  # whether `_status` may be out of date
         self._kept_bytes = self._status.stored_bytes
         self._reported_bytes = 0  # bytes that were reported to the meter
+        self._direct_tries = 0 if sender.calls.limit else DIRECT_TRIES  # only the gateway's stream is paced
+        self._chunk_ids_digest = b""
 
     def run(self) -> Uploaded:
         """Upload the file and return what was stored.
 
         Raises: LocalFile, FileChanged, UploadDiffers, UploadEnded, and whatever the gateway refuses.
         """
+        if self._direct_tries:
+            self._session.gateway.node_reach.explore(self._session.token, wait=False)
         if not self._is_begun:
             self._status = self._begin_with_retries()
         faults = (*AWAY_OR_SLOW, UploadUnfinished, UploadBusy)
@@ -153,9 +160,34 @@ class ResumableUpload:
         self._is_stale = True
         self._count_moved(self._stored_below(self._source.hashed) - self._reported_bytes)
         for first, count in gaps(self._status):
-            self._put(first, count)
+            if not self._is_direct():
+                self._put(first, count)
+            elif not self._put_directly(first, count):
+                self._direct_tries -= 1
+                return self._resume()
         self._source.hash_until(self._source.size, self._count_kept)
         return self._finish()
+
+    def _is_direct(self) -> bool:
+        if not self._direct_tries:
+            return False
+        reach = self._session.gateway.node_reach
+        reach.explore(self._session.token, wait=True)
+        return reach.share >= LEAST_SHARE
+
+    def _put_directly(self, first: int, count: int) -> bool:
+        """Send a gap to the nodes, and return whether it is filled."""
+        # Imported here, because encryption would slow down the start of every command.
+        from cloudgrpc.client.transfers.direct.upload import DirectUpload
+
+        self._source.hash_until(first * self._status.chunk_bytes, self._count_kept)
+        # Only one pass over the whole file is sure to hash the bytes that it stores. Otherwise the gateway checks that.
+        is_one_pass = not self._source.hashed and count == chunk_count(self._source.size)
+        upload = DirectUpload(self._session, self._source, self._status.upload_id, self._count_moved)
+        is_filled = upload.run(self._sender.calls, range(first, first + count))
+        if is_filled and is_one_pass:
+            self._chunk_ids_digest = ids_digest(upload.chunk_ids)
+        return is_filled
 
     def _put(self, first: int, count: int) -> None:
         chunk_bytes = self._status.chunk_bytes
@@ -178,6 +210,7 @@ class ResumableUpload:
             session_token=self._session.token,
             upload_id=self._status.upload_id,
             checksum=self._source.checksum,
+            chunk_ids_digest=self._chunk_ids_digest,
             # If the upload was resumed, these may differ from what BeginUpload was given.
             attributes=metadata.attributes,
             expected_version=metadata.expected_version if metadata.HasField("expected_version") else None,

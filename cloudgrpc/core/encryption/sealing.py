@@ -47,6 +47,11 @@ class Seal:
     def __init__(self, data_key: bytes) -> None:
         self._key = data_key
 
+    @property
+    def data_key(self) -> bytes:
+        """The key itself, for a client that may read or write this content."""
+        return self._key
+
     def close(self, chunk_id: str, position: int, parts: Sequence[bytes | memoryview], buffer: memoryview) -> None:
         """Encrypt a chunk into `buffer`, and append the tag.
 

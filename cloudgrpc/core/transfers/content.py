@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from blake3 import blake3
@@ -39,7 +40,19 @@ class Content:
 
     def is_of(self, chunk_ids: Iterable[str]) -> bool:
         """Return whether the digest covers exactly these chunks in this order."""
-        ids = blake3()
-        for chunk_id in chunk_ids:
-            ids.update(chunk_id.encode())
-        return bool(ids.digest() == self._ids.digest())
+        return ids_digest(chunk_ids) == self._ids.digest()
+
+
+@dataclass(frozen=True)
+class ReportedContent:
+    """The digests that a client reports of a content that it has encrypted itself."""
+
+    digest: str
+    chunk_ids_digest: bytes
+
+    def is_of(self, chunk_ids: Iterable[str]) -> bool:
+        return ids_digest(chunk_ids) == self.chunk_ids_digest
+
+
+def ids_digest(chunk_ids: Iterable[str]) -> bytes:
+    return blake3("".join(chunk_ids).encode()).digest()

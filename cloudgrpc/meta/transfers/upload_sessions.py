@@ -22,7 +22,7 @@ from cloudgrpc.meta.transfers.upload_targets import find_target
 
 if TYPE_CHECKING:
     from cloudgrpc.core.encryption.sealing import Seal
-    from cloudgrpc.core.transfers.content import Content
+    from cloudgrpc.core.transfers.content import Content, ReportedContent
     from cloudgrpc.meta.files.tree import Limits, Person
     from cloudgrpc.meta.transfers.uploads import Answer, UploadRequest
 
@@ -106,6 +106,21 @@ def find(person: Person, upload_id: str, quorum: int) -> Session:
     return session if session.answer else replace(session, seal=sealing.seal_of(*session.keys))
 
 
+def find_writable(person: Person, upload_id: str) -> tuple[int, Seal | None]:
+    """Return the size and the Seal of an open upload whose folder the person may still write. This reads no chunks.
+
+    Raises: the same errors as `find`, and Missing (the folder), ReadOnlyShare, NameTaken (by a folder).
+    """
+    row = _FIND.one(upload_id=upload_id, actor_id=person.account_id, key_id=key_id_of(person))
+    if row is None:
+        raise UploadUnknown(upload_id=upload_id)
+    state, _, parent_id, name, size_bytes, _, _, ends_at, *_, wrapped_key, owners_key = row
+    if state != "open" or ends_at <= now():
+        raise UploadEnded
+    find_target(person, parent_id, name)
+    return size_bytes, sealing.seal_of(owners_key, wrapped_key)
+
+
 def page(person: Person, after: str, limit: int, quorum: int) -> list[Session]:
     """Return up to `limit` unfinished uploads of the person, in the order of their IDs, beginning after `after`."""
     found = _PAGE.all(actor_id=person.account_id, key_id=key_id_of(person), after=after, now=now(), limit=limit)
@@ -155,7 +170,7 @@ def lose(upload_id: str, position: int, lease_us: int) -> None:
 def finish(
     person: Person,
     upload_id: str,
-    content: Content,
+    content: Content | ReportedContent,
     checksum: str,
     expected_version: int | None = None,
     *,

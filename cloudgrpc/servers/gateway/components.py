@@ -41,6 +41,7 @@ from cloudgrpc.actions.monitoring.readiness import Readiness
 from cloudgrpc.actions.monitoring.speeds import Speeds
 from cloudgrpc.actions.monitoring.traffic import Traffic
 from cloudgrpc.actions.nodes.certificate_expiry import CertificateExpiry
+from cloudgrpc.actions.nodes.direct_nodes import DirectNodes
 from cloudgrpc.actions.nodes.node_admin import NodeAdmin
 from cloudgrpc.actions.nodes.node_watch import NodeWatch
 from cloudgrpc.actions.nodes.nodes import Nodes
@@ -58,6 +59,8 @@ from cloudgrpc.actions.replication.repair import Repair
 from cloudgrpc.actions.replication.scrub import Scrub
 from cloudgrpc.actions.replication.surplus_copies import SurplusCopies
 from cloudgrpc.actions.transfers.budget import Budget
+from cloudgrpc.actions.transfers.direct_downloads import DirectDownloads
+from cloudgrpc.actions.transfers.direct_uploads import DirectUploads
 from cloudgrpc.actions.transfers.downloads import Downloads
 from cloudgrpc.actions.transfers.intake import Parts
 from cloudgrpc.actions.transfers.small_downloads import SmallDownloads
@@ -75,6 +78,7 @@ from cloudgrpc.api.grpc.identities import AT_GATEWAYS, Identities
 from cloudgrpc.api.grpc.interceptors import ClusterSecret, ErrorsToStatuses, RequestMeter, Visitors
 from cloudgrpc.api.grpc.read_only import ReadOnly
 from cloudgrpc.api.services.auth import AuthService
+from cloudgrpc.api.services.direct import DirectService
 from cloudgrpc.api.services.file import FileService, add_file_service
 from cloudgrpc.api.services.history import HistoryService
 from cloudgrpc.api.services.join import JoinService
@@ -154,6 +158,7 @@ class GatewayComponents:
     downloads: Downloads
     resources: Resources
     path_uploads: PathUploads
+    direct: DirectService  # only for gRPC, so that no script of a page gets a data key
     reconciler: PaymentReconciler
     payments: Payments
     payment_admin: PaymentAdmin
@@ -229,6 +234,7 @@ def build_components(
     budget = Budget()
     parts = Parts(database, nodes, budget, config.drive.silence_s, meters)
     downloads = Downloads(parts)
+    direct_nodes = DirectNodes(nodes)
     replication = build_replication(config, database, nodes, budget, meters)
     scrub = Scrub(database, nodes, config.upkeep, lambda: budget.busy, meters)
     garbage_collector = GarbageCollector(database, nodes, config.upkeep)
@@ -296,6 +302,14 @@ def build_components(
         downloads=downloads,
         resources=Resources(database, config.drive),
         path_uploads=PathUploads(database, uploads, groups, config.drive, config.data_folder),
+        direct=DirectService(
+            accounts,
+            downloads,
+            direct_nodes,
+            reading=DirectDownloads(parts, direct_nodes),
+            writing=DirectUploads(parts, direct_nodes, config.drive),
+            tls=tls,
+        ),
         reconciler=reconciler,
         payments=Payments(database, external.campay, reconciler, config, overcommit, digest_key=digest_key),
         payment_admin=PaymentAdmin(database, external.campay, reconciler),
@@ -404,6 +418,7 @@ def build_server(
     services.add_AuthServiceServicer_to_server(people["AuthService"], server)
     add_file_service(people["FileService"], server)
     add_upload_service(people["UploadService"], server)
+    services.add_DirectServiceServicer_to_server(components.direct, server)
     services.add_HistoryServiceServicer_to_server(people["HistoryService"], server)
     services.add_SharingServiceServicer_to_server(people["SharingService"], server)
     services.add_StorageServiceServicer_to_server(people["StorageService"], server)

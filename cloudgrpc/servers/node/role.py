@@ -23,6 +23,7 @@ from cloudgrpc.errors import UsageWrong
 from cloudgrpc.meters import Meters
 from cloudgrpc.network import rpc
 from cloudgrpc.servers.node import joining, storage
+from cloudgrpc.servers.node.direct_server import DirectServer
 from cloudgrpc.servers.node.membership import Membership, NodeProfile, Trust
 from cloudgrpc.servers.process import parent_gone, run_async, stop_event, until_stopped
 from cloudgrpc.servers.renewal import by_gateway, keep_renewed
@@ -117,10 +118,12 @@ async def serve(
         try:
             readiness, meters = NodeReadyInterceptor(node_id), Meters()
             health = HealthReporter(readiness.look, services_of("NodeService"))
-            server = _build_server(store, readiness, secret, config.cluster.node_timeout_s, meters, trust=trust)
+            direct = DirectServer(store, config.node, meters, trust.tls if trust else None)
+            server = _build_server(
+                store, readiness, secret, config.cluster.node_timeout_s, meters, trust=trust, direct=direct
+            )
             health.add_to(server)
-            server_credentials = rpc.server_credentials(trust.tls, demand=True) if trust else None
-            port = rpc.listen(server, host, port, "the PORT in: cloudgrpc node ID PORT CAPACITY_GB", server_credentials)
+            port = _listen(server, direct, host, port, trust)
             http = _http_listener(meters, store, readiness, host, http_port) if http_port else None
             if http is not None:
                 await http.start()
@@ -147,6 +150,7 @@ async def serve(
                     health.run(),
                     *storage.background_work(store, config),
                     *([keep_renewed(credentials, by_gateway(credentials, gateway, secret))] if credentials else []),
+                    direct.run(),
                     *([parent_gone(stop)] if exit_with_parent else []),
                 )
             finally:
@@ -181,6 +185,7 @@ def _build_server(
     meters: Meters,
     *,
     trust: Trust | None,
+    direct: DirectServer,
 ) -> grpc.aio.Server:
     interceptors = [
         RequestMeter(meters),
@@ -195,8 +200,16 @@ def _build_server(
         tls, expected = (trust.tls, node_identity(node_id).host) if trust else (None, "")
         return RemoteStore(node_id, host, port, secret, timeout_s, current_tls=tls, expected=expected)
 
-    add_node_disk(NodeDisk(store, reach), server, meters)
+    add_node_disk(NodeDisk(store, reach), server, meters, direct.access)
     return server
+
+
+def _listen(server: grpc.aio.Server, direct: DirectServer, host: str, port: int, trust: Trust | None) -> int:
+    """Open the ports for the cluster and for clients, and return the first."""
+    credentials = rpc.server_credentials(trust.tls, demand=True) if trust else None
+    port = rpc.listen(server, host, port, "the PORT in: cloudgrpc node ID PORT CAPACITY_GB", credentials)
+    direct.listen(host)
+    return port
 
 
 def _http_listener(

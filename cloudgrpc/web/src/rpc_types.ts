@@ -454,6 +454,7 @@ export interface FileInfo {
   version?: number;
   offset?: string;
   length?: string;
+  suitsDirect?: boolean;
   attributes?: FileAttributes;
 }
 
@@ -878,6 +879,7 @@ export interface FinishUploadRequest {
   checksum?: string;
   expectedVersion?: number;
   attributes?: FileAttributes;
+  chunkIdsDigest?: string;
 }
 
 export interface FinishUploadResponse {

@@ -1,0 +1,65 @@
+"""Learn from the nodes where they serve clients, and the keys for their tickets.
+
+Every gateway asks for itself, so tickets and receipts work with any of them, and the database holds no such key.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING
+
+from cloudgrpc.errors import CloudError
+
+if TYPE_CHECKING:
+    from cloudgrpc.actions.nodes.nodes import Nodes, NodeStore
+    from cloudgrpc.core.transfers.tickets import DirectAccess
+    from cloudgrpc.meta.nodes.nodes import NodeState
+
+FRESH_S = 5.0
+PATIENCE_S = 1.0  # for an answer; after that the last one is used
+
+
+@dataclass
+class _Known:
+    store: NodeStore  # another one after the node has registered again
+    access: DirectAccess | None = None
+    asking: asyncio.Task[None] | None = None
+    waited_until: float = 0.0
+    answered_at: float = -FRESH_S
+
+    async def ask(self) -> None:
+        try:
+            self.access = await self.store.direct_access()
+        except CloudError:  # also of a node that is too old for the call
+            self.access = None
+        self.answered_at = time.monotonic()
+
+
+class DirectNodes:
+    def __init__(self, nodes: Nodes) -> None:
+        self._nodes = nodes
+        self._known: dict[str, _Known] = {}
+
+    async def online(self) -> list[NodeState]:
+        return [node for node in (await self._nodes.view()).values() if node.is_online]
+
+    async def current(self) -> dict[str, DirectAccess]:
+        """Return the online nodes that serve clients, by ID."""
+        online = await self.online()
+        found = await asyncio.gather(*map(self._access, online))
+        return {node.node_id: access for node, access in zip(online, found, strict=True) if access}
+
+    async def _access(self, node: NodeState) -> DirectAccess | None:
+        store, known, now = self._nodes.store(node), self._known.get(node.node_id), time.monotonic()
+        if known is None or known.store is not store:
+            known = self._known[node.node_id] = _Known(store)
+        if known.asking is None or (known.asking.done() and now - known.answered_at > FRESH_S):
+            known.asking, known.waited_until = asyncio.create_task(known.ask()), now + PATIENCE_S
+        if not known.asking.done():
+            await asyncio.wait({known.asking}, timeout=max(0.0, known.waited_until - now))
+        if known.access is None:
+            return None
+        clock_ms = known.access.clock_ms + int((time.monotonic() - known.answered_at) * 1000)
+        return replace(known.access, host=known.access.host or node.host, clock_ms=clock_ms)

@@ -1,0 +1,95 @@
+"""Issue the tickets with which a client fetches chunks from nodes."""
+
+from __future__ import annotations
+
+import asyncio
+import random
+from contextlib import suppress
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
+
+from cloudgrpc.core.encryption.sealing import TAG_BYTES
+from cloudgrpc.core.replication.scrub import Claim
+from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, chunk_count
+from cloudgrpc.core.transfers.tickets import DIRECT_BYTES, PAGE_CHUNKS, READ
+from cloudgrpc.errors import CloudError
+from cloudgrpc.meta.files import files
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from cloudgrpc.actions.nodes.direct_nodes import DirectNodes
+    from cloudgrpc.actions.transfers.downloads import Opened
+    from cloudgrpc.actions.transfers.intake import Parts
+    from cloudgrpc.core.transfers.tickets import DirectAccess
+
+VERIFY_S = 3.0
+
+
+@dataclass(frozen=True)
+class NodeTicket:
+    node_id: str
+    access: DirectAccess
+    ticket: str = field(repr=False)
+    is_spare: bool = False
+
+
+@dataclass(frozen=True)
+class ChunkTickets:
+    position: int
+    chunk_id: str
+    tickets: Sequence[NodeTicket]
+
+
+@dataclass(frozen=True)
+class TicketPage:
+    """Tickets for consecutive chunks. A page without chunks sends the client through the gateway."""
+
+    data_key: bytes = field(default=b"", repr=False)
+    chunks: Sequence[ChunkTickets] = ()
+
+
+class DirectDownloads:
+    def __init__(self, parts: Parts, direct_nodes: DirectNodes) -> None:
+        self._db, self._nodes = parts.db, parts.nodes
+        self._direct_nodes = direct_nodes
+        self._count = parts.meters.transferred_bytes.labels("out").inc
+
+    async def tickets(self, opened: Opened) -> TicketPage:
+        """Return tickets for the first chunks of a part. Unencrypted chunks get none, as no client can verify them."""
+        file, first = opened.file, opened.offset // CHUNK_BYTES
+        if file.seal is None or file.size_bytes <= DIRECT_BYTES or not opened.length:
+            return TicketPage()
+        count = min(PAGE_CHUNKS, chunk_count(opened.end) - first)
+        pieces = await self._db.read(files.pieces, file.version_id, first - 1, count, file.seal)
+        if len(pieces) != count:  # the file is being purged
+            return TicketPage()
+        direct, chunks = await self._direct_nodes.current(), []
+        for piece in pieces:
+            holders = [one.node_id for one in piece.holders if piece.seal and one.is_good and one.node_id in direct]
+            random.shuffle(holders)
+            holders.sort(key=self._nodes.is_suspect)
+            terms = READ, piece.chunk_id, sealed_bytes(file.size_bytes, piece.position), opened.reader.account_id
+            tickets = [NodeTicket(one, direct[one], direct[one].ticket(*terms)) for one in holders]
+            chunks.append(ChunkTickets(piece.position, piece.chunk_id, tickets))
+            if tickets:  # the gateway does not learn whether they are used
+                start = piece.position * CHUNK_BYTES
+                self._count(min(start + CHUNK_BYTES, opened.end) - max(start, opened.offset))
+        return TicketPage(file.seal.data_key, chunks)
+
+    async def doubt(self, opened: Opened, node_id: str) -> None:
+        """Let a node verify its copy of a part's first chunk. Only the node's own answer can mark that copy bad."""
+        node, file = (await self._nodes.view()).get(node_id), opened.file
+        for piece in await self._db.read(files.pieces, file.version_id, opened.offset // CHUNK_BYTES - 1, 1, file.seal):
+            if node is None or all(one.node_id != node_id for one in piece.holders):
+                return
+            claim = Claim(chunk_id=piece.chunk_id, checksum=piece.checksum, length=piece.length)
+            with suppress(CloudError, TimeoutError):
+                (failure,) = (await asyncio.wait_for(self._nodes.store(node).verify([claim]), VERIFY_S)).outcomes
+                if failure is not None:
+                    self._nodes.report(node_id, piece.chunk_id, failure)
+
+
+def sealed_bytes(size_bytes: int, position: int) -> int:
+    """Return the length of an encrypted chunk of a file with this size."""
+    return min(CHUNK_BYTES, size_bytes - position * CHUNK_BYTES) + TAG_BYTES

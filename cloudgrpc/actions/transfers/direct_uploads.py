@@ -1,0 +1,138 @@
+"""Let a client send the chunks of a resumable upload to nodes.
+
+tickets    record new chunk IDs (transaction), and only then sign tickets for them
+record     check the nodes' receipts, let nodes make the missing copies, record chunks with a quorum (transaction)
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import random
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING
+
+from cloudgrpc.actions.transfers.direct_downloads import ChunkTickets, NodeTicket, TicketPage, sealed_bytes
+from cloudgrpc.actions.transfers.intake import plan
+from cloudgrpc.core.encryption.sealing import TAG_BYTES
+from cloudgrpc.core.replication import placement
+from cloudgrpc.core.transfers.chunking import chunk_count
+from cloudgrpc.core.transfers.tickets import DIRECT_BYTES, PAGE_CHUNKS, WRITE
+from cloudgrpc.errors import CloudError, InvalidField
+from cloudgrpc.meta.transfers import direct_uploads, upload_sessions, uploads
+from cloudgrpc.meta.transfers.uploads import Stored
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Mapping, Sequence
+
+    from cloudgrpc.actions.nodes.direct_nodes import DirectNodes
+    from cloudgrpc.actions.transfers.intake import Parts
+    from cloudgrpc.config import Drive
+    from cloudgrpc.meta.files.tree import Person
+
+log = logging.getLogger(__name__)
+
+COPIES_AT_ONCE = 4  # of one call
+
+
+@dataclass(frozen=True)
+class Delivery:
+    """A chunk that a client says it has sent. `receipts`: by node."""
+
+    chunk_id: str
+    checksum: str
+    receipts: Mapping[str, str]
+
+
+class DirectUploads:
+    def __init__(self, parts: Parts, direct_nodes: DirectNodes, settings: Drive) -> None:
+        self._db, self._nodes = parts.db, parts.nodes
+        self._direct_nodes = direct_nodes
+        self._lease_us = int(settings.upload_days * 86400 * 1_000_000)
+        self._count = parts.meters.transferred_bytes.labels("in").inc
+
+    async def tickets(self, person: Person, upload_id: str, positions: range, avoided: Collection[str]) -> TicketPage:
+        """Give the chunks at these positions new IDs, and return tickets for them.
+
+        Raises: Missing, UploadEnded, ReadOnlyShare, InvalidField, NodesTooFew, PoolFull.
+        """
+        size_bytes, seal = await self._db.read(upload_sessions.find_writable, person, upload_id)
+        total = chunk_count(size_bytes)
+        if not 0 <= positions.start < positions.stop <= min(total, positions.start + PAGE_CHUNKS):
+            raise InvalidField(field="first, count", reason=f"must name 1 to {PAGE_CHUNKS} of the {total} chunks")
+        if seal is None or size_bytes <= DIRECT_BYTES:
+            return TicketPage()
+        planned = [plan(position) for position in positions]
+        placings = [await self._nodes.place(sealed_bytes(size_bytes, position)) for position in positions]
+        await self._db.run(uploads.receive, upload_id, [], planned, self._lease_us)
+        direct, chunks = await self._direct_nodes.current(), []
+        for one, placing in zip(planned, placings, strict=True):
+            names = [store.name for store in placing.stores]
+            usable = [name for name in names if name in direct and name not in avoided][: placing.wanted + 1]
+            terms = WRITE, one.chunk_id, sealed_bytes(size_bytes, one.position), person.account_id
+            tickets = [
+                NodeTicket(name, direct[name], direct[name].ticket(*terms), name not in names[: placing.wanted])
+                for name in usable
+            ]
+            chunks.append(ChunkTickets(one.position, one.chunk_id, tickets))
+        return TicketPage(seal.data_key, chunks)
+
+    async def record(
+        self, person: Person, upload_id: str, deliveries: Sequence[Delivery], avoided: Collection[str]
+    ) -> list[str]:
+        """Record the chunks that reach their quorum, and return the IDs of the others. A repetition changes nothing.
+
+        Raises: Missing, ReadOnlyShare, UploadEnded (also if a chunk is not one of this upload any more).
+        """
+        size_bytes, _ = await self._db.read(upload_sessions.find_writable, person, upload_id)
+        by_id = {one.chunk_id: one for one in deliveries}
+        positions = await self._db.read(direct_uploads.unrecorded, upload_id, list(by_id))
+        direct = await self._direct_nodes.current()
+        wanted, quorum = await self._nodes.copies()
+        turns, suspects = asyncio.Semaphore(COPIES_AT_ONCE), set(avoided)
+
+        async def complete(one: Delivery) -> Stored:
+            length = sealed_bytes(size_bytes, positions[one.chunk_id])
+            holders = tuple(
+                node_id
+                for node_id, receipt in one.receipts.items()
+                if node_id in direct and direct[node_id].has_confirmed(receipt, one.chunk_id, length, one.checksum)
+            )
+            chunk = Stored(one.chunk_id, length - TAG_BYTES, one.checksum, holders)
+            async with turns:
+                return await self._copy(chunk, wanted, suspects) if 0 < len(holders) < wanted else chunk
+
+        chunks = await asyncio.gather(*(complete(by_id[chunk_id]) for chunk_id in positions))
+        if stored := [one for one in chunks if len(one.node_ids) >= quorum]:
+            await self._db.run(direct_uploads.record_receipts, upload_id, stored, self._lease_us)
+            self._count(sum(one.length for one in stored))
+        return [one.chunk_id for one in chunks if len(one.node_ids) < quorum]
+
+    async def _copy(self, chunk: Stored, wanted: int, suspects: set[str]) -> Stored:
+        """Let other nodes fetch the chunk from its first holder. Those that fail are added to `suspects`."""
+        takers, view = await self._nodes.takers(), await self._nodes.view()
+        holders = [view[node_id] for node_id in chunk.node_ids if node_id in view]
+        others = [
+            replace(one, is_suspect=one.is_suspect or node_id in suspects)
+            for node_id, one in takers.items()
+            if node_id in view and node_id not in chunk.node_ids
+        ]
+        draws = [random.uniform(1e-9, 1) for _ in others]  # noqa: S311 - no secret
+        zones = [placement.zone_key(one.node_id, one.zone) for one in holders]
+        # Not all nodes are tried, because the fault may be the source's.
+        for candidate in placement.order(others, chunk.length + TAG_BYTES, draws, zones)[:wanted]:
+            if not 0 < len(holders) < wanted:
+                break
+            source, target = holders[0], view[candidate.node_id]
+            try:
+                async with asyncio.timeout(self._nodes.settings.node_timeout_s):
+                    store = self._nodes.store(target)
+                    await store.copy_from(chunk.chunk_id, chunk.checksum, source.host, source.port, source.node_id)
+            except (CloudError, TimeoutError) as error:
+                log.warning(
+                    "%s did not get chunk %s from %s: %r", target.node_id, chunk.chunk_id, source.node_id, error
+                )
+                suspects.add(target.node_id)
+            else:
+                holders.append(target)
+        return replace(chunk, node_ids=tuple(one.node_id for one in holders))

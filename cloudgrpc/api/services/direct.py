@@ -1,0 +1,100 @@
+"""Serve DirectService: tickets and receipts for chunks that travel between clients and nodes."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from cloudgrpc.actions.transfers.direct_uploads import Delivery
+from cloudgrpc.api.services import serializers
+from cloudgrpc.api.services.upload import valid_upload_id
+from cloudgrpc.chunks.base import check_id
+from cloudgrpc.core.transfers.tickets import PAGE_CHUNKS
+from cloudgrpc.errors import InvalidField
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+from cloudgrpc.pb.cloud_storage_pb2_grpc import DirectServiceServicer
+from cloudgrpc.trust.identity import node_identity
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from cloudgrpc.actions.accounts.accounts import Accounts
+    from cloudgrpc.actions.nodes.direct_nodes import DirectNodes
+    from cloudgrpc.actions.transfers.direct_downloads import DirectDownloads, TicketPage
+    from cloudgrpc.actions.transfers.direct_uploads import DirectUploads
+    from cloudgrpc.actions.transfers.downloads import Downloads
+    from cloudgrpc.core.transfers.tickets import DirectAccess
+    from cloudgrpc.network.rpc import Tls
+
+MOST_NODES = 1000  # further entries in a request's list of nodes are ignored
+
+
+class DirectService(DirectServiceServicer):
+    """`tls`: returns the gateway's credentials within the cluster; None for plaintext."""
+
+    def __init__(
+        self,
+        accounts: Accounts,
+        downloads: Downloads,
+        nodes: DirectNodes,
+        *,
+        reading: DirectDownloads,
+        writing: DirectUploads,
+        tls: Callable[[], Tls] | None,
+    ) -> None:
+        self._accounts = accounts
+        self._downloads = downloads
+        self._nodes = nodes
+        self._reading = reading
+        self._writing = writing
+        self._tls = tls
+
+    async def ListDirectNodes(self, request: pb.ListDirectNodesRequest, _context: object) -> pb.ListDirectNodesResponse:
+        await self._accounts.reader(request.session_token)
+        return pb.ListDirectNodesResponse(
+            success=True,
+            nodes=[_node(*one) for one in (await self._nodes.current()).items()],
+            authorities=self._tls().roots if self._tls else b"",
+            online_nodes=len(await self._nodes.online()),
+        )
+
+    async def GetDownloadTickets(self, request: pb.GetDownloadTicketsRequest, _context: object) -> pb.TicketsResponse:
+        caller = await self._accounts.reader(request.session_token)
+        file_id = serializers.file_id(request.file_id)
+        opened = await self._downloads.open(caller, file_id, request.version, request.offset, request.length)
+        if request.doubted_node_id:
+            await self._reading.doubt(opened, request.doubted_node_id)
+            return pb.TicketsResponse(success=True)
+        return _response(await self._reading.tickets(opened))
+
+    async def GetUploadTickets(self, request: pb.GetUploadTicketsRequest, _context: object) -> pb.TicketsResponse:
+        caller = await self._accounts.writer(request.session_token)
+        positions = range(request.first, request.first + request.count)
+        avoided = set(request.avoided_node_ids[:MOST_NODES])
+        return _response(await self._writing.tickets(caller, valid_upload_id(request.upload_id), positions, avoided))
+
+    async def RecordReceipts(self, request: pb.RecordReceiptsRequest, _context: object) -> pb.RecordReceiptsResponse:
+        caller = await self._accounts.writer(request.session_token)
+        if len(request.chunks) > PAGE_CHUNKS:
+            raise InvalidField(field="chunks", reason=f"must be at most {PAGE_CHUNKS} per call")
+        upload_id, deliveries = valid_upload_id(request.upload_id), [_delivery(one) for one in request.chunks]
+        failed = await self._writing.record(caller, upload_id, deliveries, request.avoided_node_ids[:MOST_NODES])
+        return pb.RecordReceiptsResponse(success=True, failed_chunk_ids=failed)
+
+
+def _delivery(chunk: pb.ChunkReceipts) -> Delivery:
+    receipts = {one.node_id: one.receipt for one in chunk.receipts[:MOST_NODES]}
+    return Delivery(check_id(chunk.chunk_id), check_id(chunk.checksum, "checksum"), receipts)
+
+
+def _node(node_id: str, access: DirectAccess) -> pb.DirectNode:
+    name = node_identity(node_id).host
+    return pb.DirectNode(node_id=node_id, host=access.host, port=access.port, certificate_name=name)
+
+
+def _response(page: TicketPage) -> pb.TicketsResponse:
+    response = pb.TicketsResponse(success=True, data_key=page.data_key)
+    for chunk in page.chunks:
+        tickets = response.chunks.add(position=chunk.position, chunk_id=chunk.chunk_id).tickets
+        for one in chunk.tickets:
+            tickets.add(node=_node(one.node_id, one.access), ticket=one.ticket, is_spare=one.is_spare)
+    return response

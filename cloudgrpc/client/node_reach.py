@@ -1,0 +1,124 @@
+"""Find out and remember which of a gateway's nodes this computer can reach."""
+
+from __future__ import annotations
+
+import math
+import os
+import socket
+import ssl
+import threading
+import time
+from contextlib import suppress
+from typing import TYPE_CHECKING
+
+from cloudgrpc.errors import CloudError
+from cloudgrpc.network import rpc
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+VARIABLE = "CLOUDGRPC_DIRECT"
+CONNECT_S = 2.0
+PROBE_S = 0.25  # the longest that a transfer waits for nodes behind a firewall
+REMEMBERED_S = 600.0
+LEFT_OUT_S = 60.0  # for a node that has failed
+
+
+class NodeReach:
+    """Safe to use from several threads. `list_nodes(token)` asks the gateway at `address`."""
+
+    def __init__(self, address: str, list_nodes: Callable[[str], pb.ListDirectNodesResponse], *, is_tls: bool) -> None:
+        self._is_local = all(rpc.is_loopback(one.rpartition(":")[0]) for one in address.split(","))
+        self.is_line_quick = self._is_local  # until a download shows it
+        self._is_enabled = os.environ.get(VARIABLE, "").lower() not in {"0", "false", "no", "off"}
+        self._is_tls = is_tls
+        self._list_nodes = list_nodes
+        self._listed = pb.ListDirectNodesResponse()
+        self._context: ssl.SSLContext | None = None
+        self._left_out: dict[tuple[str, str, int], float] = {}  # until when
+        self._lock = threading.Lock()
+        self._explored = threading.Event()
+        self._known_until = -math.inf
+
+    @property
+    def is_worth_trying(self) -> bool:
+        is_known = self._explored.is_set() and time.monotonic() < self._known_until
+        return self._is_enabled and (not is_known or self.share > 0)
+
+    @property
+    def share(self) -> float:
+        """The share of the online nodes that can be used now, 0 to 1."""
+        return sum(map(self.is_usable, self._listed.nodes)) / max(1, self._listed.online_nodes)
+
+    @property
+    def avoided(self) -> list[str]:
+        return [node.node_id for node in self._listed.nodes if not self.is_usable(node)]
+
+    def explore(self, token: str, *, wait: bool) -> None:
+        """Try all nodes in the background, unless that was done lately."""
+        if not self._is_enabled:
+            return
+        with self._lock:
+            if time.monotonic() >= self._known_until:
+                self._known_until = time.monotonic() + REMEMBERED_S
+                self._explored.clear()
+                threading.Thread(target=self._explore, args=(token,), daemon=True).start()
+        if wait:
+            self._explored.wait()
+
+    def is_usable(self, node: pb.DirectNode) -> bool:
+        return self._is_allowed(node) and self._left_out.get(_key(node), -math.inf) <= time.monotonic()
+
+    def leave_out(self, node: pb.DirectNode, seconds: float = LEFT_OUT_S) -> None:
+        self._left_out[_key(node)] = time.monotonic() + seconds
+
+    def connect(self, node: pb.DirectNode) -> socket.socket:
+        """Connect to a node. With TLS it must prove that it is this node. Raises: OSError."""
+        try:
+            connected = socket.create_connection((node.host.strip("[]"), node.port), CONNECT_S)
+        except ValueError as error:
+            raise ConnectionError("the node's address is not valid") from error
+        connected.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        if self._context is None:
+            return connected
+        return self._context.wrap_socket(connected, server_hostname=node.certificate_name)
+
+    def _is_allowed(self, node: pb.DirectNode) -> bool:
+        if rpc.is_loopback(node.host):  # an address that means the gateway's machine
+            return self._is_local and (self._context is not None or not self._is_tls)
+        # Plaintext leaves this machine only if the connection to the gateway does so, too.
+        return self._context is not None or not (self._is_tls or self._is_local)
+
+    def _explore(self, token: str) -> None:
+        try:
+            self._probe_all(self._list_nodes(token))
+        except (CloudError, OSError, ValueError):  # an older gateway, or a fault that the transfer will report
+            self._known_until = time.monotonic() + LEFT_OUT_S
+        finally:
+            self._explored.set()
+
+    def _probe_all(self, listed: pb.ListDirectNodesResponse) -> None:
+        if listed.authorities:
+            context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+            context.load_verify_locations(cadata=listed.authorities.decode())
+            self._context = context
+        nodes = [node for node in listed.nodes if self._is_allowed(node)]
+        for node in nodes:
+            if node not in self._listed.nodes or not self.is_usable(node):
+                self.leave_out(node, math.inf)
+        self._listed = listed
+        probes = [threading.Thread(target=self._probe, args=(node,), daemon=True) for node in nodes]
+        for probe in probes:
+            probe.start()
+        began = time.monotonic()
+        for node, probe in zip(nodes, probes, strict=True):
+            probe.join(began + (CONNECT_S if rpc.is_loopback(node.host) else PROBE_S) - time.monotonic())
+
+    def _probe(self, node: pb.DirectNode) -> None:
+        with suppress(OSError), self.connect(node):
+            self._left_out.pop(_key(node), None)
+
+
+def _key(node: pb.DirectNode) -> tuple[str, str, int]:
+    return node.node_id, node.host, node.port

@@ -1,0 +1,1 @@
+"""Move the chunks of large files straight between this computer and the nodes."""

@@ -1,0 +1,132 @@
+"""Fetch a part of a file from the nodes. A chunk that no holder delivers intact comes through the gateway."""
+
+from __future__ import annotations
+
+import time
+from collections import Counter, deque
+from concurrent.futures import Future, ThreadPoolExecutor
+from contextlib import closing, suppress
+from itertools import cycle
+from typing import TYPE_CHECKING
+
+from cloudgrpc.client.transfers.direct.connections import FRESH_S, CopyAbsent, NodeConnections
+from cloudgrpc.core.encryption.sealing import TAG_BYTES, Seal
+from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, chunk_count
+from cloudgrpc.errors import ChunkCorrupt, CloudError, ContentDiffers, NotOffered
+from cloudgrpc.network.rpc import PIECE_BYTES
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Generator, Iterator
+
+    from cloudgrpc.client.session import Session
+    from cloudgrpc.client.transfers.retries import Calls
+
+CHUNKS_AT_ONCE = 3  # including the one that is being written
+MOST_DOUBTS = 3  # a node with so many bad copies of one file is left out
+
+
+class DirectDownload:
+    """Download the version that `info` describes. `relayed(offset, length)` yields bytes through the gateway."""
+
+    def __init__(
+        self, session: Session, file_id: str, info: pb.FileInfo, relayed: Callable[[int, int], Generator[memoryview]]
+    ) -> None:
+        self._session = session
+        self._reach = session.gateway.node_reach
+        self._file_id = file_id
+        self._info = info
+        self._relayed = relayed
+        self._connections = NodeConnections(self._reach)
+        self._doubts = Counter[str]()
+
+    def pieces(self, calls: Calls, at: int, end: int) -> Generator[memoryview, None, int]:
+        """Yield verified bytes from `at` on, each piece valid until the next. Return the offset that was reached.
+
+        That is less than `end` if the rest must pass the gateway. Raises: what the gateway reports; Stopped.
+        """
+        threads = ThreadPoolExecutor(CHUNKS_AT_ONCE, thread_name_prefix="fetch")
+        try:
+            with calls.under_way(self._connections):
+                for chunk in self._chunks(threads, at, end):
+                    wanted = chunk[at % CHUNK_BYTES :][: end - at]
+                    # Writing a whole chunk at once costs three times the CPU time.
+                    for start in range(0, len(wanted), PIECE_BYTES):
+                        self._connections.check_running()
+                        yield wanted[start : start + PIECE_BYTES]
+                    at += len(wanted)
+        finally:
+            threads.shutdown(wait=False, cancel_futures=True)
+        return at
+
+    def _chunks(self, threads: ThreadPoolExecutor, start: int, end: int) -> Iterator[memoryview]:
+        buffers = cycle(memoryview(bytearray(2 * CHUNK_BYTES + TAG_BYTES)) for _ in range(CHUNKS_AT_ONCE))
+        running = deque[Future[memoryview]]()
+        for seal, chunk in self._tickets(start, end):
+            running.append(threads.submit(self._fetch, seal, chunk, next(buffers)))
+            if len(running) == CHUNKS_AT_ONCE:
+                yield running.popleft().result()
+        while running:
+            yield running.popleft().result()
+
+    def _tickets(self, start: int, end: int) -> Iterator[tuple[Seal, pb.ChunkTickets]]:
+        page, seal, asked_at = deque[pb.ChunkTickets](), Seal(b""), 0.0
+        for position in range(start // CHUNK_BYTES, chunk_count(end)):
+            if not self._reach.share:
+                return
+            if not page or time.monotonic() - asked_at > FRESH_S:
+                offset, asked_at = max(start, position * CHUNK_BYTES), time.monotonic()
+                try:
+                    reply = self._ask(offset, end - offset)
+                except NotOffered:  # an older gateway has taken over
+                    return
+                page, seal = deque(reply.chunks), Seal(reply.data_key)
+            if not page or page[0].position != position:
+                return
+            yield seal, page.popleft()
+
+    def _fetch(self, seal: Seal, chunk: pb.ChunkTickets, buffer: memoryview) -> memoryview:
+        offset = chunk.position * CHUNK_BYTES
+        length = min(CHUNK_BYTES, self._info.file_size - offset)
+        plain, sealed = buffer[:length], buffer[length : 2 * length + TAG_BYTES]
+        for ticket in chunk.tickets:
+            try:
+                self._connections.fetch(ticket, chunk.chunk_id, sealed)
+                seal.open(chunk.chunk_id, chunk.position, sealed, plain)
+            except (ChunkCorrupt, CopyAbsent):
+                self._doubt(ticket.node, offset)
+            except OSError:
+                continue
+            else:
+                return plain
+        self._fill_through_gateway(offset, plain)
+        return plain
+
+    def _fill_through_gateway(self, offset: int, left: memoryview) -> None:
+        with closing(self._relayed(offset, len(left))) as pieces:
+            for piece in pieces:
+                self._connections.check_running()
+                if len(piece) > len(left):
+                    raise ContentDiffers(name=self._info.filename)
+                left[: len(piece)] = piece
+                left = left[len(piece) :]
+        if left:
+            raise ContentDiffers(name=self._info.filename)
+
+    def _doubt(self, node: pb.DirectNode, offset: int) -> None:
+        self._doubts[node.node_id] += 1
+        if self._doubts[node.node_id] >= MOST_DOUBTS:
+            self._reach.leave_out(node)
+        with suppress(CloudError):
+            self._ask(offset, 0, node.node_id)
+
+    def _ask(self, offset: int, length: int, doubted_node_id: str = "") -> pb.TicketsResponse:
+        request = pb.GetDownloadTicketsRequest(
+            session_token=self._session.token,
+            file_id=self._file_id,
+            version=self._info.version,
+            offset=offset,
+            length=length,
+            doubted_node_id=doubted_node_id,
+        )
+        return self._session.call(self._session.gateway.direct.GetDownloadTickets, request)

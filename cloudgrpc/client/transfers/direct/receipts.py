@@ -1,0 +1,74 @@
+"""Bring the receipts of nodes to the gateway in batches, while the upload goes on."""
+
+from __future__ import annotations
+
+import time
+from typing import TYPE_CHECKING, Any
+
+import grpc
+
+from cloudgrpc.core.transfers.tickets import PAGE_CHUNKS
+from cloudgrpc.errors import CallTooSlow
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+
+if TYPE_CHECKING:
+    from cloudgrpc.client.session import Session
+
+EVERY_S = 0.3  # chunks whose receipts a killed client has not brought are sent again
+TIMEOUT_S = 30.0  # nodes may have to copy all chunks of a batch
+
+
+class Receipts:
+    """The methods raise what the gateway reports."""
+
+    def __init__(self, session: Session, upload_id: str) -> None:
+        self.has_failed = False  # whether a chunk must be sent again
+        self._session = session
+        self._upload_id = upload_id
+        self._waiting: list[pb.ChunkReceipts] = []
+        self._call: Any = None  # gRPC's future has no public type
+        self._due_at = 0.0
+
+    def add(self, chunk: pb.ChunkReceipts) -> None:
+        if not chunk.receipts:
+            self.has_failed = True
+            return
+        self._waiting.append(chunk)
+        if len(self._waiting) == PAGE_CHUNKS:
+            self._send()
+
+    def send_if_due(self) -> None:
+        if time.monotonic() >= self._due_at and (self._call is None or self._call.done()):
+            self._send()
+
+    def finish(self) -> None:
+        self._send()
+        self._wait()
+
+    def cancel(self) -> None:
+        if call := self._call:
+            call.cancel()
+
+    def _send(self) -> None:
+        self._wait()
+        if self._waiting:
+            request = pb.RecordReceiptsRequest(
+                session_token=self._session.token,
+                upload_id=self._upload_id,
+                chunks=self._waiting,
+                avoided_node_ids=self._session.gateway.node_reach.avoided,
+            )
+            self._call = self._session.gateway.direct.RecordReceipts.future(request, timeout=TIMEOUT_S)
+            self._waiting, self._due_at = [], time.monotonic() + EVERY_S
+
+    def _wait(self) -> None:
+        if self._call is None:
+            return
+        try:
+            self.has_failed |= bool(self._call.result().failed_chunk_ids)
+        except grpc.RpcError as failure:
+            error = self._session.gateway.error_of(failure)
+            if not isinstance(error, CallTooSlow):
+                raise error from failure
+            self.has_failed = True
+        self._call = None

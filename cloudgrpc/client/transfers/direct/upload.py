@@ -1,0 +1,147 @@
+"""Encrypt consecutive chunks of an upload and send them to nodes.
+
+A chunk's nonce comes from its ID. So each ID is used for one read of the file: another node gets the same encrypted
+bytes, and another attempt gets new IDs.
+"""
+
+from __future__ import annotations
+
+import time
+from collections import deque
+from concurrent.futures import FIRST_COMPLETED, Future, ThreadPoolExecutor, wait
+from contextlib import suppress
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
+
+import xxhash
+
+from cloudgrpc.client.transfers.direct.connections import FRESH_S, NodeConnections
+from cloudgrpc.client.transfers.direct.receipts import Receipts
+from cloudgrpc.client.transfers.local_files import local_fault
+from cloudgrpc.core.encryption.sealing import TAG_BYTES, Seal
+from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
+from cloudgrpc.core.transfers.tickets import PAGE_CHUNKS
+from cloudgrpc.errors import NotOffered
+from cloudgrpc.network import rpc
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from cloudgrpc.client.session import Session
+    from cloudgrpc.client.transfers.file_source import OnProgress, Source
+    from cloudgrpc.client.transfers.retries import Calls
+
+CHUNKS_AT_ONCE = 4
+SLOW_S = 4.0  # if a chunk takes longer, chunks travel one by one, so that an interruption loses little
+PROGRESS_S = 0.1
+
+
+@dataclass
+class _Sending:
+    chunk: pb.ChunkTickets
+    buffer: memoryview
+    length: int  # before encryption
+    sent_bytes: int = 0
+    reported_bytes: int = 0
+    began: float = field(default_factory=time.monotonic)
+
+    def note(self, sent_bytes: int) -> None:
+        self.sent_bytes = max(self.sent_bytes, min(sent_bytes, self.length))
+
+
+class DirectUpload:
+    """One attempt to fill one gap of an upload."""
+
+    def __init__(self, session: Session, source: Source, upload_id: str, on_progress: OnProgress) -> None:
+        self.chunk_ids: list[str] = []  # of what was read, in order
+        self._session = session
+        self._source = source
+        self._upload_id = upload_id
+        self._on_progress = on_progress
+        self._connections = NodeConnections(session.gateway.node_reach)
+        self._receipts = Receipts(session, upload_id)
+        self._running: dict[Future[pb.ChunkReceipts], _Sending] = {}
+        self._plain = memoryview(bytearray(CHUNK_BYTES))
+        self._buffers: list[memoryview] = []
+        self._at_once = 1
+
+    def run(self, calls: Calls, positions: range) -> bool:
+        """Send these chunks, and return whether the gateway has recorded them all.
+
+        Raises: FileChanged, LocalFile, what the gateway reports; Stopped.
+        """
+        with (
+            suppress(NotOffered),  # an older gateway has taken over
+            ThreadPoolExecutor(CHUNKS_AT_ONCE, thread_name_prefix="send") as threads,
+            calls.under_way(self._connections),
+            calls.under_way(self._receipts),
+        ):
+            for seal, chunk in self._tickets(positions):
+                sending = self._encrypt(seal, chunk)
+                self._running[threads.submit(self._send, sending)] = sending
+                while len(self._running) >= self._at_once:
+                    self._collect()
+            while self._running:
+                self._collect()
+            self._receipts.finish()
+            return len(self.chunk_ids) == len(positions) and not self._receipts.has_failed
+        return False
+
+    def _tickets(self, positions: range) -> Iterator[tuple[Seal, pb.ChunkTickets]]:
+        page, seal, asked_at = deque[pb.ChunkTickets](), Seal(b""), 0.0
+        for position in positions:
+            if self._receipts.has_failed:
+                return
+            if not page or time.monotonic() - asked_at > FRESH_S:
+                asked_at = time.monotonic()
+                request = pb.GetUploadTicketsRequest(
+                    session_token=self._session.token,
+                    upload_id=self._upload_id,
+                    first=position,
+                    count=min(PAGE_CHUNKS if self._at_once > 1 else CHUNKS_AT_ONCE, positions.stop - position),
+                    avoided_node_ids=self._session.gateway.node_reach.avoided,
+                )
+                reply = self._session.call(self._session.gateway.direct.GetUploadTickets, request)
+                page, seal = deque(reply.chunks), Seal(reply.data_key)
+            if not page or page[0].position != position:
+                return
+            yield seal, page.popleft()
+
+    def _encrypt(self, seal: Seal, chunk: pb.ChunkTickets) -> _Sending:
+        start = chunk.position * CHUNK_BYTES
+        plain = self._plain[: self._source.size - start]
+        try:
+            self._source.read(start, plain)
+        except OSError as error:
+            raise local_fault(error, self._source.path) from error
+        buffer = self._buffers.pop() if self._buffers else memoryview(bytearray(CHUNK_BYTES + TAG_BYTES))
+        seal.close(chunk.chunk_id, chunk.position, [plain], buffer[: len(plain) + TAG_BYTES])
+        self.chunk_ids.append(chunk.chunk_id)
+        return _Sending(chunk, buffer, len(plain))
+
+    def _send(self, sending: _Sending) -> pb.ChunkReceipts:
+        data = sending.buffer[: sending.length + TAG_BYTES]
+        sent = pb.ChunkReceipts(chunk_id=sending.chunk.chunk_id, checksum=xxhash.xxh3_128_hexdigest(data))
+        for ticket in sending.chunk.tickets:
+            # A second copy over the same line would halve the speed, so the nodes make it.
+            if not sent.receipts or (rpc.is_loopback(ticket.node.host) and not ticket.is_spare):
+                with suppress(OSError):
+                    receipt = self._connections.send(ticket, sent.chunk_id, data, sent.checksum, sending.note)
+                    sent.receipts.add(node_id=ticket.node.node_id, receipt=receipt)
+        return sent
+
+    def _collect(self) -> None:
+        """Wait a moment for chunks, report the progress, and pass receipts on."""
+        done, _ = wait(self._running, PROGRESS_S, FIRST_COMPLETED)
+        self._connections.check_running()
+        for sending in self._running.values():
+            if more := sending.sent_bytes - sending.reported_bytes:
+                sending.reported_bytes += more
+                self._on_progress(more)
+        for future in done:
+            sending = self._running.pop(future)
+            self._buffers.append(sending.buffer)
+            self._at_once = CHUNKS_AT_ONCE if time.monotonic() - sending.began < SLOW_S else 1
+            self._receipts.add(future.result())
+        self._receipts.send_if_due()

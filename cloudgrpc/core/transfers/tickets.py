@@ -1,0 +1,76 @@
+"""Sign and check the tickets with which clients use a node, and the receipts with which it confirms chunks.
+
+Each node has keys of its own, so neither is valid for another node.
+"""
+
+from __future__ import annotations
+
+import hmac
+import re
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+READ, WRITE = "GET", "PUT"
+TICKET_MS = 120_000
+KEY_MS = 86_400_000  # a node changes its key daily
+PAGE_CHUNKS = 32  # in one call for tickets or receipts
+DIRECT_BYTES = 8 << 20  # up to this size, the calls for tickets cost more than they save
+
+_TICKET = re.compile(r"([0-9]{1,9})\.([0-9]{1,15})\.([0-9a-f]{16})\.[0-9a-f]{64}")
+
+
+@dataclass(frozen=True)
+class DirectAccess:
+    """Where a node serves clients, its keys with the newest first, and the time by its own clock."""
+
+    host: str
+    port: int
+    keys: Sequence[bytes] = field(repr=False)
+    clock_ms: int
+
+    def ticket(self, method: str, chunk_id: str, length: int, account_id: str) -> str:
+        """Allow one account to read or write a chunk of `length` encrypted bytes."""
+        holder = _mac(self.keys[0], "holder", account_id)[:16]
+        return Ticket(method, chunk_id, length, self.clock_ms + TICKET_MS, holder).signed(self.keys[0])
+
+    def admit(self, text: str, method: str, chunk_id: str) -> tuple[Ticket, bytes] | None:
+        """Return the ticket and its key if `text` allows this request now."""
+        match = _TICKET.fullmatch(text)
+        if match is None or int(match[2]) <= self.clock_ms:
+            return None
+        ticket = Ticket(method, chunk_id, int(match[1]), int(match[2]), match[3])
+        return next(((ticket, key) for key in self.keys if hmac.compare_digest(ticket.signed(key), text)), None)
+
+    def has_confirmed(self, text: str, chunk_id: str, length: int, checksum: str) -> bool:
+        """Return whether `text` is this node's receipt for such a chunk."""
+        valid = (receipt(key, chunk_id, length, checksum) for key in self.keys)
+        return text.isascii() and any(hmac.compare_digest(one, text) for one in valid)
+
+
+@dataclass(frozen=True)
+class Ticket:
+    method: str
+    chunk_id: str
+    length: int
+    expires_ms: int
+    holder: str  # lets a node limit each account without learning which one it is
+
+    def signed(self, key: bytes) -> str:
+        terms = f"{self.length}.{self.expires_ms}.{self.holder}"
+        return f"{terms}.{_mac(key, 'ticket', self.method, self.chunk_id, terms)}"
+
+
+def receipt(key: bytes, chunk_id: str, length: int, checksum: str) -> str:
+    return _mac(key, "receipt", chunk_id, length, checksum)
+
+
+def keys_at(secret: bytes, clock_ms: int) -> list[bytes]:
+    """Return a node's keys of today and yesterday."""
+    return [bytes.fromhex(_mac(secret, clock_ms // KEY_MS - age)) for age in (0, 1)]
+
+
+def _mac(key: bytes, *words: object) -> str:
+    return hmac.digest(key, " ".join(map(str, words)).encode(), "sha256").hex()

@@ -1,0 +1,41 @@
+"""Record the chunks that a client has sent to nodes itself. It may report the same chunk more than once."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from cloudgrpc.errors import UploadEnded
+from cloudgrpc.meta.models import UploadChunk
+from cloudgrpc.meta.prepared import Prepared, blank
+from cloudgrpc.meta.transfers import uploads
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from cloudgrpc.meta.transfers.uploads import Stored
+
+
+def unrecorded(upload_id: str, chunk_ids: Sequence[str]) -> dict[str, int]:
+    """Return the positions of those chunks that have no receipts yet. Raises: UploadEnded if one is not planned."""
+    positions = {}
+    for chunk_id in chunk_ids:
+        its_upload_id, position, length = _CHUNK.one(chunk_id=chunk_id) or ("", 0, None)
+        if its_upload_id != upload_id:
+            raise UploadEnded
+        if length is None:
+            positions[chunk_id] = position
+    return positions
+
+
+def record_receipts(upload_id: str, stored: Sequence[Stored], lease_us: int) -> None:
+    """Record chunks and renew the lease. A chunk that is already recorded stays as it is. Raises: UploadEnded."""
+    uploads.receive(upload_id, [], [], lease_us)  # locks the upload's row
+    new = unrecorded(upload_id, [one.chunk_id for one in stored])
+    uploads.receive(upload_id, [one for one in stored if one.chunk_id in new], [], lease_us)
+
+
+_CHUNK = Prepared(
+    lambda: UploadChunk.select(UploadChunk.upload, UploadChunk.position, UploadChunk.length).where(
+        UploadChunk.chunk_id == blank("chunk_id")
+    )
+)

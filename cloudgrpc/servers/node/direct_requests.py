@@ -1,0 +1,138 @@
+"""Answer a client's request for one chunk, if its ticket allows it."""
+
+from __future__ import annotations
+
+import threading
+from collections import Counter, deque
+from contextlib import contextmanager
+from dataclasses import dataclass
+from http import HTTPStatus
+from typing import TYPE_CHECKING
+
+from cloudgrpc.chunks.base import Chunk
+from cloudgrpc.chunks.disk import HEADER
+from cloudgrpc.core.transfers import tickets
+from cloudgrpc.errors import BadInput, CloudError
+from cloudgrpc.network.chunk_http import PATH
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+
+    from cloudgrpc.chunks.disk import DiskStore
+    from cloudgrpc.core.transfers.tickets import DirectAccess, Ticket
+    from cloudgrpc.meters import Meters
+    from cloudgrpc.network.chunk_http import ChunkConnection
+
+KEPT_BUFFERS = 4  # clearing a new buffer for each chunk took a tenth of an upload's CPU time
+
+
+@dataclass(frozen=True)
+class DirectLimits:
+    """What a node grants its clients. One that is refused uses another node or the gateway."""
+
+    connections: int = 256
+    connections_of_peer: int = 64
+    requests: int = 48  # each write holds a chunk in memory
+    requests_of_account: int = 32
+    head_s: float = 5.0  # for the TLS handshake, and for the next request's headers
+    silence_s: float = 30.0
+    request_s: float = 120.0
+
+
+class Seats:
+    """Limit how much is in use, in all and by each holder. Safe to use from several threads."""
+
+    def __init__(self, most: int, most_of_one: int) -> None:
+        self._most, self._most_of_one = most, most_of_one
+        self._taken = Counter[str]()
+        self._lock = threading.Lock()
+
+    def take(self, holder: str) -> bool:
+        with self._lock:
+            is_free = self._taken.total() < self._most and self._taken[holder] < self._most_of_one
+            if is_free:
+                self._taken[holder] += 1
+            return is_free
+
+    def release(self, holder: str) -> None:
+        with self._lock:
+            self._taken -= Counter([holder])
+
+
+class DirectRequests:
+    def __init__(
+        self, store: DiskStore, access: Callable[[], DirectAccess], meters: Meters, limits: DirectLimits
+    ) -> None:
+        self._store = store
+        self._access = access
+        self._limits = limits
+        self._running = Seats(limits.requests, limits.requests_of_account)
+        self._buffers = deque[bytearray](maxlen=KEPT_BUFFERS)
+        self._count_in = meters.transferred_bytes.labels("in").inc
+        self._count_out = meters.transferred_bytes.labels("out").inc
+
+    def serve(self, connection: ChunkConnection) -> None:
+        """Answer requests until one is refused. Raises: OSError."""
+        while (refusal := self._answer(connection)) is None:
+            pass
+        connection.send_head(_status_line(refusal), 0, connection="close")
+
+    def _answer(self, connection: ChunkConnection) -> HTTPStatus | None:
+        connection.allow(self._limits.head_s, self._limits.head_s)
+        (method, path, _), headers = connection.read_head()
+        admitted = self._access().admit(headers.get("ticket", ""), method, path.removeprefix(PATH))
+        if admitted is None:
+            return HTTPStatus.FORBIDDEN
+        ticket, key = admitted
+        length = ticket.length if method == tickets.WRITE else 0
+        if headers.get("content-length", "0") != str(length) or "transfer-encoding" in headers:
+            return HTTPStatus.BAD_REQUEST
+        if not self._running.take(ticket.holder):
+            return HTTPStatus.TOO_MANY_REQUESTS
+        try:
+            connection.allow(self._limits.request_s, self._limits.silence_s)
+            if method == tickets.WRITE:
+                return self._write(connection, ticket, key, headers.get("checksum", ""))
+            return self._read(connection, ticket)
+        finally:
+            self._running.release(ticket.holder)
+
+    def _read(self, connection: ChunkConnection, ticket: Ticket) -> HTTPStatus | None:
+        try:
+            file = self._store.open_unverified(ticket.chunk_id, ticket.length)
+        except CloudError:
+            return HTTPStatus.NOT_FOUND
+        with file:
+            connection.send_head(_status_line(HTTPStatus.OK), ticket.length)
+            connection.send_file(file.fileno(), HEADER.size, ticket.length)
+        self._count_out(ticket.length)
+        return None
+
+    def _write(self, connection: ChunkConnection, ticket: Ticket, key: bytes, checksum: str) -> HTTPStatus | None:
+        try:
+            with self._buffer(ticket.length) as data:
+                connection.read_body(data)
+                self._store.put_new(Chunk(ticket.chunk_id, data, checksum))
+        except BadInput:
+            return HTTPStatus.CONFLICT
+        except CloudError:
+            return HTTPStatus.INSUFFICIENT_STORAGE
+        self._count_in(ticket.length)
+        receipt = tickets.receipt(key, ticket.chunk_id, ticket.length, checksum)
+        connection.send_head(_status_line(HTTPStatus.OK), 0, receipt=receipt)
+        return None
+
+    @contextmanager
+    def _buffer(self, length: int) -> Iterator[memoryview]:
+        try:
+            buffer = self._buffers.pop()
+        except IndexError:
+            buffer = bytearray()
+        if len(buffer) < length:
+            buffer = bytearray(length)
+        yield memoryview(buffer)[:length]
+        self._buffers.append(buffer)
+
+
+def _status_line(status: HTTPStatus) -> str:
+    return f"HTTP/1.1 {status.value} {status.phrase}"

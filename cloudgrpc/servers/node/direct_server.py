@@ -1,0 +1,123 @@
+"""Listen for the clients of a node. Each connection has a thread, which costs half the CPU time of the event loop."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import secrets
+import socket
+import ssl
+import threading
+import time
+from typing import TYPE_CHECKING
+
+from cloudgrpc.chunks.disk import DiskStore
+from cloudgrpc.core.transfers.tickets import DirectAccess, keys_at
+from cloudgrpc.network import rpc
+from cloudgrpc.network.chunk_http import ChunkConnection
+from cloudgrpc.network.tls_contexts import server_context
+from cloudgrpc.servers.node.direct_requests import DirectLimits, DirectRequests, Seats
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from cloudgrpc.config import Node
+    from cloudgrpc.meters import Meters
+
+log = logging.getLogger(__name__)
+
+LIMITS = DirectLimits()
+RETRY_S = 0.1  # after a failure to accept, as when descriptors have run out
+
+
+class DirectServer:
+    """Serve the chunks of `store` if the settings allow it and it is a DiskStore. `tls`: None for plaintext."""
+
+    def __init__(
+        self,
+        store: object,
+        settings: Node,
+        meters: Meters,
+        tls: Callable[[], rpc.Tls] | None,
+        limits: DirectLimits = LIMITS,
+    ) -> None:
+        self._requests = DirectRequests(store, self.access, meters, limits) if isinstance(store, DiskStore) else None
+        self._settings = settings
+        self._limits = limits
+        self._context = server_context(tls) if tls else None
+        # Never stored: tickets and receipts end with this process, as does the meaning of its clock.
+        self._secret = secrets.token_bytes(32)
+        self._port = 0
+        self._listener: socket.socket | None = None
+        self._seats = Seats(limits.connections, limits.connections_of_peer)
+        self._threads: dict[ChunkConnection, threading.Thread] = {}
+
+    def access(self) -> DirectAccess:
+        """Return what a gateway needs to issue tickets. The port is 0 unless the server listens."""
+        clock_ms = int(time.monotonic() * 1000)
+        return DirectAccess(self._settings.direct_host, self._port, keys_at(self._secret, clock_ms), clock_ms)
+
+    def listen(self, host: str) -> None:
+        """Open the port. Raises: PortInUse, AddressUnusable."""
+        if self._requests is None or not self._settings.direct:
+            return
+        port = self._settings.direct_port
+        rpc.check_port(host, port, "[node] direct_port")
+        family, *_, address = socket.getaddrinfo(host.strip("[]"), port, type=socket.SOCK_STREAM)[0]
+        is_dual = address[0] == "::" and socket.has_dualstack_ipv6()
+        self._listener = socket.create_server(address, family=family, dualstack_ipv6=is_dual)
+        self._listener.setblocking(False)
+        self._port = self._listener.getsockname()[1]
+        log.debug("serving clients on %s", rpc.address(host, self._port))
+
+    async def run(self) -> None:
+        """Serve until cancelled, then end all connections."""
+        loop = asyncio.get_running_loop()
+        if self._listener is None or self._requests is None:
+            await loop.create_future()
+            return
+        try:
+            while True:
+                try:
+                    accepted, (peer, *_) = await loop.sock_accept(self._listener)
+                except OSError as error:
+                    log.debug("a client was not accepted: %s", error)
+                    await asyncio.sleep(RETRY_S)
+                else:
+                    self._start(self._requests, accepted, peer)
+        finally:
+            self._listener.close()
+            for connection, thread in self._threads.copy().items():
+                connection.interrupt()
+                thread.join(self._limits.head_s)
+
+    def _start(self, requests: DirectRequests, accepted: socket.socket, peer: str) -> None:
+        if not self._seats.take(peer):
+            accepted.close()
+            return
+        connection = ChunkConnection(accepted)
+        try:
+            accepted.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            accepted.settimeout(self._limits.head_s)
+            if self._context:
+                connection.socket = self._context.wrap_socket(accepted, server_side=True, do_handshake_on_connect=False)
+            thread = threading.Thread(target=self._serve, args=(requests, connection, peer), daemon=True)
+            self._threads[connection] = thread
+            thread.start()
+        except (OSError, RuntimeError):  # the client has left, or the system has no more threads
+            self._end(connection, peer)
+
+    def _serve(self, requests: DirectRequests, connection: ChunkConnection, peer: str) -> None:
+        try:
+            if isinstance(connection.socket, ssl.SSLSocket):
+                connection.socket.do_handshake()
+            requests.serve(connection)
+        except OSError as error:
+            log.debug("client %s: %r", peer, error)
+        finally:
+            self._end(connection, peer)
+
+    def _end(self, connection: ChunkConnection, peer: str) -> None:
+        self._seats.release(peer)
+        connection.socket.close()
+        self._threads.pop(connection, None)
