@@ -167,7 +167,8 @@ def _metadata(disk: Path, server: Postgres, files: int) -> dict[str, Figures]:
 def _fill(database: db.Database, first: int, end: int) -> None:
     say(f"generating the rows of {end:,} files …")
     shape = {"first": first, "end": end, "chunks": CHUNKS, "bytes": FILE_BYTES, "nodes": NODES, "copies": COPIES}
-    with database.engine.connection_context(), database.engine.connection().cursor() as cursor:
+    engine: Any = database.engine
+    with engine.connection_context(), engine.connection().cursor() as cursor:
         cursor.execute("SET statement_timeout = 0")
         cursor.execute("SET session_replication_role = replica")  # skips the slow checks of foreign keys
         cursor.execute(FILL, shape)

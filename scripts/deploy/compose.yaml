@@ -25,6 +25,7 @@ x-node: &node
     CLOUDGRPC_CLUSTER_ALLOW_PLAINTEXT: "true"
     CLOUDGRPC_CLUSTER_SECRET_FILE: /run/secrets/cluster.key
     CLOUDGRPC_GATEWAY_HOST: gateway
+    CLOUDGRPC_NODE_DIRECT: "false"  # people cannot reach this network
     CLOUDGRPC_NODE_HTTP_PORT: "9090"
 
 services:

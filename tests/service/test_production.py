@@ -39,6 +39,7 @@ def site(tmp_path_factory):
     nginx = [tool("nginx"), "-p", folder, "-c", "nginx.conf", "-e", "stderr"]
     settings = {"web_port": web, "http_port": http, "gateway_behind_proxy": True, "campay_webhook_key": "k" * 32}
     cluster = TlsCluster(folder, nodes=2, web_public_url=f"https://{HOST}:{port}", **settings, **CALM)
+    cluster.settings["node_direct"] = False  # all bytes must pass the proxy
     shown = Certificate.make(folder)
     cluster.url, cluster.roots = cluster.settings["web_public_url"], str(folder / "roots.pem")
     Path(cluster.roots).write_bytes(shown.file.read_bytes() + cluster.ca.read_bytes())

@@ -54,6 +54,7 @@ spec:
             - {name: CLOUDGRPC_CLUSTER_ALLOW_PLAINTEXT, value: "true"}
             - {name: CLOUDGRPC_CLUSTER_SECRET_FILE, value: /run/keys/cluster.key}
             - {name: CLOUDGRPC_GATEWAY_HOST, value: gateway}
+            - {name: CLOUDGRPC_NODE_DIRECT, value: "false"}  # people cannot reach the pods
             - {name: CLOUDGRPC_NODE_HTTP_PORT, value: "9090"}
           resources:
             requests: {cpu: 250m, memory: 256Mi}
