@@ -26,7 +26,7 @@ export function offeredFor(entries: Entry[]): Action[][] {
   const groups: (Action | false)[][] = [
     [
       { icon: "download", text: t("Download"), bar: "all", act: () => download(entries) },
-      own && { icon: "people", text: t("Share"), bar: "all", act: () => withLater(({ share }) => share(own)) },
+      own && { icon: "people", text: t("Share"), bar: "wide", act: () => withLater(({ share }) => share(own)) },
       own &&
       {
         icon: "link",
