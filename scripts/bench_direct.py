@@ -59,7 +59,7 @@ ROWS = {
 
 
 class Run:
-    """The measurements on one cluster. `sources` has the file `big` and the folders `parts` and `small`."""
+    """The measurements on one cluster. `sources` is a folder that `_make_sources` has filled."""
 
     def __init__(self, cluster: Cluster, sources: Path, rounds: Rounds) -> None:
         self._cluster = cluster
@@ -71,7 +71,9 @@ class Run:
         self._user = cluster.enroll("bench@example.org")
         store = SessionStore(cluster.folder / "home" / ".config" / "cloudgrpc")
         store.remember(cluster.address, SignIn(self._user.email, self._user.token))
-        self._commands("direct", ["ls"])  # Python compiles what the later commands import
+        # Untimed, so that Python has compiled what the later commands import.
+        self._commands("direct", ["upload", sources / "warm-up"])
+        self._commands("direct", ["download", "warm-up"])
 
     def big_file(self, server: bench_peers.FileServer) -> None:
         peer_s = bench_peers.flushed_write_s(self._emptied(), self._size * COPIES)
@@ -201,6 +203,7 @@ def _cluster(kind: type[Cluster], folder: Path) -> Cluster:
 
 def _make_sources(folder: Path, size: int, files: int) -> None:
     random_file(folder / "big", size)
+    random_file(folder / "warm-up", 12 * MIB)  # large enough to go straight to the nodes
     part = random_file(folder / "part", size // 4)
     for name in ("parts", "small"):
         (folder / name).mkdir()
