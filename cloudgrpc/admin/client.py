@@ -344,7 +344,7 @@ class AdminClient:
 
     # Access keys
 
-    def add_user_key(self, user: str, options: pb.AccessKeyOptions) -> pb.AddAccessKeyResponse:
+    def add_user_key(self, user: str, options: pb.AccessKeyOptions) -> pb.AddUserKeyResponse:
         request = pb.AddUserKeyRequest(admin_key=self._key, user=user, options=options)
         return self._gateway.call(self._admin.AddUserKey, request, VIEW_TIMEOUT_S)
 

@@ -37,7 +37,7 @@ def options(args: argparse.Namespace, now: Callable[[], datetime]) -> pb.AccessK
     return pb.AccessKeyOptions(name=args.name, folder=args.folder, read_only=args.read_only, until=until)
 
 
-def print_added(added: pb.AddAccessKeyResponse, *, is_json: bool) -> None:
+def print_added(added: pb.AddAccessKeyResponse | pb.AddUserKeyResponse, *, is_json: bool) -> None:
     """Print a new key. Only the key goes to stdout, so that it can be redirected to a file."""
     if is_json:
         render.print_json({**_facts(added.info), "key": added.key})

@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 169c70e9b1f6a5e7f68518aa82a55c7cb0c820968566196f38b269ab937972bf
+# sha256 of the proto: 2e17bb0ea3bdbf4eba0a4c7281d2bf4fcaac527f68eb62fbd3f1b80785ba762b

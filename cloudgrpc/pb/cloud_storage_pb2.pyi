@@ -5849,6 +5849,74 @@ class ListUserKeysRequest(_message.Message):
 Global___ListUserKeysRequest: _TypeAlias = ListUserKeysRequest  # noqa: Y015
 
 @_typing.final
+class AddUserKeyResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    KEY_FIELD_NUMBER: _builtins.int
+    INFO_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    key: _builtins.str
+    @_builtins.property
+    def info(self) -> Global___AccessKeyInfo: ...
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+        key: _builtins.str = ...,
+        info: Global___AccessKeyInfo | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["info", b"info"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["info", b"info", "key", b"key", "success", b"success"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___AddUserKeyResponse: _TypeAlias = AddUserKeyResponse  # noqa: Y015
+
+@_typing.final
+class ListUserKeysResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    KEYS_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    @_builtins.property
+    def keys(self) -> _containers.RepeatedCompositeFieldContainer[Global___AccessKeyInfo]: ...
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+        keys: _abc.Iterable[Global___AccessKeyInfo] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["keys", b"keys", "success", b"success"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ListUserKeysResponse: _TypeAlias = ListUserKeysResponse  # noqa: Y015
+
+@_typing.final
+class EndUserKeyResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["success", b"success"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___EndUserKeyResponse: _TypeAlias = EndUserKeyResponse  # noqa: Y015
+
+@_typing.final
 class EndUserKeyRequest(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -8820,7 +8888,7 @@ class ChunkTickets(_message.Message):
 Global___ChunkTickets: _TypeAlias = ChunkTickets  # noqa: Y015
 
 @_typing.final
-class TicketsResponse(_message.Message):
+class GetDownloadTicketsResponse(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -8828,10 +8896,10 @@ class TicketsResponse(_message.Message):
     CHUNKS_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     data_key: _builtins.bytes
-    """of this content; never encrypt different bytes under one chunk ID"""
+    """of this content"""
     @_builtins.property
     def chunks(self) -> _containers.RepeatedCompositeFieldContainer[Global___ChunkTickets]:
-        """none: use DownloadFile or PutChunks"""
+        """none: use DownloadFile"""
 
     def __init__(
         self,
@@ -8846,7 +8914,36 @@ class TicketsResponse(_message.Message):
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-Global___TicketsResponse: _TypeAlias = TicketsResponse  # noqa: Y015
+Global___GetDownloadTicketsResponse: _TypeAlias = GetDownloadTicketsResponse  # noqa: Y015
+
+@_typing.final
+class GetUploadTicketsResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    DATA_KEY_FIELD_NUMBER: _builtins.int
+    CHUNKS_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    data_key: _builtins.bytes
+    """of this content; never encrypt different bytes under one chunk ID"""
+    @_builtins.property
+    def chunks(self) -> _containers.RepeatedCompositeFieldContainer[Global___ChunkTickets]:
+        """none: use PutChunks"""
+
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+        data_key: _builtins.bytes = ...,
+        chunks: _abc.Iterable[Global___ChunkTickets] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["chunks", b"chunks", "data_key", b"data_key", "success", b"success"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___GetUploadTicketsResponse: _TypeAlias = GetUploadTicketsResponse  # noqa: Y015
 
 @_typing.final
 class NodeReceipt(_message.Message):

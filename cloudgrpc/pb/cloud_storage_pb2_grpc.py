@@ -3658,17 +3658,17 @@ class AdminServiceStub:
         self.AddUserKey = channel.unary_unary(
                 '/cloudstorage.AdminService/AddUserKey',
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.AddUserKeyRequest.SerializeToString,
-                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.AddAccessKeyResponse.FromString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.AddUserKeyResponse.FromString,
                 _registered_method=True)
         self.ListUserKeys = channel.unary_unary(
                 '/cloudstorage.AdminService/ListUserKeys',
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListUserKeysRequest.SerializeToString,
-                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListAccessKeysResponse.FromString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListUserKeysResponse.FromString,
                 _registered_method=True)
         self.EndUserKey = channel.unary_unary(
                 '/cloudstorage.AdminService/EndUserKey',
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.EndUserKeyRequest.SerializeToString,
-                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.EndAccessKeyResponse.FromString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.EndUserKeyResponse.FromString,
                 _registered_method=True)
         self.ListAllLinks = channel.unary_unary(
                 '/cloudstorage.AdminService/ListAllLinks',
@@ -4198,17 +4198,17 @@ def add_AdminServiceServicer_to_server(servicer, server):
             'AddUserKey': grpc.unary_unary_rpc_method_handler(
                     servicer.AddUserKey,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.AddUserKeyRequest.FromString,
-                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.AddAccessKeyResponse.SerializeToString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.AddUserKeyResponse.SerializeToString,
             ),
             'ListUserKeys': grpc.unary_unary_rpc_method_handler(
                     servicer.ListUserKeys,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListUserKeysRequest.FromString,
-                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListAccessKeysResponse.SerializeToString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListUserKeysResponse.SerializeToString,
             ),
             'EndUserKey': grpc.unary_unary_rpc_method_handler(
                     servicer.EndUserKey,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.EndUserKeyRequest.FromString,
-                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.EndAccessKeyResponse.SerializeToString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.EndUserKeyResponse.SerializeToString,
             ),
             'ListAllLinks': grpc.unary_unary_rpc_method_handler(
                     servicer.ListAllLinks,
@@ -4953,7 +4953,7 @@ class AdminService:
             target,
             '/cloudstorage.AdminService/AddUserKey',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.AddUserKeyRequest.SerializeToString,
-            cloudgrpc_dot_pb_dot_cloud__storage__pb2.AddAccessKeyResponse.FromString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.AddUserKeyResponse.FromString,
             options,
             channel_credentials,
             insecure,
@@ -4980,7 +4980,7 @@ class AdminService:
             target,
             '/cloudstorage.AdminService/ListUserKeys',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListUserKeysRequest.SerializeToString,
-            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListAccessKeysResponse.FromString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListUserKeysResponse.FromString,
             options,
             channel_credentials,
             insecure,
@@ -5007,7 +5007,7 @@ class AdminService:
             target,
             '/cloudstorage.AdminService/EndUserKey',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.EndUserKeyRequest.SerializeToString,
-            cloudgrpc_dot_pb_dot_cloud__storage__pb2.EndAccessKeyResponse.FromString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.EndUserKeyResponse.FromString,
             options,
             channel_credentials,
             insecure,
@@ -5550,12 +5550,12 @@ class DirectServiceStub:
         self.GetDownloadTickets = channel.unary_unary(
                 '/cloudstorage.DirectService/GetDownloadTickets',
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetDownloadTicketsRequest.SerializeToString,
-                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.TicketsResponse.FromString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetDownloadTicketsResponse.FromString,
                 _registered_method=True)
         self.GetUploadTickets = channel.unary_unary(
                 '/cloudstorage.DirectService/GetUploadTickets',
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetUploadTicketsRequest.SerializeToString,
-                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.TicketsResponse.FromString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetUploadTicketsResponse.FromString,
                 _registered_method=True)
         self.RecordReceipts = channel.unary_unary(
                 '/cloudstorage.DirectService/RecordReceipts',
@@ -5607,12 +5607,12 @@ def add_DirectServiceServicer_to_server(servicer, server):
             'GetDownloadTickets': grpc.unary_unary_rpc_method_handler(
                     servicer.GetDownloadTickets,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetDownloadTicketsRequest.FromString,
-                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.TicketsResponse.SerializeToString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetDownloadTicketsResponse.SerializeToString,
             ),
             'GetUploadTickets': grpc.unary_unary_rpc_method_handler(
                     servicer.GetUploadTickets,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetUploadTicketsRequest.FromString,
-                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.TicketsResponse.SerializeToString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetUploadTicketsResponse.SerializeToString,
             ),
             'RecordReceipts': grpc.unary_unary_rpc_method_handler(
                     servicer.RecordReceipts,
@@ -5674,7 +5674,7 @@ class DirectService:
             target,
             '/cloudstorage.DirectService/GetDownloadTickets',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetDownloadTicketsRequest.SerializeToString,
-            cloudgrpc_dot_pb_dot_cloud__storage__pb2.TicketsResponse.FromString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetDownloadTicketsResponse.FromString,
             options,
             channel_credentials,
             insecure,
@@ -5701,7 +5701,7 @@ class DirectService:
             target,
             '/cloudstorage.DirectService/GetUploadTickets',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetUploadTicketsRequest.SerializeToString,
-            cloudgrpc_dot_pb_dot_cloud__storage__pb2.TicketsResponse.FromString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetUploadTicketsResponse.FromString,
             options,
             channel_credentials,
             insecure,

@@ -1044,11 +1044,11 @@ class AdminServiceStub:
     """Return who may join, how the drive presents itself, and the prices."""
     SetSite: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetSiteRequest, _cloud_storage_pb2.SetSiteResponse]
     """Change some of these settings for all gateways. They then override the gateways' configuration."""
-    AddUserKey: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.AddUserKeyRequest, _cloud_storage_pb2.AddAccessKeyResponse]
+    AddUserKey: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.AddUserKeyRequest, _cloud_storage_pb2.AddUserKeyResponse]
     """Create an access key for a service account, which is one that nobody has signed in to."""
-    ListUserKeys: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListUserKeysRequest, _cloud_storage_pb2.ListAccessKeysResponse]
+    ListUserKeys: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListUserKeysRequest, _cloud_storage_pb2.ListUserKeysResponse]
     """List the access keys of any account."""
-    EndUserKey: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.EndUserKeyRequest, _cloud_storage_pb2.EndAccessKeyResponse]
+    EndUserKey: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.EndUserKeyRequest, _cloud_storage_pb2.EndUserKeyResponse]
     """End an access key of any account."""
     ListAllLinks: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListAllLinksRequest, _cloud_storage_pb2.ListAllLinksResponse]
     """List public links without their addresses, the newest first."""
@@ -1130,11 +1130,11 @@ class AdminServiceAsyncStub(AdminServiceStub):
     """Return who may join, how the drive presents itself, and the prices."""
     SetSite: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetSiteRequest, _cloud_storage_pb2.SetSiteResponse]  # type: ignore[assignment]
     """Change some of these settings for all gateways. They then override the gateways' configuration."""
-    AddUserKey: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.AddUserKeyRequest, _cloud_storage_pb2.AddAccessKeyResponse]  # type: ignore[assignment]
+    AddUserKey: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.AddUserKeyRequest, _cloud_storage_pb2.AddUserKeyResponse]  # type: ignore[assignment]
     """Create an access key for a service account, which is one that nobody has signed in to."""
-    ListUserKeys: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListUserKeysRequest, _cloud_storage_pb2.ListAccessKeysResponse]  # type: ignore[assignment]
+    ListUserKeys: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListUserKeysRequest, _cloud_storage_pb2.ListUserKeysResponse]  # type: ignore[assignment]
     """List the access keys of any account."""
-    EndUserKey: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.EndUserKeyRequest, _cloud_storage_pb2.EndAccessKeyResponse]  # type: ignore[assignment]
+    EndUserKey: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.EndUserKeyRequest, _cloud_storage_pb2.EndUserKeyResponse]  # type: ignore[assignment]
     """End an access key of any account."""
     ListAllLinks: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListAllLinksRequest, _cloud_storage_pb2.ListAllLinksResponse]  # type: ignore[assignment]
     """List public links without their addresses, the newest first."""
@@ -1357,7 +1357,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         self,
         request: _cloud_storage_pb2.AddUserKeyRequest,
         context: _ServicerContext,
-    ) -> _typing.Union[_cloud_storage_pb2.AddAccessKeyResponse, _abc.Awaitable[_cloud_storage_pb2.AddAccessKeyResponse]]:
+    ) -> _typing.Union[_cloud_storage_pb2.AddUserKeyResponse, _abc.Awaitable[_cloud_storage_pb2.AddUserKeyResponse]]:
         """Create an access key for a service account, which is one that nobody has signed in to."""
 
     @_abc_1.abstractmethod
@@ -1365,7 +1365,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         self,
         request: _cloud_storage_pb2.ListUserKeysRequest,
         context: _ServicerContext,
-    ) -> _typing.Union[_cloud_storage_pb2.ListAccessKeysResponse, _abc.Awaitable[_cloud_storage_pb2.ListAccessKeysResponse]]:
+    ) -> _typing.Union[_cloud_storage_pb2.ListUserKeysResponse, _abc.Awaitable[_cloud_storage_pb2.ListUserKeysResponse]]:
         """List the access keys of any account."""
 
     @_abc_1.abstractmethod
@@ -1373,7 +1373,7 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         self,
         request: _cloud_storage_pb2.EndUserKeyRequest,
         context: _ServicerContext,
-    ) -> _typing.Union[_cloud_storage_pb2.EndAccessKeyResponse, _abc.Awaitable[_cloud_storage_pb2.EndAccessKeyResponse]]:
+    ) -> _typing.Union[_cloud_storage_pb2.EndUserKeyResponse, _abc.Awaitable[_cloud_storage_pb2.EndUserKeyResponse]]:
         """End an access key of any account."""
 
     @_abc_1.abstractmethod
@@ -1536,9 +1536,9 @@ class DirectServiceStub:
     def __new__(cls, channel: _aio.Channel) -> DirectServiceAsyncStub: ...
     ListDirectNodes: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListDirectNodesRequest, _cloud_storage_pb2.ListDirectNodesResponse]
     """List the nodes that serve clients."""
-    GetDownloadTickets: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetDownloadTicketsRequest, _cloud_storage_pb2.TicketsResponse]
+    GetDownloadTickets: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetDownloadTicketsRequest, _cloud_storage_pb2.GetDownloadTicketsResponse]
     """Return tickets for up to 32 chunks of a part of a file."""
-    GetUploadTickets: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetUploadTicketsRequest, _cloud_storage_pb2.TicketsResponse]
+    GetUploadTickets: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetUploadTicketsRequest, _cloud_storage_pb2.GetUploadTicketsResponse]
     """Give chunks of an unfinished upload new IDs, and return tickets for them. What was stored there is dropped."""
     RecordReceipts: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RecordReceiptsRequest, _cloud_storage_pb2.RecordReceiptsResponse]
     """Record chunks that nodes have confirmed. Nodes first make the copies that are missing."""
@@ -1550,9 +1550,9 @@ class DirectServiceAsyncStub(DirectServiceStub):
     def __init__(self, channel: _aio.Channel) -> None: ...
     ListDirectNodes: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListDirectNodesRequest, _cloud_storage_pb2.ListDirectNodesResponse]  # type: ignore[assignment]
     """List the nodes that serve clients."""
-    GetDownloadTickets: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetDownloadTicketsRequest, _cloud_storage_pb2.TicketsResponse]  # type: ignore[assignment]
+    GetDownloadTickets: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetDownloadTicketsRequest, _cloud_storage_pb2.GetDownloadTicketsResponse]  # type: ignore[assignment]
     """Return tickets for up to 32 chunks of a part of a file."""
-    GetUploadTickets: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetUploadTicketsRequest, _cloud_storage_pb2.TicketsResponse]  # type: ignore[assignment]
+    GetUploadTickets: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetUploadTicketsRequest, _cloud_storage_pb2.GetUploadTicketsResponse]  # type: ignore[assignment]
     """Give chunks of an unfinished upload new IDs, and return tickets for them. What was stored there is dropped."""
     RecordReceipts: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RecordReceiptsRequest, _cloud_storage_pb2.RecordReceiptsResponse]  # type: ignore[assignment]
     """Record chunks that nodes have confirmed. Nodes first make the copies that are missing."""
@@ -1573,7 +1573,7 @@ class DirectServiceServicer(metaclass=_abc_1.ABCMeta):
         self,
         request: _cloud_storage_pb2.GetDownloadTicketsRequest,
         context: _ServicerContext,
-    ) -> _typing.Union[_cloud_storage_pb2.TicketsResponse, _abc.Awaitable[_cloud_storage_pb2.TicketsResponse]]:
+    ) -> _typing.Union[_cloud_storage_pb2.GetDownloadTicketsResponse, _abc.Awaitable[_cloud_storage_pb2.GetDownloadTicketsResponse]]:
         """Return tickets for up to 32 chunks of a part of a file."""
 
     @_abc_1.abstractmethod
@@ -1581,7 +1581,7 @@ class DirectServiceServicer(metaclass=_abc_1.ABCMeta):
         self,
         request: _cloud_storage_pb2.GetUploadTicketsRequest,
         context: _ServicerContext,
-    ) -> _typing.Union[_cloud_storage_pb2.TicketsResponse, _abc.Awaitable[_cloud_storage_pb2.TicketsResponse]]:
+    ) -> _typing.Union[_cloud_storage_pb2.GetUploadTicketsResponse, _abc.Awaitable[_cloud_storage_pb2.GetUploadTicketsResponse]]:
         """Give chunks of an unfinished upload new IDs, and return tickets for them. What was stored there is dropped."""
 
     @_abc_1.abstractmethod

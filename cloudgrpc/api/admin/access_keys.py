@@ -22,16 +22,16 @@ class AdminAccessKeys(AdminServiceServicer):
     _admins: AdminKeys
     _access_keys: AccessKeys
 
-    async def AddUserKey(self, request: pb.AddUserKeyRequest, _context: Context) -> pb.AddAccessKeyResponse:
+    async def AddUserKey(self, request: pb.AddUserKeyRequest, _context: Context) -> pb.AddUserKeyResponse:
         operator = await self._admins.check(request.admin_key, Role.OWN)
         key, listed = await self._access_keys.add(request.user, key_terms(request.options), operator.name)
-        return pb.AddAccessKeyResponse(success=True, key=key, info=key_info(listed))
+        return pb.AddUserKeyResponse(success=True, key=key, info=key_info(listed))
 
-    async def ListUserKeys(self, request: pb.ListUserKeysRequest, _context: Context) -> pb.ListAccessKeysResponse:
+    async def ListUserKeys(self, request: pb.ListUserKeysRequest, _context: Context) -> pb.ListUserKeysResponse:
         await self._admins.check(request.admin_key, Role.VIEW)
-        return pb.ListAccessKeysResponse(success=True, keys=map(key_info, await self._access_keys.list(request.user)))
+        return pb.ListUserKeysResponse(success=True, keys=map(key_info, await self._access_keys.list(request.user)))
 
-    async def EndUserKey(self, request: pb.EndUserKeyRequest, _context: Context) -> pb.EndAccessKeyResponse:
+    async def EndUserKey(self, request: pb.EndUserKeyRequest, _context: Context) -> pb.EndUserKeyResponse:
         operator = await self._admins.check(request.admin_key)
         await self._access_keys.end(request.user, request.key_id, operator.name)
-        return pb.EndAccessKeyResponse(success=True)
+        return pb.EndUserKeyResponse(success=True)

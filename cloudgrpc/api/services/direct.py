@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, TypeVar
 
 from cloudgrpc.actions.transfers.direct_uploads import Delivery
 from cloudgrpc.api.services import serializers
@@ -26,6 +26,9 @@ if TYPE_CHECKING:
     from cloudgrpc.network.rpc import Tls
 
 MOST_NODES = 1000  # further entries in a request's list of nodes are ignored
+
+
+Tickets = TypeVar("Tickets", pb.GetDownloadTicketsResponse, pb.GetUploadTicketsResponse)
 
 
 class DirectService(DirectServiceServicer):
@@ -57,20 +60,27 @@ class DirectService(DirectServiceServicer):
             online_nodes=len(await self._nodes.online()),
         )
 
-    async def GetDownloadTickets(self, request: pb.GetDownloadTicketsRequest, _context: object) -> pb.TicketsResponse:
+    async def GetDownloadTickets(
+        self, request: pb.GetDownloadTicketsRequest, _context: object
+    ) -> pb.GetDownloadTicketsResponse:
         caller = await self._accounts.reader(request.session_token)
         file_id = serializers.file_id(request.file_id)
         opened = await self._downloads.open(caller, file_id, request.version, request.offset, request.length)
         if request.doubted_node_id:
             await self._reading.doubt(opened, request.doubted_node_id)
-            return pb.TicketsResponse(success=True)
-        return _response(await self._reading.tickets(opened))
+            return pb.GetDownloadTicketsResponse(success=True)
+        return _response(pb.GetDownloadTicketsResponse, await self._reading.tickets(opened))
 
-    async def GetUploadTickets(self, request: pb.GetUploadTicketsRequest, _context: object) -> pb.TicketsResponse:
+    async def GetUploadTickets(
+        self, request: pb.GetUploadTicketsRequest, _context: object
+    ) -> pb.GetUploadTicketsResponse:
         caller = await self._accounts.writer(request.session_token)
         positions = range(request.first, request.first + request.count)
         avoided = set(request.avoided_node_ids[:MOST_NODES])
-        return _response(await self._writing.tickets(caller, valid_upload_id(request.upload_id), positions, avoided))
+        return _response(
+            pb.GetUploadTicketsResponse,
+            await self._writing.tickets(caller, valid_upload_id(request.upload_id), positions, avoided),
+        )
 
     async def RecordReceipts(self, request: pb.RecordReceiptsRequest, _context: object) -> pb.RecordReceiptsResponse:
         caller = await self._accounts.writer(request.session_token)
@@ -91,8 +101,8 @@ def _node(node_id: str, access: DirectAccess) -> pb.DirectNode:
     return pb.DirectNode(node_id=node_id, host=access.host, port=access.port, certificate_name=name)
 
 
-def _response(page: TicketPage) -> pb.TicketsResponse:
-    response = pb.TicketsResponse(success=True, data_key=page.data_key)
+def _response(kind: type[Tickets], page: TicketPage) -> Tickets:
+    response = kind(success=True, data_key=page.data_key)
     for chunk in page.chunks:
         tickets = response.chunks.add(position=chunk.position, chunk_id=chunk.chunk_id).tickets
         for one in chunk.tickets:

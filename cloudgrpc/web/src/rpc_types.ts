@@ -1333,13 +1333,28 @@ export interface AddUserKeyRequest {
   options?: AccessKeyOptions;
 }
 
+export interface AddUserKeyResponse {
+  success?: boolean;
+  key?: string;
+  info?: AccessKeyInfo;
+}
+
 export interface ListUserKeysRequest {
   user?: string;
+}
+
+export interface ListUserKeysResponse {
+  success?: boolean;
+  keys?: AccessKeyInfo[];
 }
 
 export interface EndUserKeyRequest {
   user?: string;
   keyId?: string;
+}
+
+export interface EndUserKeyResponse {
+  success?: boolean;
 }
 
 export interface ListAllLinksRequest {
@@ -1749,9 +1764,9 @@ export interface AdminCalls {
   RevokeInvitation: [RevokeInvitationRequest, RevokeInvitationResponse];
   GetSite: [GetSiteRequest, SiteResponse];
   SetSite: [SetSiteRequest, SetSiteResponse];
-  AddUserKey: [AddUserKeyRequest, AddAccessKeyResponse];
-  ListUserKeys: [ListUserKeysRequest, ListAccessKeysResponse];
-  EndUserKey: [EndUserKeyRequest, EndAccessKeyResponse];
+  AddUserKey: [AddUserKeyRequest, AddUserKeyResponse];
+  ListUserKeys: [ListUserKeysRequest, ListUserKeysResponse];
+  EndUserKey: [EndUserKeyRequest, EndUserKeyResponse];
   ListAllLinks: [ListAllLinksRequest, ListAllLinksResponse];
   EndLinks: [EndLinksRequest, EndLinksResponse];
   DrainNode: [DrainNodeRequest, DrainNodeResponse];

@@ -120,7 +120,7 @@ class DirectDownload:
         with suppress(CloudError):
             self._ask(offset, 0, node.node_id)
 
-    def _ask(self, offset: int, length: int, doubted_node_id: str = "") -> pb.TicketsResponse:
+    def _ask(self, offset: int, length: int, doubted_node_id: str = "") -> pb.GetDownloadTicketsResponse:
         request = pb.GetDownloadTicketsRequest(
             session_token=self._session.token,
             file_id=self._file_id,
