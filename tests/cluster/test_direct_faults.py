@@ -2,28 +2,36 @@
 
 from __future__ import annotations
 
+import json
 import os
+import signal
+import socket
 import ssl
+import sys
 import time
 import uuid
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing, suppress
+from contextlib import ExitStack, closing, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
 
-from cloudgrpc.client.session import Gateway
+from cloudgrpc.client.node_reach import CONNECT_S
+from cloudgrpc.client.session import Gateway, Session
+from cloudgrpc.client.transfers.transfer import Transfers
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.errors import Unavailable
 from cluster.failing_nodes import NOTHING_MOVES
 from cluster_harness import CALM, Cluster
 from direct_way import CALLS_BYTES, DATA, Midway, call, connected, deliver, read
+from line import Line
+from person import Person
 from program import PATIENCE_S
 from tls_cluster import TlsCluster
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterator
 
     from user import User
 
@@ -172,4 +180,47 @@ def test_tls_proves_each_node_and_a_node_out_of_reach_is_served_by_the_gateway(t
             assert read(transfers, file_id, meter=Midway(lambda: cluster.kill("node1"), 0)) == FILM
         with connected(user, cluster.people) as (transfers, line):
             assert read(transfers, file_id) == FILM
+        check_stored(user)
+
+
+@SOAK
+@pytest.mark.parametrize("ending", [signal.SIGINT, signal.SIGKILL])
+def test_an_interrupted_command_resumes(user: User, tmp_path: Path, ending: signal.Signals) -> None:
+    person, data = Person(user.cluster, tmp_path), FILM * 8
+    person.is_signed_in_as(user)
+    person.write("film", data)
+
+    def interrupt(words: list[str], has_begun: Callable[[], object]) -> None:
+        process = person.start(*words)
+        user.cluster.wait(has_begun)
+        process.send_signal(ending)
+        assert "Traceback" not in process.communicate(timeout=PATIENCE_S)[1]
+
+    interrupt(
+        ["upload", "film"], lambda: any(one["stored_bytes"] for one in json.loads(person.here("uploads", "--json")))
+    )
+    assert "was already there" in person.shell("upload", "--resume", "film")
+    interrupt(["download", "/film", "back"], lambda: any(one.stat().st_size for one in tmp_path.glob(".back.*")))
+    assert "was already here" in person.shell("download", "/film", "back")
+    assert (tmp_path / "back").read_bytes() == data
+
+
+@SOAK
+@pytest.mark.skipif(sys.platform != "linux", reason="needs a second loopback address")
+@pytest.mark.parametrize("host", ["127.1", "127.2"], ids=["in reach", "silent"])
+def test_nodes_on_other_machines_are_used_if_they_answer(tmp_path: Path, film: Path, host: str) -> None:
+    """Clients do not take these short forms for loopback addresses."""
+    with closing(TlsCluster(tmp_path / "tls", nodes=2, node_direct_host=host, **CALM)) as cluster, ExitStack() as stack:
+        user = cluster.start().enroll("alice@example.org")
+        for node in call(user, "ListDirectNodes").nodes:
+            stack.enter_context(socket.create_server(("127.0.0.2", node.port)))
+        line = stack.enter_context(Line(cluster.port))
+        gateway = stack.enter_context(Gateway(line.address, cluster.people))
+        began = time.monotonic()
+        gateway.node_reach.explore(user.token, wait=True)
+        assert time.monotonic() - began < CONNECT_S
+        cluster.wait(lambda: gateway.node_reach.share == (host == "127.1"))
+        transfers = Transfers(Session(gateway, user.token), owns_process=False)
+        assert read(transfers, transfers.upload_file(film).file_id) == FILM
+        assert (line.up.count + line.down.count < CALLS_BYTES) == (host == "127.1")
         check_stored(user)

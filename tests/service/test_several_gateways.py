@@ -7,11 +7,13 @@ import shutil
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 import pytest
 import requests
 
+import direct_way
 from cloudgrpc import Drive, cli, config
 from cloudgrpc.client.session import Gateway
 from cloudgrpc.console.trusted_gateways import connect
@@ -77,7 +79,10 @@ def test_what_begins_at_one_gateway_goes_on_at_the_other(pair: Pair) -> None:
     assert requests.get(f"{there.address}/{path}?download=1", timeout=CALL_S).content == b"words"
 
 
-def test_an_upload_goes_on_at_the_next_gateway_without_starting_over(pair: Pair) -> None:
+def test_an_upload_goes_on_at_the_next_gateway_without_starting_over(
+    pair: Pair, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("CLOUDGRPC_DIRECT", "0")  # so that the line can hold the content
     first, second = pair
     token, data = first.enroll("ben@example.org").token, os.urandom(24 << 20)
     with ThreadPoolExecutor() as threads, Line(second.port) as other:
@@ -92,6 +97,16 @@ def test_an_upload_goes_on_at_the_next_gateway_without_starting_over(pair: Pair)
             assert upload.result().version == 1
             assert 0 < other.up.count < len(data)
             assert drive.read_bytes("/film") == data
+
+
+def test_one_gateway_takes_the_receipt_for_a_ticket_of_another(pair: Pair) -> None:
+    first, second = pair
+    user = first.enroll("tina@example.org")
+    upload_id = user.begin("film", len(direct_way.DATA))
+    (chunk,) = direct_way.call(user, "GetUploadTickets", upload_id=upload_id, first=2, count=1).chunks
+    sent = [direct_way.deliver(chunk, bytes(21))]
+    reply = direct_way.call(replace(user, cluster=second), "RecordReceipts", upload_id=upload_id, chunks=sent)
+    assert not reply.failed_chunk_ids
 
 
 def test_a_change_whose_answer_was_lost_is_not_repeated(pair: Pair) -> None:
