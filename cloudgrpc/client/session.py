@@ -21,7 +21,7 @@ import msgspec
 
 from cloudgrpc import __version__
 from cloudgrpc.client.node_reach import NodeReach
-from cloudgrpc.errors import CallTooSlow, GatewayUnreachable, LocalFile, Missing, NotOffered, SessionEnded
+from cloudgrpc.errors import CallTooSlow, GatewayUnreachable, LocalFile, Missing, NotOffered, SessionEnded, Unavailable
 from cloudgrpc.network import rpc, tls_diagnosis
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb import cloud_storage_pb2_grpc as stubs
@@ -122,14 +122,17 @@ class Gateway:
         return reply
 
     def begin(self, method: grpc.UnaryUnaryMultiCallable[Request, Reply], request: Request) -> Callable[[], Reply]:
-        """Begin a call, and return a function that waits for the reply and raises as `call` does."""
+        """Begin a call that only reads, and return a function that waits for the reply and raises as `call` does."""
         future = method.future(request, timeout=CALL_TIMEOUT_S, metadata=self._introduction)
 
         def reply() -> Reply:
             try:
                 return future.result()
             except grpc.RpcError as failure:
-                raise self.error_of(failure) from failure
+                error = self.error_of(failure)
+                if self._failover and isinstance(error, Unavailable | CallTooSlow):
+                    return self.call(method, request)
+                raise error from failure
 
         return reply
 

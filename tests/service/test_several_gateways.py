@@ -109,7 +109,7 @@ def test_one_gateway_takes_the_receipt_for_a_ticket_of_another(pair: Pair) -> No
     assert not reply.failed_chunk_ids
 
 
-def test_a_change_whose_answer_was_lost_is_not_repeated(pair: Pair) -> None:
+def test_a_read_whose_answer_was_lost_is_repeated_but_a_change_is_not(pair: Pair) -> None:
     first, second = pair
     cara = first.enroll("cara@example.org")
     request = pb.CreateLinkRequest(session_token=cara.token, file_id=cara.mkdir("photos"))
@@ -118,11 +118,13 @@ def test_a_change_whose_answer_was_lost_is_not_repeated(pair: Pair) -> None:
             gateway = Gateway(f"{line.address},{second.address}")
             gateway.is_serving(CALL_S)
             line.down.hold_after(0)
+            listing = gateway.begin(gateway.files.ListFiles, pb.ListFilesRequest(session_token=cara.token))
             call = threads.submit(gateway.call, gateway.sharing.CreateLink, request, CALL_S)
             first.wait(cara.links)
             line.cut()
         with gateway:
             assert isinstance(call.exception(), GatewayUnreachable)
+            assert len(listing().folders) == 1
     assert len(cara.links()) == 1
 
 
