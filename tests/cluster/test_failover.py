@@ -28,6 +28,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
     from cluster_harness import Cluster
+    from s3_server import S3Server
 
 LAUNCHER = Path(__file__).with_name("sandbox_launcher.py")
 NODES = ("node1", "node2", "node3", "node4")
@@ -67,8 +68,13 @@ class Site:
         self._start_gateway(self.first)
         shutil.copytree(self.first.data / "secrets", second.data / "secrets")
         self._start_gateway(second)
+
+    def start_nodes(self, s3: S3Server) -> None:
+        """Start the nodes, the last one on the object store."""
         for node_id in NODES:
-            self.first.start_node(node_id, more_words=["--gateway", ",".join(self.addresses)])
+            how = s3.node_arguments(s3.new_url()) if node_id == NODES[-1] else {"more_words": []}
+            how["more_words"] += ["--gateway", ",".join(self.addresses)]
+            self.first.start_node(node_id, **how)
 
     def faults(self, rng: random.Random) -> Iterator[Callable[[Callable[[], None]], None]]:
         """Yield functions that kill something, call their argument, and mend it. Each four have every kind."""
@@ -112,6 +118,7 @@ def test_all_that_was_acknowledged_survives_the_death_of_any_part(
     *,
     make_cluster: Callable[..., Cluster],
     postgres: Postgres,
+    s3: S3Server,
     tmp_path: Path,
     seconds: int,
     people: int,
@@ -120,6 +127,7 @@ def test_all_that_was_acknowledged_survives_the_death_of_any_part(
     rng = dice()
     with ExitStack() as stack:
         site = Site(make_cluster, Postgres(postgres.reaper), tmp_path, stack)
+        site.start_nodes(s3)
         friend = site.first.enroll("friend@example.org").email
         users = []
         for number in range(people):
@@ -132,6 +140,7 @@ def test_all_that_was_acknowledged_survives_the_death_of_any_part(
         check_payments(site, users)
         for user in users:
             user.check()
+        assert site.first.rows(f"SELECT 1 FROM copy WHERE node_id = '{NODES[-1]}'"), "the object store got nothing"
     for kind in ("files", "shares", "links", "payments"):
         print(kind, count := sum(len(getattr(user, kind)) for user in users))
         assert count, f"no {kind} were acknowledged"
