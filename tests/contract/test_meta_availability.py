@@ -127,11 +127,11 @@ def test_events_and_doctor_work_through_a_pooler_and_leave_its_sessions_clean(
         checks = threading.Semaphore(0)
         meta.database.bell.hear(checks.release)
         assert all(checks.acquire(timeout=PATIENCE_S) for _ in range(2))
-        assert not inspection.look_at_postgres(settings_of(place)).is_standby
         assert meta.rows("SELECT pg_listening_channels()") == []
         with session(place) as other:
             other.execute("SHOW statement_timeout")
             assert other.fetchone() == ("0",)
+        assert not inspection.look_at_postgres(settings_of(place)).is_standby
 
 
 def test_a_silent_first_server_delays_only_the_first_connections(postgres_database: Database, tmp_path: Path) -> None:
