@@ -67,6 +67,6 @@ def test_a_terminal_completes_a_typed_space_shows_modes_and_asks_which_day(calm:
     screen.enter("-rw-------")
     screen.terminal.send("share bob@example.org 'Shot 9.41 AM.png' --until '03/04/2099 12:00'\r")
     screen.wait("Your choice")
-    screen.terminal.send("2\r")
-    screen.wait("2099-03-04 12:00")
+    screen.terminal.send("2")
+    screen.enter("2099-03-04 12:00")
     assert screen.terminal.leave() == 0
