@@ -226,7 +226,7 @@ class Bench:
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             text=True,
-            env=self.cluster.environment(),
+            env=self.cluster.environment(direct=0),  # these rows measure the gateway; bench_direct has the other way
         )
         _expect(client, "ready")
         return client
