@@ -43,7 +43,7 @@ from screen import COLUMNS, Screen
 if TYPE_CHECKING:
     from user import User
 
-SHELL, DASHBOARD = ROOT / "docs" / "pictures" / "shell.svg", ROOT / "scripts" / "dashboard.svg"
+SHELL, DASHBOARD = ROOT / "docs" / "pictures" / "shell.svg", ROOT / "docs" / "pictures" / "dashboard.svg"
 MB = 1 << 20
 LINES = 80  # lines of the terminal, enough for the whole session
 
