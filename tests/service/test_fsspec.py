@@ -10,6 +10,7 @@ import pytest
 from fsspec.tests import abstract
 
 from cloudgrpc.library.filesystem import DriveFileSystem
+from service.files_fixture import someone
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -21,7 +22,7 @@ if TYPE_CHECKING:
 
 @pytest.fixture(scope="module")
 def user(calm: Cluster) -> User:
-    return calm.enroll("fsspec@example.org")
+    return someone(calm)
 
 
 class Fixtures(abstract.AbstractFixtures):  # type: ignore[misc]
