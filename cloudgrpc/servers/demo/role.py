@@ -210,7 +210,7 @@ def run(config: Config, args: argparse.Namespace) -> int:
                 return int(args.self_test(cluster, cluster_secret(_with_folder(config, folder))))
             _print(_start_message(plan, trust, cluster))
             while True:
-                time.sleep(3600)
+                time.sleep(LOOK_S)  # a signal that comes just before a sleep, or to another thread, does not end it
         except KeyboardInterrupt:
             if args.self_test:
                 raise
