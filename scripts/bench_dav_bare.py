@@ -45,4 +45,4 @@ def build_app() -> Starlette:
 
 
 if __name__ == "__main__":
-    uvicorn.run(build_app(), port=int(sys.argv[1]), http="h11", log_level="error")
+    uvicorn.run(build_app(), port=int(sys.argv[1]), http="httptools", log_level="error")

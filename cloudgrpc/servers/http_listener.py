@@ -9,33 +9,26 @@ import asyncio
 import contextlib
 import errno
 import socket
-from collections import deque
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-import h11
 import uvicorn
-from uvicorn.protocols.http.h11_impl import H11Protocol
 
-from cloudgrpc.core.nodes.peers import visitor_of
-from cloudgrpc.errors import CloudError, PortInUse
+from cloudgrpc.errors import PortInUse
 from cloudgrpc.network import rpc
 from cloudgrpc.network.tls_contexts import server_context
+from cloudgrpc.servers.http_connection import HttpConnection
 from cloudgrpc.servers.large_reads import LargeReads
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator
+    from collections.abc import Callable, Iterator
 
-    from starlette.types import ASGIApp, Message, Receive, Scope, Send
+    from starlette.types import ASGIApp
 
     from cloudgrpc.network.rpc import Tls
 
 CONNECTIONS = 500  # at the same time; a further connection gets status 503
 BACKLOG = 128
-PIECES_AHEAD = 2  # of a body, up to 1 MiB each
-CHUNKED_BYTES = 256 << 10
-HEADERS_S = 15.0  # for the headers of a request to arrive
-STALLED_S = 120.0  # how long a client may read nothing of a response; transfers of files have their own limit
 
 
 class HttpListener:
@@ -104,124 +97,9 @@ class HttpListener:
             raise
 
 
-class _Connection(H11Protocol):
-    """A connection that ends when its client is too slow. uvicorn would wait forever.
-
-    A response that has begun stops when its client leaves. If it fails, the connection is cut, because only that tells
-    the client that the response is incomplete.
-    """
-
-    _headers_timer: asyncio.TimerHandle | None = None
-    _stalled_timer: asyncio.TimerHandle | None = None
-    _responding: asyncio.Task[None] | None = None
-
-    def __init__(self, per_address: int, **common: Any) -> None:
-        super().__init__(**common)
-        self._per_address = per_address
-        self.address = ""  # as limits count it, which for IPv6 is a network
-
-    async def _respond(self, scope: Scope, receive: Receive, send: Send) -> None:
-        cycle, self._responding = self.cycle, asyncio.current_task()
-        pieces = _pieces_of(scope)
-        scope["cloudgrpc.abort"] = self.transport.abort  # the payment sandbox simulates lost answers with it
-
-        async def receive_in_order() -> Message:
-            if not pieces:
-                pieces.append(await receive())  # what `_pass_on` adds during this wait is older
-            return pieces.popleft()
-
-        try:
-            await self.config.loaded_app(scope, receive_in_order, send)
-        except (CloudError, asyncio.CancelledError):
-            if not cycle.response_started:
-                raise
-            cycle.disconnected = True  # otherwise uvicorn would log an error, and first send what is buffered
-            self.transport.abort()
-
-    def connection_made(self, transport: asyncio.Transport) -> None:  # type: ignore[override]
-        super().connection_made(transport)
-        self.app = self._respond
-        self.address = visitor_of(f"ipv4:{self.client[0]}:0", "", "", behind_proxy=False).host if self.client else ""
-        others: Iterable[Any] = self.connections
-        if self._per_address and sum(one.address == self.address for one in others) > self._per_address:
-            transport.abort()
-        else:
-            self._watch_headers()
-
-    def data_received(self, data: bytes) -> None:
-        if not self._pass_on(data):
-            super().data_received(data)
-            self._watch_headers()
-
-    def awaited_bytes(self) -> int:
-        """Return how much is missing of a body with a Content-Length, or 0."""
-        return getattr(self.conn._reader, "_remaining", 0)  # noqa: SLF001 - h11 does not publish it
-
-    def readable_bytes(self) -> int:
-        """Return how much is worth reading at once. A chunked body, such as Finder's, has no known length."""
-        return self.awaited_bytes() or (CHUNKED_BYTES if self.conn.their_state is h11.SEND_BODY else 0)
-
-    def _pass_on(self, data: bytes) -> bool:
-        """Hand a piece from the middle of a body straight to the app, and return whether it was one.
-
-        h11 and uvicorn would copy it five times, and stop reading after each piece.
-        """
-        reader: Any = self.conn._reader  # noqa: SLF001 - h11 has no public way to skip bytes
-        if len(data) >= self.awaited_bytes():
-            return False
-        if self.cycle.body or self.cycle.response_started or self.conn.trailing_data[0]:
-            return False
-        reader._remaining -= len(data)  # noqa: SLF001
-        pieces = _pieces_of(self.cycle.scope)
-        pieces.append({"type": "http.request", "body": data, "more_body": True})
-        if len(pieces) >= PIECES_AHEAD:
-            self.flow.pause_reading()
-        self.cycle.message_event.set()
-        return True
-
-    def pause_writing(self) -> None:
-        super().pause_writing()
-        self._stalled_timer = self.loop.call_later(STALLED_S, self.transport.abort)
-
-    def resume_writing(self) -> None:
-        super().resume_writing()
-        self._stop_stalled_timer()
-
-    def connection_lost(self, exc: Exception | None) -> None:
-        self._stop_timer()
-        self._stop_stalled_timer()
-        if self._responding and self.cycle.response_started and not self.cycle.response_complete:
-            self._responding.cancel()
-        super().connection_lost(exc)
-
-    def _watch_headers(self) -> None:
-        # Between two requests, uvicorn's own timer runs until the first byte of the next one.
-        is_waiting = self.conn.their_state is h11.IDLE and self.timeout_keep_alive_task is None
-        if not is_waiting:
-            self._stop_timer()
-        elif self._headers_timer is None:
-            self._headers_timer = self.loop.call_later(HEADERS_S, self.transport.abort)
-
-    def _stop_timer(self) -> None:
-        if self._headers_timer is not None:
-            self._headers_timer.cancel()
-            self._headers_timer = None
-
-    def _stop_stalled_timer(self) -> None:
-        if self._stalled_timer is not None:
-            self._stalled_timer.cancel()
-            self._stalled_timer = None
-
-
 def _connect(per_address: int, **common: Any) -> LargeReads:
-    connection = _Connection(per_address, **common)
+    connection = HttpConnection(per_address, **common)
     return LargeReads(connection, connection.readable_bytes)
-
-
-def _pieces_of(scope: Any) -> deque[Message]:
-    """Return the pieces of a request's body that the app has not read yet."""
-    pieces: deque[Message] = scope.setdefault("cloudgrpc.pieces", deque())
-    return pieces
 
 
 class _Server(uvicorn.Server):

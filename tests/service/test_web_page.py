@@ -17,7 +17,7 @@ from starlette.responses import PlainTextResponse
 from browser import Browser
 from cloudgrpc.config import Web
 from cloudgrpc.errors import Exit
-from cloudgrpc.servers import http_listener
+from cloudgrpc.servers import http_connection
 from cloudgrpc.servers.gateway.http_servers import PER_ADDRESS
 from cloudgrpc.trust.credentials import Credentials
 from cloudgrpc.trust.gateway_credentials import HERE, certify
@@ -117,7 +117,7 @@ def is_closed(line: socket.socket) -> bool:
 @pytest.mark.parametrize("start", [b"", b"GET / HTTP/1.1\r\nHost: x\r\nX: "])
 def test_a_client_whose_headers_never_end_is_cut_off(monkeypatch: pytest.MonkeyPatch, start: bytes) -> None:
     """A client may be silent, or send a byte now and then."""
-    monkeypatch.setattr(http_listener, "HEADERS_S", 0.5)
+    monkeypatch.setattr(http_connection, "HEADERS_S", 0.5)
     app = PlainTextResponse("a response")
     with serving(app) as port, socket.create_connection((HOST, port)) as line:
         line.sendall(start)

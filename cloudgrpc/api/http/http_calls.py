@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import asyncio
 import re
+from functools import lru_cache
 from typing import TYPE_CHECKING
 
 from starlette.requests import ClientDisconnect, Request
@@ -49,6 +50,7 @@ OWN_STATUS: dict[type[CloudError], int] = {BodyTooLarge: 413, PeerSilent: 408, L
 
 # What most browsers report besides their name and system. Only the first letters of it all are kept.
 COMPATIBLE = re.compile(r"AppleWebKit/\S+ \(KHTML, like Gecko\) ")
+HEADER_LETTERS = 500
 
 
 class HttpCalls:
@@ -107,9 +109,14 @@ class HttpCalls:
         """
         host = request.client.host if request.client else ""
         forwarded = ",".join(request.headers.getlist("x-forwarded-for"))  # a proxy may add a line of its own
-        client = COMPATIBLE.sub("", request.headers.get("user-agent", ""))
-        visitor = visitor_of(f"ipv4:{host}:0", forwarded, client, behind_proxy=self._behind_proxy)
-        return Visitor("", visitor.host, visitor.client)
+        agent = request.headers.get("user-agent", "")
+        return _visitor(host, forwarded[-HEADER_LETTERS:], agent[:HEADER_LETTERS], behind_proxy=self._behind_proxy)
+
+
+@lru_cache(1024)  # a client sends the same with every request
+def _visitor(host: str, forwarded: str, agent: str, *, behind_proxy: bool) -> Visitor:
+    visitor = visitor_of(f"ipv4:{host}:0", forwarded, COMPATIBLE.sub("", agent), behind_proxy=behind_proxy)
+    return Visitor("", visitor.host, visitor.client)
 
 
 class _Call:

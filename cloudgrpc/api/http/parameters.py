@@ -31,7 +31,7 @@ def to_number(text: str, name: str) -> int:
 
 
 def is_set(request: Request, name: str) -> bool:
-    return request.query_params.get(name, "") not in {"", "0"}
+    return bool(request.scope["query_string"]) and request.query_params.get(name, "") not in {"", "0"}
 
 
 def attributes(values: Mapping[str, str]) -> pb.FileAttributes:

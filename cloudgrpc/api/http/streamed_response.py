@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 class StreamedResponse(Response):
     """A response whose body `write_body(write)` sends. `write` returns when the client can take more.
 
-    If `write_body` raises an error, the connection is cut: see `servers.http_listener`.
+    If `write_body` raises an error, the connection is cut: see `servers.http_connection`.
     """
 
     def __init__(
