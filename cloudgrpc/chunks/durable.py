@@ -9,13 +9,14 @@ from __future__ import annotations
 import contextlib
 import errno
 import fcntl
-import mmap
 import os
 import sys
 import threading
 from dataclasses import dataclass
 from functools import partial
 from typing import TYPE_CHECKING, Protocol, TypeVar
+
+from cloudgrpc.buffers import LargeBuffer
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
@@ -32,9 +33,16 @@ FULL_ERRNOS = frozenset({errno.ENOSPC, errno.EDQUOT})
 DIRECT_FROM = 256 << 10
 DIRECT_MOST = 5 << 20
 BLOCK = 4096
-# The size of the buffer for one such file: three huge pages of 2 MiB. The kernel looks up three pages instead of a
-# thousand small ones. This saves a fifth of the CPU time for writing, and two thirds of that for reading.
-MEMORY_BYTES = 6 << 20
+
+
+class FileImage(LargeBuffer):
+    """Memory that receives the content of a file behind room for its head, so that `Os.write` need not copy it."""
+
+    head_bytes = content_bytes = 0
+
+    def content(self, head_bytes: int, content_bytes: int) -> memoryview:
+        self.head_bytes, self.content_bytes = head_bytes, content_bytes
+        return memoryview(self)[head_bytes : head_bytes + content_bytes]
 
 
 class Spread(Protocol):
@@ -152,8 +160,9 @@ def write_together(disk: Os, files: Sequence[NewFile], spread: Spread = in_turn)
     busy disk, 48 files took 12 ms each one after the other, and 5 ms each with eight concurrent flushes.
     """
     writings = [_Writing(disk, file) for file in files]
-    for step in (_Writing.write, _Writing.flush, _Writing.rename):
-        spread(partial(_Writing.attempt, step=step), writings)
+    # Only the flushes wait for the disk. In the other steps, threads would just wait for each other.
+    for step, each in ((_Writing.write, in_turn), (_Writing.flush, spread), (_Writing.rename, in_turn)):
+        each(partial(_Writing.attempt, step=step), writings)
     folders: dict[Path, list[_Writing]] = {}
     for writing in writings:
         if writing.failure is None:
@@ -269,7 +278,11 @@ def _write_all(descriptor: int, left: list[memoryview]) -> None:
 
 def _write_directly(descriptor: int, pieces: Sequence[bytes | memoryview], length: int) -> None:
     """Write whole blocks, as direct I/O requires, then truncate the file to its real length."""
-    memory = memoryview(_aligned.memory)
+    image = memoryview(pieces[-1]).obj
+    if isinstance(image, FileImage) and list(map(len, pieces)) == [image.head_bytes, image.content_bytes]:
+        memory, pieces = memoryview(image), pieces[:1]
+    else:
+        memory = memoryview(_aligned.memory)
     at = 0
     for piece in pieces:
         memory[at : at + len(piece)] = piece
@@ -292,12 +305,10 @@ def _read_directly(descriptor: int, head_bytes: int, file_bytes: int) -> tuple[b
 
 
 class _Aligned(threading.local):
-    """A buffer for each thread that begins at a page boundary, as direct I/O requires."""
+    """A buffer for each thread."""
 
     def __init__(self) -> None:
-        self.memory = mmap.mmap(-1, MEMORY_BYTES, flags=mmap.MAP_PRIVATE | mmap.MAP_ANON)
-        with contextlib.suppress(AttributeError, OSError):  # not every system has huge pages
-            self.memory.madvise(mmap.MADV_HUGEPAGE)
+        self.memory = LargeBuffer(DIRECT_MOST)
 
 
 _aligned = _Aligned()

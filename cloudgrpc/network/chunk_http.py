@@ -50,6 +50,8 @@ class ChunkConnection:
     def read_body(self, buffer: memoryview) -> None:
         at = min(len(self._ahead), len(buffer))
         buffer[:at], self._ahead = self._ahead[:at], self._ahead[at:]
+        if isinstance(self.socket, ssl.SSLSocket):
+            at += self._receive_records(self.socket, buffer[at:])
         while at < len(buffer):
             at += self._receive(buffer[at:])
 
@@ -93,6 +95,13 @@ class ChunkConnection:
         if count := self.socket.recv_into(buffer):
             return count
         raise ConnectionError("the connection has ended")
+
+    def _receive_records(self, secured: ssl.SSLSocket, buffer: memoryview) -> int:
+        """Receive while the deadline is far. TLS brings only 16 KiB with each call, so the loop must be short."""
+        at, length, until = 0, len(buffer), self._ends_at - self._set_timeout()
+        while at < length and time.monotonic() < until and (count := secured.recv_into(buffer[at:], length - at)):
+            at += count
+        return at
 
     def _set_timeout(self) -> float:
         timeout_s = min(self._silence_s, self._ends_at - time.monotonic())

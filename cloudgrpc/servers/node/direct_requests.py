@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.chunks.base import Chunk
 from cloudgrpc.chunks.disk import HEADER
+from cloudgrpc.chunks.durable import DIRECT_MOST, FileImage
 from cloudgrpc.core.transfers import tickets
 from cloudgrpc.errors import BadInput, CloudError
 from cloudgrpc.network.chunk_http import PATH
@@ -23,7 +24,7 @@ if TYPE_CHECKING:
     from cloudgrpc.meters import Meters
     from cloudgrpc.network.chunk_http import ChunkConnection
 
-KEPT_BUFFERS = 4  # clearing a new buffer for each chunk took a tenth of an upload's CPU time
+KEPT_BUFFERS = 8  # clearing a new buffer for each chunk took a tenth of an upload's CPU time
 
 
 @dataclass(frozen=True)
@@ -67,7 +68,7 @@ class DirectRequests:
         self._access = access
         self._limits = limits
         self._running = Seats(limits.requests, limits.requests_of_account)
-        self._buffers = deque[bytearray](maxlen=KEPT_BUFFERS)
+        self._buffers = deque[FileImage](maxlen=KEPT_BUFFERS)
         self._count_in = meters.transferred_bytes.labels("in").inc
         self._count_out = meters.transferred_bytes.labels("out").inc
 
@@ -127,10 +128,8 @@ class DirectRequests:
         try:
             buffer = self._buffers.pop()
         except IndexError:
-            buffer = bytearray()
-        if len(buffer) < length:
-            buffer = bytearray(length)
-        yield memoryview(buffer)[:length]
+            buffer = FileImage(DIRECT_MOST)
+        yield buffer.content(HEADER.size, length)
         self._buffers.append(buffer)
 
 

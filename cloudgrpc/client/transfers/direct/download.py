@@ -9,6 +9,7 @@ from contextlib import closing, suppress
 from itertools import cycle
 from typing import TYPE_CHECKING
 
+from cloudgrpc.buffers import LargeBuffer
 from cloudgrpc.client.transfers.direct.connections import FRESH_S, CopyAbsent, NodeConnections
 from cloudgrpc.core.encryption.sealing import TAG_BYTES, Seal
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, chunk_count
@@ -60,7 +61,7 @@ class DirectDownload:
         return at
 
     def _chunks(self, threads: ThreadPoolExecutor, start: int, end: int) -> Iterator[memoryview]:
-        buffers = cycle(memoryview(bytearray(2 * CHUNK_BYTES + TAG_BYTES)) for _ in range(CHUNKS_AT_ONCE))
+        buffers = cycle(memoryview(LargeBuffer(2 * CHUNK_BYTES + TAG_BYTES)) for _ in range(CHUNKS_AT_ONCE))
         running = deque[Future[memoryview]]()
         for seal, chunk in self._tickets(start, end):
             running.append(threads.submit(self._fetch, seal, chunk, next(buffers)))

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING
 
 import xxhash
 
+from cloudgrpc.buffers import LargeBuffer
 from cloudgrpc.client.transfers.direct.connections import FRESH_S, NodeConnections
 from cloudgrpc.client.transfers.direct.receipts import Receipts
 from cloudgrpc.client.transfers.local_files import local_fault
@@ -62,7 +63,7 @@ class DirectUpload:
         self._connections = NodeConnections(session.gateway.node_reach)
         self._receipts = Receipts(session, upload_id)
         self._running: dict[Future[pb.ChunkReceipts], _Sending] = {}
-        self._plain = memoryview(bytearray(CHUNK_BYTES))
+        self._plain = memoryview(LargeBuffer(CHUNK_BYTES))
         self._buffers: list[memoryview] = []
         self._at_once = 1
 
@@ -115,7 +116,7 @@ class DirectUpload:
             self._source.read(start, plain)
         except OSError as error:
             raise local_fault(error, self._source.path) from error
-        buffer = self._buffers.pop() if self._buffers else memoryview(bytearray(CHUNK_BYTES + TAG_BYTES))
+        buffer = self._buffers.pop() if self._buffers else memoryview(LargeBuffer(CHUNK_BYTES + TAG_BYTES))
         seal.close(chunk.chunk_id, chunk.position, [plain], buffer[: len(plain) + TAG_BYTES])
         self.chunk_ids.append(chunk.chunk_id)
         return _Sending(chunk, buffer, len(plain))
