@@ -17,7 +17,7 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, NoReturn
 
-from cloudgrpc import __version__, executable
+from cloudgrpc import __version__, executable, late_imports
 from cloudgrpc.about.flags import add_about
 from cloudgrpc.admin.flags import add_admin, add_certs, add_secrets, on_database_parser
 from cloudgrpc.console import streams
@@ -115,6 +115,8 @@ def run(argv: Sequence[str]) -> int:
         if getattr(args, "self_test", False):
             # The test is passed as an argument, because servers/ must not import about/.
             args.self_test = importlib.import_module("cloudgrpc.about.self_test").run
+        if args.module == MODULES["shell"]:
+            late_imports.import_grpc()
         role = importlib.import_module(args.module)
         _resume_collection()
         return role.run(config, args) or Exit.OK
@@ -146,7 +148,7 @@ def parsed(argv: Sequence[str]) -> argparse.Namespace:
 
     The process ends after --help and after wrong arguments.
     """
-    parser = build_parser()
+    parser = build_parser(only_shell=_is_for_shell(argv))
     argv = _with_role(parser, argv if "--" in argv else [expand_joined(word) for word in argv])
     args = parser.parse_args(argv)
     args.module = {**MODULES, **ABOUT}[args.role]
@@ -171,20 +173,32 @@ def parsed(argv: Sequence[str]) -> argparse.Namespace:
     return args
 
 
+def _is_for_shell(argv: Sequence[str]) -> bool:
+    """Return whether the arguments surely need no other role's parser. Building those takes 10 ms."""
+    first = argv[0] if argv else "help"
+    if first in MODULES or first in ABOUT or first == "help" or first.startswith("-"):
+        return first == "shell"
+    return first in _shell_commands()
+
+
+def _shell_commands() -> list[str]:
+    from cloudgrpc.shell.command_table import NAMES
+
+    return [name for names in NAMES.values() for name in names]
+
+
 def _with_role(parser: argparse.ArgumentParser, argv: Sequence[str]) -> Sequence[str]:
     """Put `shell` before a command of the shell. For a word that is nearly right, suggest one and end the process."""
     _, words = flags_among(argv)
     if not words or words[0] in MODULES or words[0] in ABOUT or words[0].startswith("-"):
         return argv
-    import difflib
-
-    from cloudgrpc.shell.command_table import NAMES
-
     if words[0] == "help" and all(word in MODULES or word in ABOUT for word in words[1:]):
         return [*words[1:], "--help"]
-    commands = [name for names in NAMES.values() for name in names]
+    commands = _shell_commands()
     if words[0] in commands:
         return ["shell", *argv]
+    import difflib
+
     for close in difflib.get_close_matches(words[0], [*MODULES, *ABOUT, *commands, *VIEWS], n=1):
         meant = f"admin {close}" if close in VIEWS else close
         parser.error(f"there is no command {words[0]!r}; did you mean: cloudgrpc {meant}")
@@ -217,7 +231,7 @@ def _print_error(error: CloudError) -> int:
     return error.exit_code
 
 
-def build_parser() -> argparse.ArgumentParser:
+def build_parser(*, only_shell: bool = False) -> argparse.ArgumentParser:
     common = _common_flags()
     parser = argparse.ArgumentParser(
         prog="cloudgrpc",
@@ -227,6 +241,9 @@ def build_parser() -> argparse.ArgumentParser:
     )
     parser.add_argument("--version", action="version", version=f"cloudgrpc {__version__}")
     roles = parser.add_subparsers(dest="role", metavar="ROLE", required=True)
+    if only_shell:
+        _add_shell(roles, common)
+        return parser
     _add_gateway(roles, common)
     _add_node(roles, common)
     _add_shell(roles, common)

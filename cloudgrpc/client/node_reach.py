@@ -5,7 +5,6 @@ from __future__ import annotations
 import math
 import os
 import socket
-import ssl
 import threading
 import time
 from contextlib import suppress
@@ -16,6 +15,7 @@ from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
+    import ssl
     from collections.abc import Callable
 
 VARIABLE = "CLOUDGRPC_DIRECT"
@@ -100,6 +100,8 @@ class NodeReach:
 
     def _probe_all(self, listed: pb.ListDirectNodesResponse) -> None:
         if listed.authorities:
+            import ssl
+
             context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
             context.load_verify_locations(cadata=listed.authorities.decode())
             self._context = context

@@ -10,7 +10,6 @@ from __future__ import annotations
 
 import fcntl
 import os
-import tempfile
 from contextlib import contextmanager
 from datetime import UTC, datetime
 from pathlib import Path
@@ -22,7 +21,7 @@ import msgspec
 from cloudgrpc import __version__
 from cloudgrpc.client.node_reach import NodeReach
 from cloudgrpc.errors import CallTooSlow, GatewayUnreachable, LocalFile, Missing, NotOffered, SessionEnded, Unavailable
-from cloudgrpc.network import rpc, tls_diagnosis
+from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb import cloud_storage_pb2_grpc as stubs
 
@@ -60,7 +59,7 @@ class Gateway:
     `address`: HOST:PORT, or several gateways of one cluster with commas between.
     `tls`: the certificates to present and to trust. None means plaintext.
     `on_met`: is called once, when the gateway has answered for the first time.
-    `way_out`: what an error advises people to do if the gateway does not speak TLS.
+    `way_out`: what an error advises people to do if the gateway does not speak TLS; "" for the usual advice.
 
     The attributes `auth`, `files`, `storage`, `history`, `sharing`, `uploads`, `payments` and `admin` are the generated
     gRPC stubs. Pass their methods to `call` or `stream`, which convert every failure to a CloudError. To transfer
@@ -73,7 +72,7 @@ class Gateway:
         tls: rpc.Tls | None = None,
         *,
         on_met: Callable[[], object] = lambda: None,
-        way_out: str = tls_diagnosis.WAY_OUT,
+        way_out: str = "",
     ) -> None:
         self.address = address
         self._tls = tls
@@ -188,10 +187,12 @@ class Gateway:
 
     def _diagnose(self, details: str) -> CloudError | None:
         """Return why client and gateway could not agree on TLS or plaintext, or None if that was not the problem."""
+        from cloudgrpc.network import tls_diagnosis
+
         if not tls_diagnosis.is_diagnosable(details):
             return None
         host, _, port = (self._failover or self).address.rpartition(":")
-        return tls_diagnosis.diagnose(host, int(port), self._tls, way_out=self._way_out)
+        return tls_diagnosis.diagnose(host, int(port), self._tls, way_out=self._way_out or tls_diagnosis.WAY_OUT)
 
     def close(self) -> None:
         """Close the connection. Calls that are still running fail."""
@@ -328,6 +329,8 @@ def write_private(path: Path, pieces: Iterable[bytes]) -> None:
 
     Raises: OSError.
     """
+    import tempfile
+
     # mkstemp creates the file with mode 0600 from the start.
     handle, temporary = tempfile.mkstemp(dir=path.parent, prefix=f".{path.stem[:64]}-")
     try:

@@ -6,11 +6,9 @@ An error is sent as a gRPC status and message. Its code is in the trailing metad
 from __future__ import annotations
 
 import contextlib
-import ctypes
 import errno
 import ipaddress
 import socket
-import ssl
 import sys
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -130,6 +128,8 @@ def tune_allocator() -> None:
     """
     if sys.platform != "linux":
         return
+    import ctypes
+
     libc = ctypes.CDLL(None)
     if hasattr(libc, "mallopt"):
         libc.mallopt(_M_MMAP_THRESHOLD, 32 << 20)
@@ -228,6 +228,8 @@ def system_roots() -> bytes | None:
 
     Return None if no known file contains them. gRPC then uses its built-in list.
     """
+    import ssl
+
     for path in (ssl.get_default_verify_paths().cafile, *SYSTEM_ROOTS):
         with contextlib.suppress(OSError):
             if path:

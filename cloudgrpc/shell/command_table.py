@@ -26,6 +26,7 @@ NAMES = {
     "change": ("mkdir", "mv", "cp", "rm", "delete"),
     "history": ("trash", "restore", "versions"),
     "sharing": ("share", "unshare", "shares", "shared"),
+    "links": ("link", "links"),
     "pay": ("pay",),
     "local": ("lcd", "lpwd"),
     "gateway": ("gateways",),

@@ -271,7 +271,7 @@ class Shell:
             CommandGroup("Change", NAMES["change"], self._change_commands),
             CommandGroup("Restore", NAMES["history"], self._history_commands),
             CommandGroup("Share", NAMES["sharing"], self._sharing_commands),
-            CommandGroup("Share", ("link", "links"), self._link_commands),
+            CommandGroup("Share", NAMES["links"], self._link_commands),
             CommandGroup("Buy storage", NAMES["pay"], self._pay_commands),
             CommandGroup("This computer", NAMES["local"], self._local_commands),
             CommandGroup("This computer", NAMES["gateway"], self._gateway_commands),

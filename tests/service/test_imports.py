@@ -239,3 +239,13 @@ def test_a_role_imports_what_it_needs_and_starts_quickly(
     else:
         pytest.fail(f"{told.words} took {told.cpu_s:.2f} s of CPU, import grpc {bare.cpu_s:.2f} s")
     assert told.packages - bare.packages - {"cloudgrpc"} == wanted
+
+
+def test_what_the_shell_leaves_out_of_grpc_loads_when_it_is_used(start: Start) -> None:
+    lines = [
+        "import sys, cloudgrpc.late_imports as late; late.import_grpc()",
+        "assert not sys.modules.keys() & late.UNUSED",
+        "import grpc; assert grpc.aio.Channel",
+        "import asyncio; asyncio.run(asyncio.sleep(0))",
+    ]
+    start.run("-c", "\n".join(lines))

@@ -214,3 +214,7 @@ def test_a_narrow_locale_gets_escapes_that_json_understands(alice: Person, hers:
     ran = sh(alice, "shell ls --json", PYTHONIOENCODING="ascii")
     assert json.loads(ran.stdout)[0]["name"] == "été 写真 🙂"
     assert ran.stderr.count("use a UTF-8 locale") == 1
+
+
+def test_links_needs_no_role_before_it(alice: Person) -> None:
+    assert sh(alice, "links").stdout == alice.here("links")
