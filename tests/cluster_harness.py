@@ -13,7 +13,6 @@ from __future__ import annotations
 
 import re
 import sqlite3
-import subprocess
 import sys
 import time
 from contextlib import closing, suppress
@@ -22,6 +21,7 @@ from typing import TYPE_CHECKING, Any, cast
 import grpc
 import psycopg2
 
+import warm_start
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb import cloud_storage_pb2_grpc as stubs
@@ -30,6 +30,7 @@ from turned_clocks import wait_offline
 from user import CALL_S, User
 
 if TYPE_CHECKING:
+    import subprocess
     from collections.abc import Callable, Sequence
     from pathlib import Path
 
@@ -271,16 +272,8 @@ class Cluster:
 
     def run(self, *words: str, timeout_s: float = 120, **settings: object) -> subprocess.CompletedProcess[str]:
         """Run another subcommand to its end, such as `cluster.run("shell", "ls")`. All runs share a home folder."""
-        return subprocess.run(
-            [sys.executable, "-m", "cloudgrpc", *words],
-            cwd=self.logs,
-            env=self.environment(**settings),
-            stdin=subprocess.DEVNULL,
-            capture_output=True,
-            text=True,
-            timeout=timeout_s,
-            check=False,
-        )
+        command = [sys.executable, "-m", "cloudgrpc", *words]
+        return warm_start.run(command, timeout_s=timeout_s, cwd=self.logs, env=self.environment(**settings), text=True)
 
     # Files and database
 

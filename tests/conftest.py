@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 import hypothesis
 import pytest
 
+import warm_start
 from cluster_harness import CALM, Cluster
 from postgres import Postgres
 from program import clean_environment, free_port
@@ -63,6 +64,7 @@ def pytest_configure(config: pytest.Config) -> None:
 
 
 def pytest_unconfigure(config: pytest.Config) -> None:
+    warm_start.close()
     config.stash[REAPER].close()
     shutil.rmtree(config.stash[CONFIG_HOME], ignore_errors=True)
 
@@ -82,6 +84,11 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
 def pytest_collection_finish() -> None:
     gc.collect()
     gc.freeze()  # otherwise each full collection would walk through all modules and thousands of tests
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtest_setup(item: pytest.Item) -> None:
+    warm_start.enable(not item.config.getoption("--soak") and not item.get_closest_marker("cold_start"))
 
 
 def pytest_sessionfinish(session: pytest.Session) -> None:

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING
 import pexpect
 from pexpect.fdpexpect import fdspawn
 
+import warm_start
 from cloudgrpc.client.session import Gateway, SessionStore, SignIn
 from cloudgrpc.errors import Exit
 from cloudgrpc.shell.shell import Shell
@@ -51,7 +52,7 @@ class Person:
         return SessionStore(self.folder / "home" / ".config" / "cloudgrpc")
 
     def start(self, *words: str) -> subprocess.Popen[str]:
-        return subprocess.Popen(
+        return warm_start.popen(
             self._command(*words),
             cwd=self.folder,
             env=self.environment,
@@ -90,10 +91,9 @@ class Person:
 
     def output(self, *words: str) -> bytes:
         """Run one command, which must succeed, and return its stdout."""
-        command = self._command(*words)
-        return subprocess.run(
-            command, cwd=self.folder, env=self.environment, stdin=subprocess.DEVNULL, capture_output=True, check=True
-        ).stdout
+        ran = warm_start.run(self._command(*words), cwd=self.folder, env=self.environment)
+        ran.check_returncode()
+        return ran.stdout
 
     def script(self, *lines: str) -> str:
         """Run a script in one process, and return its output. Every command must succeed."""
@@ -143,7 +143,7 @@ class Terminal(Spawn):
     def __init__(self, command: list[str], folder: Path, environment: dict[str, str]) -> None:
         ours, theirs = os.openpty()
         termios.tcsetwinsize(theirs, (40, 100))
-        self._process = subprocess.Popen(
+        self._process = warm_start.popen(
             command, stdin=theirs, stdout=theirs, stderr=theirs, cwd=folder, env=environment, start_new_session=True
         )
         os.close(theirs)

@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING
 
 import grpc
 
+import warm_start
 from cloudgrpc.network import rpc
 
 if TYPE_CHECKING:
@@ -51,7 +52,7 @@ class Program:
         with self.out.open("ab") as out, self.err.open("ab") as err:
             self._said_before = out.tell()
             # The process gets its own session, so that Ctrl-C reaches only pytest. Its fixtures then stop the process.
-            self._process = subprocess.Popen(
+            self._process = warm_start.popen(
                 [sys.executable, *entry, *self.words],
                 cwd=self.out.parent,  # this folder contains neither config.toml nor .env
                 env=self.environment,

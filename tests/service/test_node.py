@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any
 import grpc
 import pytest
 
+import warm_start
 from chunk_stores import KNOWN, SECRET, Driven, chunk_of, driving, open_disk, random_chunk, serving, tree
 from cloudgrpc.actions.nodes import node_disk
 from cloudgrpc.chunks.base import Chunk, checksum_of
@@ -478,7 +479,7 @@ def node_process(
     }
     words = ["node", "--host", host, "--cpus", "3", *more, "--", node_id, str(port), capacity_gb]
     command = [sys.executable, "-m", "cloudgrpc", *words]
-    process = subprocess.Popen(
+    process = warm_start.popen(
         command, env=environment, text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE
     )
     try:
