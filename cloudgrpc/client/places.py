@@ -164,11 +164,13 @@ class Places:
         size: int = PAGE,
         with_checksums: bool = True,
         ahead: bool = False,
+        briefly: bool = False,
     ) -> Iterator[list[RemotePlace]]:
         """Yield what a folder contains in lists of at most `size` entries.
 
         `prefix`: only entries whose names begin with it. `with_trash`: include deleted entries.
-        `ahead`: request the next page while the caller works on this one. Raises: Missing.
+        `ahead`: request the next page while the caller works on this one.
+        `briefly`: files need only ID, name, size, time of change and link target. Raises: Missing.
         """
         if folder.is_shared_list:
             yield [place for place in self._shared_children(folder) if _begins(place.name, prefix)]
@@ -180,6 +182,7 @@ class Places:
             page_size=size,
             name_prefix="" if prefix in NO_NAMES else prefix,
             without_checksums=not with_checksums,
+            is_brief=briefly,
         )
         method = self.session.gateway.files.ListFiles
         page = self.session.call(method, request)

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import shutil
 import sys
+from itertools import repeat
 from typing import TYPE_CHECKING
 
 from cloudgrpc.console.render import BOLD, styled
@@ -40,6 +41,9 @@ class StreamTable:
             self._is_begun = True
             print(styled(f"{head}{lasts[0]}".rstrip(), BOLD))
         screen = terminal_width() if sys.stdout.isatty() else 0
+        if not screen:
+            _print_lines([f"{start}{last}".rstrip() for start, last in zip(starts, lasts[1:], strict=True)])
+            return
         lines = []
         for start, last, style in zip(starts, lasts[1:], styles or [""] * len(rows), strict=True):
             width, before = screen - len(start), start
@@ -50,9 +54,12 @@ class StreamTable:
 
     def _padded(self, index: int, column: Sequence[str]) -> list[str]:
         """Return the cells of a column with equal widths, and widen the column if necessary."""
-        widths = list(map(cells, column))
+        is_ascii = all(map(str.isascii, column))
+        widths = list(map(len if is_ascii else cells, column))
         most = self._widths[index] = max(self._widths[index], *widths)
         pad = str.rjust if self._right[index] else str.ljust
+        if is_ascii:
+            return list(map(pad, column, repeat(most)))
         return [pad(cell, most + len(cell) - width) for cell, width in zip(column, widths, strict=True)]
 
 

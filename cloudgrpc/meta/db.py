@@ -7,6 +7,7 @@ after the commit. Readers have their own connections. PostgreSQL has a pool with
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import functools
 import logging
 import queue
@@ -23,6 +24,7 @@ from cloudgrpc.errors import DatabaseUnavailable, SqliteTooOld
 from cloudgrpc.meta import connection
 from cloudgrpc.meta.events import event_notifier
 from cloudgrpc.meta.events.event_notifier import EventNotifier, PostgresNotifier
+from cloudgrpc.meta.lookups import Lookups
 from cloudgrpc.meta.models import DATABASE
 from cloudgrpc.meta.postgres_pool import PostgresPool, Timeouts
 from cloudgrpc.meta.postgres_transactions import Postponed, Transactions
@@ -40,6 +42,7 @@ T = TypeVar("T")
 
 READERS = 4
 WRITES_PER_COMMIT = 256
+STATEMENTS = 512  # that each connection to SQLite keeps compiled
 CONNECTIONS = 20
 LOCK_WAIT_S = 10
 SHORTEST_PAUSE_S, LONGEST_PAUSE_S = 0.05, 1.0  # of a postponed call
@@ -71,7 +74,7 @@ class Lane:
         self._calls: queue.SimpleQueue[Call | None] = queue.SimpleQueue()
         self._batch = batch
         self._serve = serve
-        self._is_closed = False
+        self.is_closed = False
         self._closing = threading.Lock()
         self._busy: set[int] = set()  # IDs of the threads that are running calls
         self._threads = [threading.Thread(target=self._loop, name=f"{name}-{n}", daemon=True) for n in range(threads)]
@@ -91,7 +94,7 @@ class Lane:
 
     def _put(self, call: Call) -> None:
         with self._closing:
-            if self._is_closed:  # no thread would take the call from the queue, and its caller would wait forever
+            if self.is_closed:  # no thread would take the call from the queue, and its caller would wait forever
                 call.future.set_exception(DatabaseUnavailable(reason="it is closed"))
             else:
                 self._calls.put(call)
@@ -113,7 +116,7 @@ class Lane:
     def close(self) -> None:
         """Run the queued calls, then end the threads and close their connections."""
         with self._closing:
-            self._is_closed = True
+            self.is_closed = True
         for _ in self._threads:
             self._calls.put(None)
         for thread in self._threads:
@@ -142,6 +145,7 @@ class Database:
         self.bell = notifier
         self._writers = writers
         self._readers = readers
+        self._lookups = Lookups(self._read_briefly)
 
     @property
     def lanes(self) -> dict[str, Lane]:
@@ -164,6 +168,16 @@ class Database:
         """Run `function`, which must only read, on one snapshot of the data. Raises the same errors as `run`."""
         return await _wait_until_done(self._readers.submit(functools.partial(function, *args, **kwargs), is_read=True))
 
+    async def look(self, function: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
+        """Do as `read`, for a function that finds a few rows by an index. See `lookups`."""
+        return await self._lookups.ask(functools.partial(function, *args, **kwargs))
+
+    async def _read_briefly(self, work: Callable[[], T]) -> T:
+        """Read SQLite in the event loop, because the way to another thread and back costs more than a few rows."""
+        if isinstance(self.engine, peewee.SqliteDatabase) and not self._readers.is_closed:
+            return _on_snapshot(self.engine, work)
+        return await self.read(work)
+
     def call(self, function: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
         """Run `function` as `run` does, for callers without an event loop."""
         return self._writers.submit(functools.partial(function, *args, **kwargs)).result()
@@ -172,6 +186,7 @@ class Database:
         self._writers.close()
         if self._readers is not self._writers:
             self._readers.close()
+            self.engine.close()  # the connection of `look`
         self.bell.close()
         if isinstance(self.engine, PostgresPool):
             self.engine.leave_server()
@@ -234,21 +249,30 @@ def rows(query: Any) -> list[Any]:
 
 
 async def _wait_until_done(future: Future[T]) -> T:
-    answer = asyncio.wrap_future(future)
+    loop, done = asyncio.get_running_loop(), asyncio.Event()
+
+    def wake(_: object) -> None:
+        with contextlib.suppress(RuntimeError):  # the event loop has ended
+            loop.call_soon_threadsafe(done.set)
+
+    future.add_done_callback(wake)
     try:
-        await asyncio.wait([answer])  # not `shield`: since Python 3.14 it logs the errors of callers that have left
-        return answer.result()
+        await done.wait()
     except asyncio.CancelledError:
-        await asyncio.wait([answer])
-        if not answer.cancelled():
-            answer.exception()  # otherwise asyncio would log that nobody retrieved the exception
+        await done.wait()
         raise
+    return future.result()
 
 
 def _open_sqlite(path: Path) -> Database:
     # Without IMMEDIATE, a transaction that reads before it writes could fail at once with "database is locked".
     engine = peewee.SqliteDatabase(
-        str(path), pragmas=PRAGMAS, timeout=LOCK_WAIT_S, lock_type="IMMEDIATE", check_same_thread=False
+        str(path),
+        pragmas=PRAGMAS,
+        timeout=LOCK_WAIT_S,
+        lock_type="IMMEDIATE",
+        check_same_thread=False,
+        cached_statements=STATEMENTS,
     )
     DATABASE.initialize(engine)
     notifier = EventNotifier()
@@ -261,7 +285,8 @@ def _commit_together(engine: peewee.SqliteDatabase, notifier: EventNotifier, cal
     answers: list[tuple[Call, Any, BaseException | None]] = []
     event_notifier.forget()
     try:
-        engine.connect(reuse_if_open=True)
+        if engine.connect(reuse_if_open=True):
+            DATABASE.execute_sql("PRAGMA temp_store = MEMORY")  # or each savepoint would write its pages to a file
         with engine.atomic():
             for call in calls:
                 try:
@@ -284,13 +309,23 @@ def _commit_together(engine: peewee.SqliteDatabase, notifier: EventNotifier, cal
 def _read_snapshot(engine: peewee.SqliteDatabase, calls: list[Call]) -> None:
     for call in calls:
         try:
-            engine.connect(reuse_if_open=True)
-            with engine.atomic("DEFERRED"):
-                result = call.work()
+            result = _on_snapshot(engine, call.work)
         except Exception as error:  # noqa: BLE001 - the caller gets it
-            _set_result(call, None, _translate_error(error))
+            _set_result(call, None, error)
         else:
             _set_result(call, result, None)
+
+
+def _on_snapshot(engine: peewee.SqliteDatabase, work: Callable[[], T]) -> T:
+    try:
+        opened: sqlite3.Connection = engine.connection()  # type: ignore[no-untyped-call]
+        opened.execute("BEGIN")  # peewee's `atomic` would cost as much as a query
+        try:
+            return work()
+        finally:
+            opened.rollback()
+    except (peewee.PeeweeException, sqlite3.Error) as error:
+        raise _translate_error(error)  # noqa: B904 - a translated error has its cause
 
 
 def _open_postgres(settings: config.Database) -> Database:

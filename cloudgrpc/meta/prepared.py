@@ -6,6 +6,9 @@ run for every file or chunk are therefore prepared.
 
 from __future__ import annotations
 
+import re
+import threading
+from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any
 
 import peewee
@@ -15,7 +18,11 @@ from cloudgrpc.meta.models import DATABASE
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
 
-SOME = 100  # how many IDs one statement takes
+SOME = 128  # how many IDs, or rows to insert, one statement takes
+
+_WORD = re.compile(r"[a-z]*")
+_MARK = "\0"  # stands for a list of placeholders until its length is known
+_INSERT = re.compile(r"(INSERT .* VALUES )(\([^()]*\))(?: RETURNING .*)?")
 
 
 class Blank:
@@ -25,24 +32,45 @@ class Blank:
         self.name = name
 
 
+class Blanks(Blank):
+    """A placeholder for a list of IDs."""
+
+
+class _Held(threading.local):
+    def __init__(self) -> None:
+        self.rows: dict[Prepared, list[dict[str, Any]]] = {}
+
+
+_held = _Held()
+
+
 def blank(name: str) -> Any:
     """Return a placeholder for use in a peewee query. Its value is passed to the database unconverted."""
     return peewee.Value(Blank(name), converter=False)
 
 
 def some(name: str) -> list[Any]:
-    """Return placeholders for `SOME` IDs, for a condition such as `column.in_(…)`. `spread` returns their values."""
-    return [blank(f"{name}{place}") for place in range(SOME)]
+    """Return a placeholder for up to `SOME` IDs, for a condition such as `column.in_(…)`."""
+    return [peewee.Value(Blanks(name), converter=False)]
 
 
-def spread(name: str, ids: Sequence[str]) -> Iterator[dict[str, str]]:
-    """Split any number of IDs into batches of values for the placeholders of `some`.
-
-    The last batch is filled up with "", which is never the ID of a row.
-    """
+def spread(name: str, ids: Sequence[str]) -> Iterator[dict[str, Sequence[str]]]:
+    """Split any number of IDs into values for the placeholder of `some`."""
     for start in range(0, len(ids), SOME):
-        batch = [*ids[start : start + SOME], *[""] * SOME][:SOME]
-        yield {f"{name}{place}": one for place, one in enumerate(batch)}
+        yield {name: ids[start : start + SOME]}
+
+
+@contextmanager
+def inserted_together(*inserts: Prepared) -> Iterator[None]:
+    """Hold back the rows that the block gives to these plain INSERTs, and insert them at its end, in this order."""
+    held = _held.rows = {insert: [] for insert in inserts}
+    try:
+        yield
+    finally:
+        _held.rows = {}
+    for insert, rows in held.items():
+        for start in range(0, len(rows), SOME):
+            insert.insert_all(rows[start : start + SOME])
 
 
 class Prepared:
@@ -53,7 +81,7 @@ class Prepared:
 
     def __init__(self, build: Callable[[], Any]) -> None:
         self._build = build
-        self._compiled: dict[type, tuple[str, list[Any]]] = {}
+        self._compiled: dict[str, tuple[str, list[Any]]] = {}  # by the engine's placeholder
 
     def one(self, **values: object) -> Any:
         """Return the first row as a tuple of the selected columns, or None if there is none."""
@@ -75,11 +103,52 @@ class Prepared:
 
     def run(self, **values: object) -> int:
         """Return the number of changed rows."""
+        if self in _held.rows:
+            _held.rows[self].append(values)
+            return 1
         return int(self._run(values).rowcount)
 
-    def _run(self, values: dict[str, object]) -> Any:
-        engine = type(DATABASE.obj)
-        if engine not in self._compiled:
-            self._compiled[engine] = self._build().sql()
-        sql, slots = self._compiled[engine]
-        return DATABASE.execute_sql(sql, [values[slot.name] if isinstance(slot, Blank) else slot for slot in slots])
+    def insert_all(self, rows: Sequence[dict[str, Any]]) -> None:
+        """Run a plain INSERT for several rows as one statement."""
+        sql, slots = self._statement(DATABASE.param)
+        if (parts := _INSERT.fullmatch(sql)) is None:
+            raise AssertionError(f"not a plain INSERT: {sql}")
+        values = [row[slot.name] if type(slot) is Blank else slot for row in rows for slot in slots]
+        DATABASE.execute_sql(parts[1] + ", ".join([parts[2]] * len(rows)), values)
+
+    def _run(self, values: dict[str, Any]) -> Any:
+        database = DATABASE.obj
+        sql, slots = self._statement(database.param)
+        given: list[object] = []
+        for slot in slots:
+            if type(slot) is Blanks:
+                ids = _padded(values[slot.name])
+                given += ids
+                sql = sql.replace(_MARK, ", ".join([database.param] * len(ids)), 1)
+            else:
+                given.append(values[slot.name] if type(slot) is Blank else slot)
+        return database.execute_sql(sql, given)
+
+    def _statement(self, placeholder: str) -> tuple[str, list[Any]]:
+        """Return the SQL and its parameters.
+
+        Fixed words such as 'doomed' become part of the SQL. If a parameter may select a partial index, SQLite plans the
+        query again each time it runs.
+        """
+        if placeholder not in self._compiled:
+            compiled, parameters = self._build().sql()
+            (sql, *parts), slots = compiled.split(placeholder), []
+            for parameter, part in zip(parameters, parts, strict=True):
+                if isinstance(parameter, str) and _WORD.fullmatch(parameter):
+                    sql += f"'{parameter}'{part}"
+                else:
+                    sql += (_MARK if type(parameter) is Blanks else placeholder) + part
+                    slots.append(parameter)
+            self._compiled[placeholder] = sql, slots
+        return self._compiled[placeholder]
+
+
+def _padded(ids: Sequence[str]) -> list[str]:
+    """Fill a list up with "", which is never an ID, so that SQLite has to keep statements for only a few lengths."""
+    length = next(length for length in (8, 64, SOME) if length >= len(ids))
+    return [*ids, *[""] * (length - len(ids))]

@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 2e17bb0ea3bdbf4eba0a4c7281d2bf4fcaac527f68eb62fbd3f1b80785ba762b
+# sha256 of the proto: 87712ab6443b7a74b985186953a1845bca0275e29ef820dd0cb3ebd1ba5bb2c7

@@ -1458,6 +1458,7 @@ class ListFilesRequest(_message.Message):
     NAME_PREFIX_FIELD_NUMBER: _builtins.int
     WITH_STAMP_FIELD_NUMBER: _builtins.int
     WITHOUT_CHECKSUMS_FIELD_NUMBER: _builtins.int
+    IS_BRIEF_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     folder_id: _builtins.str
     include_deleted: _builtins.bool
@@ -1471,6 +1472,10 @@ class ListFilesRequest(_message.Message):
     """also return the stamp; this reads the whole folder, however small the page is"""
     without_checksums: _builtins.bool
     """leave the checksums of files empty, which is several times as fast"""
+    is_brief: _builtins.bool
+    """Faster still. Files may then have only file_id, filename, file_size, attributes.link_target, and
+    attributes.modified_ns or else modified_at.
+    """
     def __init__(
         self,
         *,
@@ -1482,10 +1487,11 @@ class ListFilesRequest(_message.Message):
         name_prefix: _builtins.str = ...,
         with_stamp: _builtins.bool = ...,
         without_checksums: _builtins.bool = ...,
+        is_brief: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["folder_id", b"folder_id", "include_deleted", b"include_deleted", "name_prefix", b"name_prefix", "page_size", b"page_size", "page_token", b"page_token", "session_token", b"session_token", "with_stamp", b"with_stamp", "without_checksums", b"without_checksums"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["folder_id", b"folder_id", "include_deleted", b"include_deleted", "is_brief", b"is_brief", "name_prefix", b"name_prefix", "page_size", b"page_size", "page_token", b"page_token", "session_token", b"session_token", "with_stamp", b"with_stamp", "without_checksums", b"without_checksums"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

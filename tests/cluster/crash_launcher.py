@@ -9,7 +9,7 @@ after the second call of `put` since the file was written. Without the file, the
     claim collected complete        transactions of a payment
     collect                         the request to Campay to collect money
     restore                         the transaction that restores a backup
-    _add_version                    a step within the transaction `commit`
+    _add_version add_empty_version  steps within the transaction `commit`; a batch of new files takes only the second
     _put _begin_anew                steps within `restore`: inserting some rows, and what follows after all rows
 """
 
@@ -80,6 +80,7 @@ ReplicatedStore.put = around_async(ReplicatedStore.put, lambda *args: "put")  # 
 RemoteStore.put = around_async(RemoteStore.put, lambda *args: "put_one")  # type: ignore[method-assign]
 Campay.collect = around_async(Campay.collect, lambda *args: "collect")  # type: ignore[method-assign]
 uploads._add_version = around("_add_version", uploads._add_version)
+uploads.add_empty_version = around("add_empty_version", uploads.add_empty_version)
 restoring._put = around("_put", restoring._put)
 restoring._begin_anew = around("_begin_anew", restoring._begin_anew)
 

@@ -25,7 +25,7 @@ NUMBERS = itertools.count(1)
 COMMITTED = "after commit 1"
 SOAK = pytest.mark.soak
 MOMENTS = ["after begin 1", "after put 5", pytest.param("before commit 1", marks=SOAK), COMMITTED]
-MOMENTS += [pytest.param(f"after _add_version {number}", marks=SOAK) for number in (1, 10)]
+MOMENTS += [pytest.param(f"after add_empty_version {number}", marks=SOAK) for number in (1, 10)]
 
 
 class Batches(Crashes):

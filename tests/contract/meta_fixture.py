@@ -243,7 +243,7 @@ def wish_for(
 
 def plan(upload_id: str, planned: Planned) -> None:
     """Record the id of a chunk before it is sent, as `uploads.begin` and `uploads.receive` do."""
-    uploads._plan(upload_id, [planned])
+    uploads.plan(upload_id, [planned])
 
 
 def session(peer: str = "peer", valid_us: int = HOUR) -> NewSession:

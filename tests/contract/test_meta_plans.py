@@ -17,7 +17,18 @@ from cloudgrpc.meta.db import is_postgres, now
 from cloudgrpc.meta.encryption import plain_data, sealing
 from cloudgrpc.meta.encryption.plain_data import Copies, Sealed
 from cloudgrpc.meta.events import event_lists, events, history
-from cloudgrpc.meta.files import changes, copying, files, purging, searching, sharing, trash, tree, versions
+from cloudgrpc.meta.files import (
+    brief_lists,
+    changes,
+    copying,
+    files,
+    purging,
+    searching,
+    sharing,
+    trash,
+    tree,
+    versions,
+)
 from cloudgrpc.meta.files.changes import Move
 from cloudgrpc.meta.files.copying import CopyTo
 from cloudgrpc.meta.files.searching import SearchFilter
@@ -28,7 +39,7 @@ from cloudgrpc.meta.monitoring import overview
 from cloudgrpc.meta.nodes import certificates, node_admin, nodes
 from cloudgrpc.meta.replication import consistency, copies, orphans, reclaiming, scrubs, spread
 from cloudgrpc.meta.replication.spread import Spare
-from cloudgrpc.meta.transfers import small_uploads, uploads
+from cloudgrpc.meta.transfers import small_downloads, small_uploads, uploads
 from cloudgrpc.meta.transfers.small_uploads import Sent
 from cloudgrpc.meta.transfers.uploads import Planned, Stored
 from contract import meta_fixture
@@ -156,6 +167,8 @@ def test_no_statement_of_a_file_a_chunk_or_a_round_reads_a_whole_table(database:
         partial(files.page, alice, "", with_trash=False, after=None, limit=10),
         partial(files.page, alice, "", with_trash=False, after=("file", "a", file_id), limit=10, prefix="a"),
         partial(files.page, alice, "", with_trash=True, after=None, limit=10),
+        partial(brief_lists.page, alice, "", ("file", "a", file_id), 10),
+        partial(small_downloads.chunks_from, database.read(files.find_file, alice, file_id), 10),
         partial(copies.holders, [chunk_id]),
         partial(uploads.begin, upload_id, wish, [planned], HOUR, LIMITS),
         partial(uploads.receive, upload_id, [stored], [], HOUR),

@@ -403,3 +403,9 @@ def test_the_settings_of_operators_and_the_mails(make_cluster, tmp_path, request
     assert ENDED in requests.get(link.url).text
     with refused("PERMISSION_DENIED", "links_off"):
         owner.link(folder)
+
+
+@pytest.mark.parametrize("size", [0, 1])
+def test_the_limit_of_downloads_holds_for_the_smallest_files(owner, size):
+    link = owner.link(owner.upload("small", bytes(size)).file_id, max_downloads=1)
+    assert [fetch(link.url).ok for _ in range(2)] == [True, False]

@@ -185,3 +185,27 @@ def test_a_list_without_checksums_lacks_nothing_else(calm_on_either: Cluster) ->
         places = Places(Session(gateway, user.token), WorkingFolder())
         pages = places.pages(ROOT_PLACE, size=1, with_checksums=False, ahead=True)
         assert [place.file for (place,) in pages] == expected
+
+
+def test_a_brief_list_has_what_ls_shows_wherever_its_pages_end(calm_on_either: Cluster) -> None:
+    user = someone(calm_on_either)
+    for name in ("z", "Cafe\u0301"):
+        user.mkdir(name)
+    user.delete(store(user, {"gone": b"", "e\u0301": b"", **FEW})[0])
+    user.upload_small(small_file("link", b"one", attributes=pb.FileAttributes(modified_ns=0, link_target="one")))
+
+    def shown(file: pb.FileEntry) -> tuple[object, ...]:
+        moment = file.attributes.modified_ns if file.attributes.HasField("modified_ns") else file.modified_at
+        return file.file_id, file.filename, file.file_size, moment, file.attributes.link_target
+
+    whole = user.ls()
+    with Gateway(user.cluster.address) as gateway:
+        places = Places(Session(gateway, user.token), WorkingFolder())
+        for size in (1, 2, 3, 7, 8):
+            found = [place for page in places.pages(ROOT_PLACE, size=size, briefly=True) for place in page]
+            assert [place.folder for place in found[:2]] == list(whole.folders)
+            assert [shown(place.file) for place in found[2:]] == list(map(shown, whole.files))
+    request = pb.ListFilesRequest(session_token=someone(user.cluster).token, page_size=9, is_brief=True)
+    request.folder_id = whole.folders[0].folder_id
+    with pytest.raises(grpc.RpcError, match="NOT_FOUND"):
+        user.cluster.files.ListFiles(request, timeout=CALL_S)

@@ -15,6 +15,7 @@ from cloudgrpc.meta.webdav.reading import ENTRIES_PER_PAGE
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from dav_client import Dav
 from service.files_fixture import CHUNK, MIB, content, limit_quota, nothing_kept, someone, versions_of
+from user import small_file
 
 if TYPE_CHECKING:
     import socket
@@ -203,6 +204,21 @@ def test_each_of_many_uploads_at_once_gets_its_own_answer(dav: Dav) -> None:
             line.sendall(content(size))
         assert list(map(status_on, lines)) == [507 if size > 1000 else 201 for size in sizes]
     assert all(dav.read(f"/{number}") == content(size) for number, size in enumerate(sizes) if size < 1000)
+
+
+def test_reading_ahead_serves_nothing_replaced_deleted_or_no_longer_shared(calm_on_either: Cluster) -> None:
+    owner, reader = someone(calm_on_either), Dav(someone(calm_on_either))
+    folder, path = owner.mkdir("f"), f"/shared/{owner.email}/f"
+    files = owner.upload_small(*(small_file(f"{n}", content(n + 1), folder=folder) for n in range(9)))
+    share = owner.share(folder, reader.user.email)
+    assert all(reader.read(f"{path}/{n}") == content(n + 1) for n in range(5))
+    assert reader("GET", f"{path}/5", 206, Range="bytes=2-3").content == content(6)[2:4]
+    owner.upload_small(small_file("6", b"changed", folder=folder))
+    assert reader.read(f"{path}/6") == b"changed"
+    owner.delete(files[7].file_id)
+    reader("GET", f"{path}/7", 404)
+    owner.unshare(share)
+    reader("GET", f"{path}/8", 404)
 
 
 def test_a_lock_holds_against_other_people_until_it_expires(calm_on_either: Cluster) -> None:

@@ -206,7 +206,7 @@ class Slow:
         self.clock, self.takes_s, self.error = clock, takes_s, error
 
     async def page(self, after: str, limit: int) -> list[str]:
-        assert (after, limit) == ("", 1)
+        assert (after, limit) == ("f" * 32, 1)
         self.clock.now += self.takes_s
         if self.error:
             raise self.error

@@ -206,7 +206,7 @@ class Accounts:
     async def key_holder(self, key: str) -> Caller:
         """Return who calls with this access key. Raises: TooManyCalls, and see `key_holders.find`."""
         digest, visitor = self.key_digest(key), VISITOR.get()
-        caller = await self._db.read(key_holders.find, digest)
+        caller = await self._db.look(key_holders.find, digest)
         self._rate_limiter.take(digest)
         self._touch(f"{digest} {visitor.host}", key_holders.touch, digest, visitor)
         return caller
@@ -227,7 +227,7 @@ class Accounts:
         Raises: SessionEnded, AccountDisabled, TooManyCalls.
         """
         digest = self._session_digest(session_token)
-        caller = await self._db.read(accounts.find_caller, digest)
+        caller = await self._db.look(accounts.find_caller, digest)
         self._rate_limiter.take(digest)
         self._touch(digest, sessions.touch, digest)
         return caller

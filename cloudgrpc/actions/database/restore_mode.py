@@ -38,7 +38,7 @@ class RestoreMode:
 
     async def is_paused(self) -> bool:
         """Read from the database whether the drive is read-only. If so, upkeep must not create or delete anything."""
-        self._is_restored = await self._db.read(restore_mode.is_restored)
+        self._is_restored = await self._db.look(restore_mode.is_restored)
         self._read_at = time.monotonic()
         return self._is_restored
 

@@ -7,14 +7,16 @@ from typing import TYPE_CHECKING
 from cloudgrpc.actions.page_tokens import read_token, write_token
 from cloudgrpc.core.files import paths
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, Attributes
+from cloudgrpc.core.paging import check_page_size
 from cloudgrpc.errors import InvalidField, ListTooLong
-from cloudgrpc.meta.files import changes, copying, files
+from cloudgrpc.meta.files import brief_lists, changes, copying, files
 from cloudgrpc.meta.files.attributes import set_attributes
 from cloudgrpc.meta.files.tree import Limits
 
 if TYPE_CHECKING:
     from cloudgrpc.config import Drive
     from cloudgrpc.meta.db import Database
+    from cloudgrpc.meta.files.brief_lists import BriefPage
     from cloudgrpc.meta.files.changes import Move, Removal
     from cloudgrpc.meta.files.copying import Copied, CopyTo
     from cloudgrpc.meta.files.files import File, Folder, LocatedEntry, Page, StorageUsage, Usage
@@ -69,6 +71,14 @@ class Files:
         )
         if page.last and not page_size:
             raise ListTooLong
+        return page, write_token(*page.last) if page.last else ""
+
+    async def list_briefly(
+        self, person: Person, folder_id: str, page_size: int, page_token: str
+    ) -> tuple[BriefPage, str]:
+        """Do as `list`, for a `page_size` other than 0."""
+        limit = check_page_size(page_size, PAGE_MOST, PAGE_MOST)
+        page = await self._db.read(brief_lists.page, person, folder_id, _read_place(page_token), limit)
         return page, write_token(*page.last) if page.last else ""
 
     async def stamp(self, person: Person, folder_id: str) -> str:

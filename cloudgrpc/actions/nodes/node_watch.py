@@ -112,7 +112,7 @@ class NodeWatch:
     async def _probe_one(self, node_id: str, store: Probed) -> None:
         began = self._clock()
         try:
-            await store.page("", 1)
+            await store.page("f" * 32, 1)  # after the last ID, so that the node reads only one folder
         except CloudError as error:
             log.debug("%s does not answer a probe: %s", node_id, error)
             return

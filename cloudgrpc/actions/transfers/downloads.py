@@ -10,6 +10,8 @@ import random
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from cloudgrpc.actions.transfers.read_ahead import ReadAhead
+from cloudgrpc.actions.transfers.small_downloads import SmallDownloads
 from cloudgrpc.chunks.base import checksum_of, expected
 from cloudgrpc.chunks.replicated import first_whole
 from cloudgrpc.chunks.sealed import laid_open
@@ -139,6 +141,7 @@ class Downloads:
     def __init__(self, parts: Parts) -> None:
         self._db, self._nodes, self._budget = parts.db, parts.nodes, parts.budget
         self._silence_s = parts.silence_s
+        self._ahead = ReadAhead(parts.db, SmallDownloads(parts))
         self._count: Callable[[int], object] = parts.meters.transferred_bytes.labels("out").inc
 
     async def open(
@@ -167,9 +170,6 @@ class Downloads:
             AccountDisabled or AccessKeyWrong (meanwhile).
         """
         file = opened.file
-        if opened.first and file.size_bytes <= SLOW_PIECE_BYTES:
-            await self._send_small(opened, opened.first, write)
-            return
         page = functools.partial(files.pieces, file.version_id, seal=file.seal)
         chunks = Chunks(file.name, chunk_count(opened.end), page)
         place = _ReadPosition(*divmod(opened.offset, CHUNK_BYTES), end=opened.end)
@@ -183,15 +183,20 @@ class Downloads:
             if stalled is not None:
                 await self._wait_for_reader(stalled)
 
-    async def _send_small(self, opened: Opened, piece: Piece, write: Write) -> None:
-        """Send a file that is no larger than what a stalled client may hold anyway."""
-        slot = await self._budget.take_to_send()
-        try:
-            (content,) = await self._fetch(opened.file.name, piece)
-        finally:
-            slot.release()
-        await write(content.part(opened.offset, opened.end))
+    async def small(self, opened: Opened) -> bytes | None:
+        """Return the bytes at once if a stalled client may hold as many anyway, else None. Raises: as `send`."""
+        file, piece = opened.file, opened.first
+        if piece is None or file.size_bytes > SLOW_PIECE_BYTES:
+            return None
+        content = await self._ahead.content(file, piece)
+        if content is None:
+            slot = await self._budget.take_to_send()
+            try:
+                content = b"".join(laid.data for laid in await self._fetch(file.name, piece))
+            finally:
+                slot.release()
         self._count(opened.length)
+        return content[opened.offset : opened.end]
 
     async def _send_until_stalled(
         self, reader: Person, chunks: Chunks, place: _ReadPosition, write: Write

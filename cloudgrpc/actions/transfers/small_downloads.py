@@ -12,7 +12,6 @@ from cloudgrpc.core.encryption.sealing import TAG_BYTES
 from cloudgrpc.errors import ChunkCorrupt, CloudError
 from cloudgrpc.meta.transfers import small_downloads
 from cloudgrpc.network.rpc import BATCH_BYTES, SMALL_FILE_BYTES
-from cloudgrpc.network.wire import filled
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
@@ -35,18 +34,22 @@ class SmallDownloads:
         Files that do not fit or have no good copy within reach are left to `Downloads`, which tries harder.
         """
         found = list(_fitting(await self._db.read(small_downloads.find, person, file_ids)))
-        slot = await self._budget.take_to_send()
-        try:
-            contents = await self._fetch({piece.chunk_id: piece for _, piece in found if piece}.values())
-        finally:
-            slot.release()
-        read = ((file, contents.get(piece.chunk_id, b"") if piece else b"") for file, piece in found)
-        whole = [(file, content) for file, content in read if len(content) == file.size_bytes]
+        chunks = await self.fetch([piece for _, piece in found if piece])
+        read = ((file, content_of(piece, chunks.get(piece.chunk_id)) if piece else b"") for file, piece in found)
+        whole = [(file, content) for file, content in read if content is not None and len(content) == file.size_bytes]
         self._count_out(sum(file.size_bytes for file, _ in whole))
         return whole
 
+    async def fetch(self, pieces: Sequence[Piece]) -> dict[str, bytes]:
+        """Return the stored bytes of a batch of chunks by their IDs. Those without a good copy in reach are missing."""
+        slot = await self._budget.take_to_send()
+        try:
+            return await self._fetch({piece.chunk_id: piece for piece in pieces}.values())
+        finally:
+            slot.release()
+
     async def _fetch(self, pieces: Iterable[Piece]) -> dict[str, bytes]:
-        """Return contents by chunk ID. Each round asks the next holder for the chunks that are still missing."""
+        """Ask in each round the next holder for the chunks that are still missing."""
         view = await self._nodes.view()
         # One order for the whole batch keeps the number of calls low, and its randomness spreads the batches.
         online = [node_id for node_id, node in view.items() if node.is_online]
@@ -77,7 +80,7 @@ class SmallDownloads:
         contents = {}
         for piece, outcome in zip(pieces, outcomes, strict=True):
             try:
-                contents[piece.chunk_id] = _content(piece, outcome)
+                contents[piece.chunk_id] = _verified(piece, outcome)
             except CloudError as error:
                 self._nodes.report(store.name, piece.chunk_id, error)
         return contents
@@ -91,13 +94,23 @@ def _fitting(found: Iterable[tuple[File, Piece | None]]) -> Iterator[tuple[File,
             yield file, piece
 
 
-def _content(piece: Piece, outcome: Chunk | CloudError) -> bytes:
-    """Return the plain bytes of a node's copy. Raises: the node's error, ChunkCorrupt."""
+def _verified(piece: Piece, outcome: Chunk | CloudError) -> bytes:
+    """Return the bytes of a node's copy. Raises: the node's error, ChunkCorrupt."""
     if isinstance(outcome, CloudError):
         raise outcome
-    data, seal = expected(outcome, piece.checksum).data, piece.seal
-    if checksum_of(data) != piece.checksum:
+    if checksum_of(expected(outcome, piece.checksum).data) != piece.checksum:
         raise ChunkCorrupt(chunk_id=piece.chunk_id)
-    if seal is None:
-        return bytes(data)
-    return filled(max(len(data) - TAG_BYTES, 0), lambda buffer: seal.open(piece.chunk_id, 0, data, buffer))
+    return bytes(outcome.data)
+
+
+def content_of(piece: Piece, stored: bytes | None) -> bytes | None:
+    """Decrypt a file's only chunk. Return None if a client has uploaded bytes that do not decrypt."""
+    seal = piece.seal
+    if stored is None or seal is None:
+        return stored
+    content = bytearray(max(len(stored) - TAG_BYTES, 0))
+    try:
+        seal.open(piece.chunk_id, 0, stored, memoryview(content))
+    except ChunkCorrupt:
+        return None
+    return bytes(content)

@@ -17,8 +17,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.files.files import limits_of
-from cloudgrpc.actions.transfers.intake import plan
-from cloudgrpc.actions.transfers.storing import store
+from cloudgrpc.actions.transfers.storing import place_together, store
 from cloudgrpc.chunks.base import Chunk
 from cloudgrpc.chunks.sealed import INLINE_BYTES, closed
 from cloudgrpc.core.transfers.chunking import chunk_count
@@ -26,11 +25,12 @@ from cloudgrpc.core.transfers.content import Content
 from cloudgrpc.errors import CloudError, TooManyCalls
 from cloudgrpc.meta.transfers import small_uploads
 from cloudgrpc.meta.transfers.small_uploads import PlannedUpload, Sent
-from cloudgrpc.meta.transfers.uploads import Answer, Stored
+from cloudgrpc.meta.transfers.uploads import Answer, Planned, Stored
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
 
+    from cloudgrpc.actions.nodes.nodes import Placing
     from cloudgrpc.actions.transfers.intake import Parts
     from cloudgrpc.config import Drive
     from cloudgrpc.meta.transfers.uploads import Opened, UploadRequest
@@ -38,6 +38,9 @@ if TYPE_CHECKING:
 # How many batches of one account may run at once. They are limited because, unlike a stream, a batch is in memory
 # before it has a slot of the memory budget.
 BATCHES_OF_ONE = 16
+# The IDs of a batch begin alike, so that a node flushes one folder for it, and the database changes few pages of its
+# indexes. Nonces are not weakened, because each of these chunks has a key of its own.
+PREFIX_BYTES = 2
 
 
 @dataclass(frozen=True)
@@ -62,9 +65,9 @@ class _Upload:
     quorum: int = 1
 
     @classmethod
-    def of(cls, file: SmallFile) -> _Upload:
-        planned = [plan(position) for position in range(chunk_count(len(file.content)))]
-        return cls(file, PlannedUpload(secrets.token_hex(16), file.wish, planned))
+    def of(cls, file: SmallFile, prefix: str) -> _Upload:
+        planned = [Planned(position, _new_id(prefix)) for position in range(chunk_count(len(file.content)))]
+        return cls(file, PlannedUpload(_new_id(prefix), file.wish, planned))
 
     @property
     def is_lost(self) -> bool:
@@ -111,7 +114,8 @@ class SmallUploads:
         An error among the `files` is returned as it is. `account_id`: the sender's account. All files together, with
         their encrypted copies, take no more memory than one chunk of a stream. Raises: TooManyCalls.
         """
-        uploads = [_Upload.of(file) for file in files if isinstance(file, SmallFile)]
+        prefix = secrets.token_hex(PREFIX_BYTES)
+        uploads = [_Upload.of(file, prefix) for file in files if isinstance(file, SmallFile)]
         with self._count_batch(account_id):
             await self._store_all(account_id, uploads)
         stored = (upload.outcome for upload in uploads if upload.outcome is not None)
@@ -157,16 +161,17 @@ class SmallUploads:
 
     async def _send_all(self, uploads: Sequence[_Upload]) -> None:
         await _seal(uploads)
-        await self._parts.nodes.view()  # if it is stale, each of the tasks would read it again
+        length = sum(len(chunk.data) for upload in uploads for chunk in upload.chunks)
+        placing = await place_together(self._parts.nodes, length)
         async with asyncio.TaskGroup() as sending:
             for upload in uploads:
-                sending.create_task(self._send(upload))
+                sending.create_task(self._send(upload, placing))
 
-    async def _send(self, upload: _Upload) -> None:
+    async def _send(self, upload: _Upload, placing: Placing | None) -> None:
         chunks, upload.chunks = upload.chunks, []  # free the memory before others get the slot
         try:
             for chunk in chunks:
-                copies = await store(self._parts.nodes, chunk)
+                copies = await store(self._parts.nodes, chunk, placing)
                 upload.quorum = copies.quorum
                 length = len(upload.file.content)
                 upload.stored.append(Stored(chunk.chunk_id, length, chunk.checksum, copies.node_ids))
@@ -181,12 +186,16 @@ class SmallUploads:
             upload.outcome = outcome
 
 
+def _new_id(prefix: str) -> str:
+    return prefix + secrets.token_hex(16 - PREFIX_BYTES)
+
+
 async def _seal(uploads: Sequence[_Upload]) -> None:
     def work() -> None:
         for upload in uploads:
             upload.seal()
 
-    if sum(len(upload.file.content) for upload in uploads) < INLINE_BYTES:
+    if all(len(upload.file.content) < INLINE_BYTES for upload in uploads):
         work()
     else:
         await asyncio.to_thread(work)

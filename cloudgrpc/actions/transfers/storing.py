@@ -6,10 +6,10 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from cloudgrpc.chunks.replicated import ReplicatedStore
-from cloudgrpc.errors import DiskFull, QuorumMissed
+from cloudgrpc.errors import DiskFull, NodesTooFew, PoolFull, QuorumMissed
 
 if TYPE_CHECKING:
-    from cloudgrpc.actions.nodes.nodes import Nodes
+    from cloudgrpc.actions.nodes.nodes import Nodes, Placing
     from cloudgrpc.chunks.base import Chunk
     from cloudgrpc.errors import CloudError
 
@@ -22,12 +22,12 @@ class StoredCopies:
     quorum: int
 
 
-async def store(nodes: Nodes, chunk: Chunk) -> StoredCopies:
+async def store(nodes: Nodes, chunk: Chunk, placing: Placing | None = None) -> StoredCopies:
     """Choose nodes and send the chunk to all of them at once. A node that fails is replaced by another one.
 
-    Raises: NodesTooFew, PoolFull, QuorumMissed.
+    `placing`: the nodes, if they are chosen already. Raises: NodesTooFew, PoolFull, QuorumMissed.
     """
-    placing = await nodes.place(len(chunk.data))
+    placing = placing or await nodes.place(len(chunk.data))
     heard_at = {store.name: nodes.heard_at(store.name) for store in placing.stores}
     troubles: list[CloudError] = []
 
@@ -46,3 +46,12 @@ async def store(nodes: Nodes, chunk: Chunk) -> StoredCopies:
     for name in names:
         nodes.note_placed(name, len(chunk.data), heard_at[name])
     return StoredCopies(names, placing.quorum)
+
+
+async def place_together(nodes: Nodes, length: int) -> Placing | None:
+    """Choose the same nodes for small chunks, which saves calls. Return None if too few have room for all of them."""
+    try:
+        placing = await nodes.place(length)
+    except (NodesTooFew, PoolFull):
+        return None
+    return placing if len(placing.stores) >= placing.wanted else None

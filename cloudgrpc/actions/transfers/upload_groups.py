@@ -1,12 +1,14 @@
 """Store small files together that arrive in separate requests, so that they share commits and calls to nodes.
 
 As in a group commit, the first file waits for nothing. Those that arrive while it is stored form the next group.
+That waits a moment for the connections that were just answered, or the client would stay split into two halves.
 """
 
 from __future__ import annotations
 
 import asyncio
 import weakref
+from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
@@ -20,6 +22,7 @@ if TYPE_CHECKING:
     Storing = asyncio.Task[list[Answer | CloudError]]
 
 FILE_BYTES, FILES_MOST = 64 << 10, 32  # a group with its encrypted copy fits into one slot of the memory budget
+LONGEST_WAIT_S = 0.02
 
 
 @dataclass
@@ -29,6 +32,8 @@ class _Sender:
     turn: asyncio.Lock = field(default_factory=asyncio.Lock)
     files: list[SmallFile] = field(default_factory=list)  # of the newest group
     storing: Storing | None = None  # of the newest group; None once that takes no more files
+    expected: int = 0  # files of the newest group
+    is_whole: asyncio.Event = field(default_factory=asyncio.Event)
 
 
 class UploadGroups:
@@ -45,6 +50,8 @@ class UploadGroups:
             sender.storing = asyncio.create_task(self._store(person.account_id, sender, sender.files))
         place = len(sender.files)
         sender.files.append(file)
+        if len(sender.files) >= sender.expected:
+            sender.is_whole.set()
         outcome = (await asyncio.shield(sender.storing))[place]
         if isinstance(outcome, CloudError):
             raise outcome
@@ -52,6 +59,14 @@ class UploadGroups:
 
     async def _store(self, account_id: str, sender: _Sender, files: list[SmallFile]) -> list[Answer | CloudError]:
         async with sender.turn:
+            if len(files) < sender.expected:
+                sender.is_whole.clear()
+                with suppress(TimeoutError):
+                    async with asyncio.timeout(LONGEST_WAIT_S):
+                        await sender.is_whole.wait()
             if sender.files is files:
                 sender.storing = None
-            return await self._uploads.upload(account_id, files)
+            outcomes = await self._uploads.upload(account_id, files)
+            sender.expected = min(FILES_MOST, len(files) + (len(sender.files) if sender.storing else 0))
+            asyncio.get_running_loop().call_later(LONGEST_WAIT_S, lambda: sender)  # remembers the sender that long
+            return outcomes

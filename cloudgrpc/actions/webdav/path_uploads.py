@@ -58,7 +58,8 @@ class PathUploads:
     async def put(self, request: DavRequest, file: Incoming) -> tuple[Answer, bool]:
         """Store a file, and return whether it is new. Raises: as `reading.upload_target` and `Uploads.upload`."""
         began = time.monotonic()
-        target = await self._db.read(reading.upload_target, request)
+        read = self._db.look if request.is_plain else self._db.read
+        target = await read(reading.upload_target, request)
         store = self._spool if file.size_bytes is None else self._store
         return await store(request, target, file, began), target.is_new
 

@@ -27,7 +27,8 @@ class Resources:
         self._limits = limits_of(settings)
 
     async def find(self, request: DavRequest, *, with_usage: bool) -> tuple[Place, Resource]:
-        return await self._db.read(reading.find, request, with_usage=with_usage)
+        read = self._db.look if request.is_plain else self._db.read
+        return await read(reading.find, request, with_usage=with_usage)
 
     async def members(self, request: DavRequest, place: Place, folder: Resource) -> AsyncIterator[list[Resource]]:
         """Yield the contents of a folder in pages."""
@@ -40,7 +41,8 @@ class Resources:
 
     async def open(self, request: DavRequest) -> Opened | None:
         """Return a file that is ready to be sent, or None for a folder."""
-        found = await self._db.read(reading.content, request)
+        read = self._db.look if request.is_plain else self._db.read
+        found = await read(reading.content, request)
         if found is None:
             return None
         file, pieces = found
@@ -48,7 +50,8 @@ class Resources:
 
     async def make_folder(self, request: DavRequest, attributes: Attributes) -> None:
         # rclone asks for the folder before every upload. That answer should not wait for the commits of others.
-        place = await self._db.read(places.locate, request.person, request.names)
+        read = self._db.look if request.is_plain else self._db.read
+        place = await read(places.locate, request.person, request.names)
         if place.exists:
             raise NameTaken(name=place.path)
         await self._db.run(writing.make_folder, request, attributes, self._limits)

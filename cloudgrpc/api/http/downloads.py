@@ -58,9 +58,9 @@ class FileDownload:
     async def content(self, request: Request, person: Person, file_id: str, version: int = 0) -> Response:
         """Return a file, or the part of it that the request asks for. Raises: Missing."""
         opened = await self._downloads.open(person, file_id, version)
-        return self.answer(request, opened, etag(opened.file), opened.file.modified_at // 1_000_000)
+        return await self.answer(request, opened, etag(opened.file), opened.file.modified_at // 1_000_000)
 
-    def answer(self, request: Request, opened: Opened, tag: str, modified_s: int) -> Response:
+    async def answer(self, request: Request, opened: Opened, tag: str, modified_s: int) -> Response:
         """Return an opened file as `content` does, with this entity tag and time of change."""
         file = opened.file
         headers = {
@@ -75,13 +75,16 @@ class FileDownload:
         wanted = requested_range(request.headers.get("range", ""), file.size_bytes)
         # A date is too coarse to tell whether the client's part belongs to this content.
         if wanted is None or request.headers.get("if-range", tag) != tag:
-            return self._send(opened, headers)
+            return await self._send(request, opened, headers)
         if not wanted:
             return _unsatisfiable(file, headers)
         headers["Content-Range"] = f"bytes {wanted.start}-{wanted.stop - 1}/{file.size_bytes}"
-        return self._send(replace(opened, offset=wanted.start, length=len(wanted)), headers, 206)
+        return await self._send(request, replace(opened, offset=wanted.start, length=len(wanted)), headers, 206)
 
-    def _send(self, opened: Opened, headers: dict[str, str], status: int = 200) -> Response:
+    async def _send(self, request: Request, opened: Opened, headers: dict[str, str], status: int = 200) -> Response:
+        if request.method != "HEAD" and (content := await self._downloads.small(opened)) is not None:
+            return Response(content, status, headers)
+
         async def write_body(write: Write) -> None:
             async def write_piece(piece: Laid) -> None:
                 await write(piece.data)

@@ -99,6 +99,9 @@ class FileService(FileServiceServicer):
         folder_id = serializers.folder_id(request.folder_id)
         # The stamp is read first. After a change in between, the next stamp then differs.
         stamp = await self._files.stamp(caller, folder_id) if request.with_stamp else ""
+        if request.is_brief and request.page_size and not (request.include_deleted or request.name_prefix):
+            brief, token = await self._files.list_briefly(caller, folder_id, request.page_size, request.page_token)
+            return _check_size(serializers.brief_list(brief, token, stamp))
         page, token = await self._files.list(
             caller,
             folder_id,

@@ -12,6 +12,7 @@ from cloudgrpc.meta.files.files import File, Folder
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
+    from cloudgrpc.meta.files.brief_lists import BriefPage
     from cloudgrpc.meta.files.searching import Found
     from cloudgrpc.meta.files.sharing import WithMe
 
@@ -91,6 +92,21 @@ def folder_entry(folder: Folder) -> pb.FolderEntry:
         parent_folder_id=folder.parent_id,
         attributes=file_attributes(folder.attributes),
     )
+
+
+def brief_list(page: BriefPage, next_token: str, stamp: str) -> pb.ListFilesResponse:
+    folders = map(folder_entry, page.folders)
+    response = pb.ListFilesResponse(success=True, folders=folders, next_page_token=next_token, stamp=stamp)
+    add = response.files.add
+    for entry_id, name, size_bytes, modified_at, modified_ns, link_target in page.files:
+        file = add(file_id=entry_id, filename=name, file_size=size_bytes)
+        if modified_ns is None:
+            file.modified_at = rfc3339(modified_at)
+        else:
+            file.attributes.modified_ns = modified_ns
+        if link_target:
+            file.attributes.link_target = link_target
+    return response
 
 
 def entry(view: File | Folder) -> dict[str, Any]:

@@ -53,7 +53,7 @@ class Methods:
         opened = await self._resources.open(dav)
         if opened is None:
             return Response(FOLDER_TEXT, headers={**replies.HEADERS, "Content-Type": TEXT})
-        return self._files.answer(request, opened, etag_of(opened.file.digest), modified_s(opened.file))
+        return await self._files.answer(request, opened, etag_of(opened.file.digest), modified_s(opened.file))
 
     async def put(self, request: Request, dav: DavRequest) -> Response:
         if "content-range" in request.headers:  # the part would replace the whole file

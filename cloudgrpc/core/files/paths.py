@@ -88,7 +88,7 @@ def _fault(name: str) -> str:
     # Check the length before normalizing the name, which takes minutes for a megabyte of accents.
     if len(name) > NAME_BYTES:
         return TOO_LONG
-    categories = set(map(unicodedata.category, name))
+    categories = () if name.isprintable() else set(map(unicodedata.category, name))
     if "Cs" in categories:
         return "is not UTF-8"
     if "Cc" in categories or "\N{RIGHT-TO-LEFT OVERRIDE}" in name:  # it makes `gpj.exe` look like `exe.jpg`

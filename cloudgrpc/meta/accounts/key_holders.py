@@ -11,6 +11,7 @@ from cloudgrpc.meta.accounts.accounts import Caller, check_enabled, check_still_
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.key_models import AccessKey
+from cloudgrpc.meta.lookups import shared
 from cloudgrpc.meta.models import Account
 from cloudgrpc.meta.prepared import Prepared, blank
 
@@ -19,6 +20,7 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import Person
 
 
+@shared
 def find(digest: str) -> Caller:
     """Return the caller whose key has this digest.
 

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 OPERATOR = "operator"  # the value of `by` for all operators, so that users do not see which one it was
 
-_RECORD = Prepared(
+RECORD = Prepared(
     lambda: Event.insert(
         at=blank("at"),
         kind=blank("kind"),
@@ -55,7 +55,7 @@ def record(
         raise AssertionError(f"core.event_kinds does not know {kind}")
     if visitor is not None:
         details |= {"from": visitor.host, "client": visitor.client}
-    _RECORD.run(
+    RECORD.run(
         at=now(),
         kind=kind,
         message=message,

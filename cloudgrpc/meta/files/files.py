@@ -142,13 +142,13 @@ def find_file(person: Person, file_id: str, version: int = 0) -> File:
 
 def readable(file: Reached) -> File:
     """Return a file as `find_file` does, but without whether it is shared."""
-    return _file_to_read(_NEWEST.named(entry_id=file.entry_id), set(), is_top=file.is_top)
+    return unsealed(_NEWEST.named(entry_id=file.entry_id), is_top=file.is_top)
 
 
-def unsealed(row: dict[str, Any]) -> File:
+def unsealed(row: dict[str, Any], *, is_top: bool = False) -> File:
     """Return a row of `listed` as `readable` does. The caller must have checked the access."""
     seal = sealing.seal_of(row["owners_key"], row["wrapped_key"])
-    return _file_to_list(row, set(), chunk_count=chunking.chunk_count(row["size_bytes"]), seal=seal)
+    return _file_to_list(row, set(), is_top=is_top, chunk_count=chunking.chunk_count(row["size_bytes"]), seal=seal)
 
 
 def describe(entry: Reached) -> File | Folder:
@@ -195,6 +195,7 @@ def page(
     limit: int,
     prefix: str = "",
     with_digests: bool = True,
+    kinds: Sequence[str] = KINDS,
 ) -> Page:
     """Return up to `limit` entries of a folder whose names begin with `prefix`. Folders come first, sorted by name.
 
@@ -207,7 +208,7 @@ def page(
     places = [False, True] if with_trash and folder.is_own and not tree.is_confined(person) else [False]
     start = paths.name_key(prefix)
     found: list[dict[str, Any]] = []
-    for kind in KINDS[KINDS.index(after[0]) if after else 0 :]:
+    for kind in kinds[KINDS.index(after[0]) if after else 0 :]:
         key, entry_id = max((start, ""), after[1:]) if after and after[0] == kind else (start, "")
         bounds = {"key": key, "entry_id": entry_id, "end": start + "\U0010ffff", "limit": limit + 1 - len(found)}
         # Each kind and each place has its own query. An index then returns the rows in order, so that few are read.

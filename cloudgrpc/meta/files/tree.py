@@ -217,7 +217,9 @@ _REACH = Prepared(_reach)
 _PURGED = Prepared(_purged)
 _LOCK = Prepared(lambda: locked(Account.select(Account.account_id).where(Account.account_id == blank("account_id"))))
 _CHILD = Prepared(
-    lambda: Entry.select(Entry.entry_id, Entry.kind, Entry.name, Entry.version_id).where(
+    lambda: Entry.select(
+        Entry.entry_id, Entry.kind, Entry.name, Entry.version_id, Entry.created_at, Entry.modified_at
+    ).where(
         # The condition on trashed_at is redundant, because only entries without a parent have it set. But it makes
         # SQLite use the index of live names. Otherwise SQLite would read the whole folder.
         (Entry.parent == blank("parent_id")) & (Entry.name_key == blank("name_key")) & Entry.trashed_at.is_null()
@@ -316,7 +318,32 @@ def lock(account_ids: Iterable[str]) -> None:
 def live_child(parent_id: str, name: str) -> Child | None:
     """Return the entry of this name in a live folder, or None."""
     row = _CHILD.one(parent_id=parent_id, name_key=paths.name_key(name))
-    return Child(*row) if row else None
+    return Child(*row[:4]) if row else None
+
+
+def own_child(folder: Reached, name: str) -> Reached | None:
+    """Return an entry of one of the person's own folders as `reach` does, without walking up the tree again."""
+    row = _CHILD.one(parent_id=folder.entry_id, name_key=paths.name_key(name))
+    if row is None:
+        return None
+    entry_id, kind, stored_name, version_id, created_at, modified_at = row
+    return Reached(
+        entry_id=entry_id,
+        kind=kind,
+        name=stored_name,
+        owner_id=folder.owner_id,
+        owner_email=folder.owner_email,
+        parent_id=folder.entry_id,
+        version_id=version_id,
+        created_at=created_at,
+        modified_at=modified_at,
+        permission=folder.check_own().permission,
+        share_id="",
+        is_top=False,
+        owner_names=(*folder.owner_names, stored_name),
+        hidden=folder.hidden,
+        is_key_read_only=folder.is_key_read_only,
+    )
 
 
 def check_free(folder: Reached, name: str) -> None:

@@ -14,7 +14,7 @@ from cloudgrpc.errors import CloudError, Missing
 from cloudgrpc.meta.db import is_postgres, rows
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.models import DATABASE, Upload
-from cloudgrpc.meta.transfers import uploads
+from cloudgrpc.meta.transfers import new_files, uploads
 from cloudgrpc.meta.transfers.upload_targets import Reaching
 
 if TYPE_CHECKING:
@@ -49,6 +49,8 @@ def begin(wanted: Sequence[PlannedUpload], lease_us: int, limits: Limits) -> lis
     owners = _owners([one.wish for one in wanted])
     # Lock all drives at once. Two batches that locked their drives one after another could deadlock.
     tree.lock(owner for owner in owners if isinstance(owner, str))
+    if all(isinstance(owner, str) for owner in owners) and (together := new_files.begin(wanted, lease_us, limits)):
+        return [*together]
 
     def opened(one: PlannedUpload, reaching: Reaching) -> Answer | Opened:
         return uploads.begin_locked(one.upload_id, one.wish, one.planned, lease_us, limits, reaching=reaching)
@@ -60,6 +62,8 @@ def begin(wanted: Sequence[PlannedUpload], lease_us: int, limits: Limits) -> lis
 def commit(sent: Sequence[Sent], keep: int) -> list[Answer | CloudError]:
     """Do the same as `uploads.commit` for each upload, in order. Return the result or the error of each one."""
     _lock_drives([one.upload_id for one in sent])
+    if together := new_files.commit(sent):
+        return [*together]
 
     def committed(one: Sent, reaching: Reaching) -> Answer:
         return uploads.commit_locked(one.upload_id, one.stored, one.digest, one.quorum, keep, reaching=reaching)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from peewee import SQL, Case, Value, fn
+from peewee import Case, Value, fn
 
 from cloudgrpc.core.encryption.sealing import TAG_BYTES
 from cloudgrpc.meta.db import locked
@@ -75,9 +75,7 @@ CHUNKS_BETWEEN = Prepared(
         & (UploadChunk.position <= blank("last"))
     )
 )
-# The state is a literal, not a parameter. It selects a partial index, and with a parameter SQLite would have to plan
-# the query again each time it runs.
-_IS_OPEN = Upload.state == SQL("'open'")
+_IS_OPEN = Upload.state == "open"
 RENEW = Prepared(
     lambda: Upload.update(lease_until_at=blank("lease_until_at")).where(
         (Upload.upload_id == blank("upload_id")) & _IS_OPEN & (Upload.lease_until_at > blank("now"))
@@ -96,8 +94,11 @@ LOCK_DRIVE = Prepared(
         )
     )
 )
-TO_COMMIT = Prepared(
-    lambda: locked(
+
+
+def to_commit(which: Any) -> Any:
+    """Return a query for the fields of `uploads.OpenUpload`, and whether the sender is disabled."""
+    return locked(
         Upload.select(
             Upload.upload_id,
             Upload.account,
@@ -121,9 +122,11 @@ TO_COMMIT = Prepared(
             Account.disabled_reason,
         )
         .join(Account, on=(Account.account_id == Upload.actor_id))
-        .where((Upload.upload_id == blank("upload_id")) & _IS_OPEN & (Upload.lease_until_at > blank("now")))
+        .where(which & _IS_OPEN & (Upload.lease_until_at > blank("now")))
     )
-)
+
+
+TO_COMMIT = Prepared(lambda: to_commit(Upload.upload_id == blank("upload_id")))
 
 
 def receipts_of_chunk() -> Any:

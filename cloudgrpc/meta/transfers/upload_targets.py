@@ -80,11 +80,9 @@ def find_target(person: Person, parent_id: str, name: str, reaching: Reach = rea
     existing = tree.live_child(reached.entry_id, name)
     if existing is not None and existing.kind == "folder":
         raise NameTaken(name=name)
-    return Target(
-        reached,
-        existing.entry_id if existing else None,
-        name,
-        reached.owner_id,
-        inside(reached.owner_path, name),
-        inside(reached.seen_path, name),
-    )
+    return target_in(reached, name, existing.entry_id if existing else None)
+
+
+def target_in(folder: Reached, name: str, existing_id: str | None = None) -> Target:
+    owner_path, seen_path = inside(folder.owner_path, name), inside(folder.seen_path, name)
+    return Target(folder, existing_id, name, folder.owner_id, owner_path, seen_path)

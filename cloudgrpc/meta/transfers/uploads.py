@@ -83,8 +83,8 @@ class Planned:
     chunk_id: str
 
 
-@dataclass(frozen=True)
-class _OpenUpload:
+@dataclass(slots=True)
+class OpenUpload:
     """An open upload, with the data that is needed to commit it."""
 
     upload_id: str
@@ -160,7 +160,7 @@ def begin_locked(
             raise RequestIdReused
         abandon(earlier.upload_id)
     opened = make(upload_id, request, lease_us, limits, reaching=reaching)
-    _plan(upload_id, planned)
+    plan(upload_id, planned)
     return opened
 
 
@@ -219,31 +219,38 @@ def make(
     target.check_version(request.expected_version)
     credit = _credit(target, request, limits.keep_versions)
     wrapped_key, seal = sealing.new_data_key(target.owner_id, _reserve(target.owner_id, request, credit))
-    moment = now()
-    queries.OPEN.run(
-        upload_id=upload_id,
-        owner_id=target.owner_id,
-        actor_id=person.account_id,
-        parent_id=request.parent_id or person.root_id,
-        name=request.name,
-        mime_type=request.mime_type,
-        size_bytes=request.size_bytes,
-        request_id=request.stored_request_id or None,
-        lease_until_at=moment + lease_us,
-        created_at=moment,
-        expected_version=request.expected_version,
-        is_resumable=is_resumable,
-        fingerprint=fingerprint,
-        credit_bytes=credit,
-        link_id=request.link_id,
-        key_id=tree.key_id_of(person),
-        modified_ns=request.attributes.modified_ns,
-        mode=request.attributes.mode,
-        link_target=request.attributes.link_target,
-        entry_id=target.existing_id if credit else None,
-        wrapped_key=wrapped_key,
-    )
+    row = new_row(upload_id, request, target.owner_id, now(), lease_us)
+    row.update(is_resumable=is_resumable, fingerprint=fingerprint)
+    if credit:
+        row.update(credit_bytes=credit, entry_id=target.existing_id)
+    queries.OPEN.run(**row, wrapped_key=wrapped_key)
     return Opened(seal)
+
+
+def new_row(upload_id: str, request: UploadRequest, owner_id: str, moment: int, lease_us: int) -> dict[str, object]:
+    """Return the values of `queries.OPEN` except the key, for an upload without credit that cannot be resumed."""
+    return {
+        "upload_id": upload_id,
+        "owner_id": owner_id,
+        "actor_id": request.person.account_id,
+        "parent_id": request.parent_id or request.person.root_id,
+        "name": request.name,
+        "mime_type": request.mime_type,
+        "size_bytes": request.size_bytes,
+        "request_id": request.stored_request_id or None,
+        "lease_until_at": moment + lease_us,
+        "created_at": moment,
+        "expected_version": request.expected_version,
+        "is_resumable": False,
+        "fingerprint": "",
+        "credit_bytes": 0,
+        "link_id": request.link_id,
+        "key_id": tree.key_id_of(request.person),
+        "modified_ns": request.attributes.modified_ns,
+        "mode": request.attributes.mode,
+        "link_target": request.attributes.link_target,
+        "entry_id": None,
+    }
 
 
 def receive(upload_id: str, stored: Sequence[Stored], planned: Sequence[Planned], lease_us: int) -> None:
@@ -260,7 +267,7 @@ def receive(upload_id: str, stored: Sequence[Stored], planned: Sequence[Planned]
     _write_receipts(upload_id, stored)
     if planned:
         drop(upload_id, planned[0].position, planned[-1].position)
-    _plan(upload_id, planned)
+    plan(upload_id, planned)
 
 
 def drop(upload_id: str, first: int, last: int) -> None:
@@ -311,7 +318,7 @@ def commit_locked(
         raise UploadEnded
     *columns, disabled_at, disabled_reason = row
     check_enabled(disabled_at, disabled_reason)
-    upload = _OpenUpload(*columns)
+    upload = OpenUpload(*columns)
     if upload.key_id:
         holder = key_holders.find_by_id(upload.key_id)
         upload = replace(upload, root_id=holder.root_id, key=holder.key)
@@ -327,8 +334,7 @@ def commit_locked(
     target.check_version(upload.expected_version if expected_version is None else expected_version)
     _check_credit(upload, target, keep)
     chunks, receipts = _check_complete(upload_id, upload.size_bytes, quorum)
-    seal = sealing.seal_of(upload.owners_key, upload.wrapped_key)
-    stored_digest = seal.close_digest(digest) if seal else digest
+    stored_digest = digest_to_store(upload, digest)
     entry_id, number, copies = _add_version(upload, target, stored_digest, moment)
     if copies != receipts:  # a node was removed after the receipts were counted
         raise UploadEnded
@@ -336,21 +342,31 @@ def commit_locked(
     queries.COMMITTED.run(
         upload_id=upload_id, entry_id=entry_id, chunks_stored=chunks, digest=stored_digest, version=number
     )
+    answer = Answer(entry_id, chunks, digest, number)
     if upload.link_id:
         drops.record(upload.link_id, entry_id, target.owner_path, upload.size_bytes)
-        return Answer(entry_id, chunks, digest, number)
+    else:
+        record_uploaded(upload, target, answer, upload.size_bytes)
+        versions.prune(upload.owner_id, entry_id, target.owner_path, number, keep)
+    return answer
+
+
+def digest_to_store(upload: OpenUpload, digest: str) -> str:
+    seal = sealing.seal_of(upload.owners_key, upload.wrapped_key)
+    return seal.close_digest(digest) if seal else digest
+
+
+def record_uploaded(person: Person, target: Target, answer: Answer, size_bytes: int) -> None:
     record(
         "file.uploaded",
         f"{target.owner_path} was uploaded",
-        upload,
-        upload.owner_id,
+        person,
+        target.owner_id,
         seen=f"{target.seen_path} was uploaded",
-        file_id=entry_id,
-        version=number,
-        bytes=upload.size_bytes,
+        file_id=answer.file_id,
+        version=answer.version,
+        bytes=size_bytes,
     )
-    versions.prune(upload.owner_id, entry_id, target.owner_path, number, keep)
-    return Answer(entry_id, chunks, digest, number)
 
 
 def abandon(upload_id: str) -> bool:
@@ -414,7 +430,7 @@ def _credit(target: Target, request: UploadRequest, keep: int) -> int:
     return max(0, min(request.size_bytes, freed - quota.credited(target.existing_id)))
 
 
-def _check_credit(upload: _OpenUpload, target: Target, keep: int) -> None:
+def _check_credit(upload: OpenUpload, target: Target, keep: int) -> None:
     """Check the quota again if versions that the upload counted on have gone meanwhile. Raises: QuotaExceeded."""
     if upload.credit_bytes and (gone := upload.credit_bytes - _freed(target, upload.email, keep)) > 0:
         quota.check(upload.owner_id, upload.name, gone)
@@ -430,7 +446,7 @@ def _reserve(owner_id: str, request: UploadRequest, credit: int) -> str:
     return sealing.wrapped_of(owner_id)
 
 
-def _plan(upload_id: str, planned: Sequence[Planned]) -> None:
+def plan(upload_id: str, planned: Sequence[Planned]) -> None:
     for one in planned:
         queries.PLAN.run(upload_id=upload_id, chunk_id=one.chunk_id, position=one.position)
 
@@ -456,7 +472,7 @@ def _check_complete(upload_id: str, size_bytes: int, quorum: int) -> tuple[int, 
     return int(count), int(receipts)
 
 
-def _mode(upload: _OpenUpload, target: Target) -> int | None:
+def _mode(upload: OpenUpload, target: Target) -> int | None:
     """Return the new version's mode. A private file stays private when a client without modes replaces it."""
     if upload.mode is not None or upload.link_target or target.existing_id is None:
         return upload.mode
@@ -464,8 +480,18 @@ def _mode(upload: _OpenUpload, target: Target) -> int | None:
     return None if link_target else mode
 
 
-def _add_version(upload: _OpenUpload, target: Target, digest: str, moment: int) -> tuple[str, int, int]:
+def _add_version(upload: OpenUpload, target: Target, digest: str, moment: int) -> tuple[str, int, int]:
     """Add the uploaded version. Return the file's ID, the version's number, and the number of copies of its chunks."""
+    entry_id, number, version_id = add_empty_version(upload, target, digest, moment)
+    queries.ADOPT_CHUNKS.run(upload_id=upload.upload_id, now=moment, unreferenced_at=None)
+    copies = queries.ADOPT_COPIES.run(upload_id=upload.upload_id, now=moment)
+    queries.ADOPT_EXTENTS.run(upload_id=upload.upload_id, version_id=version_id)
+    queries.FORGET_CHUNKS.run(upload_id=upload.upload_id)
+    return entry_id, number, copies
+
+
+def add_empty_version(upload: OpenUpload, target: Target, digest: str, moment: int) -> tuple[str, int, str]:
+    """Add a version without its chunks. Return the file's ID, and the version's number and ID."""
     version_id, mode = new_id(), _mode(upload, target)
     if target.existing_id is None:
         entry_id, number = new_id(), 1
@@ -496,8 +522,4 @@ def _add_version(upload: _OpenUpload, target: Target, digest: str, moment: int) 
         link_target=upload.link_target,
         wrapped_key=upload.wrapped_key,
     )
-    queries.ADOPT_CHUNKS.run(upload_id=upload.upload_id, now=moment, unreferenced_at=None)
-    copies = queries.ADOPT_COPIES.run(upload_id=upload.upload_id, now=moment)
-    queries.ADOPT_EXTENTS.run(upload_id=upload.upload_id, version_id=version_id)
-    queries.FORGET_CHUNKS.run(upload_id=upload.upload_id)
-    return entry_id, int(number), copies
+    return entry_id, int(number), version_id

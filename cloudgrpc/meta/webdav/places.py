@@ -14,6 +14,7 @@ from cloudgrpc.core.webdav.locks import lock_path
 from cloudgrpc.errors import DavRefused, Missing, ParentMissing
 from cloudgrpc.meta.db import is_postgres
 from cloudgrpc.meta.files import sharing, tree
+from cloudgrpc.meta.lookups import shared
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -34,6 +35,11 @@ class DavRequest:
     person: Caller
     names: Names
     conditions: Conditions = NO_CONDITIONS
+
+    @property
+    def is_plain(self) -> bool:
+        """Whether a few rows answer it. Conditions may name many paths, and a person may have any number of shares."""
+        return self.conditions is NO_CONDITIONS and not (self.names and self.names[0].startswith(SHARED))
 
 
 @dataclass(frozen=True)
@@ -91,7 +97,13 @@ def locate(person: Caller, names: Names) -> Place:
     """Return what is at a path. Raises: Missing if the person's root folder is gone."""
     if names and names[0].startswith(SHARED) and names[0] == shared_name(person) and (found := shares(person)):
         return _among_shares(person, names, found)
-    return _walk(person, names, person.root_id, names)
+    folder = _own_place(person, names[:-1])
+    if not names:
+        return folder
+    if folder.entry is None or not folder.entry.is_folder:
+        return Place(names)
+    entry = tree.own_child(folder.entry, names[-1])
+    return Place(names, entry) if entry else Place(names, folder=folder.entry)
 
 
 def locate_to_change(person: Caller, *paths: Names) -> list[Place]:
@@ -132,6 +144,11 @@ def _among_shares(person: Caller, names: Names, found: dict[str, dict[str, str]]
     if top_id := named.get(name_key(names[2])):
         return _walk(person, names, top_id, names[3:])
     return Place(names, is_in_virtual=True)
+
+
+@shared
+def _own_place(person: Caller, names: Names) -> Place:
+    return _walk(person, names, person.root_id, names)
 
 
 def _walk(person: Caller, names: Names, entry_id: str, steps: Names) -> Place:

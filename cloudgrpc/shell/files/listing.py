@@ -91,8 +91,10 @@ class Listing:
     ) -> Iterator[list[RemotePlace]]:
         """Yield the pages of a folder. For a recursive listing, add the subfolders to `inner`."""
         try:
-            with_trash = self._options.with_trash
-            for page in self._places.pages(folder, with_trash=with_trash, with_checksums=with_checksums, ahead=True):
+            with_trash, briefly = self._options.with_trash, not (with_checksums or self._options.is_long)
+            for page in self._places.pages(
+                folder, with_trash=with_trash, with_checksums=with_checksums, ahead=True, briefly=briefly
+            ):
                 if self._options.is_recursive:
                     inner += [place for place in page if place.is_folder and not place.is_deleted]
                 yield page

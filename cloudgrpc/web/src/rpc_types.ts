@@ -191,6 +191,7 @@ export interface ListFilesRequest {
   namePrefix?: string;
   withStamp?: boolean;
   withoutChecksums?: boolean;
+  isBrief?: boolean;
 }
 
 export interface ListFilesResponse {

@@ -110,11 +110,13 @@ class LinkDoor:
             response = await self._archives.archive(guest, [entry.folder_id])
         else:
             response = await self._files.content(request, guest, entry.file_id, entry.version)
-        if isinstance(response, StreamedResponse) and request.method == "GET":
+        if request.method == "GET" and response.status_code in {200, 206}:
             # By the response, because a Range that is ignored gives the whole file.
             is_resuming = not response.headers.get("content-range", "bytes 0-").startswith("bytes 0-")
             is_preview = not parameters.is_set(request, "download")
-            response.check = await self._visits.begin_download(visit, is_resuming=is_resuming, is_preview=is_preview)
+            check = await self._visits.begin_download(visit, is_resuming=is_resuming, is_preview=is_preview)
+            if isinstance(response, StreamedResponse):
+                response.check = check
         return response
 
     async def _unlock(self, request: Request) -> Response:

@@ -1,0 +1,70 @@
+"""Fetch small chunks in batches for clients that copy a folder file by file, as those of WebDAV do.
+
+A call to a node costs more than the rest of such a request. Only chunks are kept, as nodes store them, and a chunk
+never changes. Each request still looks up its own file, permission and key.
+"""
+
+from __future__ import annotations
+
+from contextlib import suppress
+import asyncio
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
+
+from cloudgrpc.actions.transfers.small_downloads import content_of
+from cloudgrpc.meta.transfers import small_downloads
+from cloudgrpc.network.rpc import BATCH_BYTES, BATCH_FILES
+
+if TYPE_CHECKING:
+    from cloudgrpc.actions.transfers.small_downloads import SmallDownloads
+    from cloudgrpc.meta.db import Database
+    from cloudgrpc.meta.files.files import File, Piece
+
+FILE_BYTES = BATCH_BYTES // BATCH_FILES
+FOLDERS, CHUNKS_OF_FOLDER = 16, BATCH_FILES + 16  # so 40 MiB at most
+KEPT_S = 2.0
+PATIENCE_S = 0.3  # a frozen node must not hold up the files that are on other nodes
+CREDIT_PER_READ = 3  # chunks; this limits what is fetched in vain for a client that reads in another order
+LEAST_CREDIT = 4 * CREDIT_PER_READ
+
+
+@dataclass
+class _Folder:
+    credit: int = 0
+    chunks: dict[str, bytes] = field(default_factory=dict)  # by ID, the oldest first
+    fetching: asyncio.Lock = field(default_factory=asyncio.Lock)
+
+
+class ReadAhead:
+    def __init__(self, database: Database, batches: SmallDownloads) -> None:
+        self._db = database
+        self._batches = batches
+        self._folders: dict[str, _Folder] = {}
+
+    async def content(self, file: File, piece: Piece) -> bytes | None:
+        """Return a file's verified content, or None if the caller must fetch it. `piece`: its first chunk."""
+        if file.size_bytes > FILE_BYTES or not file.parent_id:
+            return None
+        folder = self._folder(file.parent_id)
+        folder.credit = min(folder.credit + CREDIT_PER_READ, BATCH_FILES)
+        if piece.chunk_id not in folder.chunks:
+            with suppress(TimeoutError):
+                async with asyncio.timeout(PATIENCE_S), folder.fetching:
+                    if piece.chunk_id not in folder.chunks and folder.credit >= LEAST_CREDIT:
+                        await self._fetch_from(file, folder)
+        return content_of(piece, folder.chunks.pop(piece.chunk_id, None))
+
+    def _folder(self, folder_id: str) -> _Folder:
+        if folder_id not in self._folders:
+            if len(self._folders) == FOLDERS:
+                del self._folders[next(iter(self._folders))]
+            self._folders[folder_id] = _Folder()
+            asyncio.get_running_loop().call_later(KEPT_S, self._folders.pop, folder_id, None)
+        return self._folders[folder_id]
+
+    async def _fetch_from(self, file: File, folder: _Folder) -> None:
+        count, folder.credit = folder.credit, 0
+        pieces = await self._db.look(small_downloads.chunks_from, file, count)
+        wanted = [piece for piece in pieces if piece.length <= FILE_BYTES and piece.chunk_id not in folder.chunks]
+        fetched = await self._batches.fetch(wanted)
+        folder.chunks = dict([*folder.chunks.items(), *fetched.items()][-CHUNKS_OF_FOLDER:])
