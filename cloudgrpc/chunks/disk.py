@@ -368,7 +368,7 @@ class DiskStore:
         return ids[:limit]
 
     def _chunks_in(self, prefix: str) -> Iterator[os.DirEntry[str]]:
-        with os.scandir(self._folder.path / prefix) as entries:
+        with os.scandir(f"{self._folder.path}/{prefix}") as entries:
             for entry in entries:
                 if CHUNK_ID.match(entry.name) and entry.name.startswith(prefix):
                     yield entry

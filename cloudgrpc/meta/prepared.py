@@ -1,7 +1,7 @@
 """Compile queries once and run them many times.
 
 peewee needs at least 0.3 ms to compile a query. That is ten times as long as running the compiled query. Queries that
-run for every file or chunk are therefore prepared.
+run for every file, chunk, sign-in or round of upkeep are therefore prepared.
 """
 
 from __future__ import annotations
@@ -42,6 +42,16 @@ class _Held(threading.local):
 
 
 _held = _Held()
+_by_code: dict[object, Prepared] = {}
+
+
+def prepared(build: Callable[[], Any]) -> Prepared:
+    """Prepare a query inside the only function that uses it. `build` must not use that function's variables."""
+    if build.__code__ not in _by_code:
+        if build.__closure__:
+            raise AssertionError(f"the first values of {build.__code__.co_freevars} would stay in the query")
+        _by_code[build.__code__] = Prepared(build)
+    return _by_code[build.__code__]
 
 
 def blank(name: str) -> Any:
@@ -100,6 +110,10 @@ class Prepared:
 
     def all(self, **values: object) -> list[Any]:
         return list(self._run(values).fetchall())
+
+    def column(self, **values: object) -> list[Any]:
+        """Return the first value of each row."""
+        return [row[0] for row in self._run(values).fetchall()]
 
     def run(self, **values: object) -> int:
         """Return the number of changed rows."""

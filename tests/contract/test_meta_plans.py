@@ -150,6 +150,9 @@ def test_no_statement_of_a_file_a_chunk_or_a_round_reads_a_whole_table(database:
     database.run(accounts.log_in, alice.email, database.prove(alice.email), visit)
     wish = wish_for(alice, "b", 10, request_id="r")
     stored = Stored(planned.chunk_id, 10, "s", ("pool",))
+    # Without a bad copy, an orphan and a stray, the rounds would end before their real queries.
+    database.lose(database.orphan(alice), "pool")
+    database.compare("pool", chunk_id, new_id())
     small = small_uploads.PlannedUpload(new_id(), wish_for(alice, "empty", 0, request_id="s"), [])
     check(
         database,

@@ -27,7 +27,7 @@ from cloudgrpc.meta.clock.confirmed import confirmed_now
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.models import Account, Entry, OtpChallenge, Proof, Session, new_id
-from cloudgrpc.meta.prepared import Prepared, blank
+from cloudgrpc.meta.prepared import Prepared, blank, prepared
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -261,8 +261,14 @@ def find_caller(digest: str) -> Caller:
 
 
 def _of_disabled_account(digest: str) -> bool:
-    sessions = Session.select().join(Account)
-    return bool(sessions.where((Session.digest == digest) & Account.disabled_at.is_null(False)).exists())
+    query = prepared(
+        lambda: (
+            Session.select(Session.digest)
+            .join(Account)
+            .where(Session.digest == blank("digest"), Account.disabled_at.is_null(False))
+        )
+    )
+    return bool(query.one(digest=digest))
 
 
 def check_still_enabled(account_id: str) -> None:
@@ -281,17 +287,19 @@ def check_enabled(disabled_at: int | None, reason: str) -> None:
 def sweep() -> None:
     """Delete expired codes, proofs and sessions, and the state of rate limits that no longer delay any call."""
     moment = confirmed_now()
-    OtpChallenge.delete().where(OtpChallenge.expires_at < moment).execute()
-    Proof.delete().where(Proof.expires_at < moment).execute()
-    is_over = (Session.expires_at < moment) & (Session.expires_at > 0)  # 0 marks a tombstone of account_admin.disable
-    for session in locked(Session.select(Session, Account).join(Account).where(is_over)):
-        Session.delete().where(Session.digest == session.digest).execute()
-        events.record(
-            "session.expired",
-            f"a session of {session.account.email} expired",
-            account_id=session.account.account_id,
-            by="",
+    prepared(lambda: OtpChallenge.delete().where(OtpChallenge.expires_at < blank("now"))).run(now=moment)
+    prepared(lambda: Proof.delete().where(Proof.expires_at < blank("now"))).run(now=moment)
+    # 0 marks a tombstone of account_admin.disable.
+    over = prepared(
+        lambda: locked(
+            Session.select(Session.digest, Account.account_id, Account.email)
+            .join(Account)
+            .where(Session.expires_at < blank("now"), Session.expires_at > 0)
         )
+    )
+    for digest, account_id, email in over.all(now=moment):
+        Session.delete().where(Session.digest == digest).execute()
+        events.record("session.expired", f"a session of {email} expired", account_id=account_id, by="")
     rate_limits.sweep()
 
 

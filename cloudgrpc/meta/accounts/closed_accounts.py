@@ -13,6 +13,7 @@ from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.key_models import AccessKey
 from cloudgrpc.meta.models import Account, Entry, Session, Upload
+from cloudgrpc.meta.prepared import blank, prepared
 from cloudgrpc.meta.transfers import uploads
 
 if TYPE_CHECKING:
@@ -56,8 +57,15 @@ def reopen(caller: Caller, visitor: Visitor) -> bool:
 
 def due(limit: int) -> list[str]:
     """Return the IDs of closed accounts whose grace period is over."""
-    query = Account.select(Account.account_id).where((Account.closes_at <= confirmed_now()) & _HAS_ROOT_FOLDER)
-    return [account_id for (account_id,) in rows(query.order_by(Account.closes_at).limit(limit))]
+    query = prepared(
+        lambda: (
+            Account.select(Account.account_id)
+            .where(Account.closes_at <= blank("now"), _HAS_ROOT_FOLDER)
+            .order_by(Account.closes_at)
+            .limit(blank("limit"))
+        )
+    )
+    return query.column(now=confirmed_now(), limit=limit)
 
 
 def remove(account_id: str) -> bool:
@@ -100,11 +108,15 @@ def erase(account: Account, **cause: Any) -> None:
 
 def forget(limit: int) -> None:
     """Delete the rows of removed accounts whose files and folders have all been deleted."""
-    has_entries = fn.EXISTS(Entry.select(Entry.entry_id).where(Entry.account == Account.account_id))
-    empty = Account.select(Account.account_id).where(
-        Account.closes_at.is_null(False) & ~_HAS_ROOT_FOLDER & ~has_entries
+    empty = prepared(
+        lambda: (
+            Account.select(Account.account_id)
+            .where(Account.closes_at.is_null(False), ~_HAS_ROOT_FOLDER)
+            .where(~fn.EXISTS(Entry.select(Entry.entry_id).where(Entry.account == Account.account_id)))
+            .limit(blank("limit"))
+        )
     )
-    for (account_id,) in rows(empty.limit(limit)):
+    for account_id in empty.column(limit=limit):
         Account.delete().where(Account.account_id == account_id).execute()
 
 

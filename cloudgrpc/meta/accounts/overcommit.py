@@ -9,9 +9,10 @@ from peewee import SQL, Select, fn
 
 from cloudgrpc.core.accounts import quota
 from cloudgrpc.core.units import format_size
-from cloudgrpc.meta.db import locked, rows
+from cloudgrpc.meta.db import locked
 from cloudgrpc.meta.models import DATABASE, Account, Cluster, Node
 from cloudgrpc.meta.payment_models import Payment
+from cloudgrpc.meta.prepared import prepared
 
 if TYPE_CHECKING:
     from cloudgrpc.errors import Limit
@@ -28,7 +29,7 @@ class OvercommitPolicy:
 
 def take_turn() -> None:
     """Let only one transaction at a time raise quotas. Otherwise two could both take the last available storage."""
-    locked(Cluster.select()).execute()
+    prepared(lambda: locked(Cluster.select(Cluster.cluster_id))).all()
 
 
 def check(needed: int, policy: OvercommitPolicy, refusal: type[Limit]) -> None:
@@ -48,7 +49,7 @@ def capacity_and_promised() -> tuple[int, int]:
 
     The sum includes storage that open payments will add to quotas.
     """
-    capacity, quotas, under_way = (int(each or 0) for each in rows(_SUMS)[0])
+    capacity, quotas, under_way = (int(each or 0) for each in prepared(lambda: _SUMS).one())
     return capacity, quotas + under_way
 
 

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.core.accounts.rate_limit import take_turn
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.models import Pace
+from cloudgrpc.meta.prepared import Prepared, blank, prepared
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -22,20 +23,20 @@ def take(rules: Sequence[RateLimit]) -> int:
     dues, wait = {}, 0
     for rule in sorted(rules, key=lambda rule: rule.name):  # always in the same order, to avoid deadlocks
         lock(rule.name)
-        last_due_at = Pace.get_by_id(rule.name).due_at
+        last_due_at = _due_at(rule.name)
         dues[rule.name], rule_wait = take_turn(rule, last_due_at, now())  # read after the wait for the lock
         wait = max(wait, rule_wait)
     if not wait:
         for name, due_at in dues.items():
-            Pace.update(due_at=due_at).where(Pace.name == name).execute()
+            _SET.run(name=name, due_at=due_at)
     return wait
 
 
 def wait(rules: Sequence[RateLimit]) -> int:
     """Return how many microseconds a call would have to wait now. No call is counted."""
-    due_times = {pace.name: pace.due_at for pace in Pace.select().where(Pace.name.in_([rule.name for rule in rules]))}
+    due_times = {rule.name: _due_at(rule.name) for rule in rules}
     moment = now()
-    return max((take_turn(rule, due_times.get(rule.name, 0), moment)[1] for rule in rules), default=0)
+    return max((take_turn(rule, due_times[rule.name], moment)[1] for rule in rules), default=0)
 
 
 def lock(name: str) -> None:
@@ -44,8 +45,7 @@ def lock(name: str) -> None:
     An existing row is updated with its own value, which locks it. If the insert ignored the existing row instead,
     `sweep` could delete the row before it is read.
     """
-    unchanged = {Pace.due_at: Pace.due_at}
-    Pace.insert(name=name, due_at=0).on_conflict(conflict_target=[Pace.name], update=unchanged).execute()
+    _LOCK.run(name=name)
 
 
 def refund(rules: Sequence[RateLimit]) -> None:
@@ -56,9 +56,22 @@ def refund(rules: Sequence[RateLimit]) -> None:
 
 def give_back(name: str) -> None:
     """Reset a limit, so that the next call is allowed at once."""
-    Pace.delete().where(Pace.name == name).execute()
+    prepared(lambda: Pace.delete().where(Pace.name == blank("name"))).run(name=name)
 
 
 def sweep() -> None:
     """Delete the state of limits that no longer delay any call."""
-    Pace.delete().where(Pace.due_at < now()).execute()
+    prepared(lambda: Pace.delete().where(Pace.due_at < blank("now"))).run(now=now())
+
+
+def _due_at(name: str) -> int:
+    row = prepared(lambda: Pace.select(Pace.due_at).where(Pace.name == blank("name"))).one(name=name)
+    return int(row[0]) if row else 0
+
+
+_SET = Prepared(lambda: Pace.update(due_at=blank("due_at")).where(Pace.name == blank("name")))
+_LOCK = Prepared(
+    lambda: Pace.insert(name=blank("name"), due_at=0).on_conflict(
+        conflict_target=[Pace.name], update={Pace.due_at: Pace.due_at}
+    )
+)

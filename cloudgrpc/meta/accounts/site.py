@@ -8,8 +8,8 @@ import msgspec
 
 from cloudgrpc.core.accounts.site import FIELDS, logo_digest
 from cloudgrpc.meta.accounts import overcommit
-from cloudgrpc.meta.db import rows
 from cloudgrpc.meta.events import events
+from cloudgrpc.meta.prepared import prepared
 from cloudgrpc.meta.site_models import SiteSetting
 
 if TYPE_CHECKING:
@@ -21,8 +21,10 @@ PICTURE = "picture"  # a row of its own, so that reading the settings does not r
 
 
 def overrides() -> dict[str, Any]:
-    query = SiteSetting.select(SiteSetting.name, SiteSetting.value).where(SiteSetting.name.in_(FIELDS))
-    return {name: msgspec.json.decode(value) for name, value in rows(query)}
+    query = prepared(
+        lambda: SiteSetting.select(SiteSetting.name, SiteSetting.value).where(SiteSetting.name.in_(FIELDS))
+    )
+    return {name: msgspec.json.decode(value) for name, value in query.all()}
 
 
 def current(configured: SiteSettings) -> SiteSettings:

@@ -10,6 +10,7 @@ from cloudgrpc.core.clock import MINUTE_US
 from cloudgrpc.meta.clock.confirmed import confirmed_now, earliest_now
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.models import Backup, Chunk, new_id
+from cloudgrpc.meta.prepared import blank, prepared
 
 SNAPSHOT_US = 10 * MINUTE_US  # a running backup has taken its snapshot by this long after it began
 _MADE_AT = fn.COALESCE(Backup.made_at, Backup.began_at + SNAPSHOT_US)
@@ -29,7 +30,7 @@ def forget(backup_id: str) -> None:
 
 
 def forget_old(grace_us: int) -> None:
-    Backup.delete().where(confirmed_now() - grace_us > _MADE_AT).execute()
+    prepared(lambda: Backup.delete().where(blank("before") > _MADE_AT)).run(before=confirmed_now() - grace_us)
 
 
 def refers_to_chunk(grace_us: int) -> Any:

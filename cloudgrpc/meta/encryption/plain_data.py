@@ -24,7 +24,7 @@ from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.models import Account, Chunk, Cluster, Copy, Entry, Extent, Node, Stray, Thumbnail, Upload, Version
-from cloudgrpc.meta.prepared import Prepared, blank, some, spread
+from cloudgrpc.meta.prepared import Prepared, blank, prepared, some, spread
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -103,8 +103,9 @@ class _Sharer:
 
 
 def look() -> Look:
-    is_left = versions("", 1) or answers("", 1) or _plain_chunks().where(Chunk.chunk_id > "").exists()
-    return Look(bool(is_left), Cluster.select().where(Cluster.sealing_since_at.is_null(False)).exists())
+    chunk = prepared(lambda: _plain_chunks().select(Chunk.chunk_id).where(Chunk.chunk_id > "").limit(1))
+    begun = prepared(lambda: Cluster.select(Cluster.cluster_id).where(Cluster.sealing_since_at.is_null(False)))
+    return Look(bool(versions("", 1) or answers("", 1) or chunk.one()), bool(begun.one()))
 
 
 def begin() -> None:
@@ -133,8 +134,15 @@ def count() -> tuple[int, int]:
 
 def versions(after: str, limit: int) -> list[str]:
     """Return the IDs of versions without a key, in order, beginning after `after`."""
-    query = Version.select(Version.version_id).where(NO_KEY & (Version.version_id > after))
-    return [version_id for (version_id,) in rows(query.order_by(Version.version_id).limit(limit))]
+    query = prepared(
+        lambda: (
+            Version.select(Version.version_id)
+            .where(NO_KEY, Version.version_id > blank("after"))
+            .order_by(Version.version_id)
+            .limit(blank("limit"))
+        )
+    )
+    return query.column(after=after, limit=limit)
 
 
 def give_key(version_id: str) -> int:
@@ -165,8 +173,16 @@ def give_key(version_id: str) -> int:
 
 def answers(after: str, limit: int) -> list[str]:
     """Return the IDs of finished uploads whose records have an unencrypted digest, in order and after `after`."""
-    query = _plain_answers().select(Upload.upload_id).where(Upload.upload_id > after)
-    return [upload_id for (upload_id,) in rows(query.order_by(Upload.upload_id).limit(limit))]
+    query = prepared(
+        lambda: (
+            _plain_answers()
+            .select(Upload.upload_id)
+            .where(Upload.upload_id > blank("after"))
+            .order_by(Upload.upload_id)
+            .limit(blank("limit"))
+        )
+    )
+    return query.column(after=after, limit=limit)
 
 
 def seal_answer(upload_id: str) -> int:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from peewee import fn
 
@@ -12,7 +12,7 @@ from cloudgrpc.meta.clock.confirmed import confirmed_now
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.events import event_notifier
 from cloudgrpc.meta.models import Cluster, Event
-from cloudgrpc.meta.prepared import Prepared, blank
+from cloudgrpc.meta.prepared import Prepared, blank, prepared
 
 if TYPE_CHECKING:
     from cloudgrpc.core.nodes.peers import Visitor
@@ -72,22 +72,13 @@ def number(limit: int) -> tuple[int, int]:
 
     The cluster's row stays locked until the commit. So numbers become visible in order, even with several gateways.
     """
-    last: int = locked(Cluster.select(Cluster.cluster_id, Cluster.last_event_number)).get().last_event_number
-    # All IDs are above 0, but the condition makes SQLite use the index of events without a number.
-    waiting = (
-        Event.select(Event.event_id, fn.ROW_NUMBER().over(order_by=[Event.event_id]).alias("place"))
-        .where(Event.number.is_null() & (Event.event_id > 0))
-        .order_by(Event.event_id)
-        .limit(limit)
-        .cte("waiting", columns=("event_id", "place"))
-    )
-    numbered = Event.update(number=waiting.c.place + last).with_cte(waiting).from_(waiting)
-    numbered.where(Event.event_id == waiting.c.event_id).execute()
+    (last,) = prepared(lambda: locked(Cluster.select(Cluster.last_event_number))).one()
+    prepared(_numbering).run(last=last, limit=limit)
     # Count by the numbers, because Python's sqlite3 returns no row count for an UPDATE that begins with WITH. If the
     # last numbered event was deleted, MAX is lower than `last`.
-    given = max(0, int(Event.select(fn.MAX(Event.number)).scalar() or last) - last)
+    given = max(0, int(prepared(lambda: Event.select(fn.MAX(Event.number))).one()[0] or last) - last)
     if given:
-        Cluster.update(last_event_number=last + given).execute()
+        prepared(lambda: Cluster.update(last_event_number=blank("last"))).run(last=last + given)
     return given, last + given
 
 
@@ -96,10 +87,22 @@ def sweep(age_us: int, limit: int) -> int:
 
     Events without a number are not deleted. Another transaction may just be numbering them, and the two could deadlock.
     """
-    old = (
-        Event.select(Event.event_id)
-        .where((Event.at < confirmed_now() - age_us) & Event.number.is_null(False))
-        .order_by(Event.at)
-        .limit(limit)
+    return prepared(_sweeping).run(before=confirmed_now() - age_us, limit=limit)
+
+
+def _numbering() -> Any:
+    # All IDs are above 0, but the condition makes SQLite use the index of events without a number.
+    waiting = (
+        Event.select(Event.event_id, fn.ROW_NUMBER().over(order_by=[Event.event_id]).alias("place"))
+        .where(Event.number.is_null() & (Event.event_id > 0))
+        .order_by(Event.event_id)
+        .limit(blank("limit"))
+        .cte("waiting", columns=("event_id", "place"))
     )
-    return int(Event.delete().where(Event.event_id.in_(old)).execute())
+    numbered = Event.update(number=waiting.c.place + blank("last")).with_cte(waiting).from_(waiting)
+    return numbered.where(Event.event_id == waiting.c.event_id)
+
+
+def _sweeping() -> Any:
+    old = Event.select(Event.event_id).where(Event.at < blank("before"), Event.number.is_null(False))
+    return Event.delete().where(Event.event_id.in_(old.order_by(Event.at).limit(blank("limit"))))

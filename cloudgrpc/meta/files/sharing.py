@@ -21,6 +21,7 @@ from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.files.ancestry import Ancestry
 from cloudgrpc.meta.files.changes import reach_to_change, record
 from cloudgrpc.meta.models import Account, Entry, Share, Version, new_id
+from cloudgrpc.meta.prepared import blank, prepared
 
 if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import Person
@@ -188,8 +189,10 @@ def mine(person: Person, entry_id: str, after: Place | None, limit: int) -> tupl
 
 def end_expired(limit: int) -> int:
     """Delete up to `limit` expired shares. Return their number."""
-    due = _named().where(Share.until_at <= confirmed_now()).order_by(Share.until_at)
-    return sum(_expire(*row) for row in rows(due.limit(limit)))
+    due = prepared(
+        lambda: _named().where(Share.until_at <= blank("now")).order_by(Share.until_at).limit(blank("limit"))
+    )
+    return sum(_expire(*row) for row in due.all(now=confirmed_now(), limit=limit))
 
 
 def _is_active() -> Any:

@@ -15,6 +15,7 @@ from cloudgrpc.meta.db import rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import changes, tree
 from cloudgrpc.meta.models import Entry, Version
+from cloudgrpc.meta.prepared import blank, prepared
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -133,8 +134,15 @@ def empty(person: Person, until: int, limit: int) -> Emptied:
 
 def due(age_us: int, limit: int) -> list[tuple[str, str]]:
     """Return entries that have been in the trash for longer than `age_us`, each with its owner's ID."""
-    old = Entry.select(Entry.entry_id, Entry.account).where(Entry.trashed_at < confirmed_now() - age_us)
-    return [(entry_id, owner_id) for entry_id, owner_id in rows(old.order_by(Entry.trashed_at).limit(limit))]
+    old = prepared(
+        lambda: (
+            Entry.select(Entry.entry_id, Entry.account)
+            .where(Entry.trashed_at < blank("before"))
+            .order_by(Entry.trashed_at)
+            .limit(blank("limit"))
+        )
+    )
+    return old.all(before=confirmed_now() - age_us, limit=limit)
 
 
 def end(found: Sequence[tuple[str, str]], age_us: int) -> int:

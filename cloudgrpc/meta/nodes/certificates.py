@@ -21,6 +21,7 @@ from cloudgrpc.meta.clock.confirmed import confirmed_now
 from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.models import Certificate, Event, Invite, Node, RemovedNode
+from cloudgrpc.meta.prepared import blank, prepared
 
 KEPT_US = 30 * 86400 * 1_000_000  # how long expired certificates and join codes are kept for lists
 LATE_US = 86400 * 1_000_000  # a machine whose clock is up to a day late may still accept expired certificates
@@ -286,5 +287,6 @@ def tell_ending(ending: Ending) -> bool:
 
 def sweep() -> None:
     """Delete certificates and join codes that expired long ago."""
-    Certificate.delete().where(Certificate.expires_at < confirmed_now() - KEPT_US).execute()
-    Invite.delete().where(Invite.expires_at < confirmed_now() - KEPT_US).execute()
+    before = confirmed_now() - KEPT_US
+    prepared(lambda: Certificate.delete().where(Certificate.expires_at < blank("before"))).run(before=before)
+    prepared(lambda: Invite.delete().where(Invite.expires_at < blank("before"))).run(before=before)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from peewee import fn
 
@@ -13,11 +13,9 @@ from cloudgrpc.meta.clock import confirmed
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.models import Copy, Lease, Node, Receipt, RemovedNode, Stray
-from cloudgrpc.meta.prepared import Prepared, blank
+from cloudgrpc.meta.prepared import Prepared, blank, prepared
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
-
     from cloudgrpc.core.nodes.node_registration import NodeRegistration
 
 
@@ -152,10 +150,10 @@ def heartbeat(
 def call_late(silence_us: int) -> list[str]:
     """Mark nodes as offline that sent no heartbeat for `silence_us`. Return their IDs."""
     moment = confirmed.state().checked(now())  # a jump of the clock is no silence
-    late = [
-        node.node_id
-        for node in locked(Node.select().where(Node.is_online & (Node.last_heartbeat_at < moment - silence_us)))
-    ]
+    silent = prepared(
+        lambda: locked(Node.select(Node.node_id).where(Node.is_online, Node.last_heartbeat_at < blank("before")))
+    )
+    late = silent.column(before=moment - silence_us)
     for node_id in late:
         Node.update(is_online=False, offline_since_at=moment).where(Node.node_id == node_id).execute()
         events.record("node.offline", f"{node_id} went offline", node_id=node_id)
@@ -165,8 +163,9 @@ def call_late(silence_us: int) -> list[str]:
 def all_nodes() -> list[NodeState]:
     """Return all nodes in the order of their IDs."""
     moment = now()
-    found: Iterable[Any] = Node.select().order_by(Node.node_id).dicts()
-    return [NodeState(**row, read_at=moment) for row in found]
+    found = prepared(lambda: Node.select().order_by(Node.node_id)).all_named()
+    flags = ("is_online", "is_read_only", "is_collecting")  # SQLite returns numbers for them
+    return [NodeState(**row | {flag: bool(row[flag]) for flag in flags}, read_at=moment) for row in found]
 
 
 def pool_capacity() -> int:
@@ -175,8 +174,12 @@ def pool_capacity() -> int:
 
 def due_for_inventory(age_us: int) -> list[str]:
     """Return the online nodes whose last inventory is older than `age_us`."""
-    long_ago = Node.inventory_at.is_null() | (Node.inventory_at < now() - age_us)
-    return [node.node_id for node in Node.select(Node.node_id).where(Node.is_online & long_ago)]
+    due = prepared(
+        lambda: Node.select(Node.node_id).where(
+            Node.is_online, Node.inventory_at.is_null() | (Node.inventory_at < blank("before"))
+        )
+    )
+    return due.column(before=now() - age_us)
 
 
 def note_inventory(node_id: str, *, is_collecting: bool, files: int, unknown: int) -> None:
@@ -184,11 +187,15 @@ def note_inventory(node_id: str, *, is_collecting: bool, files: int, unknown: in
 
     Raises: NodeUnknown if the node was removed meanwhile.
     """
-    existing = locked(Node.select().where(Node.node_id == node_id)).first()
-    if existing is None:
+    before = prepared(lambda: locked(Node.select(Node.is_collecting).where(Node.node_id == blank("id")))).one(
+        id=node_id
+    )
+    if before is None:
         raise NodeUnknown(node_id=node_id)
-    Node.update(inventory_at=now(), is_collecting=is_collecting).where(Node.node_id == node_id).execute()
-    if existing.is_collecting != is_collecting:
+    prepared(
+        lambda: Node.update(inventory_at=blank("now"), is_collecting=blank("flag")).where(Node.node_id == blank("id"))
+    ).run(id=node_id, now=now(), flag=is_collecting)
+    if before[0] != is_collecting:
         stopped = "nothing is deleted there; check that this is the right database"
         effect = "unused chunks are deleted there again" if is_collecting else stopped
         events.record(

@@ -24,6 +24,7 @@ from cloudgrpc.meta.events.events import OPERATOR
 from cloudgrpc.meta.models import Account, new_id
 from cloudgrpc.meta.payment_models import Payment, StorageGrant
 from cloudgrpc.meta.payments.payment_changes import change, record, thing
+from cloudgrpc.meta.prepared import blank, prepared
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -308,6 +309,8 @@ def take_due(mode: str, often_us: int, limit: int) -> list[str]:
     Only one caller gets each payment, because this function also records when Campay must be asked next. If this is the
     last time, an unfinished payment is marked for an operator.
     """
+    if not _is_any_due():
+        return []
     moment = now()
     query = Payment.select().where((Payment.look_at <= moment) & (Payment.mode == mode)).order_by(Payment.look_at)
     due = list(locked(query.limit(limit)))
@@ -325,6 +328,8 @@ def take_due(mode: str, often_us: int, limit: int) -> list[str]:
 
 def give_up_elsewhere(mode: str, limit: int) -> None:
     """Mark old payments of other modes for an operator, because this gateway cannot ask Campay about them."""
+    if not _is_any_due():
+        return
     old = Payment.created_at <= confirmed_now() - states.GIVE_UP_US
     query = Payment.select().where((Payment.look_at <= now()) & (Payment.mode != mode) & old)
     for payment in list(locked(query.limit(limit))):
@@ -337,6 +342,11 @@ def give_up_elsewhere(mode: str, limit: int) -> None:
 def _age_us(payment: Payment, moment: int) -> int:
     """Return a payment's age. Only by a confirmed time is it old enough to be given up."""
     return int(max(confirmed_now() - payment.created_at, min(moment - payment.created_at, states.GIVE_UP_US - 1)))
+
+
+def _is_any_due() -> bool:
+    query = prepared(lambda: Payment.select(Payment.payment_id).where(Payment.look_at <= blank("now")).limit(1))
+    return bool(query.one(now=now()))
 
 
 def _give_up(payment: Payment, attention: str) -> None:

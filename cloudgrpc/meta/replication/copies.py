@@ -14,6 +14,7 @@ from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files.files import Holder
 from cloudgrpc.meta.models import Chunk, Copy, Node, Receipt, Stray
+from cloudgrpc.meta.prepared import prepared
 from cloudgrpc.meta.replication import spread
 from cloudgrpc.meta.replication.spread import NOT_GOOD
 
@@ -92,7 +93,7 @@ def add_good(chunk_id: str, node_id: str) -> bool:
 
 def staying_nodes() -> int:
     """Return the number of nodes that are not draining, online or not."""
-    return Node.select().where(Node.draining_at.is_null()).count()
+    return len(prepared(lambda: Node.select(Node.node_id).where(Node.draining_at.is_null())).all())
 
 
 def short(survey: Survey, limit: int, waiting: Collection[str] = frozenset()) -> list[Shortage]:
@@ -112,7 +113,7 @@ def short(survey: Survey, limit: int, waiting: Collection[str] = frozenset()) ->
             ranks.setdefault((not lack.is_urgent, lack.counted, -lack.room_bytes), []).append(group)
     candidates = spread.find(survey, [(ranks[rank], -rank[2]) for rank in sorted(ranks)], limit + len(waiting))
     chosen = [one for one in candidates if one.chunk_id not in waiting][:limit]
-    barred = _barred([one.chunk_id for one in chosen])
+    barred = _barred([one.chunk_id for one in chosen]) if chosen else {}
     return [
         _shortage(one, found[frozenset(one.holders)], survey.members, barred.get(one.chunk_id, frozenset()))
         for one in chosen
@@ -139,6 +140,8 @@ def doubts(limit: int) -> list[Doubt]:
 
     The order is random, so that copies which stay bad do not keep others out of the list.
     """
+    if not _is_any_bad():
+        return []
     other = Copy.alias()
     its_node = Node.alias()
     readable = (
@@ -162,6 +165,8 @@ def doubts(limit: int) -> list[Doubt]:
 
 def needless_bad(factor: int, limit: int) -> list[tuple[str, str]]:
     """Return the chunk and node of bad copies whose chunks have enough good copies again."""
+    if not _is_any_bad():
+        return []
     bad = Copy.select(Copy.chunk, Copy.node).where((Copy.state == "bad") & NOT_GOOD)
     return rows(bad.where(_has_enough(factor)).limit(limit))
 
@@ -176,6 +181,10 @@ def drop_bad(pairs: Sequence[tuple[str, str]], factor: int) -> None:
     for chunk_id, node_id in pairs:
         is_bad_copy = (Copy.chunk == chunk_id) & (Copy.node == node_id) & (Copy.state == "bad")
         Copy.delete().where(is_bad_copy & has_enough).execute()
+
+
+def _is_any_bad() -> bool:
+    return bool(prepared(lambda: Copy.select(Copy.node).where(Copy.state == "bad", NOT_GOOD).limit(1)).one())
 
 
 def _has_enough(factor: int) -> Any:

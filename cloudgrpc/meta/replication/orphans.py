@@ -23,7 +23,7 @@ from cloudgrpc.meta.database.restore_mode import is_restored
 from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.models import Chunk, Copy, Extent, Node, Stray, UploadChunk
-from cloudgrpc.meta.prepared import Prepared, blank
+from cloudgrpc.meta.prepared import Prepared, blank, prepared, some, spread
 from cloudgrpc.meta.replication.copies import staying_nodes
 from cloudgrpc.meta.replication.spread import NOT_GOOD
 
@@ -56,7 +56,7 @@ class DueStray:
 
 def doom_orphans(grace_us: int, limit: int) -> int:
     """Mark all copies of orphans as doomed if their grace period is over. Return the number of copies."""
-    if is_restored():
+    if is_restored() or not _is_any_older(grace_us):
         return 0
     due = [
         chunk.chunk_id
@@ -103,7 +103,7 @@ def forget_bare_chunks(grace_us: int, limit: int) -> int:
     least two grace periods after the chunk became unreferenced. This is safe even if nodes or gateways were offline for
     a long time.
     """
-    if is_restored():
+    if is_restored() or not _is_any_older(2 * grace_us):
         return 0
     oldest_inventory_at = Node.select(fn.MIN(fn.COALESCE(Node.inventory_at, 0))).scalar() or 0
     unused = [
@@ -125,12 +125,13 @@ def compare_page(node_id: str, listed: Sequence[str], span: tuple[str, str], lis
     `listed_at` is the database's time before the node was asked. Copies that were recorded later may be missing from
     the list. Raises: NodeUnknown if the node was removed meanwhile.
     """
-    if Node.get_or_none(Node.node_id == node_id) is None:
+    if not prepared(lambda: Node.select(Node.node_id).where(Node.node_id == blank("id"))).one(id=node_id):
         raise NodeUnknown(node_id=node_id)
     on_node = set(listed)
     # Read the chunks of uploads before the copies. If an upload is committed in between, its chunks are then in at
     # least one of the two results.
-    on_the_way = _among(UploadChunk.chunk_id, on_node)
+    planned = prepared(lambda: UploadChunk.select(UploadChunk.chunk_id).where(UploadChunk.chunk_id.in_(some("ids"))))
+    on_the_way = {chunk_id for ids in spread("ids", listed) for chunk_id in planned.column(**ids)}
     copies = rows(Copy.select(Copy.chunk, Copy.state).where((Copy.node == node_id) & _within(Copy.chunk, span)))
     missing = 0
     for chunk_id in [one for one, state in copies if state == "good" and one not in on_node]:
@@ -143,9 +144,10 @@ def compare_page(node_id: str, listed: Sequence[str], span: tuple[str, str], lis
         ):
             missing += 1
             events.record("copy.bad", f"chunk {chunk_id} is missing on {node_id}", node_id=node_id, chunk_id=chunk_id)
-    _forget_strays_that_went(node_id, on_node, span)
+    if _HAS_STRAYS.one(node_id=node_id):
+        _forget_strays_that_went(node_id, on_node, span)
     without_copy = on_node - on_the_way - {chunk_id for chunk_id, _ in copies}
-    return Findings(unknown=_record_strays(node_id, without_copy, wanted), missing=missing)
+    return Findings(unknown=_record_strays(node_id, without_copy, wanted) if without_copy else 0, missing=missing)
 
 
 def due_strays(node_id: str, grace_us: int, factor: int, limit: int) -> list[DueStray]:
@@ -205,6 +207,12 @@ def doom_stray(node_id: str, chunk_id: str, grace_us: int, verified: Iterable[st
             return False
     Stray.update(doomed_at=now()).where((Stray.node == node_id) & (Stray.chunk_id == chunk_id)).execute()
     return True
+
+
+def _is_any_older(age_us: int) -> bool:
+    """Return whether any chunk has been unreferenced for so long. Most rounds end with this question."""
+    query = prepared(lambda: Chunk.select(Chunk.chunk_id).where(Chunk.unreferenced_at < blank("before")).limit(1))
+    return bool(query.one(before=confirmed_now() - age_us))
 
 
 def _record_strays(node_id: str, ids: set[str], wanted: int) -> int:

@@ -15,6 +15,7 @@ from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.models import Chunk, Copy, Node
+from cloudgrpc.meta.nodes.nodes import NodeState, all_nodes
 from cloudgrpc.meta.replication import copies
 
 if TYPE_CHECKING:
@@ -48,9 +49,7 @@ def due(span_us: float) -> list[Pass]:
     `span_us` is the time span in which each chunk is read once.
     """
     moment = now()
-    nodes = [
-        node for node in Node.select().where(Node.is_online).order_by(Node.node_id) if _is_due(node, moment, span_us)
-    ]
+    nodes = [node for node in all_nodes() if node.is_online and _is_due(node, moment, span_us)]
     return [
         Pass(node.node_id, node.scrub_began_at or 0, node.scrub_after, node.scrub_asked_at is not None)
         for node in nodes
@@ -141,7 +140,7 @@ def ask(node_id: str, operator: str) -> list[str]:
     return node_ids
 
 
-def _is_due(node: Node, moment: int, span_us: float) -> bool:
+def _is_due(node: NodeState, moment: int, span_us: float) -> bool:
     if node.scrub_asked_at is not None:
         return True
     if node.scrub_began_at is not None:

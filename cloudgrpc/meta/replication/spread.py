@@ -17,6 +17,8 @@ from cloudgrpc.core.replication.spread import Group, Member, Survey, by_scarcest
 from cloudgrpc.meta.db import is_postgres, locked, now, rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.models import Chunk, Cluster, Copy, Event, Node
+from cloudgrpc.meta.nodes.nodes import NodeState, all_nodes
+from cloudgrpc.meta.prepared import prepared
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Iterator, Sequence
@@ -61,7 +63,7 @@ def signs(delay_us: int) -> tuple[object, ...]:
 
     These are the states of all nodes, and an operator's last request for repair, even if it went to another gateway.
     """
-    asked = Event.select(fn.MAX(Event.event_id)).where(Event.kind == "repair.asked").scalar()
+    (asked,) = prepared(lambda: Event.select(fn.MAX(Event.event_id)).where(Event.kind == "repair.asked")).one()
     members = (
         (member.node_id, member.zone, member.is_online, member.is_staying, member.counts, member.takes)
         for member in _members(delay_us, None).values()
@@ -154,11 +156,12 @@ def give_up(spares: Sequence[Spare], factor: int) -> list[str]:
 
 
 def _members(delay_us: int, takers: Collection[str] | None) -> dict[str, Member]:
-    offline_after = max(now() - delay_us, Cluster.select(fn.COALESCE(fn.MAX(Cluster.repair_asked_at), 0)).scalar())
-    return {node.node_id: _member(node, offline_after, takers) for node in Node.select().order_by(Node.node_id)}
+    (asked_at,) = prepared(lambda: Cluster.select(fn.COALESCE(fn.MAX(Cluster.repair_asked_at), 0))).one()
+    offline_after = max(now() - delay_us, asked_at)
+    return {node.node_id: _member(node, offline_after, takers) for node in all_nodes()}
 
 
-def _member(node: Node, offline_after: int, takers: Collection[str] | None) -> Member:
+def _member(node: NodeState, offline_after: int, takers: Collection[str] | None) -> Member:
     is_staying = node.draining_at is None
     return Member(
         node_id=node.node_id,
@@ -188,9 +191,22 @@ def _groups() -> list[Group]:
     At first, all copies count as good, because SQLite then reads only an index. The few chunks with copies that are not
     good are then moved to the right groups.
     """
-    every = Copy.select(_key().alias("key")).group_by(Copy.chunk).alias("every")
-    pure: Counter[str] = Counter(dict(rows(every.select_from(every.c.key, fn.COUNT(SQL("*"))).group_by(every.c.key))))
+    pure: Counter[str] = Counter(dict(prepared(_all_as_good).all()))
     mixed: Counter[str] = Counter()
+    for all_keys, good_keys, chunks in prepared(_corrections).all():
+        pure[all_keys] -= chunks
+        if good_keys:
+            mixed[good_keys] += chunks
+    counts = pure + mixed
+    return [Group(key, chunks, mixed=mixed[key]) for key, chunks in sorted(counts.items())]
+
+
+def _all_as_good() -> Any:
+    every = Copy.select(_key().alias("key")).group_by(Copy.chunk).alias("every")
+    return every.select_from(every.c.key, fn.COUNT(SQL("*"))).group_by(every.c.key)
+
+
+def _corrections() -> Any:
     other = Copy.alias()
     both = (
         Copy.select(_key().alias("every"), _key(Copy.state == "good").alias("good"))
@@ -198,13 +214,7 @@ def _groups() -> list[Group]:
         .group_by(Copy.chunk)
         .alias("both")
     )
-    corrections = both.select_from(both.c.every, both.c.good, fn.COUNT(SQL("*"))).group_by(both.c.every, both.c.good)
-    for all_keys, good_keys, chunks in rows(corrections):
-        pure[all_keys] -= chunks
-        if good_keys:
-            mixed[good_keys] += chunks
-    counts = pure + mixed
-    return [Group(key, chunks, mixed=mixed[key]) for key, chunks in sorted(counts.items())]
+    return both.select_from(both.c.every, both.c.good, fn.COUNT(SQL("*"))).group_by(both.c.every, both.c.good)
 
 
 def _groups_with_sizes() -> list[Group]:

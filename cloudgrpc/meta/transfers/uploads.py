@@ -18,13 +18,14 @@ from cloudgrpc.errors import Missing, RequestIdReused, UploadEnded
 from cloudgrpc.meta.accounts import key_holders, quota
 from cloudgrpc.meta.accounts.accounts import check_enabled
 from cloudgrpc.meta.clock.confirmed import confirmed_now
-from cloudgrpc.meta.db import is_postgres, locked, now, rows
+from cloudgrpc.meta.db import is_postgres, locked, now
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import tree, versions
 from cloudgrpc.meta.files.changes import record
 from cloudgrpc.meta.links import drops
 from cloudgrpc.meta.models import Account, Upload, new_id
+from cloudgrpc.meta.prepared import blank, prepared
 from cloudgrpc.meta.transfers import upload_queries as queries
 from cloudgrpc.meta.transfers.upload_targets import find_target, reach
 
@@ -400,16 +401,24 @@ def abandon(upload_id: str) -> bool:
 def expired(limit: int) -> list[str]:
     """Return open uploads whose lease has expired."""
     # One that cannot be resumed is of no use to anybody, so it must not keep its quota until the time is confirmed.
-    is_over = (Upload.lease_until_at <= now()) & (~Upload.is_resumable | (Upload.lease_until_at <= confirmed_now()))
-    query = Upload.select(Upload.upload_id).where((Upload.state == "open") & is_over)
-    return [upload_id for (upload_id,) in rows(query.limit(limit))]
+    query = prepared(
+        lambda: (
+            Upload.select(Upload.upload_id)
+            .where(Upload.state == "open", Upload.lease_until_at <= blank("now"))
+            .where(~Upload.is_resumable | (Upload.lease_until_at <= blank("confirmed")))
+            .limit(blank("limit"))
+        )
+    )
+    return query.column(now=now(), confirmed=confirmed_now(), limit=limit)
 
 
 def forget(age_us: int) -> None:
     """Delete the records of uploads that ended more than `age_us` ago. By then, no client repeats its request."""
-    Upload.delete().where(
-        Upload.state.in_(("committed", "abandoned")) & (Upload.lease_until_at < confirmed_now() - age_us)
-    ).execute()
+    prepared(
+        lambda: Upload.delete().where(
+            Upload.state.in_(("committed", "abandoned")), Upload.lease_until_at < blank("before")
+        )
+    ).run(before=confirmed_now() - age_us)
 
 
 def lock_drive(upload_id: str) -> None:
