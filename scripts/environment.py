@@ -142,6 +142,8 @@ def _set_up(flavour: str, lock: int) -> None:
     # --no-deps is for pip 23.2 and older. They request the newest version of a package with an extra, even if it is
     # pinned.
     pinned = ["install", "--quiet", "--no-deps", "--require-hashes", "-r", str(lock_of(flavour))]
+    if flavour == "dev":
+        pinned.append("--no-compile")  # that is half of pip's time, and the tests import few of these modules
     _run([*pip, *pinned], "pip could not install the dependencies", lock)
     _run([*pip, "check"], f"{lock_of(flavour).relative_to(ROOT)} does not fit this Python", lock)
     STAMP.write_text(json.dumps(_wanted(flavour), indent=1), encoding="utf-8")

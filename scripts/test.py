@@ -39,9 +39,8 @@ CONTRACT = ROOT / "tests" / "contract" / "cloud_storage.proto"
 BUF_LINT = """{"version": "v2", "lint": {"use": ["STANDARD"], "except": [
     "PACKAGE_DIRECTORY_MATCH", "PACKAGE_VERSION_SUFFIX", "RPC_REQUEST_STANDARD_NAME", "RPC_RESPONSE_STANDARD_NAME"]}}"""
 BUF_BREAKING = '{"version": "v2", "breaking": {"use": ["FILE"]}}'
-# Tests wait half of the time, so even one core can run two workers. Each worker has its own PostgreSQL and its own
-# clusters. One more worker would save a tenth of the time, but tests about timing would fail on a busy machine.
-WORKERS = min(max(os.cpu_count() or 1, 2), 4)
+# Tests wait half of the time, so each core can run two workers. Each has its own PostgreSQL and its own clusters.
+WORKERS = min(2 * (os.cpu_count() or 1), 4)
 # The tests of one file share a cluster, so one worker runs all of them. The slow files are listed first and start
 # first.
 SIDE_BY_SIDE = ["-n", str(WORKERS), "--dist", "loadfile", "--no-loadscope-reorder"]
@@ -64,6 +63,8 @@ def checks(against: Path) -> dict[str, list[str]]:
         "mypy cloudgrpc": [str(BIN / "mypy"), "-p", "cloudgrpc"],
         # With a cache of its own, because both run at the same time.
         "mypy scripts": [str(BIN / "mypy"), "--cache-dir", ".mypy_cache/scripts", "scripts"],
+        # This also compiles the tests, which every worker would otherwise do at the same time.
+        "test collection": [str(environment.PYTHON), "-m", "pytest", "--collect-only", "-qq"],
         "import laws": [str(BIN / "lint-imports"), "--no-logo"],
         "generated code": [str(environment.PYTHON), "scripts/generate.py", "--check"],
         "page bundle": [str(environment.PYTHON), "scripts/page.py", "--check"],

@@ -2,16 +2,19 @@
 
 from __future__ import annotations
 
+import functools
 import gc
 import os
 import shutil
 import signal
+import tempfile
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import hypothesis
 import pytest
 
+import temporary
 import warm_start
 from cluster_harness import CALM, Cluster
 from postgres import Postgres
@@ -56,6 +59,8 @@ def pytest_configure(config: pytest.Config) -> None:
     # Remove the developer's own settings from the environment.
     for name in os.environ.keys() - clean_environment().keys():
         del os.environ[name]
+    if not config.getoption("--soak"):
+        temporary.prefer_memory()
     config.stash[REAPER] = Reaper()
     # Also keep the developer's own files apart, such as the list of gateways that use TLS.
     config.stash[CONFIG_HOME] = config.stash[REAPER].new_folder("cloudgrpc-test-config-")
@@ -133,14 +138,31 @@ def heeded_signals() -> None:
         if signal.getsignal(number) is signal.SIG_IGN:
             # Child processes inherit ignored signals, but not handlers. So replace "ignore" by a handler that does
             # nothing.
-            is_interrupt = number == signal.SIGINT  # xdist ends its workers by SIGINT
-            signal.signal(number, signal.default_int_handler if is_interrupt else lambda *_: None)
+            signal.signal(number, lambda *_: None)
+    # xdist ends its workers by SIGINT. With Python's own handler, `asyncio.run` of 3.11 would take the repr of each
+    # result, which may have megabytes.
+    signal.signal(signal.SIGINT, functools.partial(signal.default_int_handler))
 
 
 @pytest.fixture(scope="session", autouse=True)
 def removed_if_killed(pytestconfig: pytest.Config, tmp_path_factory: pytest.TempPathFactory) -> None:
     """Remove the folder for temporary files even if the test run is killed, because clusters leave gigabytes in it."""
     pytestconfig.stash[REAPER].remove_if_killed(tmp_path_factory.getbasetemp())
+
+
+@pytest.fixture(scope="module")
+def real_disk(pytestconfig: pytest.Config) -> Iterator[Path]:
+    """A folder that is not in memory."""
+    with tempfile.TemporaryDirectory(prefix="cloudgrpc-test-", dir=temporary.DISK) as folder:
+        pytestconfig.stash[REAPER].remove_if_killed(Path(folder))
+        yield Path(folder).resolve()
+
+
+@pytest.fixture
+def tmp_path(request: pytest.FixtureRequest, tmp_path: Path) -> Path:
+    if request.node.get_closest_marker("on_disk"):
+        return Path(tempfile.mkdtemp(dir=request.getfixturevalue("real_disk")))
+    return tmp_path
 
 
 @pytest.fixture(scope="session")

@@ -10,13 +10,13 @@ import signal
 import socket
 import subprocess
 import sys
-import tempfile
 from contextlib import closing, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 import grpc
 
+import temporary
 import warm_start
 from cloudgrpc.network import rpc
 
@@ -175,7 +175,7 @@ def _is_ours(port: int) -> bool:
 @functools.cache
 def _port_locks() -> int:
     """Return the shared lock file. It must stay open, because closing it would release all locks."""
-    path = Path(tempfile.gettempdir()) / f"cloudgrpc-ports-{os.getuid()}"
+    path = Path(temporary.DISK) / f"cloudgrpc-ports-{os.getuid()}"
     return os.open(path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
 
 

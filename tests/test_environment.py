@@ -79,15 +79,24 @@ class Checkout:
 
 
 @pytest.fixture
-def checkout(tmp_path: Path, oldest_pip: Path) -> Checkout:
+def checkout(tmp_path: Path, unpacked_pip: Path) -> Checkout:
     """A checkout whose .venv contains only the oldest pip."""
     checkout = Checkout(tmp_path)
     venv = checkout.folder / ".venv"
     subprocess.run([sys.executable, "-m", "venv", "--without-pip", str(venv)], check=True)
     (packages,) = venv.glob("lib/*/site-packages")
-    with zipfile.ZipFile(oldest_pip) as wheel:
-        wheel.extractall(packages)
+    shutil.copytree(unpacked_pip, packages, dirs_exist_ok=True)
     return checkout
+
+
+@pytest.fixture(scope="module")
+def unpacked_pip(oldest_pip: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """The files of that pip, compiled once for all tests."""
+    folder = tmp_path_factory.mktemp("pip")
+    with zipfile.ZipFile(oldest_pip) as wheel:
+        wheel.extractall(folder)
+    subprocess.run([sys.executable, "-Em", "pip", "install", "--help"], cwd=folder, capture_output=True, check=True)
+    return folder
 
 
 @pytest.fixture(scope="module")

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import sqlite3
 from contextlib import closing, contextmanager
 from typing import TYPE_CHECKING
 
@@ -20,7 +19,7 @@ if TYPE_CHECKING:
     from cluster_harness import Cluster
     from every_rpc import Outcome, Person
 
-Dump = dict[str, list[str]]  # table name -> rows
+Dump = dict[str, list[object]]  # table name -> rows
 
 # Tables and columns that may change: events about refused calls, and the cluster's own maintenance data.
 UNWATCHED = {"event", "sqlite_sequence", "pace", "lease"}
@@ -53,12 +52,12 @@ class Watch:
 
     def __init__(self, cluster: Cluster) -> None:
         self._connection = cluster._connect()
-        self._connection.row_factory = sqlite3.Row
-        self._disk = cluster.node_folder("node1")
+        self._disk = os.open(cluster.node_folder("node1"), os.O_RDONLY)
         self._seen: tuple[int, Dump] = (-1, {})
 
     def close(self) -> None:
         self._connection.close()
+        os.close(self._disk)
 
     def look(self) -> Dump:
         """Return all rows of all tables, and the chunk files.
@@ -68,7 +67,7 @@ class Watch:
         (version,) = self._connection.execute("PRAGMA data_version").fetchone()
         if version != self._seen[0]:
             self._seen = (version, self._read())
-        return {**self._seen[1], "disk": [f"{one.name} {one.stat().st_mtime_ns}" for one in os.scandir(self._disk)]}
+        return {**self._seen[1], "disk": self._read_disk()}
 
     @contextmanager
     def nothing_changes(self, because: str) -> Iterator[None]:
@@ -81,16 +80,20 @@ class Watch:
     def _read(self) -> Dump:
         found = self._connection.execute("SELECT name FROM sqlite_master WHERE type = 'table'")
         tables = [row[0] for row in found if row[0] not in UNWATCHED]
-        return {table: sorted(map(_told, self._connection.execute(f"SELECT * FROM {table}"))) for table in tables}
+        return {table: self._read_table(table) for table in tables}
 
+    def _read_table(self, table: str) -> list[object]:
+        names = {row[1] for row in self._connection.execute(f"PRAGMA table_info({table})")} - UNWATCHED_COLUMNS
+        return self._connection.execute(f"SELECT {', '.join(sorted(names))} FROM {table}").fetchall()
 
-def _told(row: sqlite3.Row) -> str:
-    return repr([value for key, value in zip(row.keys(), row, strict=True) if key not in UNWATCHED_COLUMNS])
+    def _read_disk(self) -> list[object]:
+        return [(one.name, one.stat().st_mtime_ns) for one in os.scandir(self._disk)]
 
 
 def about(person: Person, everything: Dump) -> list[str]:
     """Return the rows that contain an ID, a token or a name of this user."""
-    return [row for rows in everything.values() for row in rows if any(word in row for word in person.words)]
+    words, rows = person.words, (repr(row) for table in everything.values() for row in table)
+    return sorted(row for row in rows if any(word in row for word in words))
 
 
 def check_refused(outcome: Outcome, status: str, code: str, because: str) -> None:

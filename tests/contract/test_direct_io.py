@@ -1,4 +1,4 @@
-"""A file system that accepts the flag O_DIRECT and then refuses direct I/O, as CIFS did before Linux 6.10."""
+"""Direct I/O, also where a file system accepts the flag O_DIRECT and then refuses it, as CIFS did before Linux 6.10."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from cloudgrpc.chunks.durable import BLOCK, DIRECT_FROM, NewFile, Os, write_durably
+from cloudgrpc.chunks.durable import BLOCK, DIRECT_FROM, FileImage, NewFile, Os, write_durably
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -52,3 +52,13 @@ def test_a_failing_disk_is_not_hidden_by_the_cache(tmp_path: Path, monkeypatch: 
     with pytest.raises(OSError, match="Input/output"):
         write_durably(Os(), NewFile(tmp_path / "aside", tmp_path / "chunk", [DATA]))
     assert not list(tmp_path.iterdir())
+
+
+@pytest.mark.on_disk
+def test_a_buffer_that_is_written_without_a_copy_leaves_nothing_of_its_last_use(tmp_path: Path) -> None:
+    image = FileImage(2 * len(DATA))
+    for head, data in ((b"long", DATA * 2), (b"head", DATA[1:]), (b"larger head", DATA)):
+        content = image.content(4, len(data))
+        content[:] = data
+        write_durably(Os(), NewFile(tmp_path / "aside", tmp_path / "chunk", [head, content]))
+        assert (tmp_path / "chunk").read_bytes() == head + data

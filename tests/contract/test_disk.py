@@ -32,6 +32,8 @@ if TYPE_CHECKING:
 
     from cloudgrpc.chunks.base import Chunk
 
+pytestmark = pytest.mark.on_disk
+
 
 class MoodyDisk(Os):
     """A disk whose steps fail with a given errno, and whose free space can be set."""

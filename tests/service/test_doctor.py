@@ -34,6 +34,8 @@ if TYPE_CHECKING:
 
     Doctor = Callable[..., "Told"]
 
+pytestmark = pytest.mark.on_disk
+
 NOBODY = 65_534
 
 

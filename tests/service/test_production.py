@@ -33,9 +33,9 @@ def tool(name: str) -> str:
 
 
 @pytest.fixture(scope="module")
-def site(tmp_path_factory):
+def site(real_disk):
     """A cluster with certificates behind nginx. `url`: its public address; `roots`: whom its clients trust."""
-    folder, port, web, http = tmp_path_factory.mktemp("site"), free_port(), free_port(), free_port()
+    folder, port, web, http = real_disk, free_port(), free_port(), free_port()
     nginx = [tool("nginx"), "-p", folder, "-c", "nginx.conf", "-e", "stderr"]
     settings = {"web_port": web, "http_port": http, "gateway_behind_proxy": True, "campay_webhook_key": "k" * 32}
     cluster = TlsCluster(folder, nodes=2, web_public_url=f"https://{HOST}:{port}", **settings, **CALM)

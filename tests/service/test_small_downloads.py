@@ -28,6 +28,8 @@ if TYPE_CHECKING:
 
     from cluster_harness import Cluster
 
+pytestmark = pytest.mark.on_disk
+
 OLDER = """
 from cloudgrpc.api.services import file, node_disk
 from cloudgrpc.cli import main

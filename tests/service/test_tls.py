@@ -58,6 +58,8 @@ if TYPE_CHECKING:
 
     from program import Program
 
+pytestmark = pytest.mark.cold_start  # the program must ask for the trace of handshakes before it imports gRPC
+
 STRANGER = "a" * 32
 EXPECTED = THE_GATEWAY.host
 DAY_S = 86400

@@ -309,7 +309,7 @@ def small(output: Path) -> LocalTree:
     """Create a hundred small files, and return the plan to upload them."""
     for number in range(100):
         (output / f"{number}").write_bytes(b"x" * number)
-    return plan(list(output.iterdir()), "", "", is_recursive=False)
+    return plan(sorted(output.iterdir()), "", "", is_recursive=False)
 
 
 def test_small_files_go_together_and_large_ones_by_themselves(
@@ -427,7 +427,7 @@ def test_only_the_files_that_found_no_nodes_are_sent_again(
     outcome = TreeUpload(session, Transfers(session), Unwatched()).run(small)
     assert (outcome.files, [type(error) for error in outcome.failures]) == (99, [QuorumMissed])
     assert sorted(map(len, fake.batches))[-2:] == [36, 64]
-    assert sum(map(len, fake.batches)) <= 100 + 2 + 4
+    assert sum(map(len, fake.batches)) == 100 + 2 + 5  # the attempts for "8" start over when "7" has arrived
 
 
 def test_a_content_that_a_gateway_has_otherwise_is_told(fake: FakeGateway, session: Session, small: LocalTree) -> None:

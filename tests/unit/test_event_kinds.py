@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import re
 from pathlib import Path
 
@@ -17,6 +18,7 @@ SOURCES = {path: path.read_text() for folder in ("meta", "actions") for path in 
 RECORDS = re.compile(r"\b(?:_?record|change|note_act)\b")
 
 
+@functools.cache
 def literals() -> set[str]:
     return {one for text in SOURCES.values() if RECORDS.search(text) for one in re.findall(r'"([a-z_.]+)"', text)}
 
