@@ -6,8 +6,8 @@ never changes. Each request still looks up its own file, permission and key.
 
 from __future__ import annotations
 
-from contextlib import suppress
 import asyncio
+from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 

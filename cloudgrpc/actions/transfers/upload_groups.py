@@ -68,5 +68,6 @@ class UploadGroups:
                 sender.storing = None
             outcomes = await self._uploads.upload(account_id, files)
             sender.expected = min(FILES_MOST, len(files) + (len(sender.files) if sender.storing else 0))
-            asyncio.get_running_loop().call_later(LONGEST_WAIT_S, lambda: sender)  # remembers the sender that long
+            # The timer refers to the sender, so `_senders` keeps it until its next files can have arrived.
+            asyncio.get_running_loop().call_later(LONGEST_WAIT_S, lambda: sender)
             return outcomes

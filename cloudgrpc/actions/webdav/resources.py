@@ -30,11 +30,15 @@ class Resources:
         read = self._db.look if request.is_plain else self._db.read
         return await read(reading.find, request, with_usage=with_usage)
 
-    async def members(self, request: DavRequest, place: Place, folder: Resource) -> AsyncIterator[list[Resource]]:
+    async def members(
+        self, request: DavRequest, place: Place, folder: Resource, *, with_digests: bool
+    ) -> AsyncIterator[list[Resource]]:
         """Yield the contents of a folder in pages."""
         after = None
         while True:
-            page, after = await self._db.read(reading.members, request.person, place, folder.usage, after)
+            page, after = await self._db.read(
+                reading.members, request.person, place, folder.usage, after, with_digests=with_digests
+            )
             yield page
             if after is None:
                 return

@@ -6,8 +6,8 @@ The name in the address is for people only.
 from __future__ import annotations
 
 from dataclasses import replace
-from email.utils import formatdate
 from typing import TYPE_CHECKING
+from wsgiref.handlers import format_date_time
 
 from starlette.convertors import StringConvertor, register_url_convertor
 from starlette.responses import Response
@@ -67,7 +67,7 @@ class FileDownload:
             **content_headers(file.name, file.mime_type, download=parameters.is_set(request, "download")),
             "Cache-Control": CACHED,
             "ETag": tag,
-            "Last-Modified": formatdate(modified_s, usegmt=True),
+            "Last-Modified": format_date_time(modified_s),
             "Accept-Ranges": "bytes",
         }
         if is_known(request, tag):

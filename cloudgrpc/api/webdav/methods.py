@@ -94,7 +94,8 @@ class Methods:
 
         async def write_body(write: Write) -> None:
             await write((replies.PROLOG + replies.OPENING + itself).encode())
-            async for page in self._resources.members(dav, place, resource):
+            has_tags = wanted.is_all or "{DAV:}getetag" in wanted.names
+            async for page in self._resources.members(dav, place, resource, with_digests=has_tags):
                 for start in range(0, len(page), ENTRIES_PER_WRITE):
                     some = page[start : start + ENTRIES_PER_WRITE]
                     await write("".join(properties.describe(one, wanted) for one in some).encode())

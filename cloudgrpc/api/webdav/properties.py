@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from email.utils import formatdate
 from time import gmtime, strftime
 from typing import TYPE_CHECKING
+from wsgiref.handlers import format_date_time
 
 from cloudgrpc.api.webdav import replies
 from cloudgrpc.api.webdav.bodies import serialized
@@ -15,7 +15,7 @@ from cloudgrpc.meta.files.files import File
 from cloudgrpc.meta.webdav.checks import modified_s
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Callable, Mapping
     from xml.etree.ElementTree import Element
 
     from cloudgrpc.api.webdav.bodies import Wanted
@@ -59,29 +59,35 @@ def patch_of(changes: Mapping[str, Element | None]) -> Patch:
 
 def describe(resource: Resource, wanted: Wanted) -> str:
     """Return the part of PROPFIND's reply for one file or folder."""
-    known = {f"{{DAV:}}{name}": f"<D:{name}>{xml}</D:{name}>" for name, xml in _live(resource).items()}
-    known.update(resource.dead)
-    names = known if wanted.is_all else [name for name in wanted.names if name in known]
-    found = [known[name] if wanted.has_values else replies.empty(name) for name in names]
-    missing = [replies.empty(name) for name in wanted.names if name not in known]
+    found, missing = [], []
+    for name in dict.fromkeys((*_LIVE, *resource.dead, *wanted.names)) if wanted.is_all else wanted.names:
+        if xml := resource.dead.get(name) or (name in _LIVE and _live(name, resource)):
+            found.append(xml if wanted.has_values else replies.empty(name))
+        elif not wanted.is_all or name in wanted.names:
+            missing.append(replies.empty(name))
     return replies.response(resource.names, {200: found, 404: missing}, is_folder=not isinstance(resource.entry, File))
 
 
-def _live(resource: Resource) -> dict[str, object]:
-    entry, usage = resource.entry, resource.usage
-    live: dict[str, object] = {
-        "resourcetype": "" if isinstance(entry, File) else "<D:collection/>",
-        "displayname": replies.text(resource.names[-1]) if resource.names else "",
-        "creationdate": strftime("%Y-%m-%dT%H:%M:%SZ", gmtime(entry.created_at // 10**6 if entry else 0)),
-        "getlastmodified": formatdate(modified_s(entry) if entry else 0, usegmt=True),
-        "supportedlock": SUPPORTED_LOCKS if entry else "",
-        "lockdiscovery": "".join(map(replies.active_lock, resource.locks)),
-    }
-    if isinstance(entry, File):
-        live["getcontentlength"] = entry.size_bytes
-        live["getcontenttype"] = replies.text(entry.mime_type)
-        live["getetag"] = etag_of(entry.digest)
-    if usage:
-        live["quota-available-bytes"] = max(0, usage.allocated_bytes - usage.used_bytes)
-        live["quota-used-bytes"] = usage.used_bytes
-    return live
+def _live(name: str, resource: Resource) -> str:
+    content, tag = _LIVE[name](resource), name.removeprefix("{DAV:}")
+    return "" if content is None else f"<D:{tag}>{content}</D:{tag}>"
+
+
+def _created(resource: Resource) -> str:
+    return strftime("%Y-%m-%dT%H:%M:%SZ", gmtime(resource.entry.created_at // 10**6 if resource.entry else 0))
+
+
+# Each returns the content of a property as XML, or None for a resource without it.
+_LIVE: dict[str, Callable[[Resource], object]] = {
+    "{DAV:}resourcetype": lambda one: "" if isinstance(one.entry, File) else "<D:collection/>",
+    "{DAV:}displayname": lambda one: replies.text(one.names[-1]) if one.names else "",
+    "{DAV:}creationdate": _created,
+    "{DAV:}getlastmodified": lambda one: format_date_time(modified_s(one.entry) if one.entry else 0),
+    "{DAV:}supportedlock": lambda one: SUPPORTED_LOCKS if one.entry else "",
+    "{DAV:}lockdiscovery": lambda one: "".join(map(replies.active_lock, one.locks)),
+    "{DAV:}getcontentlength": lambda one: one.entry.size_bytes if isinstance(one.entry, File) else None,
+    "{DAV:}getcontenttype": lambda one: replies.text(one.entry.mime_type) if isinstance(one.entry, File) else None,
+    "{DAV:}getetag": lambda one: etag_of(one.entry.digest) if isinstance(one.entry, File) else None,
+    "{DAV:}quota-available-bytes": lambda one: one.usage and max(0, one.usage.allocated_bytes - one.usage.used_bytes),
+    "{DAV:}quota-used-bytes": lambda one: one.usage and one.usage.used_bytes,
+}

@@ -54,6 +54,7 @@ PRECONDITIONS: dict[type, str] = {
     errors.QuotaExceeded: "<D:quota-not-exceeded/>",
     errors.DepthInfinite: "<D:propfind-finite-depth/>",
 }
+_PHRASES = {status.value: status.phrase for status in HTTPStatus}
 _NOT_IN_XML = re.compile(r"[\x00-\x08\x0b\x0c\x0e-\x1f\ud800-\udfff\ufffe\uffff]")
 
 
@@ -70,7 +71,7 @@ def response(names: Names, by_status: Mapping[int, Sequence[str]], *, is_folder:
     groups = {status: found for status, found in by_status.items() if found} or {200: []}
     parts = "".join(
         f"<D:propstat><D:prop>{''.join(found)}</D:prop>"
-        f"<D:status>HTTP/1.1 {status} {HTTPStatus(status).phrase}</D:status></D:propstat>"
+        f"<D:status>HTTP/1.1 {status} {_PHRASES[status]}</D:status></D:propstat>"
         for status, found in groups.items()
     )
     return f"<D:response>{_href(names, is_folder=is_folder)}{parts}</D:response>"

@@ -10,6 +10,7 @@ from peewee import fn
 from cloudgrpc.core.webdav.locks import Lock, LockTerms
 from cloudgrpc.errors import PathLocked, TooManyLocks
 from cloudgrpc.meta.db import now
+from cloudgrpc.meta.lookups import shared
 from cloudgrpc.meta.prepared import Prepared, blank
 from cloudgrpc.meta.webdav_models import DavLock
 
@@ -20,10 +21,12 @@ LOCKS_MOST = 10_000  # of one account in one drive; davfs2 holds one for each fi
 OVERLAPPING_MOST = 100  # shared locks on one path, because a list repeats them for every entry
 
 
-def near(place: Place) -> list[Lock]:
-    """Return the active locks on a path, above it and below it."""
+def near(place: Place, *, below: bool = True) -> list[Lock]:
+    """Return the active locks on a path, above it and, if `below`, below it."""
+    if not _has_any(place.drive_id):
+        return []
     moment = now()
-    found = _NEAR.all(account_id=place.drive_id, path=place.lock_path, now=moment)
+    found = _NEAR.all(account_id=place.drive_id, path=place.lock_path, now=moment, below=below)
     return [
         Lock(token, holder_id, path, LockTerms(bool(is_exclusive), bool(is_deep), owner, (until_at - moment) // 10**6))
         for token, holder_id, path, is_exclusive, is_deep, owner, until_at in found
@@ -67,6 +70,11 @@ def remove_within(place: Place) -> None:
     _REMOVE.run(account_id=place.drive_id, path=place.lock_path)
 
 
+@shared
+def _has_any(drive_id: str) -> bool:
+    return bool(_ANY.one(account_id=drive_id))
+
+
 def _starts_with(text: Any, start: Any) -> Any:
     return fn.SUBSTR(text, 1, fn.LENGTH(start)) == start
 
@@ -74,6 +82,7 @@ def _starts_with(text: Any, start: Any) -> Any:
 _IN_DRIVE = DavLock.account == blank("account_id")
 _IS_WITHIN = _starts_with(DavLock.path, blank("path"))
 _REMOVE = Prepared(lambda: DavLock.delete().where(_IN_DRIVE & _IS_WITHIN))
+_ANY = Prepared(lambda: DavLock.select(DavLock.token).where(_IN_DRIVE).limit(1))
 _NEAR = Prepared(
     lambda: DavLock.select(
         DavLock.token,
@@ -83,5 +92,9 @@ _NEAR = Prepared(
         DavLock.is_deep,
         DavLock.owner_xml,
         DavLock.until_at,
-    ).where(_IN_DRIVE & (DavLock.until_at > blank("now")) & (_IS_WITHIN | _starts_with(blank("path"), DavLock.path)))
+    ).where(
+        _IN_DRIVE
+        & (DavLock.until_at > blank("now"))
+        & ((_IS_WITHIN & blank("below")) | _starts_with(blank("path"), DavLock.path))
+    )
 )

@@ -93,6 +93,7 @@ class Place:
         raise ParentMissing(path=self.path)
 
 
+@shared
 def locate(person: Caller, names: Names) -> Place:
     """Return what is at a path. Raises: Missing if the person's root folder is gone."""
     if names and names[0].startswith(SHARED) and names[0] == shared_name(person) and (found := shares(person)):

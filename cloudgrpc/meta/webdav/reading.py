@@ -32,7 +32,7 @@ class ShownLock:
     root: Names  # the locked path, or the highest folder below it that the person sees
 
 
-@dataclass(frozen=True)
+@dataclass(slots=True)
 class Resource:
     """A file or folder with its properties."""
 
@@ -60,11 +60,15 @@ def find(request: DavRequest, *, with_usage: bool) -> tuple[Place, Resource]:
     return place, resource
 
 
-def members(person: Caller, place: Place, usage: StorageUsage | None, after: After) -> tuple[list[Resource], After]:
+def members(
+    person: Caller, place: Place, usage: StorageUsage | None, after: After, *, with_digests: bool
+) -> tuple[list[Resource], After]:
     """Return a page of a folder, and the `after` of the next page or None. Raises: Missing."""
     if place.entry is None:
         return _virtual_members(person, place), None
-    page = files.page(person, place.entry.entry_id, with_trash=False, after=after, limit=ENTRIES_PER_PAGE)
+    page = files.page(
+        person, place.entry.entry_id, with_trash=False, after=after, limit=ENTRIES_PER_PAGE, with_digests=with_digests
+    )
     dead = properties.of_each([*(one.folder_id for one in page.folders), *(one.file_id for one in page.files)])
     near, path = locks.near(place), place.lock_path
     inherited = [shown(lock, place) for lock in near if lock.terms.is_deep and lock.covers(path)]
@@ -74,7 +78,7 @@ def members(person: Caller, place: Place, usage: StorageUsage | None, after: Aft
 
     def member(entry_id: str, entry: File | Folder, its_usage: StorageUsage | None) -> Resource:
         names = (*place.names, entry.name)
-        own = [ShownLock(lock, names) for lock in by_path.get(f"{path}{name_key(entry.name)}/", ())]
+        own = [ShownLock(lock, names) for lock in by_path.get(f"{path}{name_key(entry.name)}/", ())] if near else []
         return Resource(names, entry, dead.get(entry_id, {}), inherited + own, its_usage)
 
     found = [member(one.folder_id, one, usage) for one in page.folders]
@@ -132,8 +136,7 @@ def _existing(request: DavRequest) -> Place:
 def _resource(place: Place) -> Resource:
     if place.entry is None:
         return Resource(place.names)
-    path = place.lock_path
-    covering = [shown(lock, place) for lock in locks.near(place) if lock.covers(path)]
+    covering = [shown(lock, place) for lock in locks.near(place, below=False) if lock.covers(place.lock_path)]
     return Resource(place.names, files.describe(place.entry), properties.of(place.entry.entry_id), covering)
 
 
