@@ -98,12 +98,11 @@ class WorkerPool:
         large = deque(item for item in separate if item.size > small_bytes)
         works = [partial(self._transfer_separately, [large, small], one)] * LARGE_WORKERS
         works += [partial(self._transfer_separately, [small], one)] * (WORKERS - LARGE_WORKERS)
-        if many:
-            works += [partial(self._transfer_batches, batches, many, small)] * BATCHES
-        pool = ThreadPoolExecutor(len(works))
+        together = [partial(self._transfer_batches, batches, many, small)] * BATCHES if many else []
+        pool = ThreadPoolExecutor(WORKERS + BATCHES)
         try:
             while (batches or small or large) and not self.is_stopped:  # repeated, as `many` may leave items to `one`
-                for worker in [pool.submit(work) for work in works]:
+                for worker in [pool.submit(work) for work in (*together, *(works if small or large else ()))]:
                     worker.result()
         except BaseException:
             self.is_stopped = True
