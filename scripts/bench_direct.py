@@ -49,7 +49,8 @@ ROWS = {
     "small_up": ("{files:,} files of 4 KiB up, a second", 0, "≥ 800"),
     "small_down": ("the same down", 0, "≥ 2,000"),
     "list": ("list {listed:,}, s", 2, "≤ 0.4"),
-    "start": ("list an empty folder, s", 2, "≤ 0.15"),
+    "start": ("list an empty folder, s; peer: only `import grpc`", 2, "≤ 0.15"),
+    "library": ("start Python and create a `Drive`, s", 2, "< 0.2"),
     "up_cpu": ("servers' CPU seconds a GiB, up", 2, "≤ 1.5"),
     "down_cpu": ("the same down", 2, "≤ 0.4"),
     "up_8": ("8 clients at once, up, MiB/s in all", 0, "as one client"),
@@ -94,7 +95,9 @@ class Run:
         folder, parts = self._new_folder(), sorted((self._sources / "parts").iterdir())
         size = sum(part.stat().st_size for part in parts)
         up = self._commands(way, *(["upload", part, "--to", folder] for part in parts))
-        down = self._commands(way, *(["download", f"{folder}/{part.name}", "-o", self._out] for part in parts))
+        downloads = [["download", f"{folder}/{part.name}", "-o", self._out] for part in parts]
+        self._commands(way, *downloads)
+        down = self._commands(way, *downloads)
         self._check_arrived(size)
         self._note("up_8", way, size / MIB / up.seconds)
         self._note("down_8", way, size / MIB / down.seconds)
@@ -104,9 +107,10 @@ class Run:
         folder = self._new_folder()
         up = self._commands("gateway", ["upload", "-r", self._sources / "small", "--to", folder])
         self._note("small_up", "gateway", count / up.seconds)
-        for _ in range(SHORT_ROUNDS):
+        for number in range(SHORT_ROUNDS):
             down = self._commands("gateway", ["download", "-r", folder, "-o", self._out])
             self._check_arrived(count * SMALL_BYTES)
+            self._out.rename(self._out.with_name(f"kept{number}"))  # ext4 creates files slowly after many deletions
             self._note("small_down", "gateway", count / down.seconds)
 
     def lists(self, count: int) -> None:
@@ -119,6 +123,13 @@ class Run:
         for _ in range(SHORT_ROUNDS):
             self._note("list", "gateway", self._commands("gateway", ["ls", "/full"]).seconds)
             self._note("start", "gateway", self._commands("gateway", ["ls", empty]).seconds)
+            self._note("start", "peer", self._python_s("import grpc"))
+            self._note("library", "gateway", self._python_s("from cloudgrpc import Drive; Drive().close()"))
+
+    def _python_s(self, program: str) -> float:
+        started = time.perf_counter()
+        subprocess.run([sys.executable, "-c", program], env=self._cluster.environment(**self._trust), check=True)
+        return time.perf_counter() - started
 
     def _commands(self, way: str, *lines: Sequence[object]) -> Sample:
         """Run commands at the same time, and measure until the last has ended."""
