@@ -56,6 +56,7 @@ def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool 
 
 
 def pytest_configure(config: pytest.Config) -> None:
+    gc.set_threshold(20_000)  # pytest and hypothesis create millions of objects
     # Remove the developer's own settings from the environment.
     for name in os.environ.keys() - clean_environment().keys():
         del os.environ[name]
@@ -93,7 +94,7 @@ def pytest_collection_finish() -> None:
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_runtest_setup(item: pytest.Item) -> None:
-    warm_start.enable(not item.config.getoption("--soak") and not item.get_closest_marker("cold_start"))
+    warm_start.enable(not item.config.getoption("--soak"))
 
 
 def pytest_sessionfinish(session: pytest.Session) -> None:

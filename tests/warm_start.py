@@ -1,8 +1,7 @@
 """Start the program as a fork of a Python that has already imported the modules of its role.
 
 Imports take most of a start, and the tests start a thousand processes. Each is still a process of its own, which runs
-the program from its entry point. Tests of the start itself use `subprocess` or the mark `cold_start`. With --soak,
-every start is cold.
+the program from its entry point. Tests of the start itself use `subprocess`. With --soak, every start is cold.
 """
 
 from __future__ import annotations
@@ -41,6 +40,7 @@ _enabled = threading.Event()
 
 
 def enable(is_wanted: bool) -> None:
+    """Choose warm or cold starts, until the next test begins."""
     (_enabled.set if is_wanted and _has_pidfd() else _enabled.clear)()
 
 

@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Any, cast
 import grpc
 import pytest
 
+import warm_start
 from cloudgrpc import cli
 from cloudgrpc.chunks.base import Chunk, checksum_of
 from cloudgrpc.chunks.remote import AGED, TRIES, RemoteStore
@@ -58,7 +59,6 @@ if TYPE_CHECKING:
 
     from program import Program
 
-pytestmark = pytest.mark.cold_start  # the program must ask for the trace of handshakes before it imports gRPC
 
 STRANGER = "a" * 32
 EXPECTED = THE_GATEWAY.host
@@ -67,6 +67,7 @@ DAY_S = 86400
 
 @pytest.fixture(scope="module")
 def tls(tmp_path_factory: pytest.TempPathFactory) -> Iterator[TlsCluster]:
+    warm_start.enable(False)  # the program must ask for the trace of handshakes before it imports gRPC
     cluster = TlsCluster(tmp_path_factory.mktemp("tls"), **PATIENT)
     try:
         cluster.start()
