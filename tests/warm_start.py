@@ -60,7 +60,9 @@ def popen(command: Sequence[str], **options: Any) -> subprocess.Popen[Any]:
     return subprocess.Popen(command, **options)
 
 
-def run(command: Sequence[str], said: Any = None, timeout_s: float = 120, **options: Any) -> Any:
+def run(
+    command: Sequence[str], said: Any = None, timeout_s: float = 120, **options: Any
+) -> subprocess.CompletedProcess[Any]:
     """Do as `subprocess.run`, and capture the output. `said`: the input."""
     stdin = subprocess.DEVNULL if said is None else subprocess.PIPE
     with popen(command, stdin=stdin, stdout=subprocess.PIPE, stderr=subprocess.PIPE, **options) as process:
@@ -71,7 +73,7 @@ def run(command: Sequence[str], said: Any = None, timeout_s: float = 120, **opti
     return subprocess.CompletedProcess(process.args, process.returncode, out, err)
 
 
-class _Forked(subprocess.Popen):
+class _Forked(subprocess.Popen[Any]):
     """A child of a fork server, which reports its end."""
 
     def __init__(self, orders: socket.socket, command: list[str], **options: Any) -> None:
@@ -93,7 +95,7 @@ class _Forked(subprocess.Popen):
         with theirs:
             self._line.send(json.dumps(self._order).encode())
             socket.send_fds(self._orders, [b"."], [theirs.fileno(), *streams])
-        self._close_pipe_fds(*pipes)
+        self._close_pipe_fds(*pipes)  # type: ignore[attr-defined]
         self.pid = int(self._line.recv(16))
 
     def poll(self) -> int | None:

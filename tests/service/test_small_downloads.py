@@ -193,7 +193,7 @@ def test_a_brief_list_has_what_ls_shows_wherever_its_pages_end(calm_on_either: C
     user = someone(calm_on_either)
     for name in ("z", "Cafe\u0301"):
         user.mkdir(name)
-    user.delete(store(user, {"gone": b"", "e\u0301": b"", **FEW})[0])
+    user.delete(store(user, {"gone": b"", "e\u0301": b"", "ü": b"", **FEW})[0])
     user.upload_small(small_file("link", b"one", attributes=pb.FileAttributes(modified_ns=0, link_target="one")))
 
     def shown(file: pb.FileEntry) -> tuple[object, ...]:
@@ -203,7 +203,7 @@ def test_a_brief_list_has_what_ls_shows_wherever_its_pages_end(calm_on_either: C
     whole = user.ls()
     with Gateway(user.cluster.address) as gateway:
         places = Places(Session(gateway, user.token), WorkingFolder())
-        for size in (1, 2, 3, 7, 8):
+        for size in (1, 2, 3, 8, 9):
             found = [place for page in places.pages(ROOT_PLACE, size=size, briefly=True) for place in page]
             assert [place.folder for place in found[:2]] == list(whole.folders)
             assert [shown(place.file) for place in found[2:]] == list(map(shown, whole.files))
