@@ -9,7 +9,6 @@ from contextlib import suppress
 
 import pytest
 from starlette.requests import ClientDisconnect, Request
-from starlette.responses import StreamingResponse
 
 from cloudgrpc.servers.http_connection import HEAD_BYTES
 from program import HOST, PATIENCE_S
@@ -37,7 +36,8 @@ async def echo(scope, receive, send):
     with suppress(ClientDisconnect):
         body = b"" if "unread" in request.headers else await request.body()
         told = b"<%s %s%s>" % (scope["raw_path"], body, request.headers.get("x", "").encode())
-        await StreamingResponse([told]).stream_response(send)
+        await send({"type": "http.response.start", "status": 200})
+        await send({"type": "http.response.body", "body": told})
 
 
 @pytest.fixture(scope="module")
