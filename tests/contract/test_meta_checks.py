@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from cloudgrpc.meta.files import changes, copying
+from cloudgrpc.meta.files import changes, copying, purging
 from cloudgrpc.meta.files.copying import CopyTo
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.replication import consistency
@@ -136,3 +136,15 @@ def test_lost_files_are_named_with_their_owner(database: Meta, alice: Caller) ->
     assert len(database.read(consistency.lost, 1).some) == 1
     assert database.read(consistency.files_of, older[0]) == [f"{alice.email}: /folder/a.txt (an older version)"]
     assert database.read(consistency.files_of, lost[1]) == []
+
+
+def test_dropped_versions_and_half_swept_files_are_no_faults(database: Meta) -> None:
+    person = database.enroll()
+    for _ in range(KEEP + 1):
+        database.put(person, "often replaced", 1)
+    assert faults_of(database) == []
+    folder = database.mkdir(person, "gone")
+    database.put(person, "long", 1, 2, 3, parent_id=folder)
+    database.run(changes.purge, person, folder)
+    while database.run(purging.sweep, 1):
+        assert faults_of(database) == []

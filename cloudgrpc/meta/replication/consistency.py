@@ -111,15 +111,13 @@ def entries(after: str, limit: int = PAGE) -> Page:
     faults = []
     for entry_id, kind, version_id, its_version, parent_id, parent_kind in page:
         if kind == "file" and its_version is None:
-            faults.append(Fault(_owner_and_path(entry_id), f"its version {version_id} does not belong to it"))
+            faults.append((entry_id, f"its version {version_id} does not belong to it"))
         if kind == "folder" and version_id is not None:
-            faults.append(Fault(_owner_and_path(entry_id), "is a folder but has a version"))
+            faults.append((entry_id, "is a folder but has a version"))
         if parent_id is not None and parent_kind != "folder":
-            faults.append(
-                Fault(_owner_and_path(entry_id), f"is in {parent_id}, which is not a folder of the same account")
-            )
+            faults.append((entry_id, f"is in {parent_id}, which is not a folder of the same account"))
     files = sum(kind == "file" for _, kind, *_ in page)
-    return Page(_last([entry_id for entry_id, *_ in page], limit), files, faults)
+    return Page(_last([entry_id for entry_id, *_ in page], limit), files, _of_kept(faults))
 
 
 def versions(after: str, limit: int = PAGE) -> Page:
@@ -161,13 +159,13 @@ def versions(after: str, limit: int = PAGE) -> Page:
         count, total, first, last, mismatches, sealed_chunks = extents.get(version_id, (0, 0, 0, -1, 0, 0))
         if total != size or first != 0 or last != count - 1 or mismatches:
             message = f"version {number} has {size} bytes, but its {count} chunks have {total}, or one is missing"
-            faults.append(Fault(_owner_and_path(entry_id), message))
+            faults.append((entry_id, message))
         if sealed_chunks and not wrapped_key:
             message = f"{sealed_chunks} chunks of version {number} are encrypted, but it has no key"
-            faults.append(Fault(_owner_and_path(entry_id), message))
+            faults.append((entry_id, message))
         elif is_active and not _opens(owners_key, wrapped_key, digest):
-            faults.append(Fault(_owner_and_path(entry_id), f"the key of version {number} cannot be decrypted"))
-    return Page(_last([version_id for version_id, *_ in page], limit), len(page), faults)
+            faults.append((entry_id, f"the key of version {number} cannot be decrypted"))
+    return Page(_last([version_id for version_id, *_ in page], limit), len(page), _of_kept(faults))
 
 
 def chunks(after: str, limit: int = PAGE) -> Page:
@@ -297,6 +295,14 @@ def _detached(account_ids: Sequence[str]) -> dict[str, str]:
         for account_id, count in everything
         if count != reachable_counts.get(account_id, 0)
     }
+
+
+def _of_kept(faults: Sequence[tuple[str, str]]) -> list[Fault]:
+    """Convert entry IDs with messages. Skip permanently deleted entries, which the sweep takes apart in steps."""
+    purged, gone = below(Entry.purged_at.is_null(False)), set[str]()
+    for ids in batches([entry_id for entry_id, _ in faults]):
+        gone.update(one for (one,) in rows(entries_of(purged, Entry.entry_id).where(Entry.entry_id.in_(ids))))
+    return [Fault(_owner_and_path(entry_id), message) for entry_id, message in faults if entry_id not in gone]
 
 
 def _owner_and_path(entry_id: str) -> str:
