@@ -17,6 +17,7 @@ from cloudgrpc.client.transfers.file_download import Downloaded
 from cloudgrpc.client.transfers.local_files import destination, flush_folder
 from cloudgrpc.client.transfers.partial_file import part_of
 from cloudgrpc.client.transfers.retries import AWAY, HOPELESS
+from cloudgrpc.client.transfers.shared_flush import flush_all
 from cloudgrpc.errors import CallTooSlow, CloudError, LocalFile, NotOffered
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
@@ -103,15 +104,8 @@ def _write_aside(stack: ExitStack, path: Path, file: pb.DownloadedFile) -> Parti
 
 
 def _flush(parts: Sequence[PartialFile]) -> None:
-    """Send all files to the disk before waiting for any, so that they share one commit of the file system.
-
-    `syncfs` would also wait for the large downloads, and for all that other programs have written.
-    """
-    for part in parts:
-        part.begin_flush()
     try:
-        for part in parts:
-            part.flush()
+        flush_all([part.handle for part in parts])
     except OSError:
         for part in parts:
             part.start_over()  # a second flush of the same bytes may report success without writing them

@@ -49,7 +49,7 @@ class PartialFile:
         self.is_lasting = is_lasting
         self.size = 0  # bytes that were written and hashed
         self.unread = os.fstat(handle).st_size  # bytes that an earlier process left and that are not hashed yet
-        self._handle = handle
+        self.handle = handle
         self._digest = blake3()
 
     @property
@@ -59,7 +59,7 @@ class PartialFile:
 
     def read_again(self, on_read: Callable[[int], None]) -> None:
         """Hash what an earlier process left. `on_read` gets the number of bytes of each read. Raises: OSError."""
-        while piece := os.read(self._handle, CHUNK_BYTES):
+        while piece := os.read(self.handle, CHUNK_BYTES):
             self._digest.update(piece)
             self.size += len(piece)
             on_read(len(piece))
@@ -69,14 +69,14 @@ class PartialFile:
         """Append bytes and hash them. Raises: OSError."""
         self._digest.update(piece)
         while piece:
-            written = os.write(self._handle, piece[:WRITE_BYTES])
+            written = os.write(self.handle, piece[:WRITE_BYTES])
             self.size += written
             piece = piece[written:]
 
     def start_over(self) -> None:
         """Delete the whole content. Raises: OSError."""
-        os.ftruncate(self._handle, 0)
-        os.lseek(self._handle, 0, os.SEEK_SET)
+        os.ftruncate(self.handle, 0)
+        os.lseek(self.handle, 0, os.SEEK_SET)
         self.size = self.unread = 0
         self._digest = blake3()
 
@@ -85,22 +85,13 @@ class PartialFile:
         flush = flush or self.size <= SMALL_FILE_BYTES
         self.set_attributes(attributes)
         if flush:
-            self.flush()
+            os.fsync(self.handle)
         self.rename(target)
         if flush:
             flush_folder(target.parent)
 
     def set_attributes(self, attributes: Attributes) -> None:
-        restore(self._handle, attributes)
-
-    def begin_flush(self) -> None:
-        """Make Linux begin to write the content to the disk, without waiting for it."""
-        if hasattr(os, "posix_fadvise"):
-            with suppress(OSError):
-                os.posix_fadvise(self._handle, 0, 0, os.POSIX_FADV_DONTNEED)
-
-    def flush(self) -> None:
-        os.fsync(self._handle)
+        restore(self.handle, attributes)
 
     def rename(self, target: Path) -> None:
         os.replace(self.path, target)  # noqa: PTH105 - Path would parse the target again
