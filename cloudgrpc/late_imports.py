@@ -1,4 +1,4 @@
-"""Import gRPC and protobuf without the parts that the shell never uses, which take a quarter of a command's time.
+"""Import gRPC and protobuf without the parts that clients never use, which take a quarter of their start.
 
 Both libraries get stand-ins for these modules. A stand-in imports the real module if it is used after all.
 """
@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import importlib
 import sys
+import threading
 from types import ModuleType
 
 UNUSED = ("asyncio", "grpc.aio", "google.protobuf.internal.python_message")
@@ -16,8 +17,20 @@ class _StandIn(ModuleType):
     def __getattr__(self, name: str) -> object:
         if name.startswith("__"):  # the import system asks for such names
             raise AttributeError(name)
+        return getattr(self._real(), name)
+
+    def __setattr__(self, name: str, value: object) -> None:
+        setattr(self._real(), name, value)
+
+    def __delattr__(self, name: str) -> None:
+        delattr(self._real(), name)
+
+    def __dir__(self) -> list[str]:
+        return dir(self._real())
+
+    def _real(self) -> ModuleType:
         self.withdraw()
-        return getattr(importlib.import_module(self.__name__), name)
+        return importlib.import_module(self.__name__)
 
     def withdraw(self) -> None:
         if sys.modules.get(self.__name__) is self:
@@ -25,7 +38,9 @@ class _StandIn(ModuleType):
 
 
 def import_grpc() -> None:
-    """Call this before the process has a second thread, which could otherwise meet a stand-in."""
+    """Do nothing if the process has a second thread, which could meet a stand-in."""
+    if threading.active_count() > 1:
+        return
     stand_ins = {name: _StandIn(name) for name in UNUSED if name not in sys.modules}
     sys.modules.update(stand_ins)
     try:

@@ -5,7 +5,6 @@ from __future__ import annotations
 import codecs
 import io
 import os
-import tempfile
 from contextlib import ExitStack
 from datetime import UTC, datetime
 from functools import partial
@@ -198,6 +197,8 @@ class Drive:
 
         address, pieces = parsed(path), _pieces(data)
         place = self._paths.for_upload(address, if_version)
+        import tempfile
+
         with tempfile.TemporaryFile() as copy:
             copy.writelines(pieces)
             copy.flush()

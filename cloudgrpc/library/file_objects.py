@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import io
-import tempfile
 import warnings
 from typing import TYPE_CHECKING
 
@@ -31,6 +30,8 @@ class FileWriter(io.BufferedWriter):
 
     def __init__(self, path: str, store: Callable[[int], object]) -> None:
         """`store` uploads the content of a file descriptor."""
+        import tempfile
+
         super().__init__(tempfile.TemporaryFile(buffering=0))  # noqa: SIM115 - closed with this object
         self._path = path
         self._store = store
