@@ -148,7 +148,7 @@ def parsed(argv: Sequence[str]) -> argparse.Namespace:
 
     The process ends after --help and after wrong arguments.
     """
-    parser = build_parser(only_shell=_is_for_shell(argv))
+    parser = build_parser(only=_named_role(argv))
     argv = _with_role(parser, argv if "--" in argv else [expand_joined(word) for word in argv])
     args = parser.parse_args(argv)
     args.module = {**MODULES, **ABOUT}[args.role]
@@ -173,12 +173,14 @@ def parsed(argv: Sequence[str]) -> argparse.Namespace:
     return args
 
 
-def _is_for_shell(argv: Sequence[str]) -> bool:
-    """Return whether the arguments surely need no other role's parser. Building those takes 10 ms."""
+def _named_role(argv: Sequence[str]) -> str:
+    """Return the only role whose parser the arguments need, or "" if they may need all. Building all takes 10 ms."""
     first = argv[0] if argv else "help"
-    if first in MODULES or first in ABOUT or first == "help" or first.startswith("-"):
-        return first == "shell"
-    return first in _shell_commands()
+    if first in MODULES:
+        return first
+    if first in ABOUT or first == "help" or first.startswith("-"):
+        return ""
+    return "shell" if first in _shell_commands() else ""
 
 
 def _shell_commands() -> list[str]:
@@ -231,7 +233,7 @@ def _print_error(error: CloudError) -> int:
     return error.exit_code
 
 
-def build_parser(*, only_shell: bool = False) -> argparse.ArgumentParser:
+def build_parser(*, only: str = "") -> argparse.ArgumentParser:
     common = _common_flags()
     parser = argparse.ArgumentParser(
         prog="cloudgrpc",
@@ -241,18 +243,18 @@ def build_parser(*, only_shell: bool = False) -> argparse.ArgumentParser:
     )
     parser.add_argument("--version", action="version", version=f"cloudgrpc {__version__}")
     roles = parser.add_subparsers(dest="role", metavar="ROLE", required=True)
-    if only_shell:
-        _add_shell(roles, common)
-        return parser
-    _add_gateway(roles, common)
-    _add_node(roles, common)
-    _add_shell(roles, common)
-    _add_pay(roles, common)
-    add_admin(roles, common)
-    add_certs(roles, common)
-    add_secrets(roles, common)
-    _add_demo_cluster(roles, common)
-    add_about(roles, common)
+    adders = {
+        "gateway": _add_gateway,
+        "node": _add_node,
+        "shell": _add_shell,
+        "pay": _add_pay,
+        "admin": add_admin,
+        "certs": add_certs,
+        "secrets": add_secrets,
+        "demo-cluster": _add_demo_cluster,
+    }
+    for add in [adders[only]] if only else [*adders.values(), add_about]:
+        add(roles, common)
     return parser
 
 

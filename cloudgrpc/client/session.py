@@ -12,6 +12,7 @@ import fcntl
 import os
 from contextlib import contextmanager
 from datetime import UTC, datetime
+from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING, Self, TypeVar, cast
 
@@ -81,8 +82,6 @@ class Gateway:
         self._failover = _failover_channel(address, tls) if "," in address else None
         self._channel = cast("grpc.Channel", self._failover) if self._failover else _open_channel(address, tls)
         self._introduction = ((rpc.CLIENT_KEY, client_words(os.uname().nodename)),)
-        self.auth = stubs.AuthServiceStub(self._channel)
-        self.files = stubs.FileServiceStub(self._channel)
         # These three carry file contents. Their messages are serialized by hand: see `cloudgrpc.network.wire`.
         self.upload: grpc.StreamUnaryMultiCallable[bytes, pb.UploadFileResponse] = self._channel.stream_unary(
             "/cloudstorage.FileService/UploadFile", response_deserializer=pb.UploadFileResponse.FromString
@@ -93,14 +92,43 @@ class Gateway:
         self.put_chunks: grpc.StreamUnaryMultiCallable[bytes, pb.PutChunksResponse] = self._channel.stream_unary(
             "/cloudstorage.UploadService/PutChunks", response_deserializer=pb.PutChunksResponse.FromString
         )
-        self.storage = stubs.StorageServiceStub(self._channel)
-        self.history = stubs.HistoryServiceStub(self._channel)
-        self.sharing = stubs.SharingServiceStub(self._channel)
-        self.uploads = stubs.UploadServiceStub(self._channel)
-        self.payments = stubs.PaymentServiceStub(self._channel)
-        self.admin = stubs.AdminServiceStub(self._channel)
-        self.direct = stubs.DirectServiceStub(self._channel)
         self.node_reach = NodeReach(address, self._list_nodes, is_tls=tls is not None)
+
+    @cached_property
+    def auth(self) -> stubs.AuthServiceStub:
+        return stubs.AuthServiceStub(self._channel)
+
+    @cached_property
+    def files(self) -> stubs.FileServiceStub:
+        return stubs.FileServiceStub(self._channel)
+
+    @cached_property
+    def storage(self) -> stubs.StorageServiceStub:
+        return stubs.StorageServiceStub(self._channel)
+
+    @cached_property
+    def history(self) -> stubs.HistoryServiceStub:
+        return stubs.HistoryServiceStub(self._channel)
+
+    @cached_property
+    def sharing(self) -> stubs.SharingServiceStub:
+        return stubs.SharingServiceStub(self._channel)
+
+    @cached_property
+    def uploads(self) -> stubs.UploadServiceStub:
+        return stubs.UploadServiceStub(self._channel)
+
+    @cached_property
+    def payments(self) -> stubs.PaymentServiceStub:
+        return stubs.PaymentServiceStub(self._channel)
+
+    @cached_property
+    def admin(self) -> stubs.AdminServiceStub:
+        return stubs.AdminServiceStub(self._channel)
+
+    @cached_property
+    def direct(self) -> stubs.DirectServiceStub:
+        return stubs.DirectServiceStub(self._channel)
 
     def call(
         self,

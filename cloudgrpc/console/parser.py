@@ -86,3 +86,8 @@ def _filled(text: str) -> str:
 
 def _indented(text: str) -> str:
     return "\n".join(f"  {line}" for line in inspect.cleandoc(text).splitlines())
+
+
+def add_if_version(parser: Parser, meaning: str, number: Callable[[str], int] = version_number) -> None:
+    """Add the option --if-version. `number` converts its value: `version_number` or `version_or_none`."""
+    parser.add_argument("--if-version", metavar="N", type=number, help=meaning)

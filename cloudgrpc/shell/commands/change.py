@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.console.completion_hints import REMOTE
-from cloudgrpc.console.parser import Command, Parser, version_number
+from cloudgrpc.console.parser import Command, Parser, add_if_version
 from cloudgrpc.shell.files.changes import Changes
 from cloudgrpc.shell.files.removal import Manner, Removal
 
@@ -122,11 +122,6 @@ def _add_sources_and_target(parser: Parser) -> None:
         )
     )
     REMOTE.on(parser.add_argument("target", metavar="DST", help="an existing folder, or a new name"))
-
-
-def add_if_version(parser: Parser, meaning: str, number: Callable[[str], int] = version_number) -> None:
-    """Add the option --if-version. `number` converts its value: `version_number` or `version_or_none`."""
-    parser.add_argument("--if-version", metavar="N", type=number, help=meaning)
 
 
 def add_yes(parser: Parser) -> None:
