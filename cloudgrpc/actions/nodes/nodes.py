@@ -216,6 +216,10 @@ class Nodes:
 
         Raises: NodesTooFew, PoolFull. The caller must not store the chunk after these errors.
         """
+        return (await self.place_each([length]))[0]
+
+    async def place_each(self, lengths: Iterable[int]) -> list[Placing]:
+        """Do as `place` for several chunks, and examine the nodes only once."""
         view = await self.view()
         wanted, quorum = self._copies_of(view)
         online = sum(node.is_online for node in view.values())
@@ -223,10 +227,13 @@ class Nodes:
             self.forget_view()
             raise NodesTooFew(online=online, quorum=quorum)
         takers = list(self._takers_of(view, quorum).values())
-        ordered = placement.order(takers, length, [random.uniform(1e-9, 1) for _ in takers])  # noqa: S311 - no secret
-        if len(ordered) < quorum:
-            raise self.lack_of_nodes(length, len(ordered), quorum, {one.node_id for one in ordered})
-        return Placing([self.store(view[one.node_id]) for one in ordered], wanted, quorum)
+        placings = []
+        for length in lengths:
+            ordered = placement.order(takers, length, [random.uniform(1e-9, 1) for _ in takers])  # noqa: S311 - no secret
+            if len(ordered) < quorum:
+                raise self.lack_of_nodes(length, len(ordered), quorum, {one.node_id for one in ordered})
+            placings.append(Placing([self.store(view[one.node_id]) for one in ordered], wanted, quorum))
+        return placings
 
     def lack_of_nodes(self, length: int, usable: int, quorum: int, chosen: set[str]) -> CloudError:
         """Return the error for a chunk that only `usable` of the `chosen` nodes can take.

@@ -61,7 +61,7 @@ class DirectDownloads:
         if file.seal is None or file.size_bytes <= DIRECT_BYTES or not opened.length:
             return TicketPage()
         count = min(PAGE_CHUNKS, chunk_count(opened.end) - first)
-        pieces = await self._db.read(files.pieces, file.version_id, first - 1, count, file.seal)
+        pieces = await self._db.look(files.pieces, file.version_id, first - 1, count, file.seal)
         if len(pieces) != count:  # the file is being purged
             return TicketPage()
         direct, chunks = await self._direct_nodes.current(), []

@@ -56,14 +56,14 @@ class DirectUploads:
 
         Raises: Missing, UploadEnded, ReadOnlyShare, InvalidField, NodesTooFew, PoolFull.
         """
-        size_bytes, seal = await self._db.read(upload_sessions.find_writable, person, upload_id)
+        size_bytes, seal = await self._db.look(upload_sessions.find_writable, person, upload_id)
         total = chunk_count(size_bytes)
         if not 0 <= positions.start < positions.stop <= min(total, positions.start + PAGE_CHUNKS):
             raise InvalidField(field="first, count", reason=f"must name 1 to {PAGE_CHUNKS} of the {total} chunks")
         if seal is None or size_bytes <= DIRECT_BYTES:
             return TicketPage()
         planned = [plan(position) for position in positions]
-        placings = [await self._nodes.place(sealed_bytes(size_bytes, position)) for position in positions]
+        placings = await self._nodes.place_each(sealed_bytes(size_bytes, position) for position in positions)
         await self._db.run(uploads.receive, upload_id, [], planned, self._lease_us)
         direct, chunks = await self._direct_nodes.current(), []
         for one, placing in zip(planned, placings, strict=True):
@@ -84,9 +84,9 @@ class DirectUploads:
 
         Raises: Missing, ReadOnlyShare, UploadEnded (also if a chunk is not one of this upload any more).
         """
-        size_bytes, _ = await self._db.read(upload_sessions.find_writable, person, upload_id)
+        size_bytes, _ = await self._db.look(upload_sessions.find_writable, person, upload_id)
         by_id = {one.chunk_id: one for one in deliveries}
-        positions = await self._db.read(direct_uploads.unrecorded, upload_id, list(by_id))
+        positions = await self._db.look(direct_uploads.unrecorded, upload_id, list(by_id))
         direct = await self._direct_nodes.current()
         wanted, quorum = await self._nodes.copies()
         turns, suspects = asyncio.Semaphore(COPIES_AT_ONCE), set(avoided)
