@@ -6,6 +6,7 @@ run for every file, chunk, sign-in or round of upkeep are therefore prepared.
 
 from __future__ import annotations
 
+import functools
 import re
 import threading
 from contextlib import contextmanager
@@ -52,6 +53,27 @@ def prepared(build: Callable[[], Any]) -> Prepared:
             raise AssertionError(f"the first values of {build.__code__.co_freevars} would stay in the query")
         _by_code[build.__code__] = Prepared(build)
     return _by_code[build.__code__]
+
+
+def insert_row(table: type[peewee.Model], **values: object) -> None:
+    """Insert a row by a prepared statement. The table's defaults must be constants."""
+    _inserting(table, *values).run(**values)
+
+
+def update_row(key: peewee.Field[Any], which: object, /, **values: object) -> None:
+    """Change the row whose `key` is `which`, by a prepared statement."""
+    _updating(key.model, key.name, *values).run(_which=which, **values)
+
+
+@functools.cache
+def _inserting(table: type[peewee.Model], *columns: str) -> Prepared:
+    return Prepared(lambda: table.insert(**{name: blank(name) for name in columns}))
+
+
+@functools.cache
+def _updating(table: type[peewee.Model], key: str, *columns: str) -> Prepared:
+    values = {name: blank(name) for name in columns}
+    return Prepared(lambda: table.update(**values).where(getattr(table, key) == blank("_which")))
 
 
 def blank(name: str) -> Any:

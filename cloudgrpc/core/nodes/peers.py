@@ -5,6 +5,7 @@ from __future__ import annotations
 import ipaddress
 from contextvars import ContextVar
 from dataclasses import dataclass
+from functools import lru_cache
 from urllib.parse import unquote
 
 CLIENT_LETTERS = 100
@@ -35,12 +36,13 @@ def visitor_of(peer: str, forwarded: str, client: str, *, behind_proxy: bool) ->
     """
     program = "".join(letter for letter in client[:CLIENT_LETTERS] if letter.isprintable())
     if behind_proxy:
-        return Visitor("", _network(forwarded.rpartition(",")[2].strip()), program)
+        return Visitor("", _network(forwarded.rpartition(",")[2].strip()[:CLIENT_LETTERS]), program)
     kind, _, rest = unquote(peer).partition(":")
     host = rest.rpartition(":")[0] if kind in {"ipv4", "ipv6"} else rest
     return Visitor(peer, _network(host.strip("[]")), program)
 
 
+@lru_cache(1024)
 def _network(host: str) -> str:
     """Return the address that rate limits count: for IPv6 its /64 network, which usually belongs to one customer."""
     try:

@@ -27,7 +27,7 @@ from cloudgrpc.meta.clock.confirmed import confirmed_now
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.models import Account, Entry, OtpChallenge, Proof, Session, new_id
-from cloudgrpc.meta.prepared import Prepared, blank, prepared
+from cloudgrpc.meta.prepared import Prepared, blank, insert_row, prepared, update_row
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -54,6 +54,8 @@ class Caller:
     key: KeyScope | None = None  # with an access key, `root_id` is its folder and `session_id` is ""
 
 
+_CODE = Prepared(lambda: locked(OtpChallenge.select().where(OtpChallenge.email == blank("email"))))
+_FORGET_CODE = Prepared(lambda: OtpChallenge.delete().where(OtpChallenge.email == blank("email")))
 _DISABLED = Prepared(
     lambda: Account.select(Account.disabled_at, Account.disabled_reason).where(
         Account.account_id == blank("account_id")
@@ -104,11 +106,14 @@ def remember_code(
         raise TooManyCodes(seconds=in_seconds(wait))
     if spend and (wait := spend()):
         return wait
-    row = {"email": email, "digest": digest, "expires_at": now() + otp.VALID_US, "attempts": 0}
-    OtpChallenge.insert(row).on_conflict(
-        conflict_target=[OtpChallenge.email],
-        update={OtpChallenge.digest: digest, OtpChallenge.expires_at: row["expires_at"], OtpChallenge.attempts: 0},
-    ).execute()
+    prepared(
+        lambda: OtpChallenge.insert(
+            email=blank("email"), digest=blank("digest"), expires_at=blank("until"), attempts=0
+        ).on_conflict(
+            conflict_target=[OtpChallenge.email],
+            preserve=[OtpChallenge.digest, OtpChallenge.expires_at, OtpChallenge.attempts],
+        )
+    ).run(email=email, digest=digest, until=now() + otp.VALID_US)
     events.record("code.made", f"a sign-in code for {email} was created", visitor=visitor)
     return 0
 
@@ -130,7 +135,7 @@ def wait_with_valid_code(email: str, rule: RateLimit) -> int:
 
 def forget_code(email: str, rule: str, visitor: Visitor) -> None:
     """Delete a code that could not be delivered. Reset the rate limit `rule`, so that a new code can be requested."""
-    OtpChallenge.delete().where(OtpChallenge.email == email).execute()
+    _FORGET_CODE.run(email=email)
     rate_limits.give_back(rule)
     events.record("code.undelivered", f"the sign-in code for {email} could not be delivered", visitor=visitor)
 
@@ -149,18 +154,19 @@ def judge_code(
     if wait:
         raise TooManyTries(seconds=in_seconds(wait))
     moment = now()
-    row = locked(OtpChallenge.select().where(OtpChallenge.email == email)).first()
-    sent = SentCode(row.digest, row.expires_at, row.attempts) if row else None
+    row = _CODE.named(email=email)
+    sent = SentCode(row["digest"], row["expires_at"], row["attempts"]) if row else None
     verdict = otp.check_code(sent, digest, moment)
     if verdict is Verdict.WRONG:
         OtpChallenge.update(attempts=OtpChallenge.attempts + 1).where(OtpChallenge.email == email).execute()
-        left = otp.MAX_ATTEMPTS - row.attempts - 1
+        left = otp.MAX_ATTEMPTS - row["attempts"] - 1
         events.record("code.wrong", f"a wrong sign-in code was entered for {email}", visitor=visitor, left=left)
         return verdict, left
     if verdict is Verdict.OK:
-        OtpChallenge.delete().where(OtpChallenge.email == email).execute()
+        _FORGET_CODE.run(email=email)
         rate_limits.give_back(resend_limit(email))  # its owner may need the next one at once, as for a second device
-        Proof.create(
+        insert_row(
+            Proof,
             digest=proof_digest,
             email=email,
             expires_at=moment + otp.PROOF_VALID_US,
@@ -189,9 +195,9 @@ def enroll(
     """
     use_proof(email, proof, session.visitor)
     overcommit.take_turn()
-    existing = Account.get_or_none(Account.email == email)
+    existing = prepared(lambda: Account.select().where(Account.email == blank("email"))).named(email=email)
     if existing is not None:
-        check_enabled(existing.disabled_at, existing.disabled_reason)
+        check_enabled(existing["disabled_at"], existing["disabled_reason"])
         raise AlreadyEnrolled(email=email)
     invitations.check_admitted(email, site)
     overcommit.check(policy.new_account_bytes, policy, PoolPromised)
@@ -212,7 +218,8 @@ def create(email: str, full_name: str, quota_bytes: int) -> Account:
         root_id=root_id,
         created_at=moment,
     )
-    Entry.create(
+    insert_row(
+        Entry,
         entry_id=root_id,
         account=account_id,
         kind="folder",
@@ -305,8 +312,9 @@ def sweep() -> None:
 
 def _open_session(account: Account, session: NewSession) -> Caller:
     moment = now()
-    Account.update(last_login_at=moment).where(Account.account_id == account.account_id).execute()
-    Session.create(
+    update_row(Account.account_id, account.account_id, last_login_at=moment)
+    insert_row(
+        Session,
         digest=session.digest,
         session_id=new_id(),
         account=account.account_id,

@@ -13,7 +13,7 @@ from cloudgrpc.meta.clock import confirmed
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.models import Copy, Lease, Node, Receipt, RemovedNode, Stray
-from cloudgrpc.meta.prepared import Prepared, blank, prepared
+from cloudgrpc.meta.prepared import Prepared, blank, insert_row, prepared, update_row
 
 if TYPE_CHECKING:
     from cloudgrpc.core.nodes.node_registration import NodeRegistration
@@ -72,9 +72,10 @@ def register(intro: NodeRegistration) -> int:
     node with this folder.
     """
     moment = now()
-    existing = locked(Node.select().where(Node.node_id == intro.node_id)).first()
+    row = prepared(lambda: locked(Node.select().where(Node.node_id == blank("id")))).named(id=intro.node_id)
+    existing = row and Node(**row)
     # Check this after taking the lock, so that a simultaneous removal is visible.
-    if RemovedNode.get_or_none(RemovedNode.instance_id == intro.instance_id):
+    if prepared(lambda: RemovedNode.select().where(RemovedNode.instance_id == blank("id"))).one(id=intro.instance_id):
         raise NodeRemoved(node_id=intro.node_id)
     if existing is not None and existing.instance_id != intro.instance_id:
         if existing.is_online:
@@ -97,9 +98,9 @@ def register(intro: NodeRegistration) -> int:
         "offline_since_at": None,
     }
     if existing is None:
-        Node.insert(node_id=intro.node_id, registered_at=moment, **facts).execute()
+        insert_row(Node, node_id=intro.node_id, registered_at=moment, **facts)
     else:
-        Node.update(**facts).where(Node.node_id == intro.node_id).execute()
+        update_row(Node.node_id, intro.node_id, **facts)
     if existing is None or not existing.is_online:
         events.record(
             "node.joined" if existing is None else "node.returned",
@@ -169,7 +170,7 @@ def all_nodes() -> list[NodeState]:
 
 
 def pool_capacity() -> int:
-    return int(Node.select(fn.COALESCE(fn.SUM(Node.capacity_bytes), 0)).scalar())
+    return int(prepared(lambda: Node.select(fn.COALESCE(fn.SUM(Node.capacity_bytes), 0))).one()[0])
 
 
 def due_for_inventory(age_us: int) -> list[str]:
