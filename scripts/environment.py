@@ -38,6 +38,7 @@ FLAVOURS = ("run", "build", "dev")  # each flavour includes the packages of thos
 # Containers often set this variable. It is removed for the tests, because they start hundreds of processes. Each
 # process would need 0.4 s to compile all modules again.
 WITHOUT_BYTECODE = "PYTHONDONTWRITEBYTECODE"
+DOWNLOADERS = 3
 FULL_BYTES = 32 << 20  # if less disk space is free after a failed installation, report the full disk as the cause
 
 
@@ -134,6 +135,7 @@ def _set_up(flavour: str, lock: int) -> None:
     say("setting up .venv, this takes about a minute, once")
     if UNFINISHED.exists() or _is_outdated() or not PYTHON.exists():
         _make_venv(lock)
+    installed = {pin for each in FLAVOURS if _is_ready(each) for pin in _pins(each)}
     # If the following steps are interrupted, UNFINISHED remains, and the next start creates .venv again.
     UNFINISHED.touch()
     STAMP.unlink(missing_ok=True)
@@ -144,10 +146,40 @@ def _set_up(flavour: str, lock: int) -> None:
     pinned = ["install", "--quiet", "--no-deps", "--require-hashes", "-r", str(lock_of(flavour))]
     if flavour == "dev":
         pinned.append("--no-compile")  # that is half of pip's time, and the tests import few of these modules
-    _run([*pip, *pinned], "pip could not install the dependencies", lock)
+    with tempfile.TemporaryDirectory(dir=VENV) as wheels:
+        if _fetch_wheels(pip, [pin for pin in _pins(flavour) if pin not in installed], Path(wheels), lock):
+            pinned += ["--no-index", "--find-links", wheels]
+        _run([*pip, *pinned], "pip could not install the dependencies", lock)
     _run([*pip, "check"], f"{lock_of(flavour).relative_to(ROOT)} does not fit this Python", lock)
     STAMP.write_text(json.dumps(_wanted(flavour), indent=1), encoding="utf-8")
     UNFINISHED.unlink()
+
+
+def _pins(flavour: str) -> list[str]:
+    """Return the requirements of a lock file, each with its digests."""
+    return re.findall(r"(?m)^\w.*", lock_of(flavour).read_text(encoding="utf-8").replace("\\\n", ""))
+
+
+def _fetch_wheels(pip: list[str], pins: list[str], folder: Path, lock: int) -> bool:
+    """Download with several pips at once, because one spends most of its time on reading the index with one core.
+
+    Return whether all wheels have arrived. If not, the installation uses the index, and reports what is wrong.
+    """
+    from concurrent.futures import ThreadPoolExecutor
+
+    if len(pins) < 2 * DOWNLOADERS:
+        return False
+    download = [*pip, "download", "--no-deps", "--require-hashes", "--only-binary=:all:", "--retries=1", f"-d{folder}"]
+
+    def fetch(number: int) -> bool:
+        share = folder / f"{number}.txt"
+        share.write_text("\n".join(pins[number::DOWNLOADERS]), encoding="utf-8")
+        return not subprocess.run(
+            [*download, f"-r{share}"], capture_output=True, pass_fds=[lock], check=False
+        ).returncode
+
+    with ThreadPoolExecutor(DOWNLOADERS) as threads:
+        return all(threads.map(fetch, range(DOWNLOADERS)))
 
 
 def _is_outdated() -> bool:

@@ -116,10 +116,12 @@ def oldest_pip() -> Path:
     return wheel
 
 
-def test_a_newer_release_of_a_locked_package_changes_nothing(checkout: Checkout) -> None:
+@pytest.mark.parametrize("others", ["", "abcd"], ids=["one pip", "several pips"])
+def test_a_newer_release_of_a_locked_package_changes_nothing(checkout: Checkout, others: str) -> None:
     """Old versions of pip request the newest version of a package if another package requires it with an extra."""
     extra = ("Provides-Extra: links", "Requires-Dist: linker; extra == 'links'")
     checkout.lock(
+        *(checkout.offer(name, "1.0") for name in others),
         checkout.offer("viewer", "1.0", "Requires-Dist: parser[links]>=1"),
         checkout.offer("parser", "1.0", *extra),
         checkout.offer("linker", "1.0"),
@@ -127,7 +129,7 @@ def test_a_newer_release_of_a_locked_package_changes_nothing(checkout: Checkout)
     checkout.offer("parser", "1.1", *extra)
     done = checkout.set_up()
     assert done.returncode == 0, done.stderr
-    assert checkout.installed() == {"viewer-1.0", "parser-1.0", "linker-1.0"}
+    assert checkout.installed() == {"viewer-1.0", "parser-1.0", "linker-1.0", *(f"{name}-1.0" for name in others)}
 
 
 def test_an_older_environment_is_replaced_when_the_lock_changes(checkout: Checkout) -> None:
