@@ -60,9 +60,7 @@ def checks(against: Path) -> dict[str, list[str]]:
     return {
         "ruff format": [str(BIN / "ruff"), "format", "--check"],
         "ruff check": [str(BIN / "ruff"), "check"],
-        "mypy cloudgrpc": [str(BIN / "mypy"), "-p", "cloudgrpc"],
-        # With a cache of its own, because both run at the same time.
-        "mypy scripts": [str(BIN / "mypy"), "--cache-dir", ".mypy_cache/scripts", "scripts"],
+        "mypy": [str(BIN / "mypy"), "-p", "cloudgrpc", *(f"-m{path.stem}" for path in ROOT.glob("scripts/*.py"))],
         # This also compiles the tests, which every worker would otherwise do at the same time.
         "test collection": [str(environment.PYTHON), "-m", "pytest", "--collect-only", "-qq"],
         "import laws": [str(BIN / "lint-imports"), "--no-logo"],
@@ -71,7 +69,7 @@ def checks(against: Path) -> dict[str, list[str]]:
         "page types": [deno, "check", *page, "cloudgrpc/web/src"],
         "page lint": [deno, "lint", *page],
         "page format": [deno, "fmt", "--check", *page],
-        "page tests": [deno, "test", *page],
+        "page tests": [deno, "test", "--no-check", *page],  # "page types" checks them, too
         "buf lint": [buf, "lint", proto, "--config", BUF_LINT],
         "wire contract": [buf, "breaking", proto, "--against", str(against), "--config", BUF_BREAKING],
         "dependencies": [str(environment.PYTHON), "-m", "deptry", "."],

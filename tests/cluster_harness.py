@@ -11,12 +11,14 @@ long, the test fails and shows the logs.
 
 from __future__ import annotations
 
+import os
 import re
 import sqlite3
 import sys
+import threading
 import time
-from contextlib import closing, suppress
-from typing import TYPE_CHECKING, Any, cast
+from contextlib import ExitStack, closing, contextmanager, suppress
+from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 import grpc
 import psycopg2
@@ -31,10 +33,12 @@ from user import CALL_S, User
 
 if TYPE_CHECKING:
     import subprocess
-    from collections.abc import Callable, Sequence
+    from collections.abc import Callable, Iterator, Sequence
     from pathlib import Path
 
     from postgres import Database
+
+T = TypeVar("T")
 
 CHUNK_FILE = re.compile(r"[0-9a-f]{32}\Z")
 CODE_LINE = "OTP code for {email}: "
@@ -55,6 +59,9 @@ QUICK: dict[str, object] = {
 
 # Overrides for QUICK: a node that does not respond for three seconds, as on a busy machine, must not count as offline.
 PATIENT: dict[str, Any] = {"cluster_offline_after_s": 5, "cluster_node_timeout_s": 10}
+
+# For clusters that live long, and whose tests seldom wait for maintenance.
+UNHURRIED: dict[str, Any] = {**PATIENT, "cluster_heartbeat_s": 0.8, "upkeep_round_s": 1, "upkeep_inventory_s": 5}
 
 # Long intervals, for tests that do not need maintenance. With those of QUICK, an idle gateway uses a sixth of a CPU
 # core.
@@ -103,6 +110,8 @@ class Cluster:
         self._node_ports: dict[str, int] = {}
         self._first_nodes = [f"node{number}" for number in range(1, nodes + 1)]
         self._channel: grpc.Channel | None = None
+        self._stubs: dict[object, object] = {}
+        self._polling = threading.local()
         for part in (self.data, self.logs, folder / "home"):
             part.mkdir(parents=True, exist_ok=True)
 
@@ -221,10 +230,22 @@ class Cluster:
     def wait(self, predicate: Callable[[], object], seconds: float = PATIENCE_S, what: str = "") -> None:
         """Wait until `predicate` returns true. If it takes too long, raise AssertionError with the logs."""
         deadline = time.monotonic() + seconds
-        while not predicate():
-            if time.monotonic() > deadline:
-                raise AssertionError(f"not within {seconds:g} s: {what or 'what was waited for'}\n{self.tail()}")
-            time.sleep(0.02)
+        with self.polling():
+            while not predicate():
+                if time.monotonic() > deadline:
+                    raise AssertionError(f"not within {seconds:g} s: {what or 'what was waited for'}\n{self.tail()}")
+                time.sleep(0.02)
+
+    @contextmanager
+    def polling(self) -> Iterator[None]:
+        """Keep this thread's connections to the database open. A new one costs ten times as much as a query."""
+        outer, self._polling.kept = getattr(self._polling, "kept", None), {}
+        try:
+            yield
+        finally:
+            for connection in self._polling.kept.values():
+                connection.close()
+            self._polling.kept = outer
 
     def wait_ready(self, program: Program, port: int, seconds: float = PATIENCE_S) -> None:
         """Wait until the port answers gRPC calls. Raise AssertionError if the process ends before."""
@@ -282,12 +303,16 @@ class Cluster:
 
     def chunk_files(self, node_id: str) -> dict[str, Path]:
         """Return the chunk files on a node's disk by chunk ID, without incomplete files and files in quarantine."""
-        folders = self.node_folder(node_id).glob("[0-9a-f][0-9a-f]")
-        return {path.name: path for folder in folders for path in folder.iterdir() if CHUNK_FILE.match(path.name)}
+        top = self.node_folder(node_id)
+        folders = [name for name in os.listdir(top) if len(name) == 2] if top.exists() else []  # noqa: PTH208 - slow
+        found = ((folder, name) for folder in folders for name in os.listdir(f"{top}/{folder}"))  # noqa: PTH208
+        return {name: top / folder / name for folder, name in found if CHUNK_FILE.match(name)}
 
     def holders(self, chunk_id: str) -> list[str]:
         """Return the nodes that have a file for this chunk on their disk."""
-        return [node for node in sorted(self._node_ports) if chunk_id in self.chunk_files(node)]
+        return [
+            node for node in sorted(self._node_ports) if (self.node_folder(node) / chunk_id[:2] / chunk_id).exists()
+        ]
 
     def chunks_of(self, file_id: str) -> list[str]:
         """Return the chunk IDs of a file's newest version, in order."""
@@ -303,16 +328,29 @@ class Cluster:
 
     def rows(self, query: str) -> list[tuple[Any, ...]]:
         """Read the metadata directly from the database, without the gateway."""
-        with closing(self._connect()) as connection, closing(connection.cursor()) as cursor:
+        with self.transaction("ro") as cursor:
             cursor.execute(query)
             return list(cursor.fetchall())
 
     def change(self, statement: str) -> None:
         """Change one row of the metadata directly in the database, without the gateway."""
-        with closing(self._connect("rw")) as connection, closing(connection.cursor()) as cursor:
+        with self.transaction("rw") as cursor:
             cursor.execute(statement)
             assert cursor.rowcount == 1, statement
+
+    @contextmanager
+    def transaction(self, mode: str) -> Iterator[Any]:
+        """Yield a cursor, and commit if the block succeeds. `mode`: "ro" or "rw"."""
+        kept = getattr(self._polling, "kept", None)
+        connection = (kept or {}).pop(mode, None) or self._connect(mode)
+        with ExitStack() as stack:
+            stack.callback(connection.close)
+            with closing(connection.cursor()) as cursor:
+                yield cursor
             connection.commit()
+            if kept is not None:
+                kept[mode] = connection
+                stack.pop_all()
 
     def used_bytes(self, email: str) -> tuple[int, int]:
         """Return how many bytes an account uses, and how many are reserved for its uploads."""
@@ -330,35 +368,35 @@ class Cluster:
 
     @property
     def auth(self) -> stubs.AuthServiceStub:
-        return stubs.AuthServiceStub(self.channel)
+        return self._stub(stubs.AuthServiceStub)
 
     @property
     def files(self) -> stubs.FileServiceStub:
-        return stubs.FileServiceStub(self.channel)
+        return self._stub(stubs.FileServiceStub)
 
     @property
     def history(self) -> stubs.HistoryServiceStub:
-        return stubs.HistoryServiceStub(self.channel)
+        return self._stub(stubs.HistoryServiceStub)
 
     @property
     def payments(self) -> stubs.PaymentServiceStub:
-        return stubs.PaymentServiceStub(self.channel)
+        return self._stub(stubs.PaymentServiceStub)
 
     @property
     def admin(self) -> stubs.AdminServiceStub:
-        return stubs.AdminServiceStub(self.channel)
+        return self._stub(stubs.AdminServiceStub)
 
     @property
     def sharing(self) -> stubs.SharingServiceStub:
-        return stubs.SharingServiceStub(self.channel)
+        return self._stub(stubs.SharingServiceStub)
 
     @property
     def uploads(self) -> stubs.UploadServiceStub:
-        return stubs.UploadServiceStub(self.channel)
+        return self._stub(stubs.UploadServiceStub)
 
     @property
     def storage(self) -> stubs.StorageServiceStub:
-        return stubs.StorageServiceStub(self.channel)
+        return self._stub(stubs.StorageServiceStub)
 
     def environment(self, **settings: object) -> dict[str, str]:
         """Return the environment variables of the cluster's processes. `settings` override those of the cluster."""
@@ -371,6 +409,11 @@ class Cluster:
             "GRPC_SERVER_PORT": str(self.port),
             **said,
         }
+
+    def _stub(self, kind: Callable[[grpc.Channel], T]) -> T:
+        if (kind, self.channel) not in self._stubs:
+            self._stubs[kind, self.channel] = kind(self.channel)
+        return cast("T", self._stubs[kind, self.channel])
 
     def _program(self, name: str, words: list[str], settings: dict[str, object]) -> Program:
         known = self.programs.get(name)

@@ -602,6 +602,8 @@ def call(
 
     `leave`: a function that gets the running call when all messages are sent. A request stream is still open then.
     """
+    if leave is None and not (METHODS[name].client_streaming or METHODS[name].server_streaming):
+        return _call_and_wait(channel, name, messages[0], metadata, timeout_s)
     sent = threading.Event()
     under_way = _start(channel, name, _sending(messages, sent, stays_open=leave is not None), metadata, timeout_s)
     if leave is not None:
@@ -617,9 +619,25 @@ def call(
     except grpc.FutureCancelledError:
         return Outcome("CANCELLED", "", "", ())
     except grpc.RpcError:
-        code = next((str(value) for key, value in under_way.trailing_metadata() or () if key == rpc.ERROR_KEY), "")
-        return Outcome(under_way.code().name, code, under_way.details() or "", tuple(replies))
+        return _failed(under_way, replies)
     return Outcome("OK", "", "", tuple(replies))
+
+
+def _call_and_wait(
+    channel: grpc.Channel, name: str, message: Message | bytes, metadata: Sequence[tuple[str, str]], timeout_s: float
+) -> Outcome:
+    """Make a unary call without a future, for which gRPC would start a thread."""
+    packed = message if isinstance(message, bytes) else message.SerializeToString()
+    try:
+        reply: bytes = channel.unary_unary(f"/cloudstorage.{name}")(packed, timeout_s, tuple(metadata))
+    except grpc.RpcError as failure:
+        return _failed(failure, [])
+    return Outcome("OK", "", "", (reply,))
+
+
+def _failed(ended: Any, replies: Sequence[bytes]) -> Outcome:
+    code = next((str(value) for key, value in ended.trailing_metadata() or () if key == rpc.ERROR_KEY), "")
+    return Outcome(ended.code().name, code, ended.details() or "", tuple(replies))
 
 
 def _start(

@@ -73,9 +73,11 @@ def take_over(line: socket.socket, streams: list[int]) -> dict[str, Any]:
 
 
 def load(name: str) -> None:
-    """Import a module, or a package with all its modules."""
-    for inner in pkgutil.iter_modules(getattr(importlib.import_module(name), "__path__", []), f"{name}."):
-        load(inner.name)
+    """Import a module. A name with a leading dot is the program's, and a package then comes with all its modules."""
+    module = importlib.import_module(name, "cloudgrpc")
+    if name.startswith("."):
+        for inner in pkgutil.iter_modules(getattr(module, "__path__", []), f"{name}."):
+            load(inner.name)
 
 
 def main() -> None:

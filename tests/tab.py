@@ -173,6 +173,7 @@ class Tab:
 
     def is_accessible(self) -> None:
         """Check that axe-core finds nothing, and that nothing is wider than the screen."""
-        found = Axe().run(self.page, options={"resultTypes": ["violations"], "preload": False})
+        axe = Axe("undefined") if self.page.evaluate("'axe' in window") else Axe()  # loading it takes longest
+        found = axe.run(self.page, options={"resultTypes": ["violations"], "preload": False})
         assert not found.violations_count, found.generate_report()
         assert self.page.evaluate("document.documentElement.scrollWidth <= document.documentElement.clientWidth")

@@ -174,11 +174,11 @@ class Watch:
         assert min(self.samples) >= least, f"a chunk had only {min(self.samples)} good copies"
 
     def _look(self) -> None:
-        while not self._over.is_set():
-            held = {chunk_id: len(nodes) for chunk_id, (_, _, nodes) in good_copies(self._cluster).items()}
-            if held:
-                self.samples.append(min(held.values()))
-            time.sleep(0.05)
+        with self._cluster.polling():
+            while not self._over.is_set():
+                if held := [len(nodes) for _, _, nodes in good_copies(self._cluster).values()]:
+                    self.samples.append(min(held))
+                time.sleep(0.05)
 
 
 def check_whole(cluster: Cluster, *truths: Truth, lost: Iterable[str] = (), seconds: float = PATIENCE_S) -> None:

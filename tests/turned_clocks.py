@@ -7,7 +7,7 @@ change the stored times.
 from __future__ import annotations
 
 import time
-from contextlib import closing, suppress
+from contextlib import suppress
 from typing import TYPE_CHECKING
 
 import psycopg2.errors
@@ -25,10 +25,9 @@ PATIENT_S = 40.0  # timeout for what takes several rounds of maintenance
 
 def execute(cluster: Cluster, *statements: str) -> None:
     """Change the metadata directly in the database, without the gateway. Each statement is a separate transaction."""
-    with closing(cluster._connect("rw")) as connection, closing(connection.cursor()) as cursor:
-        for statement in statements:
+    for statement in statements:
+        with cluster.transaction("rw") as cursor:
             cursor.execute(statement)
-            connection.commit()
 
 
 def end_leases(cluster: Cluster) -> None:

@@ -26,10 +26,19 @@ if TYPE_CHECKING:
 SERVER = Path(__file__).resolve().with_name("fork_server.py")
 # For each role, the modules and packages that it usually imports after its start.
 LATER = {
-    "gateway": ["meta.migrations", "api.http", "api.webdav", "servers.http_listener", "integrations.campay.client"],
-    "node": [],
-    "shell": ["shell.commands.look", "shell.commands.transfer"],
-    "admin": ["admin.client"],
+    "gateway": [
+        ".meta.migrations",
+        ".api.http",
+        ".api.webdav",
+        ".servers.http_listener",
+        ".integrations.campay.client",
+        ".integrations.campay.http",
+        "uvloop",
+        "encodings.idna",
+    ],
+    "node": ["uvloop", "encodings.idna", "cryptography.x509"],
+    "shell": [".shell.commands", ".shell.transfers", ".shell.files", "grpc._channel", "cmd2"],
+    "admin": [".admin.client", "grpc._channel"],
 }
 # Variables that take effect before the program runs. Each combination of them needs a fork server of its own.
 READ_EARLY = re.compile(r"PYTHON|LANG|LC_|TZ$|LD_|TMPDIR|SSL_|OPENSSL|GRPC_(TRACE|VERBOSITY)|TEST_RUNS")
@@ -133,7 +142,7 @@ def _server(role: str, environment: Mapping[str, str]) -> socket.socket:
         if key not in _servers:
             orders, theirs = socket.socketpair(type=socket.SOCK_SEQPACKET)
             with theirs:
-                modules = [MODULES[role], *(f"cloudgrpc.{name}" for name in ("cli", "config", *LATER[role]))]
+                modules = [MODULES[role], ".cli", ".config", *LATER[role]]
                 server = subprocess.Popen(
                     [sys.executable, str(SERVER), role, str(theirs.fileno()), *modules],
                     env=early,

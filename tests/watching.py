@@ -53,6 +53,7 @@ class Watch:
     def __init__(self, cluster: Cluster) -> None:
         self._connection = cluster._connect()
         self._disk = os.open(cluster.node_folder("node1"), os.O_RDONLY)
+        self._names = [b".", *(one.name.encode() for one in os.scandir(self._disk))]  # the time of "." shows new names
         self._seen: tuple[int, Dump] = (-1, {})
 
     def close(self) -> None:
@@ -87,7 +88,7 @@ class Watch:
         return self._connection.execute(f"SELECT {', '.join(sorted(names))} FROM {table}").fetchall()
 
     def _read_disk(self) -> list[object]:
-        return [(one.name, one.stat().st_mtime_ns) for one in os.scandir(self._disk)]
+        return [os.stat(name, dir_fd=self._disk).st_mtime_ns for name in self._names]
 
 
 def about(person: Person, everything: Dump) -> list[str]:

@@ -8,7 +8,7 @@ import shutil
 from contextlib import closing
 
 from cloudgrpc import cli
-from cluster_harness import PATIENT
+from cluster_harness import UNHURRIED
 from pages import PAGES, blocks
 from program import HOST
 from tls_cluster import TlsCluster
@@ -35,7 +35,7 @@ def follow(cluster: TlsCluster, text: str) -> None:
 
 def test_the_page_brings_back_a_drive_from_backup_secrets_and_disks(tmp_path, monkeypatch, postgres_database):
     before, after = PAGES["docs/disaster-recovery.md"].split("\n## Recover\n")
-    with closing(TlsCluster(tmp_path, nodes=0, database=postgres_database, **PATIENT)) as cluster:
+    with closing(TlsCluster(tmp_path, nodes=0, database=postgres_database, **UNHURRIED)) as cluster:
         cluster.start()
         for node in NODES:
             (code := tmp_path / "code").write_text(cluster.invite(node))

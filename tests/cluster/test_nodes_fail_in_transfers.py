@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from cluster.failing_nodes import CHUNK, NOTHING_MOVES, copies_made_at, cut, failures_of
-from cluster_harness import PATIENT, Cluster
+from cluster_harness import UNHURRIED, Cluster
 from program import PATIENCE_S
 from turned_clocks import wait_offline
 
@@ -24,7 +24,7 @@ BIG = "node3"  # a node with so much more free space that almost every chunk is 
 @pytest.fixture(scope="module")
 def lopsided(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
     """Start three nodes, one of which gets a copy of almost every chunk. Nothing is repaired."""
-    settings: dict[str, Any] = {**PATIENT, **NOTHING_MOVES, "cluster_node_timeout_s": NODE_TIMEOUT_S}
+    settings: dict[str, Any] = {**UNHURRIED, **NOTHING_MOVES, "cluster_node_timeout_s": NODE_TIMEOUT_S}
     settings["drive_silence_s"] = 300  # a reader waits until the others have finished
     cluster = Cluster(tmp_path_factory.mktemp("lopsided"), nodes=0, **settings)
     try:

@@ -17,7 +17,7 @@ import pytest
 from cloudgrpc.client.session import SignIn
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.errors import Exit
-from cluster_harness import PATIENT, Cluster
+from cluster_harness import PATIENT, UNHURRIED, Cluster
 from line import Line
 from person import Person
 from program import HOST, free_port
@@ -69,7 +69,7 @@ class Traveller(Person):
 @pytest.fixture(scope="module")
 def shared_cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
     # The proxy holds up traffic on purpose, so the gateway must tolerate silent clients.
-    settings: dict[str, Any] = {**PATIENT, "drive_silence_s": 300}
+    settings: dict[str, Any] = {**UNHURRIED, "drive_silence_s": 300}
     cluster = Cluster(tmp_path_factory.mktemp("cluster"), **settings)
     try:
         yield cluster.start()

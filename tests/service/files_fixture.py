@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import itertools
-import random
 import socket
 import sqlite3
 import threading
@@ -38,7 +37,7 @@ def someone(cluster: Cluster) -> User:
 
 
 def content(size: int) -> bytes:
-    return random.Random(size).randbytes(size)
+    return blake3(b"%d" % size).digest(size)
 
 
 def digest(data: bytes) -> str:

@@ -19,7 +19,7 @@ from cloudgrpc.admin.client import AdminClient
 from cloudgrpc.admin.commands import backup_file
 from cloudgrpc.client.session import Gateway
 from cloudgrpc.errors import BackupUnreadable, Exit, QuotaMoved
-from cluster_harness import PATIENT, Cluster
+from cluster_harness import PATIENT, UNHURRIED, Cluster
 from operating import admin, admin_json, admin_key, admin_words
 from person import Terminal
 from user import refused
@@ -37,7 +37,7 @@ REPAIR_S = 90.0  # test_admin_nodes.py explains this value
 
 @pytest.fixture(scope="module")
 def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
-    settings: dict[str, Any] = {**PATIENT, "upkeep_repair_delay_s": 600, "upkeep_inventory_s": 3600}
+    settings: dict[str, Any] = {**UNHURRIED, "upkeep_repair_delay_s": 600, "upkeep_inventory_s": 3600}
     cluster = Cluster(tmp_path_factory.mktemp("site"), nodes=3, **settings)
     try:
         yield cluster.start()

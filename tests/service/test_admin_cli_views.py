@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from cloudgrpc.errors import Exit
-from cluster_harness import PATIENT, Cluster
+from cluster_harness import PATIENT, UNHURRIED, Cluster
 from operating import admin, admin_json, admin_words, exit_code_of
 from program import PATIENCE_S
 
@@ -29,7 +29,7 @@ MB = 1 << 20
 @pytest.fixture(scope="module")
 def drive(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
     """Start a cluster with two users and some files."""
-    settings: dict[str, Any] = {**PATIENT, "cluster_offline_after_s": PATIENCE_S}
+    settings: dict[str, Any] = {**UNHURRIED, "cluster_offline_after_s": PATIENCE_S}
     cluster = Cluster(tmp_path_factory.mktemp("drive"), nodes=2, **settings)
     try:
         cluster.start()

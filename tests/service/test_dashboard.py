@@ -23,7 +23,7 @@ from cloudgrpc.admin.dashboard.poller import EVERY_S
 from cloudgrpc.client.session import Gateway
 from cloudgrpc.errors import AdminKeyWrong, Exit
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cluster_harness import PATIENT, Cluster
+from cluster_harness import UNHURRIED, Cluster
 from operating import admin_key, admin_words
 from person import Terminal
 from program import PATIENCE_S
@@ -44,7 +44,7 @@ MB = 1 << 20
 
 @pytest.fixture(scope="module")
 def drive(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
-    settings: dict[str, Any] = {**PATIENT, "cluster_offline_after_s": PATIENCE_S}
+    settings: dict[str, Any] = {**UNHURRIED, "cluster_offline_after_s": PATIENCE_S}
     cluster = Cluster(tmp_path_factory.mktemp("drive"), nodes=3, **settings)
     try:
         cluster.start()

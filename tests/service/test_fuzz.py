@@ -25,7 +25,7 @@ from hypothesis import strategies as st
 from cloudgrpc.errors import CATALOGUE, Status
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cluster_harness import PATIENT, Cluster
+from cluster_harness import UNHURRIED, Cluster
 from every_rpc import (
     CONTENT,
     FREE,
@@ -538,7 +538,7 @@ def shared_world(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPa
         server: Postgres = request.getfixturevalue("postgres")
         database, sells = server.fresh_database(), {}
     folder = tmp_path_factory.mktemp("fuzz")
-    how: dict[str, Any] = {**PATIENT, **UNLIMITED, **sells, "logging_level": "info"}
+    how: dict[str, Any] = {**UNHURRIED, **UNLIMITED, **sells, "logging_level": "info"}
     cluster = Cluster(folder, nodes=2, capacity_gb=4000, database=database, **how)
     try:
         world = World(cluster.start())

@@ -40,7 +40,7 @@ from cloudgrpc.trust.gateway_credentials import certify
 from cloudgrpc.trust.identity import THE_GATEWAY, identity_of_pem, node_identity
 from cloudgrpc.trust.join_record import JoinRecord, write_joined
 from cloudgrpc.trust.secrets import CLUSTER, shared_secret
-from cluster_harness import PATIENT, Cluster
+from cluster_harness import UNHURRIED, Cluster
 from every_rpc import call, cluster_secret
 from operating import admin_key
 from program import HOST, free_port
@@ -56,7 +56,7 @@ MINUTE_US = 60_000_000
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[TlsCluster]:
-    cluster = TlsCluster(tmp_path_factory.mktemp("joining"), nodes=0, **PATIENT)
+    cluster = TlsCluster(tmp_path_factory.mktemp("joining"), nodes=0, **UNHURRIED)
     try:
         cluster.start()
         yield cluster

@@ -47,7 +47,7 @@ from cloudgrpc.trust.credentials import Credentials
 from cloudgrpc.trust.gateway_credentials import certify
 from cloudgrpc.trust.identity import THE_GATEWAY, Identity, node_identity
 from cloudgrpc.trust.secrets import Secret
-from cluster_harness import PATIENT
+from cluster_harness import PATIENT, UNHURRIED
 from operating import admin, admin_key
 from program import HOST, PATIENCE_S
 from tls_cluster import TlsCluster, tls_channel
@@ -68,7 +68,7 @@ DAY_S = 86400
 @pytest.fixture(scope="module")
 def tls(tmp_path_factory: pytest.TempPathFactory) -> Iterator[TlsCluster]:
     warm_start.enable(False)  # the program must ask for the trace of handshakes before it imports gRPC
-    cluster = TlsCluster(tmp_path_factory.mktemp("tls"), **PATIENT)
+    cluster = TlsCluster(tmp_path_factory.mktemp("tls"), **UNHURRIED)
     try:
         cluster.start()
         yield cluster
