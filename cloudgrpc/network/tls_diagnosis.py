@@ -38,6 +38,8 @@ PREFACE = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + b"\0\0\0\4\0\0\0\0\0"
 # OpenSSL's error codes X509_V_ERR_… for an unacceptable certificate.
 EXPIRED, NOT_YET, OTHER_NAME, OTHER_ADDRESS = 10, 9, 62, 64
 PLAINTEXT = {"WRONG_VERSION_NUMBER", "HTTP_REQUEST", "RECORD_LAYER_FAILURE"}
+# A proxy does that while its server is away. Which of these is raised depends on the version of Python.
+HUNG_UP = (ssl.SSLEOFError, ssl.SSLZeroReturnError, ssl.SSLSyscallError, ConnectionError)
 WAY_OUT = "turn it off here, too."
 
 
@@ -71,20 +73,23 @@ def _diagnose_tls(host: str, port: int, tls: Tls, wanted: str, way_out: str) -> 
         if error.verify_code in {OTHER_NAME, OTHER_ADDRESS}:
             return CertificateElsewhere(address=address, names=_names_at(host, port), wanted=wanted)
         return CertificateUntrusted(address=address, reason=error.verify_message)
+    except HUNG_UP:  # during the handshake; TLS 1.3 refuses a client's certificate only after it
+        raise
     except ssl.SSLError as error:
         if error.reason in PLAINTEXT:
             return PlaintextExpected(address=address, way_out=way_out)
         return CertificateRefused(address=address, reason=error.reason or "it ended the handshake")
-    except (ConnectionResetError, BrokenPipeError):
-        answer = b""
     return None if answer else CertificateRefused(address=address, reason=_certificate_fault(tls))
 
 
 def _first_answer(host: str, port: int, context: ssl.SSLContext, wanted: str) -> bytes:
     """Connect with TLS. Return the first bytes that the server sends, or b"" if it closes the connection."""
     with _connect(host, port) as raw, context.wrap_socket(raw, server_hostname=wanted) as connection:
-        connection.sendall(PREFACE)
-        return connection.recv(9)
+        try:
+            connection.sendall(PREFACE)
+            return connection.recv(9)
+        except HUNG_UP:
+            return b""
 
 
 def _context(tls: Tls) -> ssl.SSLContext:
@@ -100,7 +105,7 @@ def _speaks_tls(host: str, port: int) -> bool:
     try:
         with _connect(host, port) as raw, _unverified().wrap_socket(raw, server_hostname=host.strip("[]")):
             return True
-    except ssl.SSLEOFError:
+    except HUNG_UP:
         return False
     except ssl.SSLError as error:
         return error.reason not in PLAINTEXT
@@ -129,7 +134,7 @@ def _unverified() -> ssl.SSLContext:
 
     Use it only to read the server's certificate. Never send data with it.
     """
-    context = ssl.create_default_context()
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
     context.set_alpn_protocols(["h2"])
     return context
