@@ -28,7 +28,8 @@ if TYPE_CHECKING:
 def place(tmp_path: Path) -> Place:
     """Unpack the program's archive outside of the folder where it was built."""
     with tarfile.open(ARCHIVE) as archive:
-        archive.extractall(tmp_path, filter="data")
+        archive.extraction_filter = getattr(tarfile, "data_filter", None)  # since Python 3.11.4
+        archive.extractall(tmp_path)
     return Place(tmp_path, tmp_path / FOLDER.name / "cloudgrpc")
 
 

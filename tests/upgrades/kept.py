@@ -24,7 +24,9 @@ def archive(step: str, engine: str) -> Path:
 def unpack(step: str, engine: str, folder: Path, database: Database | None = None) -> dict[str, Any]:
     """Unpack an archive into `folder`, load its dump into the empty `database`, and return what it must contain."""
     with tarfile.open(archive(step, engine)) as packed:
-        packed.extractall(folder, filter="tar")  # this filter keeps the permissions of folders
+        # This filter keeps the permissions of folders. Python has filters since 3.11.4.
+        packed.extraction_filter = getattr(tarfile, "tar_filter", None)
+        packed.extractall(folder)
     if database is not None:
         load(folder / "database.sql", database)
     truth: dict[str, Any] = json.loads((folder / "truth.json").read_text())
