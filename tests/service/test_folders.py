@@ -127,10 +127,10 @@ def test_a_page_has_its_limits(zoe: User, page_size: int) -> None:
 
 def test_a_list_too_long_for_one_reply_is_refused_whole_and_given_in_pages(alice: User) -> None:
     names = [f"{number:0255}" for number in range(11_500)]
-    folders = [(f"{alice.user_id[:16]}{number:016x}", name) for number, name in enumerate(names)]
+    folders = [(f"{alice.user_id[:16]}{number:016x}", name, name) for number, name in enumerate(names)]
     with closing(sqlite3.connect(alice.cluster.data / "metadata.sqlite3", timeout=10)) as connection, connection:
         columns = "entry_id, account_id, parent_id, name, name_key, kind, created_at, modified_at"
-        values = f"?1, '{alice.user_id}', '{root_of(alice)}', ?2, ?2, 'folder', 1, 1"
+        values = f"?, '{alice.user_id}', '{root_of(alice)}', ?, ?, 'folder', 1, 1"
         connection.executemany(f"INSERT INTO entry ({columns}) VALUES ({values})", folders)
     with refused("RESOURCE_EXHAUSTED", "list_too_long"):
         alice.ls()
