@@ -2,6 +2,7 @@
 
 import os
 from contextlib import ExitStack
+from pathlib import Path
 
 import pytest
 
@@ -43,7 +44,7 @@ def test_each_file_is_flushed_where_one_flush_would_be_unsafe_or_slow(handles, f
 
 
 def test_files_of_two_file_systems_are_each_flushed(handles, flushes):
-    with os.fdopen(os.memfd_create("other")) as other:
+    with Path(os.devnull).open("rb") as other:
         assert flushes([*handles, other.fileno()]) == [*handles, other.fileno()]
 
 
