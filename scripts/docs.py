@@ -1,7 +1,7 @@
 """Write the tables in docs/ that the program's own code defines. With `--check`, only report those that are stale.
 
     table       page                      source
-    settings    docs/configuration.md     cloudgrpc/config.py, and the comment above each key in config.toml
+    settings    docs/configuration.md     cloudgrpc/config/settings.py, and the comment above each key in config.toml
     exit codes  docs/reference.md         cloudgrpc/cli.py
     rpcs        docs/api.md               proto/
     events      docs/api.md               cloudgrpc/core/event_kinds.py

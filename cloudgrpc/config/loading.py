@@ -1,0 +1,257 @@
+"""Load the settings from config.toml, .env, the environment and command-line flags.
+
+A later source overrides an earlier one. All faults are reported at once, each with its source.
+"""
+
+from __future__ import annotations
+
+import functools
+import io
+import os
+import re
+import unicodedata
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, get_type_hints
+
+import msgspec
+from msgspec import Struct
+
+from cloudgrpc import text_files
+from cloudgrpc.config.rules import broken_rules
+from cloudgrpc.config.settings import Config, Prefixes, Texts, Tier
+from cloudgrpc.errors import SettingsWrong
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+# Secrets that can be replaced while the program runs. Their file is read again when it changes. It may have several
+# lines, one for each accepted secret.
+ROTATED = frozenset({("cluster", "secret"), ("encryption", "master_key")})
+
+# Secrets that can also be read from a file. Its path is the setting with "_file" added to the name.
+SECRET_KEYS = frozenset(
+    {
+        ("gateway", "digest_key"),
+        ("database", "password"),
+        ("cluster", "secret"),
+        ("encryption", "master_key"),
+        ("store", "secret"),
+        ("mail", "password"),
+        ("campay", "password"),
+        ("campay", "webhook_key"),
+        ("admin", "key"),
+    }
+)
+
+# Environment variables with established names, and the settings that they set.
+FAMILIAR = {
+    "DB_HOST": ("database", "host"),
+    "DB_PORT": ("database", "port"),
+    "DB_NAME": ("database", "name"),
+    "DB_USER": ("database", "user"),
+    "DB_PASSWORD": ("database", "password"),
+    "DB_SSLMODE": ("database", "sslmode"),
+    "GRPC_SERVER_HOST": ("gateway", "host"),
+    "GRPC_SERVER_PORT": ("gateway", "port"),
+    "GMAIL_USER": ("mail", "user"),
+    "GMAIL_APP_PASSWORD": ("mail", "password"),
+    "ADMIN_KEY": ("admin", "key"),
+    "CAMPAY_APP_USERNAME": ("campay", "username"),
+    "CAMPAY_APP_PASSWORD": ("campay", "password"),
+    "CAMPAY_BASE_URL": ("campay", "base_url"),
+    "CLOUDGRPC_CA": ("tls", "ca_file"),
+}
+PREFIX = "CLOUDGRPC_"
+OUTSIDE_SECTIONS = frozenset({"CLOUDGRPC_CONFIG"})  # variables with this prefix that are no settings; cli.py reads them
+KEY_VARIABLES = frozenset({"CLOUDGRPC_KEY", "CLOUDGRPC_KEY_FILE"})  # client/access_key.py reads them
+DIRECT_VARIABLE = "CLOUDGRPC_DIRECT"  # client/node_reach.py reads it
+
+Key = tuple[str, str]
+Raw = dict[Key, tuple[str, object]]  # (section, key) -> (source, value)
+
+
+def load(
+    path: Path | None = None,
+    environment: Mapping[str, str] | None = None,
+    flags: Mapping[Key, object] | None = None,
+    folder: Path | None = None,
+    tolerated: list[str] | None = None,
+    *,
+    given: set[Key] | None = None,
+) -> Config:
+    """Read all sources and return the effective settings.
+
+    `path`: the TOML file, which must exist. None: use `config.toml` in `folder`, if it exists.
+
+    `environment`: None for the environment of this process. `flags`: settings from the command line.
+
+    `folder`: contains `config.toml` and `.env`; None for the working folder.
+
+    `tolerated`: a list to which faults are added instead of raising them. A faulty setting then has its default.
+
+    `given`: a set to which every key is added that a source sets, even to its default.
+
+    Raises: SettingsWrong with all faults, one per line.
+    """
+    folder = folder or Path.cwd()
+    variables = os.environ if environment is None else environment
+    faults: list[str] = [] if tolerated is None else tolerated
+    raw: Raw = {}
+    raw |= _from_file(path or folder / "config.toml", path is not None, faults)
+    raw |= _from_dotenv(folder / ".env", faults)
+    raw |= _from_environment(variables, "environment", faults)
+    raw |= {key: (f"command line: [{key[0]}] {key[1]}", value) for key, value in (flags or {}).items()}
+    if given is not None:
+        given.update(raw)
+    config = _build(_resolve_files(raw, faults), faults)
+    faults += broken_rules(config)
+    if faults and tolerated is None:
+        raise SettingsWrong(faults="\n".join(faults))
+    return config
+
+
+@functools.cache
+def sections() -> dict[str, type[Struct]]:
+    return dict(get_type_hints(Config))
+
+
+@functools.cache
+def _keys(section: str) -> dict[str, Any]:
+    return get_type_hints(sections()[section], include_extras=True)
+
+
+def _is_known(section: str, key: str) -> bool:
+    return section in sections() and (
+        key in _keys(section) or (key.endswith("_file") and (section, key.removesuffix("_file")) in SECRET_KEYS)
+    )
+
+
+def _from_file(path: Path, required: bool, faults: list[str]) -> Raw:
+    try:
+        tables = _parse_toml(text_files.read(path))
+    except FileNotFoundError:
+        if required:
+            faults.append(f"{path}: file not found")
+        return {}
+    except (OSError, ValueError) as error:
+        faults.append(f"{path}: {error}")
+        return {}
+    raw: Raw = {}
+    for section, table in tables.items():
+        if not isinstance(table, dict) or section not in sections():
+            faults.append(f"{path}: [{section}]: unknown section; choose from {', '.join(sections())}")
+            continue
+        for key, value in table.items():
+            if _is_known(section, key):
+                raw[section, key] = (f"{path}: [{section}] {key}", value)
+            else:
+                faults.append(f"{path}: [{section}] {key}: unknown key; choose from {', '.join(_keys(section))}")
+    return raw
+
+
+def _parse_toml(text: str) -> dict[str, Any]:
+    """Parse TOML. Raises: ValueError, which names a pasted character that only looks like a space or a quote."""
+    import tomllib
+
+    try:
+        return tomllib.loads(text)
+    except tomllib.TOMLDecodeError as error:
+        place = re.search(r"line (\d+), column (\d+)", str(error))
+        letter = text.split("\n")[int(place[1]) - 1][int(place[2]) - 1 :][:1] if place else ""
+        if letter.isascii() or letter.isalnum():
+            raise
+        name = unicodedata.name(letter, "special character").lower()
+        raise ValueError(f"{error}: found a {name}; use plain spaces and quotes") from error
+
+
+def _from_dotenv(path: Path, faults: list[str]) -> Raw:
+    try:
+        text = text_files.read(path)
+    except (FileNotFoundError, IsADirectoryError):  # some people call their virtual environment .env
+        return {}
+    except (OSError, ValueError) as error:
+        faults.append(f"{path}: {error}")
+        return {}
+    from dotenv import dotenv_values
+
+    return _from_environment(dotenv_values(stream=io.StringIO(text)), ".env", faults)
+
+
+def _from_environment(variables: Mapping[str, str | None], source: str, faults: list[str]) -> Raw:
+    raw: Raw = {}
+    for name, value in variables.items():
+        if value is None:  # a line of .env without "="
+            continue
+        if name in FAMILIAR:
+            raw[FAMILIAR[name]] = (f"{source}: {name}", value)
+        elif name in KEY_VARIABLES:
+            if source == ".env":  # ignoring it would run a command with the rights of a session
+                faults.append(f"{source}: {name}: is read only from the environment; export it, or use --key-file")
+        elif name == DIRECT_VARIABLE:
+            if source == ".env":
+                faults.append(f"{source}: {name}: is read only from the environment; export it")
+        elif name.startswith(PREFIX) and name not in OUTSIDE_SECTIONS:
+            section, _, key = name.removeprefix(PREFIX).lower().partition("_")
+            if _is_known(section, key):
+                raw[section, key] = (f"{source}: {name}", value)
+            else:
+                faults.append(f"{source}: {name}: unknown setting")
+    return raw
+
+
+def _resolve_files(raw: Raw, faults: list[str]) -> Raw:
+    """Replace each setting whose name ends with `_file` by the plain setting, with the file's content as its value."""
+    resolved: Raw = {}
+    for (section, key), (source, value) in raw.items():
+        plain = key.removesuffix("_file")
+        if plain == key or (section, plain) not in SECRET_KEYS:
+            resolved[section, key] = (source, value)
+        elif (section, plain) in ROTATED and value == "":
+            continue
+        elif (section, plain) in raw:
+            faults.append(f"{source}: {plain} is set, too; set only one of them")
+        else:
+            decode = text_files.decode_digest_key if plain == "digest_key" else text_files.decode
+            try:
+                content = decode(Path(str(value)).expanduser().read_bytes()).strip()
+            except (OSError, ValueError) as error:
+                faults.append(f"{source}: {error}")
+                continue
+            if content:
+                resolved[section, plain] = (source, content)
+                if (section, plain) in ROTATED:
+                    resolved[section, key] = (source, value)
+            else:
+                faults.append(f"{source}: {value} is empty")
+    return resolved
+
+
+def _build(raw: Raw, faults: list[str]) -> Config:
+    """Build the settings one by one, because converting a whole section at once would report only its first fault."""
+    built: dict[str, Any] = {}
+    given = {section for section, _ in raw}
+    for section, kind in sections().items():
+        if section not in given:  # evaluating the types of all sections would add 10 ms to every start
+            continue
+        values = {}
+        for key, hint in _keys(section).items():
+            if (section, key) in raw:
+                source, value = raw[section, key]
+                try:
+                    values[key] = _convert(value, hint)
+                except msgspec.DecodeError as error:  # wrong type or value, or a list that is not valid JSON
+                    faults.append(f"{source}: {error}")
+        built[section] = kind(**values)
+    return Config(**built)
+
+
+def _convert(value: object, hint: Any) -> Any:
+    """Convert a value to the type of its setting.
+
+    A string, for example from the environment, may also be a number, a boolean or a list in JSON.
+    """
+    if not isinstance(value, str):
+        return msgspec.convert(value, hint)
+    if hint in (Prefixes, Texts, tuple[Tier, ...]):
+        return msgspec.json.decode(value, type=hint)
+    return msgspec.convert(value, hint, strict=False)

@@ -1,0 +1,96 @@
+"""Check what the types of the settings cannot express, such as rules between several keys."""
+
+from __future__ import annotations
+
+import re
+from typing import TYPE_CHECKING
+
+from cloudgrpc.letters import is_one_line
+
+if TYPE_CHECKING:
+    from cloudgrpc.config.settings import Config, Site, Tier
+
+
+def broken_rules(config: Config) -> list[str]:
+    """Return what is wrong with the settings, each as "[section] key: reason"."""
+    cluster, upkeep, drive, mail, campay = config.cluster, config.upkeep, config.drive, config.mail, config.campay
+    rules = [
+        (
+            cluster.write_quorum <= cluster.replication_factor,
+            "[cluster] write_quorum: must not be more than replication_factor",
+        ),
+        (cluster.offline_after_s > cluster.heartbeat_s, "[cluster] offline_after_s: must be more than heartbeat_s"),
+        (upkeep.grace_s > drive.upload_lease_s, "[upkeep] grace_s: must be more than [drive] upload_lease_s"),
+        ("@" in (mail.sender or mail.user or "@"), "[mail] sender: must be set, because [mail] user is not an address"),
+        (is_one_line(mail.sender_name), "[mail] sender_name: must contain only printable characters"),
+        (bool(mail.password) or not mail.user, "[mail] password: must be set, because [mail] user is set"),
+        (
+            bool(campay.password) or not campay.username,
+            "[campay] password: must be set, because [campay] username is set",
+        ),
+        (campay.is_here or not campay.base_url.startswith("http://"), "[campay] base_url: must begin with https://"),
+        (bool(campay.host), "[campay] base_url: must be a URL"),
+        (
+            not config.database.host or all(_is_server(*server) for server in config.database.servers),
+            "[database] host: must be HOST or HOST:PORT, or several of these with commas between",
+        ),
+        (
+            not config.node.gateways
+            or all(one.strip() and _is_address(one.strip()) for one in config.node.gateways.split(",")),
+            "[node] gateways, --gateway: must be HOST:PORT, or several of these with commas between",
+        ),
+        (_is_address(cluster.listen), "[cluster] listen: must be HOST:PORT"),
+        (
+            bool(config.tls.certificate_file) == bool(config.tls.key_file),
+            "[tls] certificate_file, key_file: must be set together",
+        ),
+        *((False, f"[payments] {fault}") for fault in tier_faults(config.payments.tiers)),
+        *((False, f"[site] {fault}") for fault in site_faults(config.site)),
+        (_strong(config.admin.key), "[admin] key: needs at least 16 characters"),
+        (_strong(config.cluster.secret), "[cluster] secret: needs at least 16 characters"),
+        (all(map(_strong, cluster.old_secrets)), "[cluster] old_secrets: each needs at least 16 characters"),
+        (_strong(config.gateway.digest_key), "[gateway] digest_key: needs at least 16 characters"),
+    ]
+    return [fault for holds, fault in rules if not holds]
+
+
+def tier_faults(tiers: tuple[Tier, ...]) -> list[str]:
+    """Return what is wrong with these tiers, each as "key: reason"."""
+    words = [text for tier in tiers for text in (tier.tier_id, tier.name, tier.description)]
+    rules = [
+        (len({tier.tier_id for tier in tiers}) == len(tiers), "tiers: each needs its own tier_id"),
+        (all(map(is_one_line, words)), "tiers: name and description must contain only printable characters"),
+    ]
+    return [fault for holds, fault in rules if not holds]
+
+
+def site_faults(site: Site) -> list[str]:
+    """Return what is wrong with these settings, each as "key: reason"."""
+    are_domains = all(re.fullmatch(r"(?ai)([a-z0-9-]{1,63}\.){1,9}[a-z0-9-]{2,63}", one) for one in site.domains)
+    is_url = not site.terms_url or re.fullmatch(r"https?://[^\s/?#]\S{0,2000}", site.terms_url)
+    rules = [
+        (are_domains and len(site.domains) <= 1000, "domains: must be at most 1,000 names such as example.org"),
+        (site.join != "domain" or site.domains, "domains: needs an entry if people join by domain"),
+        (len(site.name) <= 40 and is_one_line(site.name), "name: must be at most 40 printable characters"),
+        (
+            len(site.text) <= 1000 and is_one_line(site.text.replace("\n", "")),
+            "text: must be at most 1,000 printable characters",
+        ),
+        (is_url and site.terms_url.isprintable(), "terms_url: must be an address such as https://example.org/terms"),
+    ]
+    return [fault for holds, fault in rules if not holds]
+
+
+def _is_address(text: str) -> bool:
+    """Return whether the text is HOST:PORT. Also accept an empty text, which means the default."""
+    host, _, port = text.rpartition(":")
+    return not text or (bool(host) and port.isascii() and port.isdigit() and 1 <= int(port) <= 65535)
+
+
+def _is_server(host: str, port: int) -> bool:
+    return bool(host) and (host.count(":") != 1 or host.startswith("/")) and 1 <= port <= 65535
+
+
+def _strong(secret: str) -> bool:
+    """Return whether the secret is long enough. Also accept an empty one, because a secret is then generated."""
+    return not secret or len(secret) >= 16

@@ -1,0 +1,355 @@
+"""Define every setting with its default. config.toml explains them to users, and a test checks that both agree."""
+
+from __future__ import annotations
+
+import ipaddress
+import re
+from pathlib import Path
+from typing import Annotated
+from urllib.parse import urlsplit
+
+from msgspec import Meta, Struct
+
+Port = Annotated[int, Meta(ge=1, le=65535)]
+Seconds = Annotated[float, Meta(gt=0, le=100 * 365 * 86400)]
+Rate = Annotated[int, Meta(ge=1, le=1_000_000_000)]
+MibPerSecond = Annotated[float, Meta(gt=0, le=100_000)]
+Days = Annotated[float, Meta(gt=0, le=100 * 365)]
+Text = Annotated[str, Meta(min_length=1, max_length=4096)]
+Texts = tuple[str, ...]
+Prefixes = tuple[Annotated[str, Meta(pattern="^[0-9]{1,9}(-[0-9]{1,9})?$")], ...]
+Pause = Annotated[float, Meta(gt=0, le=86400)]  # seconds
+
+MIB, GIB = 1 << 20, 1 << 30
+
+
+class Data(Struct, frozen=True, forbid_unknown_fields=True):
+    """The data folder of this machine."""
+
+    folder: Text = "cloudgrpc-data"
+
+
+class Gateway(Struct, frozen=True, forbid_unknown_fields=True):
+    """The address of the gateway, and how it identifies its callers."""
+
+    host: Text = "127.0.0.1"
+    port: Port = 50051
+    behind_proxy: bool = False
+    digest_key: str = ""
+
+
+class Database(Struct, frozen=True, forbid_unknown_fields=True):
+    """PostgreSQL if a host is set, otherwise SQLite in the data folder."""
+
+    host: str = ""
+    port: Port = 5432
+    name: Text = "cloudgrpc"
+    user: Text = "cloudgrpc"
+    password: str = ""
+    sslmode: Annotated[str, Meta(pattern="^(|disable|allow|prefer|require|verify-ca|verify-full)$")] = ""
+    ca_file: str = ""
+    target_session_attrs: Annotated[str, Meta(pattern="^(|any|read-write|primary)$")] = ""
+    wait_at_start: bool = True
+    lock_timeout_s: Pause = 30
+    idle_timeout_s: Pause = 15
+    statement_timeout_s: Pause = 600
+    scan_timeout_s: Pause = 21600
+
+    @property
+    def servers(self) -> list[tuple[str, int]]:
+        """The host and port of each server that `host` lists."""
+        servers = []
+        for entry in map(str.strip, self.host.split(",")):
+            with_port = re.fullmatch(r"(\[.+\]|[^:/]+):([0-9]{1,9})", entry)
+            host, port = (with_port[1], int(with_port[2])) if with_port else (entry, self.port)
+            servers.append((host.strip("[]"), port))
+        return servers
+
+
+class Cluster(Struct, frozen=True, forbid_unknown_fields=True):
+    """Authentication, replication and timeouts between the gateway and its nodes."""
+
+    secret: str = ""
+    secret_file: str = ""
+    old_secrets: Texts = ()
+    allow_plaintext: bool = False
+    listen: str = ""
+    replication_factor: Annotated[int, Meta(ge=1, le=16)] = 2
+    write_quorum: Annotated[int, Meta(ge=1, le=16)] = 2
+    heartbeat_s: Seconds = 5
+    offline_after_s: Seconds = 15
+    node_timeout_s: Seconds = 10
+    least_health: Annotated[float, Meta(ge=0, le=1)] = 0.3
+
+
+class Encryption(Struct, frozen=True, forbid_unknown_fields=True):
+    """Encryption of stored files."""
+
+    at_rest: bool = True
+    master_key: str = ""
+    master_key_file: str = ""
+    old_master_keys: Texts = ()
+    background_mib_s: MibPerSecond = 32
+
+
+class Tls(Struct, frozen=True, forbid_unknown_fields=True):
+    """The gateway's certificate for clients, and the lifetime of the certificates that the cluster issues."""
+
+    certificate_file: str = ""
+    key_file: str = ""
+    ca_file: str = ""
+    certificate_days: Days = 90
+
+
+class Node(Struct, frozen=True, forbid_unknown_fields=True):
+    """The disk, zone and ports of a storage node."""
+
+    gateways: str = ""
+    disk_reserve_mb: Annotated[int, Meta(ge=0, le=1_000_000_000)] = 256
+    zone: Annotated[str, Meta(pattern=r"^([A-Za-z0-9][A-Za-z0-9._-]{0,62})?$")] = ""
+    http_port: Annotated[int, Meta(ge=0, le=65535)] = 0
+    direct: bool = True
+    direct_port: Annotated[int, Meta(ge=0, le=65535)] = 0
+    direct_host: Annotated[str, Meta(pattern=r"^([A-Za-z0-9._-]{0,253}|[0-9A-Fa-f]*:[0-9A-Fa-f]*:[0-9A-Fa-f:.]*)$")] = (
+        ""
+    )
+
+
+class Store(Struct, frozen=True, forbid_unknown_fields=True):
+    """How a node with --store reaches its object store."""
+
+    endpoint: str = ""
+    region: str = ""
+    credentials: Annotated[str, Meta(pattern="^(settings|environment)$")] = "settings"
+    key_id: str = ""
+    secret: str = ""
+    ca_file: str = ""
+    timeout_s: Pause = 30.0
+    retry_s: Pause = 4.0
+
+
+class Drive(Struct, frozen=True, forbid_unknown_fields=True):
+    """Quotas, transfer timeouts, and the retention of versions and trash."""
+
+    new_account_mb: Annotated[int, Meta(ge=1, le=1_000_000_000)] = 1024
+    overcommit: Annotated[float, Meta(gt=0, le=1000)] = 4
+    upload_lease_s: Seconds = 600
+    upload_days: Days = 2
+    silence_s: Seconds = 30
+    keep_versions: Annotated[int, Meta(ge=1, le=1_000_000)] = 10
+    trash_days: Days = 30
+    max_depth: Annotated[int, Meta(ge=1, le=500)] = 100
+    max_path_bytes: Annotated[int, Meta(ge=255, le=65536)] = 4096
+
+
+class Mail(Struct, frozen=True, forbid_unknown_fields=True):
+    """The SMTP server that sends sign-in codes; without a user, codes are printed on the gateway's console."""
+
+    host: Text = "smtp.gmail.com"
+    port: Port = 465
+    security: Annotated[str, Meta(pattern="^(ssl|starttls)$")] = "ssl"
+    user: str = ""
+    password: str = ""
+    sender: str = ""
+    sender_name: Text = "CloudGrpc"
+    ca_file: str = ""
+    timeout_s: Seconds = 20
+
+
+class Tier(Struct, frozen=True, forbid_unknown_fields=True):
+    """A storage tier for sale. Changing it does not change what was already sold."""
+
+    tier_id: Annotated[str, Meta(pattern="^[a-z0-9][a-z0-9_-]{0,31}$")]
+    name: Annotated[str, Meta(min_length=1, max_length=40)]
+    storage_mb: Annotated[int, Meta(ge=1, le=1_000_000_000)]
+    price_xaf: Annotated[int, Meta(ge=1, le=100_000_000)]
+    description: Annotated[str, Meta(max_length=200)] = ""
+
+
+class Payments(Struct, frozen=True, forbid_unknown_fields=True):
+    """Storage tiers, the phone prefixes of the mobile operators, and how often payments are checked."""
+
+    tiers: tuple[Tier, ...] = (
+        Tier("starter", "Starter", 250, 500, "A shelf for documents"),
+        Tier("basic", "Basic", 512, 900, "Documents and some photos"),
+        Tier("standard", "Standard", 1024, 1500, "A family's photos"),
+        Tier("premium", "Premium", 2048, 2500, "Photos and videos"),
+    )
+    mtn_prefixes: Prefixes = ("67", "650-654", "680-683")
+    orange_prefixes: Prefixes = ("69", "655-659", "686-689", "640-649")
+    look_s: Pause = 5
+
+
+class Campay(Struct, frozen=True, forbid_unknown_fields=True):
+    """The Campay account that collects payments; without a username nothing can be bought."""
+
+    base_url: Annotated[str, Meta(pattern="^https?://[^/?#@]+(/[^?#]*)?$")] = "https://demo.campay.net/api"
+    username: str = ""
+    password: str = ""
+    webhook_key: str = ""
+    demo_max_xaf: Annotated[int, Meta(ge=1, le=100_000_000)] = 10
+    timeout_s: Pause = 30
+    ca_file: str = ""
+
+    @property
+    def api_url(self) -> str:
+        """The base URL without a slash at the end. If it has no path, /api is added."""
+        url = self.base_url.rstrip("/")
+        return url if urlsplit(url).path else f"{url}/api"
+
+    @property
+    def mode(self) -> str:
+        """Return "sandbox" (on this machine), "demo" or "production", by the URL, or "" if nothing can be bought."""
+        if not self.username:
+            return ""
+        if self.is_here:
+            return "sandbox"
+        return "demo" if self.host.startswith("demo.") else "production"
+
+    @property
+    def is_here(self) -> bool:
+        """Whether the URL points to this machine."""
+        try:
+            return self.host == "localhost" or ipaddress.ip_address(self.host).is_loopback
+        except ValueError:
+            return False
+
+    @property
+    def host(self) -> str:
+        """The host name in the URL, or "" if the URL is invalid."""
+        try:
+            return urlsplit(self.base_url).hostname or ""
+        except ValueError:
+            return ""
+
+
+class Http(Struct, frozen=True, forbid_unknown_fields=True):
+    """The gateway's HTTP address for Campay's webhook and for monitoring; port 0 turns it off."""
+
+    host: Text = "127.0.0.1"
+    port: Annotated[int, Meta(ge=0, le=65535)] = 0
+
+
+class Web(Struct, frozen=True, forbid_unknown_fields=True):
+    """The drive's page for browsers; port 0 turns it off."""
+
+    host: str = ""
+    port: Annotated[int, Meta(ge=0, le=65535)] = 8080
+    public_url: Annotated[str, Meta(pattern="^(https?://[^/?#@]+/?)?$")] = ""
+    admin: bool = True
+
+
+class Links(Struct, frozen=True, forbid_unknown_fields=True):
+    """Public links, and the mails about sharing."""
+
+    enabled: bool = True
+    default_days: Annotated[int, Meta(ge=0, le=100 * 365)] = 0
+    max_days: Annotated[int, Meta(ge=0, le=100 * 365)] = 0
+    upload_limit_mb: Rate = 500
+    abuse_email: str = ""
+    password_tries_per_hour: Annotated[int, Meta(ge=1, le=600)] = 20
+    digest_s: Pause = 900
+
+
+class Site(Struct, frozen=True, forbid_unknown_fields=True):
+    """Who may create an account, and how the drive presents itself."""
+
+    join: Annotated[str, Meta(pattern="^(open|invitation|domain|closed)$")] = "open"
+    domains: Texts = ()
+    name: str = ""
+    text: str = ""
+    terms_url: str = ""
+
+
+class Admin(Struct, frozen=True, forbid_unknown_fields=True):
+    """The key that authenticates operators."""
+
+    key: str = ""
+
+
+class Limits(Struct, frozen=True, forbid_unknown_fields=True):
+    """Rate limits: codes and attempts per address and peer, calls per session and peer."""
+
+    resend_s: Seconds = 30
+    codes_per_hour: Rate = 10
+    peer_codes_per_hour: Rate = 60
+    codes_per_day: Rate = 450
+    code_reserve_percent: Annotated[int, Meta(ge=0, le=100)] = 50
+    tries_per_hour: Rate = 30
+    peer_tries_per_hour: Rate = 300
+    calls_per_second: Rate = 500
+    peer_calls_per_second: Rate = 2000
+    admin_tries_per_hour: Rate = 20
+    join_tries_per_hour: Rate = 20
+    webhooks_per_minute: Rate = 600
+    payments_per_hour: Rate = 20
+
+
+class Upkeep(Struct, frozen=True, forbid_unknown_fields=True):
+    """Repair, garbage collection, scrubbing and rebalancing of the cluster, and retention times."""
+
+    round_s: Seconds = 5
+    repair_delay_s: Seconds = 300
+    repair_mib_s: MibPerSecond = 64
+    inventory_s: Seconds = 3600
+    grace_s: Seconds = 3 * 86400
+    closed_account_s: Seconds = 30 * 86400
+    upload_record_s: Seconds = 2 * 86400
+    event_days: Days = 365
+    scrub_days: Days = 30
+    scrub_mib_s: MibPerSecond = 32
+    rebalance_mib_s: MibPerSecond = 32
+    rebalance_percent: Annotated[float, Meta(gt=0, le=100)] = 10
+
+
+class Logging(Struct, frozen=True, forbid_unknown_fields=True):
+    """The log on stderr."""
+
+    level: Annotated[str, Meta(pattern="^(debug|info|warning|error)$")] = "info"
+
+
+class Config(Struct, frozen=True, forbid_unknown_fields=True):
+    data: Data = Data()
+    gateway: Gateway = Gateway()
+    database: Database = Database()
+    cluster: Cluster = Cluster()
+    encryption: Encryption = Encryption()
+    tls: Tls = Tls()
+    node: Node = Node()
+    store: Store = Store()
+    drive: Drive = Drive()
+    mail: Mail = Mail()
+    payments: Payments = Payments()
+    campay: Campay = Campay()
+    http: Http = Http()
+    web: Web = Web()
+    links: Links = Links()
+    site: Site = Site()
+    admin: Admin = Admin()
+    limits: Limits = Limits()
+    upkeep: Upkeep = Upkeep()
+    logging: Logging = Logging()
+
+    @property
+    def data_folder(self) -> Path:
+        return Path(self.data.folder).expanduser().absolute()
+
+    @property
+    def gateway_address(self) -> str:
+        return f"{self.gateway.host}:{self.gateway.port}"
+
+    @property
+    def web_host(self) -> str:
+        """Return the address on which the gateway serves the page."""
+        return self.web.host or self.gateway.host
+
+    @property
+    def cluster_place(self) -> tuple[str, int]:
+        """The host and port on which the gateway listens for nodes.
+
+        They are used only if the cluster has certificates.
+        """
+        if not self.cluster.listen:
+            return self.gateway.host, self.gateway.port + 1
+        host, _, port = self.cluster.listen.rpartition(":")
+        return host, int(port)
