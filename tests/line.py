@@ -18,14 +18,14 @@ class Line:
     `up` controls the bytes from clients, and `down` the bytes from the gateway.
     """
 
-    def __init__(self, port: int) -> None:
+    def __init__(self, port: int, own_port: int = 0) -> None:
         """`port`: the port of the gateway."""
         self.up = _Way()
         self.down = _Way()
         self._port = port
         self._sockets: list[socket.socket] = []
         self._pumps: list[threading.Thread] = []
-        self._listener = socket.create_server((HOST, 0))
+        self._listener = socket.create_server((HOST, own_port))
         self.address = f"{HOST}:{self._listener.getsockname()[1]}"
         self._accepting = threading.Thread(target=self._accept, daemon=True)
         self._accepting.start()
@@ -42,6 +42,11 @@ class Line:
             way.release()
         for each in self._sockets:
             each.close()
+
+    @property
+    def connections(self) -> int:
+        """How many connections were made so far."""
+        return len(self._sockets) // 2
 
     def cut(self) -> None:
         """End all connections and lose what was paused. New connections work."""

@@ -43,6 +43,7 @@ from cloudgrpc.pb.cloud_storage_pb2_grpc import (
     add_NodeServiceServicer_to_server,
 )
 from cloudgrpc.trust.secrets import Secret
+from line import Line
 from program import PATIENCE_S, ROOT, clean_environment, free_port
 
 if TYPE_CHECKING:
@@ -318,6 +319,24 @@ def test_a_node_copies_a_chunk_from_another(nodes: Nodes) -> None:
     assert target.disk.get(chunk.chunk_id) == chunk
     assert source.disk.get(chunk.chunk_id) == chunk
     assert target.disk.chunk_count == 1
+
+
+def test_copies_share_a_connection_and_make_a_new_one_after_an_outage(nodes: Nodes) -> None:
+    source, target = nodes.start("node1"), nodes.start("node2")
+    *chunks, last = (random_chunk() for _ in range(4))
+    for chunk in (*chunks, last):
+        source.remote.put(chunk)
+    with Line(source.port) as line:
+        port = int(line.address.rpartition(":")[2])
+        for chunk in chunks:
+            target.remote.copy_from(chunk.chunk_id, chunk.checksum, "127.0.0.1", port)
+        assert line.connections < len(chunks)
+    for _ in range(2):  # the second attempt finds the port closed
+        with pytest.raises(NodeUnavailable):
+            target.remote.copy_from(last.chunk_id, last.checksum, "127.0.0.1", port)
+    with Line(source.port, port):
+        target.remote.copy_from(last.chunk_id, last.checksum, "127.0.0.1", port)
+    assert target.disk.chunk_count == 4
 
 
 def test_a_copy_of_other_bytes_than_asked_for_is_not_kept(nodes: Nodes) -> None:

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import asyncio
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Protocol
+from typing import TYPE_CHECKING
 
+from cloudgrpc.actions.nodes.copy_sources import CopySources, Source
 from cloudgrpc.chunks.base import check_after, check_chunk, check_id
 from cloudgrpc.core.nodes.node_registration import NODE_ID
 from cloudgrpc.core.replication.scrub import Verified
@@ -25,14 +26,6 @@ MAX_PUT = 1000  # far more than gateways send at once; without a limit, a messag
 MAX_WHOLE_LIST = ((4 << 20) - 64) // 34
 
 
-class Source(Protocol):
-    """Another node, from which a chunk is fetched."""
-
-    async def get(self, chunk_id: str) -> Chunk: ...
-
-    async def close(self) -> None: ...
-
-
 @dataclass(frozen=True)
 class IdPage:
     chunk_ids: Sequence[str]
@@ -48,7 +41,7 @@ class NodeDisk:
 
     def __init__(self, store: NodeStore, reach: Callable[[str, str, int], Source]) -> None:
         self.store = store
-        self._reach = reach
+        self._sources = CopySources(reach)
 
     async def put_each(self, chunks: Sequence[Chunk]) -> list[CloudError | None]:
         """Store several chunks independently. Return for each chunk None, or the error if it could not be stored.
@@ -136,11 +129,7 @@ class NodeDisk:
             raise InvalidField(field="source_host, source_port", reason="must be another node's address")
         if source_id and not NODE_ID.match(source_id):
             raise InvalidField(field="source_node_id", reason="is not a node ID")
-        source = self._reach(source_id, host, port)
-        try:
-            chunk = await source.get(wanted.chunk_id)
-        finally:
-            await source.close()
+        chunk = await self._sources.get((source_id, host, port), wanted.chunk_id)
         if chunk.checksum != wanted.checksum:
             raise ChunkCorrupt(chunk_id=wanted.chunk_id)
         await self.store.put(chunk)
