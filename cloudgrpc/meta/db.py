@@ -24,7 +24,7 @@ from cloudgrpc.errors import DatabaseUnavailable, SqliteTooOld
 from cloudgrpc.meta import connection
 from cloudgrpc.meta.events import event_notifier
 from cloudgrpc.meta.events.event_notifier import EventNotifier, PostgresNotifier
-from cloudgrpc.meta.lookups import Lookups
+from cloudgrpc.meta.lookups import Lookups, SqliteAnswers
 from cloudgrpc.meta.models import DATABASE
 from cloudgrpc.meta.postgres_pool import PostgresPool, Timeouts
 from cloudgrpc.meta.postgres_transactions import Postponed, Transactions
@@ -145,7 +145,8 @@ class Database:
         self.bell = notifier
         self._writers = writers
         self._readers = readers
-        self._lookups = Lookups(self._read_briefly)
+        self._lookups = Lookups(self.read)
+        self._answers = SqliteAnswers()
 
     @property
     def lanes(self) -> dict[str, Lane]:
@@ -170,13 +171,11 @@ class Database:
 
     async def look(self, function: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
         """Do as `read`, for a function that finds a few rows by an index. See `lookups`."""
-        return await self._lookups.ask(functools.partial(function, *args, **kwargs))
-
-    async def _read_briefly(self, work: Callable[[], T]) -> T:
-        """Read SQLite in the event loop, because the way to another thread and back costs more than a few rows."""
-        if isinstance(self.engine, peewee.SqliteDatabase) and not self._readers.is_closed:
-            return _on_snapshot(self.engine, work)
-        return await self.read(work)
+        work, engine = functools.partial(function, *args, **kwargs), self.engine
+        if isinstance(engine, peewee.SqliteDatabase) and not self._readers.is_closed:
+            # In the event loop, because the way to another thread and back costs more than a few rows.
+            return _on_snapshot(engine, work, self._answers)
+        return await self._lookups.ask(work)
 
     def call(self, function: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
         """Run `function` as `run` does, for callers without an event loop."""
@@ -316,12 +315,12 @@ def _read_snapshot(engine: peewee.SqliteDatabase, calls: list[Call]) -> None:
             _set_result(call, result, None)
 
 
-def _on_snapshot(engine: peewee.SqliteDatabase, work: Callable[[], T]) -> T:
+def _on_snapshot(engine: peewee.SqliteDatabase, work: Callable[[], T], answers: SqliteAnswers | None = None) -> T:
     try:
         opened: sqlite3.Connection = engine.connection()  # type: ignore[no-untyped-call]
         opened.execute("BEGIN")  # peewee's `atomic` would cost as much as a query
         try:
-            return work()
+            return answers.run(opened, work) if answers else work()
         finally:
             opened.rollback()
     except (peewee.PeeweeException, sqlite3.Error) as error:

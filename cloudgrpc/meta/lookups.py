@@ -1,7 +1,7 @@
-"""Let small reads that are requested at the same moment share one snapshot, and the answers that they have in common.
+"""Let small reads share the answers that they have in common, as long as they see the same data.
 
-Eight requests of one client then check its key and find its folder once. No answer outlives the snapshot, which begins
-after all of these reads were requested.
+Many requests of one client then read its key and find its folder once. On PostgreSQL, reads that are requested at the
+same moment share a snapshot. SQLite reports whether any process has committed since the last read.
 """
 
 from __future__ import annotations
@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar, cast
 from cloudgrpc.errors import CloudError
 
 if TYPE_CHECKING:
+    import sqlite3
     from collections.abc import Awaitable, Callable, Sequence
 
     Work = Callable[[], Any]
@@ -21,6 +22,8 @@ if TYPE_CHECKING:
 
 P = ParamSpec("P")
 T = TypeVar("T")
+
+MOST_ANSWERS = 256
 
 
 class _Snapshot(threading.local):
@@ -31,7 +34,7 @@ _snapshot = _Snapshot()
 
 
 def shared(function: Callable[P, T]) -> Callable[P, T]:
-    """Run a function once for equal arguments among the reads of one snapshot. Its result must be immutable."""
+    """Run a function once for equal arguments and data. Its result must be immutable, and not depend on the clock."""
 
     @functools.wraps(function)
     def answer(*args: P.args, **kwargs: P.kwargs) -> T:
@@ -44,6 +47,25 @@ def shared(function: Callable[P, T]) -> Callable[P, T]:
         return cast("T", found)
 
     return answer
+
+
+class SqliteAnswers(threading.local):
+    """The shared answers of a thread whose connection only reads."""
+
+    def __init__(self) -> None:
+        self._state: object = None
+        self._answers: dict[object, object] = {}
+
+    def run(self, connection: sqlite3.Connection, work: Callable[[], T]) -> T:
+        """Run a read. Call this within its transaction."""
+        state = connection, connection.execute("PRAGMA data_version").fetchone()
+        if state != self._state or len(self._answers) > MOST_ANSWERS:
+            self._state, self._answers = state, {}
+        _snapshot.answers = self._answers
+        try:
+            return work()
+        finally:
+            _snapshot.answers = None
 
 
 class Lookups:

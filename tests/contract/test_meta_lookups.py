@@ -1,13 +1,20 @@
-"""Small reads that are requested together share answers, but neither errors nor anything with later reads."""
+"""Small reads share answers while the data stays the same, but neither errors nor what depends on the clock."""
 
 from __future__ import annotations
 
 import asyncio
+import sqlite3
+import time
+from contextlib import closing
 
-from cloudgrpc.errors import Missing
+from cloudgrpc.core.accounts.access_keys import KeyTerms
+from cloudgrpc.errors import AccessKeyExpired, Missing
+from cloudgrpc.meta.accounts import access_keys, key_holders
+from cloudgrpc.meta.db import now
 from cloudgrpc.meta.files import files
 from cloudgrpc.meta.lookups import shared
 from cloudgrpc.meta.models import Node, new_id
+from contract.meta_fixture import LIMITS, SECOND
 
 
 @shared
@@ -46,3 +53,21 @@ def test_a_caller_that_leaves_does_not_hold_up_the_others(database):
         return await asyncio.wait_for(staying, 20)
 
     assert asyncio.run(ask()) == 2
+
+
+def test_a_key_stops_at_its_end_although_nothing_is_written(database):
+    email, until_at = database.enroll().email, database.run(now) + SECOND
+    database.run(access_keys.create, email, KeyTerms("nightly", until_at=until_at), "digest", LIMITS)
+    assert together(database, (key_holders.find, "digest"))[0].email == email or database.read(now) >= until_at
+    time.sleep(max(0, until_at - database.read(now)) / SECOND + 0.001)
+    assert list(map(type, together(database, (key_holders.find, "digest")))) == [AccessKeyExpired]
+
+
+def test_sqlite_keeps_an_answer_until_any_connection_commits(database):
+    database.add_node("a")
+    (first,), (second,) = (together(database, (online, "a")) for _ in range(2))
+    assert (second is first) != database.is_postgres
+    if not database.is_postgres:
+        with closing(sqlite3.connect(database.database.engine.database)) as other, other:
+            other.execute("UPDATE node SET is_online = 0, offline_since_at = 1")
+        assert together(database, (online, "a")) == [[False]]

@@ -33,6 +33,7 @@ if TYPE_CHECKING:
 KEY_BYTES = 32
 TAG_BYTES = 16  # length of the AES-GCM tag, which each encrypted chunk has at its end
 SEALED = "sealed:"
+SEALS = 128  # of recent contents, which clients often ask for again at once
 ACCOUNT_KEYS = 4096  # how many unwrapped account keys are kept in memory
 
 _NONCE_BYTES = 12
@@ -147,6 +148,7 @@ class Keyring:
         self._keys = dict(keys)
         self.current = current
         self._opened = functools.lru_cache(ACCOUNT_KEYS)(lambda wrapped: AccountKey(self._unwrap(wrapped)))
+        self._seals = functools.lru_cache(SEALS)(lambda account, wrapped: Seal(self._opened(account).unwrap(wrapped)))
 
     @property
     def ids(self) -> frozenset[str]:
@@ -159,6 +161,10 @@ class Keyring:
     def account_key(self, wrapped: str) -> AccountKey:
         """Unwrap an account key. Raises: MasterKeyMissing, KeyDamaged."""
         return self._opened(wrapped)
+
+    def seal(self, account_wrapped: str, wrapped: str) -> Seal:
+        """Unwrap a data key. Raises: MasterKeyMissing, KeyDamaged."""
+        return self._seals(account_wrapped, wrapped)
 
     def rewrap(self, wrapped: str) -> str:
         """Unwrap an account key, and wrap it with the current master key. Raises: MasterKeyMissing, KeyDamaged."""

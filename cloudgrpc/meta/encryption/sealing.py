@@ -140,7 +140,9 @@ def data_key(account_wrapped: str, wrapped: str) -> bytes:
 
 def seal_of(account_wrapped: str, wrapped: str) -> Seal | None:
     """Return the Seal of a content, or None if it is not encrypted. Raises: as `data_key`."""
-    return Seal(data_key(account_wrapped, wrapped)) if wrapped else None
+    if wrapped and not account_wrapped:
+        raise Missing(what="The key of this content")
+    return keyring().seal(account_wrapped, wrapped) if wrapped else None
 
 
 def plain_digest(account_wrapped: str, wrapped: str, digest: str) -> str:

@@ -93,11 +93,15 @@ class Place:
         raise ParentMissing(path=self.path)
 
 
-@shared
 def locate(person: Caller, names: Names) -> Place:
     """Return what is at a path. Raises: Missing if the person's root folder is gone."""
     if names and names[0].startswith(SHARED) and names[0] == shared_name(person) and (found := shares(person)):
         return _among_shares(person, names, found)
+    return _in_own_folder(person, names)
+
+
+@shared
+def _in_own_folder(person: Caller, names: Names) -> Place:
     folder = _own_place(person, names[:-1])
     if not names:
         return folder
