@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from functools import cache
+
 from prometheus_client import CollectorRegistry, Counter, Histogram, disable_created_metrics
 
 PREFIX = "cloudgrpc"
@@ -25,6 +27,7 @@ class Meters:
             registry=self.registry,
             buckets=SECONDS,
         )
+        self._requests_of, self._seconds_of = cache(self.requests.labels), cache(self.request_seconds.labels)
         # On a gateway, "in" is from clients, and "out" to clients. On a node, "in" is to its disk, and "out" from its
         # disk.
         self.transferred_bytes = counter("transferred_bytes", "Bytes of files, in and out.", "direction")
@@ -36,6 +39,10 @@ class Meters:
         self.dropped_copies = counter("dropped_copies", "Copies beyond those wanted that were given up.")
         self.scrubbed_bytes = counter("scrubbed_bytes", "Bytes read on nodes to find what went bad.")
         self.scrub_bad_copies = counter("scrub_bad_copies", "Copies that scrubbing found missing or damaged.")
+
+    def count_request(self, method: str, status: str, seconds: float) -> None:
+        self._seconds_of(method).observe(seconds)
+        self._requests_of(method, status).inc()
 
     def transferred(self) -> tuple[float, float]:
         """Return how many bytes of file data were received and sent."""

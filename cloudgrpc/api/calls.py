@@ -5,7 +5,6 @@ The gRPC interceptors and the HTTP routes translate between their protocol and t
 
 from __future__ import annotations
 
-import contextlib
 import logging
 import secrets
 import time
@@ -15,7 +14,7 @@ from cloudgrpc.core.nodes.peers import VISITOR, Visitor
 from cloudgrpc.errors import CloudError, Internal, NotOffered
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator, Callable
+    from collections.abc import Awaitable, Callable
 
     from cloudgrpc.actions.accounts.rate_limiter import RateLimiter
     from cloudgrpc.actions.database.restore_mode import RestoreMode
@@ -83,9 +82,7 @@ def is_change(method: str) -> bool:
 
 def count(meters: Meters, method: str, began: float, status: str) -> None:
     """Count a call that ended. `began`: by `time.monotonic`. `status`: gRPC's name for how it ended."""
-    name = method.removeprefix("/")
-    meters.request_seconds.labels(name).observe(time.monotonic() - began)
-    meters.requests.labels(name, status).inc()
+    meters.count_request(method.removeprefix("/"), status, time.monotonic() - began)
 
 
 def reported(method: str, error: Exception, on_error: OnError) -> CloudError:
@@ -117,15 +114,14 @@ class Calls:
         self._restore_mode = restore_mode
         self._on_error = on_error
 
-    @contextlib.asynccontextmanager
-    async def ruled(self, method: str, visitor: Visitor) -> AsyncIterator[None]:
-        """Run the body as a call of this method. Raises: CloudError for every failure, ready to be reported."""
+    async def run(self, method: str, visitor: Visitor, work: Callable[[], Awaitable[None]]) -> None:
+        """Run `work` as a call of this method. Raises: CloudError for every failure, ready to be reported."""
         began, status = time.monotonic(), "CANCELLED"
         try:
             admit(self._limiter, method, visitor)
             if is_change(method):
                 await self._restore_mode.check()
-            yield
+            await work()
             status = "OK"
         except Exception as error:
             failure = reported(method, error, self._on_error)

@@ -93,10 +93,12 @@ class HttpCalls:
             has_begun = True
             await send(message)
 
+        async def respond() -> None:
+            response = await endpoint(request)
+            await response(request.scope, request.receive, watched)
+
         try:
-            async with self._calls.ruled(f"{PREFIX}{method}", self.visitor(request)):
-                response = await endpoint(request)
-                await response(request.scope, request.receive, watched)
+            await self._calls.run(f"{PREFIX}{method}", self.visitor(request), respond)
         except CloudError as error:
             if has_begun:
                 raise  # uvicorn then cuts the connection, so that the client notices
@@ -107,7 +109,7 @@ class HttpCalls:
 
         A connection proves nothing here, unlike with gRPC: a proxy sends the requests of many people over one.
         """
-        host = request.client.host if request.client else ""
+        host, _ = request.scope.get("client") or ("", 0)
         forwarded = ",".join(request.headers.getlist("x-forwarded-for"))  # a proxy may add a line of its own
         agent = request.headers.get("user-agent", "")
         return _visitor(host, forwarded[-HEADER_LETTERS:], agent[:HEADER_LETTERS], behind_proxy=self._behind_proxy)
@@ -157,6 +159,8 @@ async def body_of(request: Request, most_bytes: int, patience_s: float) -> bytes
     length = request.headers.get("content-length", "")
     if length.isdigit() and int(length) > most_bytes:
         raise BodyTooLarge(most=most)
+    if length in {"", "0"} and "transfer-encoding" not in request.headers:
+        return b""
     body = bytearray()
     try:
         async with asyncio.timeout(patience_s):

@@ -7,6 +7,7 @@ import contextlib
 import re
 from datetime import UTC
 from email.utils import parsedate_to_datetime
+from functools import lru_cache
 from typing import TYPE_CHECKING
 from urllib.parse import unquote_to_bytes
 
@@ -134,6 +135,7 @@ def _host(address: str) -> str:
     return (found["host"] or "").lower() if found else ""
 
 
+@lru_cache(64)  # an upload takes several requests for the same paths
 def _names_in(address: str) -> Names | None:
     """Return the path below /dav, or None for another address. It is split first, so that %2F separates nothing."""
     found = _ADDRESS.fullmatch(address)

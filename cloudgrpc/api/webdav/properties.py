@@ -61,16 +61,14 @@ def describe(resource: Resource, wanted: Wanted) -> str:
     """Return the part of PROPFIND's reply for one file or folder."""
     found, missing = [], []
     for name in dict.fromkeys((*_LIVE, *resource.dead, *wanted.names)) if wanted.is_all else wanted.names:
-        if xml := resource.dead.get(name) or (name in _LIVE and _live(name, resource)):
+        xml = resource.dead.get(name)
+        if not xml and name in _LIVE and (content := _LIVE[name](resource)) is not None:
+            xml = f"<{_TAGS[name]}>{content}</{_TAGS[name]}>"
+        if xml:
             found.append(xml if wanted.has_values else replies.empty(name))
         elif not wanted.is_all or name in wanted.names:
             missing.append(replies.empty(name))
     return replies.response(resource.names, {200: found, 404: missing}, is_folder=not isinstance(resource.entry, File))
-
-
-def _live(name: str, resource: Resource) -> str:
-    content, tag = _LIVE[name](resource), name.removeprefix("{DAV:}")
-    return "" if content is None else f"<D:{tag}>{content}</D:{tag}>"
 
 
 def _created(resource: Resource) -> str:
@@ -91,3 +89,4 @@ _LIVE: dict[str, Callable[[Resource], object]] = {
     "{DAV:}quota-available-bytes": lambda one: one.usage and max(0, one.usage.allocated_bytes - one.usage.used_bytes),
     "{DAV:}quota-used-bytes": lambda one: one.usage and one.usage.used_bytes,
 }
+_TAGS = {name: name.replace("{DAV:}", "D:") for name in _LIVE}
