@@ -17,6 +17,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Protocol, TypeVar
 
 from cloudgrpc.buffers import LargeBuffer
+from cloudgrpc.shared_flush import flush_at_once
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
@@ -33,6 +34,7 @@ FULL_ERRNOS = frozenset({errno.ENOSPC, errno.EDQUOT})
 DIRECT_FROM = 256 << 10
 DIRECT_MOST = 5 << 20
 BLOCK = 4096
+MOST_UNWRITTEN_KIB = 4 << 10  # a shared flush also waits for the writes of others, and the gateway waits for it
 
 
 class FileImage(LargeBuffer):
@@ -73,11 +75,15 @@ class Os:
         else:
             os.fdatasync(descriptor)
 
+    def flush_together(self, descriptors: Sequence[int]) -> bool:
+        """Do as `fdatasync` for all these files with one flush. Return False if each needs its own."""
+        return flush_at_once(descriptors, MOST_UNWRITTEN_KIB)
+
     def close(self, descriptor: int) -> None:
         os.close(descriptor)
 
     def rename(self, source: Path, target: Path) -> None:
-        source.rename(target)
+        os.rename(source, target)  # noqa: PTH104 - Path would parse the target again
 
     def fsync_folder(self, folder: Path) -> None:
         """Wait until the names in this folder are on the disk."""
@@ -155,20 +161,31 @@ def write_together(disk: Os, files: Sequence[NewFile], spread: Spread = in_turn)
     `spread(work, items)` runs `work` for each item and returns when all are done. Each step must be over for all files
     before the next step begins.
 
-    Writing files together is cheaper, because the first flush also writes most of what the other flushes wait for.
-    Measured with files of 4 KiB: 0.7 ms of CPU time per file for sixteen together, and 1.2 ms for single files. On a
-    busy disk, 48 files took 12 ms each one after the other, and 5 ms each with eight concurrent flushes.
+    The files share one flush where the file system allows it. Elsewhere their flushes run concurrently: on a busy disk,
+    48 files of 4 KiB took 12 ms each one after the other, and 5 ms each with eight flushes at once.
     """
     writings = [_Writing(disk, file) for file in files]
     # Only the flushes wait for the disk. In the other steps, threads would just wait for each other.
-    for step, each in ((_Writing.write, in_turn), (_Writing.flush, spread), (_Writing.rename, in_turn)):
-        each(partial(_Writing.attempt, step=step), writings)
+    in_turn(partial(_Writing.attempt, step=_Writing.write), writings)
+    if not _flush_together(disk, writings):
+        spread(partial(_Writing.attempt, step=_Writing.flush), writings)
+    in_turn(partial(_Writing.attempt, step=_Writing.rename), writings)
     folders: dict[Path, list[_Writing]] = {}
     for writing in writings:
         if writing.failure is None:
             folders.setdefault(writing.file.target.parent, []).append(writing)
     spread(partial(_flush_folder, disk), list(folders.items()))
     return [writing.failure for writing in writings]
+
+
+def _flush_together(disk: Os, writings: Sequence[_Writing]) -> bool:
+    """Return whether one flush has served all files. If it fails, they all fail."""
+    try:
+        return disk.flush_together([one.descriptor for one in writings if one.descriptor is not None])
+    except OSError as error:
+        for writing in writings:
+            writing.fail(writing.failure or error)
+        return True
 
 
 def _flush_folder(disk: Os, folder: tuple[Path, Sequence[_Writing]]) -> None:
@@ -188,7 +205,7 @@ class _Writing:
         self.file = file
         self.failure: OSError | None = None
         self._disk = disk
-        self._descriptor: int | None = None
+        self.descriptor: int | None = None
         self._path = file.aside
 
     def attempt(self, step: Callable[[_Writing], None]) -> None:
@@ -199,15 +216,15 @@ class _Writing:
                 self.fail(error)
 
     def write(self) -> None:
-        self._descriptor = self._disk.create(self._path)
-        self._disk.write(self._descriptor, self.file.pieces)
+        self.descriptor = self._disk.create(self._path)
+        self._disk.write(self.descriptor, self.file.pieces)
 
     def flush(self) -> None:
-        if self._descriptor is not None:
-            self._disk.fdatasync(self._descriptor)
-        self._close()
+        if self.descriptor is not None:
+            self._disk.fdatasync(self.descriptor)
 
     def rename(self) -> None:
+        self._close()
         self._disk.rename(self._path, self.file.target)
         self._path = self.file.target
 
@@ -223,8 +240,8 @@ class _Writing:
                 tidy()
 
     def _close(self) -> None:
-        if self._descriptor is not None:
-            descriptor, self._descriptor = self._descriptor, None
+        if self.descriptor is not None:
+            descriptor, self.descriptor = self.descriptor, None
             self._disk.close(descriptor)
 
 

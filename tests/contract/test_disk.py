@@ -66,6 +66,9 @@ class MoodyDisk(Os):
     def fdatasync(self, descriptor: int) -> None:
         self._mood("fdatasync")
 
+    def flush_together(self, descriptors: Sequence[int]) -> bool:
+        return False
+
     def rename(self, source: Path, target: Path) -> None:
         self._mood("rename")
         super().rename(source, target)

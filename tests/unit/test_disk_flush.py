@@ -12,7 +12,7 @@ import pytest
 from chunk_stores import GIB, random_chunk
 from cloudgrpc.chunks.disk import FLUSHES, DiskStore
 from cloudgrpc.chunks.durable import Os
-from cloudgrpc.errors import ChunkCorrupt
+from cloudgrpc.errors import ChunkCorrupt, DiskFailed
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -39,6 +39,7 @@ class ForgetfulDisk(Os):
         self.steps: list[str] = []
         self.without = ""
         self.cut_after = ""
+        self.shares_flushes = False
         self._paths: dict[int, Path] = {}
         self._dirty_files: set[Path] = set()
         self._dirty_names: list[tuple[Path, Path]] = []
@@ -62,6 +63,12 @@ class ForgetfulDisk(Os):
             with self._lock:
                 self._dirty_files.discard(self._paths[descriptor])
                 self._done("fdatasync")
+
+    def flush_together(self, descriptors: Sequence[int]) -> bool:
+        if self.shares_flushes:
+            self._dirty_files -= {self._paths[descriptor] for descriptor in descriptors}
+            self._done("flush_together")
+        return self.shares_flushes
 
     def close(self, descriptor: int) -> None:
         super().close(descriptor)
@@ -225,6 +232,28 @@ def test_no_flush_of_chunks_that_come_together_can_be_left_out(
     assert kept_of_a_batch(store, disk, chunks, names_survive=step == "fdatasync") == 0
 
 
+@pytest.mark.parametrize("names_survive", [True, False])
+def test_one_flush_serves_a_batch_before_any_chunk_has_its_name(
+    store: DiskStore, disk: ForgetfulDisk, names_survive: bool
+) -> None:
+    disk.shares_flushes = True
+    assert kept_of_a_batch(store, disk, [random_chunk(1000) for _ in range(9)], names_survive=names_survive) == 9
+    assert disk.steps[:20] == [*["create", "write"] * 9, "flush_together", "close"]
+
+
+def test_a_shared_flush_that_fails_confirms_and_keeps_nothing(tmp_path: Path) -> None:
+    class Failing(Os):
+        def flush_together(self, descriptors: Sequence[int]) -> bool:
+            raise OSError(errno.EIO, "Input/output error")
+
+    store = DiskStore.open(tmp_path / "node", "node1", capacity_bytes=GIB)
+    store._disk = Failing()
+    outcomes = asyncio.run(store.put_each([random_chunk(10) for _ in range(9)]))
+    assert list(map(type, outcomes)) == [DiskFailed] * 9
+    assert (store.chunk_count, asyncio.run(store.page("", 100)), list((store.path / "tmp").iterdir())) == (0, [], [])
+    store.close()
+
+
 def pairwise_of(ends: Sequence[int], begins: Sequence[int]) -> Sequence[tuple[int, int]]:
     """Pair the end of each step with the beginning of the next step."""
     return list(zip(ends[:-1], begins[1:], strict=True))
@@ -237,6 +266,9 @@ def test_the_flushes_of_chunks_that_come_together_do_not_wait_for_each_other(tmp
     class Meeting(Os):
         def fdatasync(self, descriptor: int) -> None:
             meeting.wait()
+
+        def flush_together(self, descriptors: Sequence[int]) -> bool:
+            return False
 
     store = DiskStore.open(tmp_path / "node", "node1", capacity_bytes=GIB)
     store._disk = Meeting()

@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 
-from cloudgrpc.client.transfers import shared_flush
+from cloudgrpc import shared_flush
 
-pytestmark = pytest.mark.skipif(not shared_flush._has_syncfs(), reason="needs Linux 5.17")
+pytestmark = pytest.mark.skipif(shared_flush._libc() is None, reason="needs Linux 5.17")
 
 
 @pytest.fixture

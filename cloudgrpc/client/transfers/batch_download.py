@@ -17,9 +17,9 @@ from cloudgrpc.client.transfers.file_download import Downloaded
 from cloudgrpc.client.transfers.local_files import destination, flush_folder
 from cloudgrpc.client.transfers.partial_file import part_of
 from cloudgrpc.client.transfers.retries import AWAY, HOPELESS
-from cloudgrpc.client.transfers.shared_flush import flush_all
 from cloudgrpc.errors import CallTooSlow, CloudError, LocalFile, NotOffered
 from cloudgrpc.pb import cloud_storage_pb2 as pb
+from cloudgrpc.shared_flush import flush_all
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -77,8 +77,8 @@ class BatchDownloads:
                 for path, part in parts.items():
                     part.rename(path)
                 stack.close()
-        for folder in {path.parent for path in parts}:
-            flush_folder(folder)
+        for path in {path.parts[:-1]: path for path in parts}.values():
+            flush_folder(path.parent)
         return {
             path: Downloaded(path, part.checksum, part.size, files[path].info.version, kept_bytes=0)
             for path, part in parts.items()

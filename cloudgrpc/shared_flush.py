@@ -8,12 +8,12 @@ import re
 import sys
 from contextlib import suppress
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-LEAST_FILES = 16
+LEAST_FILES = 4
 MOST_UNWRITTEN_KIB = 16 << 10  # `syncfs` also waits for large downloads, and for what other programs have written
 OLDEST_LINUX = (5, 17)  # before, `syncfs` did not report every failure
 FILE_SYSTEMS = {b"ext4", b"xfs"}  # others may ignore `syncfs`, as FUSE does
@@ -22,9 +22,7 @@ MEMORY, MOUNTS = Path("/proc/meminfo"), Path("/proc/self/mountinfo")
 
 def flush_all(handles: Sequence[int]) -> None:
     """Flush files, which must be given in the order in which they were opened. Raises: OSError."""
-    if len(handles) >= LEAST_FILES and _suits_syncfs(handles):
-        _syncfs(handles[0])  # reports the failures of all files since this one was opened
-        os.fsync(handles[0])  # without a journal, ext4 leaves the last blocks in the disk's cache
+    if flush_at_once(handles):
         return
     if hasattr(os, "posix_fadvise"):
         with suppress(OSError):
@@ -34,8 +32,17 @@ def flush_all(handles: Sequence[int]) -> None:
         os.fsync(handle)
 
 
-def _suits_syncfs(handles: Sequence[int]) -> bool:
-    if not _has_syncfs():
+def flush_at_once(handles: Sequence[int], most_unwritten_kib: int = MOST_UNWRITTEN_KIB) -> bool:
+    """Do as `flush_all` with one flush. Where that would be unsafe or slow, do nothing and return False."""
+    if len(handles) < LEAST_FILES or not _suits_syncfs(handles, most_unwritten_kib):
+        return False
+    _syncfs(handles[0])  # reports the failures of all files since this one was opened
+    os.fsync(handles[0])  # without a journal, ext4 leaves the last blocks in the disk's cache
+    return True
+
+
+def _suits_syncfs(handles: Sequence[int], most_unwritten_kib: int) -> bool:
+    if _libc() is None:
         return False
     device, *others = {os.fstat(handle).st_dev for handle in handles}
     try:
@@ -43,21 +50,23 @@ def _suits_syncfs(handles: Sequence[int]) -> bool:
         mount = re.search(rb"(?m)^\d+ \d+ %d:%d .* - (\S+)" % (os.major(device), os.minor(device)), MOUNTS.read_bytes())
     except OSError:
         return False
-    return not others and unwritten_kib <= MOST_UNWRITTEN_KIB and mount is not None and mount[1] in FILE_SYSTEMS
+    return not others and unwritten_kib <= most_unwritten_kib and mount is not None and mount[1] in FILE_SYSTEMS
 
 
 @functools.cache
-def _has_syncfs() -> bool:
+def _libc() -> Any:
+    """Return the C library, or None unless it has a reliable `syncfs`."""
     try:
         import ctypes
     except ImportError:  # Python can be built without it
-        return False
+        return None
     version = tuple(map(int, re.findall(r"\d+", os.uname().release)[:2]))
-    return sys.platform == "linux" and version >= OLDEST_LINUX and hasattr(ctypes.CDLL(None), "syncfs")
+    libc = ctypes.CDLL(None, use_errno=True)
+    return libc if sys.platform == "linux" and version >= OLDEST_LINUX and hasattr(libc, "syncfs") else None
 
 
 def _syncfs(handle: int) -> None:
     import ctypes
 
-    if ctypes.CDLL(None, use_errno=True).syncfs(handle):
+    if _libc().syncfs(handle):
         raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
