@@ -31,7 +31,7 @@ from cloudgrpc.errors import ChunkCorrupt, ChunkMissing, ChunkRefused, CloudErro
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
     from pathlib import Path
-    from typing import BinaryIO, TypeVar
+    from typing import TypeVar
 
     Answer = TypeVar("Answer")
 
@@ -157,20 +157,24 @@ class DiskStore:
         Raises: as `put`; ChunkRefused also if an intact chunk with other bytes has this ID.
         """
         check_chunk(chunk)
-        (outcome,) = self._threads.submit(self._put_each, [chunk], may_replace=False).result()
+        (outcome,) = self._put_each([chunk], may_replace=False)
         if outcome is not None:
             raise outcome
 
-    def open_unverified(self, chunk_id: str, length: int) -> BinaryIO:
-        """Open a chunk's file: HEADER, then `length` bytes. Raises: ChunkMissing, ChunkCorrupt, DiskFailed."""
-        path = self._folder.of(check_id(chunk_id))
-        with self._failures():
-            try:
-                if path.stat().st_size != HEADER.size + length:
-                    raise ChunkCorrupt(chunk_id=chunk_id)
-                return path.open("rb", buffering=0)
-            except FileNotFoundError:
-                raise ChunkMissing(chunk_id=chunk_id) from None
+    def open_unverified(self, chunk_id: str, length: int) -> int:
+        """Return the descriptor of a chunk's file: HEADER, then `length` bytes. The caller closes it.
+
+        Raises: ChunkMissing, ChunkCorrupt, DiskFailed.
+        """
+        path = self._folder.name_of(check_id(chunk_id))
+        try:
+            if os.stat(path).st_size != HEADER.size + length:  # noqa: PTH116 - see `name_of`
+                raise ChunkCorrupt(chunk_id=chunk_id)
+            return os.open(path, os.O_RDONLY | os.O_CLOEXEC)
+        except FileNotFoundError:
+            raise ChunkMissing(chunk_id=chunk_id) from None
+        except OSError as error:
+            raise self._failure(error, writing=False) from error
 
     async def get(self, chunk_id: str) -> Chunk:
         return await self.get_as(chunk_id, lambda chunk: replace(chunk, data=bytes(chunk.data)))

@@ -97,6 +97,10 @@ class NodeFolder:
     def of(self, chunk_id: str) -> Path:
         return self.path.joinpath(chunk_id[:2], chunk_id)
 
+    def name_of(self, chunk_id: str) -> str:
+        """Return `of` as text. Building a Path costs more than opening the file."""
+        return f"{self.path}/{chunk_id[:2]}/{chunk_id}"
+
     def close(self) -> None:
         if self._lock is not None:
             os.close(self._lock)

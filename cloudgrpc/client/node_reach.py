@@ -79,7 +79,9 @@ class NodeReach:
             connected = socket.create_connection((node.host.strip("[]"), node.port), CONNECT_S)
         except ValueError as error:
             raise ConnectionError("the node's address is not valid") from error
-        connected.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        from cloudgrpc.network.chunk_http import tune  # it imports ssl, which most commands do not need
+
+        tune(connected, is_loopback=rpc.is_loopback(node.host))
         if self._context is None:
             return connected
         return self._context.wrap_socket(connected, server_hostname=node.certificate_name)

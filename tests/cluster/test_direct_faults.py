@@ -21,6 +21,7 @@ from cloudgrpc.client.node_reach import CONNECT_S
 from cloudgrpc.client.session import Gateway, Session
 from cloudgrpc.client.transfers.transfer import Transfers
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
+from cloudgrpc.core.transfers.tickets import reading_order
 from cloudgrpc.errors import Unavailable
 from cluster.failing_nodes import NOTHING_MOVES
 from cluster_harness import CALM, Cluster
@@ -90,10 +91,10 @@ def check_stored(user: User) -> None:
 def test_wrong_bytes_of_a_node_are_not_delivered_and_the_node_finds_them(user: User) -> None:
     cluster, file_id = user.cluster, user.upload("film", DATA).file_id
     chunk_id = cluster.chunks_of(file_id)[1]
-    path = cluster.chunk_files(cluster.holders(chunk_id)[0])[chunk_id]
+    path = cluster.chunk_files(reading_order(chunk_id, cluster.holders(chunk_id))[0])[chunk_id]
     path.write_bytes(path.read_bytes()[:-100] + bytes(100))
 
-    def is_found() -> bool:  # a download reads a random copy
+    def is_found() -> bool:  # the gateway reads a random copy
         assert read(transfers, file_id) == DATA
         return any((path.parent.parent / "quarantine").glob(f"{chunk_id}*"))
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import time
 import uuid
+from collections import Counter
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -15,6 +16,7 @@ from cloudgrpc.client.transfers.transfer import Transfers
 from cloudgrpc.core.encryption.sealing import TAG_BYTES
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.core.transfers.content import ids_digest
+from cloudgrpc.core.transfers.tickets import reading_order
 from cloudgrpc.errors import DataLost, UploadDiffers
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from direct_way import CALLS_BYTES, DATA, Midway, ask, call, connected, deliver, read
@@ -89,6 +91,18 @@ def test_a_download_from_afar_begins_at_the_gateway_and_changes_to_the_nodes(use
         gateway.node_reach.is_line_quick = False
         assert read(Transfers(Session(gateway, user.token), owns_process=False), file_id, 7) == data[7:]
     assert CHUNK_BYTES < line.down.count < len(data) - CHUNK_BYTES
+
+
+def test_every_download_asks_the_same_node_for_a_chunk_and_all_nodes_for_a_file(user: User) -> None:
+    file_id = user.upload("film", DATA).file_id
+
+    def first_nodes() -> tuple[str, ...]:
+        chunks = call(user, "GetDownloadTickets", file_id=file_id, length=len(DATA)).chunks
+        return tuple(chunk.tickets[0].node.node_id for chunk in chunks)
+
+    assert len({first_nodes() for _ in range(8)}) == 1
+    orders = Counter(tuple(reading_order(f"{number:032x}", ["c", "a", "b"])) for number in range(300))
+    assert orders == dict.fromkeys(map(tuple, ("abc", "bca", "cab")), 100)
 
 
 def test_a_ticket_opens_one_chunk_one_way_on_one_node(user: User) -> None:

@@ -8,6 +8,7 @@ import socket
 import time
 from contextlib import closing, suppress
 from dataclasses import replace
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -16,6 +17,7 @@ from cloudgrpc.chunks.disk import DiskStore
 from cloudgrpc.config import Node
 from cloudgrpc.core.transfers.tickets import KEY_MS, READ, WRITE, DirectAccess, keys_at
 from cloudgrpc.meters import Meters
+from cloudgrpc.network.chunk_http import tune
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.servers.node.direct_requests import DirectLimits
 from cloudgrpc.servers.node.direct_server import DirectServer
@@ -128,3 +130,14 @@ def test_only_a_disk_is_offered_and_only_if_the_operator_wants(store: DiskStore)
         server = DirectServer(kept_in, settings, Meters(), None)
         server.listen(HOST)
         assert server.access().port == 0
+
+
+@pytest.mark.skipif(not hasattr(socket, "TCP_CONGESTION"), reason="needs Linux")
+def test_only_a_connection_within_this_machine_gives_up_the_system_s_congestion_control() -> None:
+    def control(*, is_loopback: bool) -> bytes:
+        with socket.socket() as connection:
+            tune(connection, is_loopback=is_loopback)
+            return connection.getsockopt(socket.IPPROTO_TCP, socket.TCP_CONGESTION, 16).rstrip(b"\0")
+
+    assert control(is_loopback=True) == b"reno"
+    assert control(is_loopback=False) == Path("/proc/sys/net/ipv4/tcp_congestion_control").read_bytes().strip()

@@ -3,15 +3,14 @@
 from __future__ import annotations
 
 import asyncio
-import random
 from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.encryption.sealing import TAG_BYTES
 from cloudgrpc.core.replication.scrub import Claim
-from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, chunk_count
-from cloudgrpc.core.transfers.tickets import DIRECT_BYTES, PAGE_CHUNKS, READ
+from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, DIRECT_BYTES, chunk_count
+from cloudgrpc.core.transfers.tickets import PAGE_CHUNKS, READ, reading_order
 from cloudgrpc.errors import CloudError
 from cloudgrpc.meta.files import files
 
@@ -67,8 +66,7 @@ class DirectDownloads:
         direct, chunks = await self._direct_nodes.current(), []
         for piece in pieces:
             holders = [one.node_id for one in piece.holders if piece.seal and one.is_good and one.node_id in direct]
-            random.shuffle(holders)
-            holders.sort(key=self._nodes.is_suspect)
+            holders = sorted(reading_order(piece.chunk_id, holders), key=self._nodes.is_suspect)
             terms = READ, piece.chunk_id, sealed_bytes(file.size_bytes, piece.position), opened.reader.account_id
             tickets = [NodeTicket(one, direct[one], direct[one].ticket(*terms)) for one in holders]
             chunks.append(ChunkTickets(piece.position, piece.chunk_id, tickets))

@@ -16,8 +16,8 @@ from cloudgrpc.actions.transfers.direct_downloads import ChunkTickets, NodeTicke
 from cloudgrpc.actions.transfers.intake import plan
 from cloudgrpc.core.encryption.sealing import TAG_BYTES
 from cloudgrpc.core.replication import placement
-from cloudgrpc.core.transfers.chunking import chunk_count
-from cloudgrpc.core.transfers.tickets import DIRECT_BYTES, PAGE_CHUNKS, WRITE
+from cloudgrpc.core.transfers.chunking import DIRECT_BYTES, chunk_count
+from cloudgrpc.core.transfers.tickets import PAGE_CHUNKS, WRITE
 from cloudgrpc.errors import CloudError, InvalidField
 from cloudgrpc.meta.transfers import direct_uploads, upload_sessions, uploads
 from cloudgrpc.meta.transfers.uploads import Stored

@@ -15,8 +15,7 @@ from cloudgrpc.actions.transfers.small_downloads import SmallDownloads
 from cloudgrpc.chunks.base import checksum_of, expected
 from cloudgrpc.chunks.replicated import first_whole
 from cloudgrpc.chunks.sealed import laid_open
-from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, chunk_count
-from cloudgrpc.core.transfers.tickets import DIRECT_BYTES
+from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, DIRECT_BYTES, chunk_count
 from cloudgrpc.errors import (
     ChunkCorrupt,
     ChunkMissing,

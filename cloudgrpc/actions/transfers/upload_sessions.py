@@ -22,8 +22,8 @@ from cloudgrpc.actions.transfers.downloads import Chunks
 from cloudgrpc.actions.transfers.intake import ChunkRange, Intake
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, Attributes
 from cloudgrpc.core.paging import check_page_size, how_many_fit
+from cloudgrpc.core.transfers.chunking import DIRECT_BYTES
 from cloudgrpc.core.transfers.content import Content, ReportedContent
-from cloudgrpc.core.transfers.tickets import DIRECT_BYTES
 from cloudgrpc.errors import (
     CloudError,
     DataLost,

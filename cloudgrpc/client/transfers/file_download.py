@@ -9,20 +9,20 @@ from __future__ import annotations
 
 import time
 from contextlib import ExitStack, closing, contextmanager
-from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 import grpc
 from blake3 import blake3
+from msgspec import Struct
 
 from cloudgrpc.client.transfers.attributes import attributes_for
 from cloudgrpc.client.transfers.local_files import destination
 from cloudgrpc.client.transfers.partial_file import forget_others, part_of
 from cloudgrpc.client.transfers.retries import AWAY_OR_SLOW
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES
-from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
-from cloudgrpc.core.transfers.tickets import DIRECT_BYTES
+from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, DIRECT_BYTES
 from cloudgrpc.errors import ContentDiffers, Missing
+from cloudgrpc.network.rpc import PIECE_BYTES
 from cloudgrpc.network.wire import split_data
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
@@ -43,8 +43,7 @@ QUICK_S = 0.5
 LITTER_BYTES = 8 << 20  # after larger downloads, partial files of other versions are deleted
 
 
-@dataclass(frozen=True)
-class Downloaded:
+class Downloaded(Struct, frozen=True):
     """A finished download. `checksum` is "blake3:<hex>", and `size` is in bytes."""
 
     path: Path
@@ -65,10 +64,12 @@ class Reader:
         self._calls = calls
 
     @contextmanager
-    def stream(self, offset: int, length: int | None = None) -> Iterator[tuple[pb.FileInfo, Iterator[memoryview]]]:
+    def stream(
+        self, offset: int, length: int | None = None, *, piece_bytes: int = PIECE_BYTES
+    ) -> Iterator[tuple[pb.FileInfo, Iterator[memoryview]]]:
         """Open the file's content from byte `offset` on. Yield the file's details and an iterator over its bytes.
 
-        Each piece is valid until the next one is requested.
+        Each piece is valid until the next one is requested. `piece_bytes`: the length of those from nodes.
         `length`: how many bytes to read; None for all. Raises: what the gateway reports, also during the iteration.
         """
         limit = self._calls.limit
@@ -80,7 +81,7 @@ class Reader:
                 if not info.suits_direct:
                     yield info, relayed
                     return
-                with closing(self._by_best_way(info, relayed, call)) as pieces:
+                with closing(self._by_best_way(info, relayed, call, piece_bytes)) as pieces:
                     yield info, pieces
             return
         with self._call(offset, 0) as (info, _):
@@ -88,7 +89,9 @@ class Reader:
         with closing(self._paced(offset, end, limit)) as pieces:
             yield info, pieces
 
-    def _by_best_way(self, info: pb.FileInfo, relayed: Iterator[memoryview], call: ExitStack) -> Generator[memoryview]:
+    def _by_best_way(
+        self, info: pb.FileInfo, relayed: Iterator[memoryview], call: ExitStack, piece_bytes: int
+    ) -> Generator[memoryview]:
         """Yield what the gateway's `call` brings until the nodes are known to be the better way, and then use them."""
         reach, token = self._session.gateway.node_reach, self._session.token
         at, end, began = info.offset, info.offset + info.length, time.monotonic()
@@ -108,7 +111,7 @@ class Reader:
 
             reach.explore(token, wait=True)
             download = DirectDownload(self._session, self.file_id, info, self._relayed)
-            at = yield from download.pieces(self._calls, at, end)
+            at = yield from download.pieces(self._calls, at, end, piece_bytes)
         if at < end:
             yield from self._relayed(at, end - at)
 
@@ -202,7 +205,7 @@ class FileDownload:
         return self._part.size + self._part.unread if self._part else 0
 
     def _resume(self, stack: ExitStack) -> Downloaded:
-        with self._reader.stream(self._present_bytes) as (info, pieces):
+        with self._reader.stream(self._present_bytes, piece_bytes=CHUNK_BYTES) as (info, pieces):
             path = destination(self._target, None if self._is_exact else info.filename)
             part = self._part or self._open_part(stack, path, info)
             if not part.unread:
@@ -244,8 +247,7 @@ class FileDownload:
             self._part.start_over()
 
 
-@dataclass(frozen=True)
-class Extent:
+class Extent(Struct, frozen=True):
     """A part of a file: `length` bytes from byte `start` on."""
 
     start: int = 0

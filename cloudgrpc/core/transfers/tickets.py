@@ -8,6 +8,7 @@ from __future__ import annotations
 import hmac
 import re
 from dataclasses import dataclass, field
+from functools import lru_cache
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
@@ -17,7 +18,6 @@ READ, WRITE = "GET", "PUT"
 TICKET_MS = 120_000
 KEY_MS = 86_400_000  # a node changes its key daily
 PAGE_CHUNKS = 32  # in one call for tickets or receipts
-DIRECT_BYTES = 8 << 20  # up to this size, the calls for tickets cost more than they save
 
 _TICKET = re.compile(r"([0-9]{1,9})\.([0-9]{1,15})\.([0-9a-f]{16})\.[0-9a-f]{64}")
 
@@ -33,7 +33,7 @@ class DirectAccess:
 
     def ticket(self, method: str, chunk_id: str, length: int, account_id: str) -> str:
         """Allow one account to read or write a chunk of `length` encrypted bytes."""
-        holder = _mac(self.keys[0], "holder", account_id)[:16]
+        holder = _derived(self.keys[0], "holder", account_id)[:16]
         return Ticket(method, chunk_id, length, self.clock_ms + TICKET_MS, holder).signed(self.keys[0])
 
     def admit(self, text: str, method: str, chunk_id: str) -> tuple[Ticket, bytes] | None:
@@ -63,14 +63,27 @@ class Ticket:
         return f"{terms}.{_mac(key, 'ticket', self.method, self.chunk_id, terms)}"
 
 
+def reading_order(chunk_id: str, node_ids: Sequence[str]) -> list[str]:
+    """Return a chunk's holders in the order in which every client asks them.
+
+    So only one node needs the chunk in its cache. The end of the ID is random, which spreads a file over its nodes.
+    """
+    holders = sorted(node_ids)
+    first = int(chunk_id[-4:], 16) % (len(holders) or 1)
+    return holders[first:] + holders[:first]
+
+
 def receipt(key: bytes, chunk_id: str, length: int, checksum: str) -> str:
     return _mac(key, "receipt", chunk_id, length, checksum)
 
 
 def keys_at(secret: bytes, clock_ms: int) -> list[bytes]:
     """Return a node's keys of today and yesterday."""
-    return [bytes.fromhex(_mac(secret, clock_ms // KEY_MS - age)) for age in (0, 1)]
+    return [bytes.fromhex(_derived(secret, clock_ms // KEY_MS - age)) for age in (0, 1)]
 
 
 def _mac(key: bytes, *words: object) -> str:
     return hmac.digest(key, " ".join(map(str, words)).encode(), "sha256").hex()
+
+
+_derived = lru_cache(256)(_mac)  # for what all chunks of a transfer have in common

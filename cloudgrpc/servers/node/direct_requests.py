@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+import os
 import threading
-from collections import Counter, deque
+from collections import deque
 from contextlib import contextmanager
 from dataclasses import dataclass
 from http import HTTPStatus
@@ -24,6 +25,7 @@ if TYPE_CHECKING:
     from cloudgrpc.meters import Meters
     from cloudgrpc.network.chunk_http import ChunkConnection
 
+OK_LINE = "HTTP/1.1 200 OK"
 KEPT_BUFFERS = 8  # clearing a new buffer for each chunk took a tenth of an upload's CPU time
 
 
@@ -45,19 +47,24 @@ class Seats:
 
     def __init__(self, most: int, most_of_one: int) -> None:
         self._most, self._most_of_one = most, most_of_one
-        self._taken = Counter[str]()
+        self._taken: dict[str, int] = {}
+        self._total = 0
         self._lock = threading.Lock()
 
     def take(self, holder: str) -> bool:
         with self._lock:
-            is_free = self._taken.total() < self._most and self._taken[holder] < self._most_of_one
+            taken = self._taken.get(holder, 0)
+            is_free = self._total < self._most and taken < self._most_of_one
             if is_free:
-                self._taken[holder] += 1
+                self._taken[holder] = taken + 1
+                self._total += 1
             return is_free
 
     def release(self, holder: str) -> None:
         with self._lock:
-            self._taken -= Counter([holder])
+            self._total -= 1
+            if left := self._taken.pop(holder) - 1:
+                self._taken[holder] = left
 
 
 class DirectRequests:
@@ -76,7 +83,7 @@ class DirectRequests:
         """Answer requests until one is refused. Raises: OSError."""
         while (refusal := self._answer(connection)) is None:
             pass
-        connection.send_head(_status_line(refusal), 0, connection="close")
+        connection.send_head(f"HTTP/1.1 {refusal.value} {refusal.phrase}", 0, connection="close")
 
     def _answer(self, connection: ChunkConnection) -> HTTPStatus | None:
         connection.allow(self._limits.head_s, self._limits.head_s)
@@ -100,12 +107,14 @@ class DirectRequests:
 
     def _read(self, connection: ChunkConnection, ticket: Ticket) -> HTTPStatus | None:
         try:
-            file = self._store.open_unverified(ticket.chunk_id, ticket.length)
+            descriptor = self._store.open_unverified(ticket.chunk_id, ticket.length)
         except CloudError:
             return HTTPStatus.NOT_FOUND
-        with file:
-            connection.send_head(_status_line(HTTPStatus.OK), ticket.length)
-            connection.send_file(file.fileno(), HEADER.size, ticket.length)
+        try:
+            connection.send_head(OK_LINE, ticket.length)
+            connection.send_file(descriptor, HEADER.size, ticket.length)
+        finally:
+            os.close(descriptor)
         self._count_out(ticket.length)
         return None
 
@@ -120,7 +129,7 @@ class DirectRequests:
             return HTTPStatus.INSUFFICIENT_STORAGE
         self._count_in(ticket.length)
         receipt = tickets.receipt(key, ticket.chunk_id, ticket.length, checksum)
-        connection.send_head(_status_line(HTTPStatus.OK), 0, receipt=receipt)
+        connection.send_head(OK_LINE, 0, receipt=receipt)
         return None
 
     @contextmanager
@@ -131,7 +140,3 @@ class DirectRequests:
             buffer = FileImage(DIRECT_MOST)
         yield buffer.content(HEADER.size, length)
         self._buffers.append(buffer)
-
-
-def _status_line(status: HTTPStatus) -> str:
-    return f"HTTP/1.1 {status.value} {status.phrase}"

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.chunks.disk import DiskStore
 from cloudgrpc.core.transfers.tickets import DirectAccess, keys_at
 from cloudgrpc.network import rpc
-from cloudgrpc.network.chunk_http import ChunkConnection
+from cloudgrpc.network.chunk_http import ChunkConnection, tune
 from cloudgrpc.network.tls_contexts import server_context
 from cloudgrpc.servers.node.direct_requests import DirectLimits, DirectRequests, Seats
 
@@ -97,7 +97,7 @@ class DirectServer:
             return
         connection = ChunkConnection(accepted)
         try:
-            accepted.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            tune(accepted, is_loopback=rpc.is_loopback(peer))
             accepted.settimeout(self._limits.head_s)
             if self._context:
                 connection.socket = self._context.wrap_socket(accepted, server_side=True, do_handshake_on_connect=False)

@@ -14,7 +14,6 @@ from cloudgrpc.client.transfers.direct.connections import FRESH_S, CopyAbsent, N
 from cloudgrpc.core.encryption.sealing import TAG_BYTES, Seal
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, chunk_count
 from cloudgrpc.errors import ChunkCorrupt, CloudError, ContentDiffers, NotOffered
-from cloudgrpc.network.rpc import PIECE_BYTES
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
@@ -41,7 +40,7 @@ class DirectDownload:
         self._connections = NodeConnections(self._reach)
         self._doubts = Counter[str]()
 
-    def pieces(self, calls: Calls, at: int, end: int) -> Generator[memoryview, None, int]:
+    def pieces(self, calls: Calls, at: int, end: int, piece_bytes: int) -> Generator[memoryview, None, int]:
         """Yield verified bytes from `at` on, each piece valid until the next. Return the offset that was reached.
 
         That is less than `end` if the rest must pass the gateway. Raises: what the gateway reports; Stopped.
@@ -51,10 +50,9 @@ class DirectDownload:
             with calls.under_way(self._connections):
                 for chunk in self._chunks(threads, at, end):
                     wanted = chunk[at % CHUNK_BYTES :][: end - at]
-                    # Writing a whole chunk at once costs three times the CPU time.
-                    for start in range(0, len(wanted), PIECE_BYTES):
+                    for start in range(0, len(wanted), piece_bytes):
                         self._connections.check_running()
-                        yield wanted[start : start + PIECE_BYTES]
+                        yield wanted[start : start + piece_bytes]
                     at += len(wanted)
         finally:
             threads.shutdown(wait=False, cancel_futures=True)
