@@ -13,12 +13,14 @@ __all__ = [
     "CloudError",
     "Drive",
     "Entry",
+    "Event",
     "Link",
     "Share",
     "Storage",
     "Synced",
     "Transferred",
     "TrashItem",
+    "Upload",
     "Version",
 ]
 
@@ -26,7 +28,18 @@ if TYPE_CHECKING:
     from cloudgrpc.errors import CloudError
     from cloudgrpc.library.async_drive import AsyncDrive
     from cloudgrpc.library.drive import Drive
-    from cloudgrpc.library.records import Entry, Link, Share, Storage, Synced, Transferred, TrashItem, Version
+    from cloudgrpc.library.records import (
+        Entry,
+        Event,
+        Link,
+        Share,
+        Storage,
+        Synced,
+        Transferred,
+        TrashItem,
+        Upload,
+        Version,
+    )
 else:
 
     def __getattr__(name: str) -> object:

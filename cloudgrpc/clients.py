@@ -52,6 +52,7 @@ MOVED = {
     "clients.sync": "client.transfers.sync",
     "clients.sync_sides": "client.transfers.sync_sides",
     "clients.transfer": "client.transfers.transfer",
+    "clients.transfer.PAGE": "client.uploads.PAGE",
     "clients.tree": "client.transfers.folder_upload",
     "clients.trusting": "console.trusted_gateways",
     "clients.trusting.connected": "console.trusted_gateways.connect",

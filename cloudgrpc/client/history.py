@@ -1,7 +1,8 @@
-"""List, restore and delete what the drive keeps of the past: older versions and the trash."""
+"""List, restore and delete what the drive keeps of the past: events, older versions and the trash."""
 
 from __future__ import annotations
 
+from itertools import islice
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.session import TREE_TIMEOUT_S
@@ -12,6 +13,24 @@ if TYPE_CHECKING:
 
     from cloudgrpc.client.places import RemotePlace
     from cloudgrpc.client.session import Session
+
+EVENTS_PER_PAGE = 1000
+
+
+def event_pages(session: Session, wanted: int) -> Iterator[list[pb.HistoryEntry]]:
+    """Yield the user's events page by page. `wanted`: the number of events in all, or 0 for every event."""
+    request = pb.ListHistoryRequest(
+        session_token=session.token, page_size=min(wanted or EVENTS_PER_PAGE, EVENTS_PER_PAGE)
+    )
+    left = wanted or None
+    while True:
+        page = session.call(session.gateway.history.ListHistory, request)
+        entries = list(islice(page.entries, left))
+        yield entries
+        left = left and left - len(entries)
+        if not page.next_page_token or left == 0:
+            return
+        request.page_token = page.next_page_token
 
 
 def versions(session: Session, file: RemotePlace) -> Iterator[pb.VersionEntry]:

@@ -11,7 +11,7 @@ from functools import partial
 from pathlib import Path
 from typing import IO, TYPE_CHECKING, Any, BinaryIO, Literal, Self, TextIO, overload
 
-from cloudgrpc.client import changes, history, sharing
+from cloudgrpc.client import changes, history, sharing, uploads
 from cloudgrpc.client.search import search
 from cloudgrpc.client.shared_by_me import shared_by_me
 from cloudgrpc.client.storage import storage_info
@@ -21,7 +21,18 @@ from cloudgrpc.library.connecting import open_session
 from cloudgrpc.library.file_objects import FileReader, FileWriter, TextWriter
 from cloudgrpc.library.operation import Operation, Progress
 from cloudgrpc.library.paths import Paths, StrPath, parsed
-from cloudgrpc.library.records import Entry, Link, Share, Storage, Synced, Transferred, TrashItem, Version
+from cloudgrpc.library.records import (
+    Entry,
+    Event,
+    Link,
+    Share,
+    Storage,
+    Synced,
+    Transferred,
+    TrashItem,
+    Upload,
+    Version,
+)
 from cloudgrpc.network.rpc import PIECE_BYTES
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
@@ -110,6 +121,10 @@ class Drive:
         info = storage_info(self._session)
         return Storage(info.allocated_bytes, info.used_bytes, info.available_bytes)
 
+    def history(self) -> Iterator[Event]:
+        """Yield the events of the drive and the account, newest first."""
+        return (records.event_of(entry) for page in history.event_pages(self._session, 0) for entry in page)
+
     def upload(
         self, local: StrPath, target: StrPath = "/", *, if_version: int | None = None, progress: Progress | None = None
     ) -> Transferred:
@@ -119,6 +134,14 @@ class Drive:
         with source_of(_local(local)) as source:
             address = parsed(target, source.name)
             return self._store(source, address, self._paths.for_upload(address, if_version), if_version, progress)
+
+    def uploads(self) -> Iterator[Upload]:
+        """Yield the interrupted uploads that can be resumed. Each holds quota for its whole size."""
+        return (records.upload_of(*found) for found in uploads.with_folders(self._session))
+
+    def drop_upload(self, upload: Upload) -> None:
+        """Discard an interrupted upload, which frees its quota."""
+        uploads.drop(self._session, upload.id)
 
     def download(
         self, path: StrPath, local: StrPath = ".", *, version: int = 0, progress: Progress | None = None

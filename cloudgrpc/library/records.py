@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
+
+import msgspec
 
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
@@ -111,6 +113,30 @@ class Storage:
     free_bytes: int
 
 
+@dataclass(frozen=True)
+class Event:
+    """Something that happened in the drive or the account."""
+
+    type: str  # such as "file.uploaded"
+    message: str
+    details: dict[str, Any]  # its keys depend on the type
+    created_at: datetime | None
+    created_by: str  # "" if the cluster caused it
+
+
+@dataclass(frozen=True)
+class Upload:
+    """An interrupted upload."""
+
+    name: str
+    folder: str | None  # None if it is gone or no longer shared
+    id: str
+    size_bytes: int
+    stored_bytes: int
+    created_at: datetime | None
+    expires_at: datetime | None
+
+
 def entry_of(place: RemotePlace) -> Entry:
     file = place.file or pb.FileEntry()
     known = place.folder or file
@@ -149,6 +175,16 @@ def share_of(entry: pb.ShareEntry) -> Share:
 
 def link_of(link: pb.LinkInfo) -> Link:
     return Link(link.path, link.link_id, link.url, link.access, link.state, link.downloads, _time(link.until))
+
+
+def event_of(entry: pb.HistoryEntry) -> Event:
+    details = msgspec.json.decode(entry.details or "{}")
+    return Event(entry.event_type, entry.message, details, _time(entry.timestamp), entry.by_email)
+
+
+def upload_of(upload: pb.UploadStatus, folder: str | None) -> Upload:
+    times = _time(upload.created_at), _time(upload.ends_at)
+    return Upload(upload.filename, folder, upload.upload_id, upload.file_size, upload.stored_bytes, *times)
 
 
 def _time(text: str) -> datetime | None:

@@ -22,7 +22,7 @@ import pytest
 from cloudgrpc import AsyncDrive, Drive, errors
 from cloudgrpc.client.remote_file import RemoteFile
 from cloudgrpc.client.session import SessionStore, SignIn, config_folder
-from cloudgrpc.client.transfers.transfer import unfinished_uploads
+from cloudgrpc.client.uploads import unfinished_uploads
 from line import Line
 from pages import PAGES, blocks
 from program import PATIENCE_S, ROOT
@@ -209,6 +209,27 @@ def test_the_same_call_resumes_what_progress_has_stopped(user: User, drive: Driv
         drive.download("a", "b", progress=stop)
     assert drive.download("a", "b").resumed_bytes
     assert Path("b").read_bytes() == Path("a").read_bytes()
+
+
+def test_an_interrupted_upload_is_listed_and_dropped(user: User, drive: Drive) -> None:
+    free_bytes, upload_id = drive.storage().free_bytes, user.begin("film", 9 * MIB, user.mkdir("videos"))
+    (upload,) = drive.uploads()
+    assert (upload.id, upload.folder, upload.name) == (upload_id, "/videos", "film")
+    assert (upload.size_bytes, upload.stored_bytes) == (9 * MIB, 0)
+    assert upload.created_at < upload.expires_at
+    assert drive.storage().free_bytes == free_bytes - 9 * MIB
+    drive.drop_upload(upload)
+    assert (list(drive.uploads()), drive.storage().free_bytes) == ([], free_bytes)
+
+
+def test_the_history_begins_with_the_newest_event_and_needs_a_sign_in(user: User, drive: Drive) -> None:
+    drive.write_bytes("/a", b"a")
+    newest, *_, oldest = drive.history()
+    assert (newest.type, newest.created_by) == ("file.uploaded", user.email)
+    assert newest.details["file_id"] == drive.stat("/a").id
+    assert oldest.created_at <= newest.created_at
+    with Drive(user.cluster.address, key=user.add_key().key) as program, pytest.raises(errors.NotAllowed):
+        next(program.history())
 
 
 def test_cancelling_a_task_stops_its_transfer(user: User, drive: Drive, line: Line) -> None:

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 import cloudgrpc
 from cloudgrpc import AsyncDrive, Drive, errors
 from cloudgrpc.library.filesystem import DriveFileSystem
+from cloudgrpc.shell.command_table import NAMES
 from pages import PAGES
 
 if TYPE_CHECKING:
@@ -60,3 +61,18 @@ def test_an_error_can_leave_a_worker_process() -> None:
     error = errors.NameTaken(name="a")
     copy = pickle.loads(pickle.dumps(error))
     assert (type(copy), str(copy), copy.facts) == (errors.NameTaken, str(error), error.facts)
+
+
+def test_the_library_keeps_up_with_the_commands_for_files() -> None:
+    not_for_files = {"session", "account", "keys", "pay", "local", "gateway", "own"}
+    commands = {name for group in NAMES.keys() - not_for_files for name in NAMES[group]} - {"cd", "pwd"}
+    other_names = {
+        **dict.fromkeys(["list", "shared"], "ls"),
+        **dict.fromkeys(["tree", "du"], "find"),
+        **dict.fromkeys(["rm", "delete"], "remove"),
+        "cat": "iter_bytes",
+        "mv": "move",
+        "cp": "copy",
+        "sync": "upload_folder",
+    }
+    assert {name for name in commands if other_names.get(name, name) not in methods(Drive)} == set()

@@ -17,12 +17,13 @@ from cloudgrpc.client.transfers.file_source import LONG_BYTES, Pieces, source_of
 from cloudgrpc.client.transfers.resumable_upload import ResumableUpload
 from cloudgrpc.client.transfers.retries import AWAY, Calls
 from cloudgrpc.client.transfers.sending import Sender, Uploaded
+from cloudgrpc.client.uploads import unfinished_uploads
 from cloudgrpc.errors import CloudError, NotOffered
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Sequence
     from pathlib import Path
     from typing import BinaryIO
 
@@ -32,7 +33,6 @@ if TYPE_CHECKING:
     from cloudgrpc.client.transfers.file_source import OnGrown, Source
     from cloudgrpc.client.transfers.resumable_upload import UploadProgress
 
-PAGE = 100
 UNWATCHED = Unwatched()
 
 Unfinished = Mapping[str, pb.UploadStatus]  # unfinished uploads by their fingerprint
@@ -232,17 +232,6 @@ class Transfers:
         if source.hashed == source.size:
             uploaded.check(source.checksum, metadata.filename)
         return uploaded
-
-
-def unfinished_uploads(session: Session) -> Iterator[pb.UploadStatus]:
-    """Yield all unfinished uploads of the person who is signed in."""
-    request = pb.ListUploadsRequest(session_token=session.token, page_size=PAGE)
-    while True:
-        page = session.call(session.gateway.uploads.ListUploads, request)
-        yield from page.uploads
-        if not page.next_page_token:
-            return
-        request.page_token = page.next_page_token
 
 
 def standing_upload(path: Path, folder_id: str, unfinished: Unfinished) -> pb.UploadStatus | None:

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import json
-from itertools import islice
 from typing import TYPE_CHECKING
 
+from cloudgrpc.client.history import event_pages
 from cloudgrpc.client.storage import storage_info, storage_usage
 from cloudgrpc.console import render
 from cloudgrpc.console.parser import Command, Parser, whole_number
@@ -18,7 +18,6 @@ if TYPE_CHECKING:
     from cloudgrpc.client.session import Session
 
 LINES = 20
-MOST = 1000  # events in one request
 
 
 def _storage_parser() -> Parser:
@@ -72,25 +71,11 @@ class OverviewCommands:
 
     def _history(self, args: argparse.Namespace) -> None:
         session = self._session()
-        pages = _pages(session, args.lines)
+        pages = event_pages(session, args.lines)
         if args.json:
             render.print_json_list(_facts(entry) for page in pages for entry in page)
         else:
             _show(session, pages)
-
-
-def _pages(session: Session, wanted: int) -> Iterator[list[pb.HistoryEntry]]:
-    """Yield the user's events page by page. `wanted`: the number of events in all, or 0 for every event."""
-    request = pb.ListHistoryRequest(session_token=session.token, page_size=min(wanted or MOST, MOST))
-    left = wanted or None
-    while True:
-        page = session.call(session.gateway.history.ListHistory, request)
-        entries = list(islice(page.entries, left))
-        yield entries
-        left = left and left - len(entries)
-        if not page.next_page_token or left == 0:
-            return
-        request.page_token = page.next_page_token
 
 
 def _show(session: Session, pages: Iterator[list[pb.HistoryEntry]]) -> None:

@@ -2,20 +2,19 @@
 
 from __future__ import annotations
 
-from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from cloudgrpc.client.transfers.transfer import unfinished_uploads
+from cloudgrpc.client.uploads import drop, unfinished_uploads, with_folders
 from cloudgrpc.console import render
 from cloudgrpc.core.units import format_size
-from cloudgrpc.errors import Missing, UploadUnknown, UsageWrong
-from cloudgrpc.pb import cloud_storage_pb2 as pb
+from cloudgrpc.errors import UploadUnknown, UsageWrong
 from cloudgrpc.shell.files.attempts import Attempts
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from cloudgrpc.client.session import Session
+    from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 
 class Unfinished:
@@ -25,10 +24,9 @@ class Unfinished:
         self._session = session
 
     def show(self, is_json: bool) -> None:
-        uploads = list(unfinished_uploads(self._session))
-        folders = {upload.parent_folder_id: self._folder_path(upload.parent_folder_id) for upload in uploads}
+        uploads = with_folders(self._session)
         if is_json:
-            render.print_json([_facts(upload, folders[upload.parent_folder_id]) for upload in uploads])
+            render.print_json([_facts(upload, folder) for upload, folder in uploads])
             return
         if not uploads:
             print("You have no unfinished uploads.")
@@ -38,9 +36,9 @@ class Unfinished:
                 f"{upload.stored_bytes / max(upload.file_size, 1):.0%} of {format_size(upload.file_size)}",
                 render.local_time(upload.ends_at),
                 upload.upload_id,
-                render.printable(f"{(folders[upload.parent_folder_id] or '?').rstrip('/')}/{upload.filename}"),
+                render.printable(f"{(folder or '?').rstrip('/')}/{upload.filename}"),
             )
-            for upload in uploads
+            for upload, folder in uploads
         ]
         render.print_table(["Stored", "Kept until", "ID", "Name"], rows, right=["Stored"])
 
@@ -54,19 +52,11 @@ class Unfinished:
             with attempts.one():
                 if upload_id not in known:
                     raise UploadUnknown(upload_id=upload_id)
-                request = pb.CancelUploadRequest(session_token=self._session.token, upload_id=upload_id)
-                self._session.call(self._session.gateway.uploads.CancelUpload, request)
+                drop(self._session, upload_id)
                 print(f"Discarded the upload of {render.printable(known[upload_id].filename)}")
         if is_all and not known:
             print("You have no unfinished uploads.")
         attempts.finish("dropped")
-
-    def _folder_path(self, folder_id: str) -> str | None:
-        """Return the path of a folder. Return None if it no longer exists or is no longer shared with the user."""
-        request = pb.ResolvePathRequest(session_token=self._session.token, folder_id=folder_id)
-        with suppress(Missing):
-            return self._session.call(self._session.gateway.files.ResolvePath, request).path or "/"
-        return None
 
 
 def _facts(upload: pb.UploadStatus, folder: str | None) -> dict[str, object]:

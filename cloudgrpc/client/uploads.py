@@ -1,0 +1,47 @@
+"""List and discard unfinished uploads."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from typing import TYPE_CHECKING
+
+from cloudgrpc.errors import Missing
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from cloudgrpc.client.session import Session
+
+PAGE = 100
+
+
+def unfinished_uploads(session: Session) -> Iterator[pb.UploadStatus]:
+    """Yield all unfinished uploads of the person who is signed in."""
+    request = pb.ListUploadsRequest(session_token=session.token, page_size=PAGE)
+    while True:
+        page = session.call(session.gateway.uploads.ListUploads, request)
+        yield from page.uploads
+        if not page.next_page_token:
+            return
+        request.page_token = page.next_page_token
+
+
+def with_folders(session: Session) -> list[tuple[pb.UploadStatus, str | None]]:
+    """Return the unfinished uploads, each with the path of its folder, or None if that is gone or no longer shared."""
+    uploads = list(unfinished_uploads(session))
+    paths = {folder_id: _path_of(session, folder_id) for folder_id in {one.parent_folder_id for one in uploads}}
+    return [(upload, paths[upload.parent_folder_id]) for upload in uploads]
+
+
+def drop(session: Session, upload_id: str) -> None:
+    """Discard an unfinished upload, which frees its quota."""
+    request = pb.CancelUploadRequest(session_token=session.token, upload_id=upload_id)
+    session.call(session.gateway.uploads.CancelUpload, request)
+
+
+def _path_of(session: Session, folder_id: str) -> str | None:
+    request = pb.ResolvePathRequest(session_token=session.token, folder_id=folder_id)
+    with suppress(Missing):
+        return session.call(session.gateway.files.ResolvePath, request).path or "/"
+    return None
