@@ -13,8 +13,9 @@ from __future__ import annotations
 
 import fnmatch
 import re
-from dataclasses import dataclass
 from typing import TYPE_CHECKING
+
+from msgspec import Struct
 
 from cloudgrpc.core.files.paths import loose_key
 
@@ -26,8 +27,7 @@ ID = re.compile("[0-9a-fA-F]{32}")
 WILD = re.compile(r"[*?\[]")
 
 
-@dataclass(frozen=True)
-class Address:
+class Address(Struct, frozen=True):
     """A path as a tuple of names, whether something exists there or not."""
 
     names: tuple[str, ...] = ()

@@ -9,6 +9,8 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
+from msgspec import Struct
+
 from cloudgrpc.client.address import (
     ID,
     ROOT,
@@ -35,8 +37,7 @@ UNTOLD = -1  # the `file_count` of a folder where the gateway does not report it
 NO_NAMES = {".", ".."}  # valid names may begin with these, but a gateway refuses them as a prefix
 
 
-@dataclass(frozen=True)
-class RemotePlace:
+class RemotePlace(Struct, frozen=True):
     """A file, a folder or a list of shares that exists at the gateway."""
 
     entry_id: str  # "" for the root folder; for a list of shares its path, which is not an ID
@@ -145,15 +146,15 @@ class Places:
         return list(found.values())
 
     def children(
-        self, folder: RemotePlace, prefix: str = "", page: int = PAGE, *, with_checksums: bool = True
+        self, folder: RemotePlace, prefix: str = "", page: int = PAGE, *, briefly: bool = False
     ) -> Iterator[RemotePlace]:
         """Yield what a folder contains, folders first, each kind sorted by name.
 
-        `prefix`: only entries whose names begin with it. `page`: the number of entries per request. Raises: Missing.
+        `prefix`: only entries whose names begin with it. `page`: the number of entries per request.
+        `briefly`: as in `pages`. Raises: Missing.
         """
-        return (
-            place for each in self.pages(folder, prefix, size=page, with_checksums=with_checksums) for place in each
-        )
+        pages = self.pages(folder, prefix, size=page, with_checksums=not briefly, briefly=briefly)
+        return (place for each in pages for place in each)
 
     def pages(
         self,

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from typing import TYPE_CHECKING
+
+from msgspec import Struct
 
 from cloudgrpc.core.files.paths import free_name, name_key
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -16,8 +17,7 @@ if TYPE_CHECKING:
 PAGE = 1000
 
 
-@dataclass(frozen=True)
-class Share:
+class Share(Struct, frozen=True):
     """A file or folder that somebody shares with this person."""
 
     name: str  # as used in paths: numbered if another entry has the same name

@@ -9,8 +9,9 @@ from __future__ import annotations
 import argparse
 import inspect
 import textwrap
-from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, NoReturn
+
+from msgspec import Struct
 
 from cloudgrpc.console import sizes
 from cloudgrpc.errors import UsageWrong
@@ -47,8 +48,7 @@ class Parser(argparse.ArgumentParser):
         raise UsageWrong(reason=f"{self.prog}: {message}")
 
 
-@dataclass(frozen=True)
-class Command:
+class Command(Struct, frozen=True):
     summary: str
     parser: Parser
     run: Callable[[argparse.Namespace], None]

@@ -5,7 +5,6 @@ The library rich is imported only when needed, because it takes longer to load t
 
 from __future__ import annotations
 
-import json
 import os
 import re
 import sys
@@ -105,6 +104,8 @@ def print_json_list(documents: Iterable[object]) -> None:
 
 def _json(document: object) -> str:
     """Encode as JSON. Escape only characters that a terminal cannot show or would interpret."""
+    import json
+
     text = json.dumps(document, indent=2, ensure_ascii=False)
     return NOT_ASCII.sub(lambda found: found[0] if found[0].isprintable() else json.dumps(found[0])[1:-1], text)
 

@@ -6,8 +6,9 @@ A command's module is loaded when the command is first used. So a single command
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
 from typing import TYPE_CHECKING
+
+from msgspec import Struct
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
@@ -34,8 +35,7 @@ NAMES = {
 }
 
 
-@dataclass(frozen=True)
-class CommandGroup:
+class CommandGroup(Struct, frozen=True):
     """Commands that are loaded together, from the same module."""
 
     title: str  # heading of the group in the list of commands

@@ -40,9 +40,10 @@ def drive_attributes(entry: pb.FileEntry | pb.FolderEntry | pb.FileInfo | None) 
 def attributes_for(path: Path, info: pb.FileInfo) -> Attributes:
     """Return the attributes of a download. If the drive knows no mode, a replaced file passes on its own."""
     attributes = drive_attributes(info)
-    with suppress(OSError):
-        if attributes.mode is None and stat.S_ISREG((state := path.lstat()).st_mode):
-            return replace(attributes, mode=local_attributes(state).mode)
+    if attributes.mode is None:
+        with suppress(OSError):
+            if stat.S_ISREG((state := path.lstat()).st_mode):
+                return replace(attributes, mode=local_attributes(state).mode)
     return attributes
 
 

@@ -7,7 +7,6 @@ hashes the parts that the gateway already has. Only the digest of the whole cont
 from __future__ import annotations
 
 import os
-import tempfile
 import threading
 import time
 import uuid
@@ -260,6 +259,8 @@ def spooled(path: Path, pieces: Iterable[bytes], attributes: Attributes = NO_ATT
     """Write a content into a temporary file, for an upload under the name of `path`. Raises: LocalFile."""
     with ExitStack() as stack:
         try:
+            import tempfile
+
             copy = stack.enter_context(tempfile.TemporaryFile(buffering=0))
             for piece in pieces:
                 written = 0

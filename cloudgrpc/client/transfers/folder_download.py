@@ -13,6 +13,8 @@ from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
+from msgspec import Struct
+
 from cloudgrpc.client.transfers.attributes import (
     OUTSIDE,
     drive_attributes,
@@ -42,8 +44,7 @@ if TYPE_CHECKING:
     from cloudgrpc.client.transfers.transfer import Transfers
 
 
-@dataclass(frozen=True)
-class RemoteEntry:
+class RemoteEntry(Struct, frozen=True):
     """A file or folder of the drive, and the path that it gets on this computer."""
 
     place: RemotePlace
@@ -113,7 +114,7 @@ def tree_into(places: Places, found: Sequence[RemotePlace], folder: Path, exclud
         names.add(_key(place.name))
         path = folder / check_name(place.name, "name") if place.name else folder
         if place.is_folder:
-            walk(places, place, path, tree, excludes, with_checksums=os.path.lexists(path))  # only for comparing
+            walk(places, place, path, tree, excludes, is_new=not os.path.lexists(path))
         elif excludes.matches(path, folder, is_folder=False):
             tree.excluded.append(RemoteEntry(place, path))
         else:
@@ -128,15 +129,18 @@ def walk(
     found: RemoteTree,
     excludes: Excludes = NOTHING,
     *,
-    with_checksums: bool = True,
+    is_new: bool = False,
 ) -> None:
-    """Add `top` and everything below it to `found`. `path` is what `top` becomes. Raises: what the gateway reports."""
-    waiting = [RemoteEntry(top, path, depth=-1)]
+    """Add `top` and everything below it to `found`. Raises: what the gateway reports.
+
+    `path`: what `top` becomes. `is_new`: that does not exist, so nothing is compared, and a brief list is enough.
+    """
+    waiting = [RemoteEntry(top, path, depth=-1, is_different=is_new)]
     while waiting:
         folder = waiting.pop()
         found.folders.append(folder)
         inner: list[RemoteEntry] = []
-        for entry in _list_folder(places, folder, found, with_checksums):
+        for entry in _list_folder(places, folder, found):
             is_excluded = excludes.matches(entry.path, path, is_folder=entry.place.is_folder)
             (found.excluded if is_excluded else inner).append(entry)
         found.files += [entry for entry in inner if not entry.place.is_folder]
@@ -267,16 +271,18 @@ def _make_folder(path: Path, mode: int | None, is_chosen: bool) -> bool:
     return True
 
 
-def _list_folder(places: Places, folder: RemoteEntry, found: RemoteTree, with_checksums: bool) -> list[RemoteEntry]:
+def _list_folder(places: Places, folder: RemoteEntry, found: RemoteTree) -> list[RemoteEntry]:
     by_name: dict[str, RemoteEntry] = {}
+    is_new = folder.is_different
     try:
-        for place in places.children(folder.place, with_checksums=with_checksums):
+        for place in places.children(folder.place, briefly=is_new):
             try:
                 path = folder.path / check_name(place.name, "name")
             except InvalidField as error:
                 found.failures.append(InvalidField.told(f"{place.path}: {error}"))
                 continue
-            if by_name.setdefault(_key(place.name), entry := RemoteEntry(place, path, folder.depth + 1)) is not entry:
+            entry = RemoteEntry(place, path, folder.depth + 1, is_different=is_new)
+            if by_name.setdefault(_key(place.name), entry) is not entry:
                 found.failures.append(LocalFile(path=path, reason="another file has this name on this computer"))
     except Missing as error:
         found.failures.append(error)  # it was deleted after its parent was listed

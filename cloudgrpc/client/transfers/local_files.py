@@ -5,7 +5,7 @@ from __future__ import annotations
 import mimetypes
 import os
 import stat
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
 from blake3 import blake3
@@ -94,8 +94,7 @@ def destination(target: Path, name: str | None) -> Path:
             # A name such as "../x" must not lead out of the folder that the person chose.
             reason = f"the gateway names this file {name!r}, which is no valid file name; choose an output name"
             raise InvalidField(field="filename", reason=reason) from error
-    with suppress(FileNotFoundError):
-        _check_replaceable(path)
+    _check_replaceable(path)
     return path
 
 
@@ -147,12 +146,12 @@ def flush_folder(folder: Path) -> None:
 def _check_replaceable(path: Path) -> None:
     """Refuse to replace special files: other programs would fail without /dev/null, for example.
 
-    A link may be replaced. That does not change its target. Raises: LocalFile, FileNotFoundError.
+    A link may be replaced. That does not change its target. Raises: LocalFile.
     """
     try:
-        mode = path.lstat().st_mode
+        mode = os.lstat(path).st_mode
     except FileNotFoundError:
-        raise
+        return
     except (OSError, ValueError) as error:
         raise local_fault(error, path) from error
     if not stat.S_ISLNK(mode):

@@ -6,15 +6,18 @@ The partial file stays after an interruption, and the next download of the same 
 writes it holds a lock on it. If a second process downloads the same file meanwhile, it uses another partial file.
 """
 
+# ruff: noqa: PTH105, PTH108 - for a small file, Path objects cost as much as all its system calls
+
 from __future__ import annotations
 
 import errno
 import fcntl
 import os
 import re
-import secrets
 import stat
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 from blake3 import blake3
@@ -29,7 +32,6 @@ from cloudgrpc.network.rpc import SMALL_FILE_BYTES
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
-    from pathlib import Path
     from typing import BinaryIO
 
 NAME = re.compile(r"\..*\.[0-9a-f]{8}(v\d+)?\.part\Z", re.DOTALL)
@@ -43,7 +45,7 @@ FLAGS = os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC
 class PartialFile:
     """An open partial file, and the digest of its content."""
 
-    def __init__(self, path: Path, handle: int, *, is_lasting: bool) -> None:
+    def __init__(self, path: str | Path, handle: int, *, is_lasting: bool) -> None:
         """Use an open file. `is_lasting`: a later process can find and continue it. Raises: OSError."""
         self.path = path
         self.is_lasting = is_lasting
@@ -51,6 +53,7 @@ class PartialFile:
         self.unread = os.fstat(handle).st_size  # bytes that an earlier process left and that are not hashed yet
         self.handle = handle
         self._digest = blake3()
+        self._hasher: ThreadPoolExecutor | None = None  # its thread ends with this object
 
     @property
     def checksum(self) -> str:
@@ -67,7 +70,18 @@ class PartialFile:
 
     def write(self, piece: memoryview) -> None:
         """Append bytes and hash them. Raises: OSError."""
-        self._digest.update(piece)
+        if len(piece) <= WRITE_BYTES:
+            self._digest.update(piece)
+            self._append(piece)
+            return
+        self._hasher = self._hasher or ThreadPoolExecutor(1, thread_name_prefix="hash")
+        hashing = self._hasher.submit(self._digest.update, piece)  # takes about as long as the writing
+        try:
+            self._append(piece)
+        finally:
+            hashing.result()
+
+    def _append(self, piece: memoryview) -> None:
         while piece:
             written = os.write(self.handle, piece[:WRITE_BYTES])
             self.size += written
@@ -94,7 +108,7 @@ class PartialFile:
         restore(self.handle, attributes)
 
     def rename(self, target: Path) -> None:
-        os.replace(self.path, target)  # noqa: PTH105 - Path would parse the target again
+        os.replace(self.path, target)
 
 
 @contextmanager
@@ -112,7 +126,7 @@ def part_of(target: Path, file_id: str, version: int, *, is_private: bool = Fals
             yield PartialFile(path, handle, is_lasting=is_lasting)
         finally:
             if not (is_lasting and os.fstat(handle).st_size) and _is_file_at(path, handle):
-                path.unlink()
+                os.unlink(path)
             os.close(handle)
     except OSError as error:
         raise local_fault(error, target) from error
@@ -121,7 +135,7 @@ def part_of(target: Path, file_id: str, version: int, *, is_private: bool = Fals
 @contextmanager
 def aside(target: Path) -> Iterator[BinaryIO]:
     """Yield a temporary file that becomes `target` if the block succeeds, and is deleted if not. Raises: LocalFile."""
-    path = _beside(target, secrets.token_hex(4))
+    path = Path(_beside(target, _random_label()))
     try:
         with path.open("xb") as file:
             yield file
@@ -137,7 +151,7 @@ def aside(target: Path) -> Iterator[BinaryIO]:
 
 def place_link(target: Path, attributes: Attributes) -> None:
     """Make `target` a link in one step. The caller must have checked where it leads. Raises: LocalFile."""
-    path = _beside(destination(target, None), secrets.token_hex(4))
+    path = Path(_beside(destination(target, None), _random_label()))
     try:
         path.symlink_to(attributes.link_target)
         try:
@@ -152,7 +166,7 @@ def place_link(target: Path, attributes: Attributes) -> None:
 
 def forget_others(target: Path, file_id: str) -> None:
     """Delete partial files of the same file's other versions, except those that another download is using."""
-    start, end = _beside(target, _version_label(file_id, "#")).name.rsplit("#", 1)
+    start, end = Path(_beside(target, _version_label(file_id, "#"))).name.rsplit("#", 1)
     with suppress(OSError):
         names = [path.name for path in target.parent.iterdir()]
         for name in names:
@@ -165,7 +179,7 @@ def is_part(name: str) -> bool:
     return NAME.match(name) is not None
 
 
-def _open_locked(target: Path, named: Path, mode: int) -> tuple[Path, int]:
+def _open_locked(target: Path, named: str, mode: int) -> tuple[str, int]:
     """Open and lock the partial file `named`, or create one with a random name if that is impossible.
 
     Return its path and descriptor. Raises: OSError.
@@ -177,7 +191,7 @@ def _open_locked(target: Path, named: Path, mode: int) -> tuple[Path, int]:
         if _is_file_at(named, handle):
             return named, handle
         os.close(handle)  # another process finished and removed it a moment ago
-    path = _beside(target, secrets.token_hex(4))
+    path = _beside(target, _random_label())
     return path, os.open(path, FLAGS | os.O_EXCL, mode)
 
 
@@ -191,7 +205,7 @@ def _delete_unused(path: Path) -> None:
         os.close(handle)
 
 
-def _open(path: Path, mode: int) -> int | None:
+def _open(path: str, mode: int) -> int | None:
     """Open or create a partial file; return None if something else has this name. Raises: OSError."""
     try:
         handle = os.open(path, FLAGS, mode)
@@ -217,10 +231,11 @@ def _try_lock(handle: int) -> bool:
     return True
 
 
-def _is_file_at(path: Path, handle: int) -> bool:
-    with suppress(FileNotFoundError):
-        return os.path.samestat(path.lstat(), os.fstat(handle))
-    return False
+def _is_file_at(path: str, handle: int) -> bool:
+    try:
+        return os.path.samestat(os.lstat(path), os.fstat(handle))
+    except FileNotFoundError:
+        return False
 
 
 def _version_label(file_id: str, version: object) -> str:
@@ -228,6 +243,11 @@ def _version_label(file_id: str, version: object) -> str:
     return f"{''.join(filter(str.isalnum, file_id[:8]))}v{version}"
 
 
-def _beside(target: Path, label: str) -> Path:
-    short = os.fsencode(target.name)[:MOST_BYTES].decode(errors="ignore")
-    return target.with_name(f".{short}.{label}.part")
+def _random_label() -> str:
+    return os.urandom(4).hex()
+
+
+def _beside(target: Path, label: str) -> str:
+    folder, slash, name = str(target).rpartition("/")
+    short = os.fsencode(name)[:MOST_BYTES].decode(errors="ignore")
+    return f"{folder}{slash}.{short}.{label}.part"

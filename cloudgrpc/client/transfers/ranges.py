@@ -4,15 +4,15 @@ from __future__ import annotations
 
 import argparse
 import re
-from dataclasses import dataclass
+
+from msgspec import Struct
 
 from cloudgrpc.errors import InvalidField
 
 FORM = re.compile(r"(\d{1,18})-(\d{1,18})?|-(\d{1,18})", re.ASCII)
 
 
-@dataclass(frozen=True)
-class Range:
+class Range(Struct, frozen=True):
     """A range of bytes of a file whose size need not be known yet."""
 
     first: int | None  # None: the last `last` bytes

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from msgspec import Struct
 
 from cloudgrpc.errors import InvalidField
 from cloudgrpc.letters import is_one_line
@@ -13,8 +13,7 @@ SESSION_TOKEN_LETTERS = 43
 NAME_LETTERS = 60
 
 
-@dataclass(frozen=True)
-class KeyScope:
+class KeyScope(Struct, frozen=True):
     """The access key with which a call is made. `is_confined`: to one folder, which is the caller's root."""
 
     key_id: str
@@ -23,8 +22,7 @@ class KeyScope:
     is_read_only: bool
 
 
-@dataclass(frozen=True)
-class KeyTerms:
+class KeyTerms(Struct, frozen=True):
     """What a new key allows. `folder`: the names on the path of its folder, none for the whole drive."""
 
     name: str

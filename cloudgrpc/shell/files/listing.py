@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import sys
-from dataclasses import dataclass
 from typing import TYPE_CHECKING, TypeAlias
+
+from msgspec import Struct
 
 from cloudgrpc.console import render
 from cloudgrpc.console.stream_table import GAP, StreamTable, cells, terminal_width
@@ -33,8 +34,7 @@ SHORT: Columns = {"Size": size_cell, "Modified": modified_cell}
 LONG: Columns = {**SHORT, "Version": version_cell, "Shared": shared_cell}
 
 
-@dataclass(frozen=True)
-class ListOptions:
+class ListOptions(Struct, frozen=True):
     is_long: bool = False
     is_recursive: bool = False
     with_trash: bool = False

@@ -5,10 +5,11 @@ from __future__ import annotations
 import os
 import sys
 import time
-from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
+
+from msgspec import Struct, structs
 
 from cloudgrpc.client.transfers.attributes import (
     OUTSIDE,
@@ -49,8 +50,7 @@ if TYPE_CHECKING:
 STDOUT = "-"
 
 
-@dataclass(frozen=True)
-class DownloadOptions:
+class DownloadOptions(Struct, frozen=True):
     is_recursive: bool = False
     version: int = 0  # 0: the newest version
     range: Range | None = None
@@ -211,14 +211,15 @@ class Downloading:
     def _compare(self, tree: RemoteTree) -> tuple[list[RemoteEntry], list[RemoteEntry]]:
         """Return the files that this computer has already, and the others."""
         blocked = tree.behind_links()
-        existing = [entry for entry in tree.files if os.path.lexists(entry.path) and entry.path.parent not in blocked]
+        unknown = (entry for entry in tree.files if not entry.is_different)
+        existing = [entry for entry in unknown if os.path.lexists(entry.path) and entry.path.parent not in blocked]
         equal = {}
         with metered("Comparing", sum(entry.size for entry in existing), len(existing)) as meter:
             for entry in existing:
                 if is_equal(entry.path, entry.file, meter.moved):
                     equal[entry.path] = entry
                 meter.file_done()
-        return list(equal.values()), [entry for entry in tree.files if entry.path not in equal]
+        return list(equal.values()), [entry for entry in tree.files if not equal or entry.path not in equal]
 
     def _decide(self, tree: RemoteTree, files: Sequence[RemoteEntry]) -> list[RemoteEntry]:
         """Return which of the files to download, and where. All questions come before the first change."""
@@ -229,8 +230,10 @@ class Downloading:
                 wanted.append(entry)  # the download refuses its folder, and counts it as missing
             elif entry.leads_out:
                 tell(f"{entry.place.path} {OUTSIDE}")
+            elif entry.is_different:  # in a new folder
+                wanted.append(entry)
             elif path := overwriting.path_for(entry.path, partial(is_equal, file=entry.file)):
-                wanted.append(replace(entry, path=path, is_different=path == entry.path))
+                wanted.append(structs.replace(entry, path=path, is_different=path == entry.path))
         return wanted
 
     def _command(self, words: Sequence[str], output: str | None) -> str:

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
+
+from msgspec import Struct
 
 from cloudgrpc.client.transfers.excludes import Excludes, read_patterns
 from cloudgrpc.client.transfers.transfer import Transfers
@@ -16,8 +17,7 @@ if TYPE_CHECKING:
     from cloudgrpc.client.session import Session
 
 
-@dataclass(frozen=True)
-class CommonOptions:
+class CommonOptions(Struct, frozen=True):
     limit_bytes_s: int | None = None
     patterns: Sequence[str] = ()
     pattern_files: Sequence[str] = ()
