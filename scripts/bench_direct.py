@@ -8,7 +8,6 @@ curl's file, the chunks have been read once before they are timed.
 from __future__ import annotations
 
 import os
-import shutil
 import subprocess
 import sys
 import time
@@ -107,10 +106,9 @@ class Run:
         folder = self._new_folder()
         up = self._commands("gateway", ["upload", "-r", self._sources / "small", "--to", folder])
         self._note("small_up", "gateway", count / up.seconds)
-        for number in range(SHORT_ROUNDS):
+        for _ in range(SHORT_ROUNDS):
             down = self._commands("gateway", ["download", "-r", folder, "-o", self._out])
             self._check_arrived(count * SMALL_BYTES)
-            self._out.rename(self._out.with_name(f"kept{number}"))  # ext4 creates files slowly after many deletions
             self._note("small_down", "gateway", count / down.seconds)
 
     def lists(self, count: int) -> None:
@@ -147,7 +145,8 @@ class Run:
             return Sample(time.perf_counter() - started, cpu_s, growth)
 
     def _emptied(self) -> Path:
-        shutil.rmtree(self._out, ignore_errors=True)
+        if self._out.exists():
+            _hollow_out(self._out.rename(self._out.with_name(f"used{time.monotonic_ns()}")))
         self._out.mkdir()
         os.sync()
         return self._out
@@ -177,7 +176,7 @@ def measure(disk: Path, sources: Path, size: int, files: int, rounds: int) -> Fi
     for number in range(rounds):
         for kind in (Cluster, TlsCluster):
             environment.say(f"round {number + 1}, {'with' if kind is TlsCluster else 'without'} TLS …")
-            with closing(_cluster(kind, disk / "cluster")) as cluster:
+            with closing(_cluster(kind, disk / f"{kind.__name__}{number}")) as cluster:
                 run = Run(cluster.start(), sources, measured)
                 # First and in this order, because a process keeps the memory that it once needed.
                 run.at_once("direct")
@@ -186,7 +185,7 @@ def measure(disk: Path, sources: Path, size: int, files: int, rounds: int) -> Fi
                     run.big_file(server)
                 run.small_files(files)
                 run.lists(files * LISTED_PER_FILE)
-            shutil.rmtree(cluster.folder)
+            _hollow_out(cluster.folder)
     return {row: {way: median(measured[row, way]) for way in COLUMNS if measured[row, way]} for row in ROWS}
 
 
@@ -210,6 +209,13 @@ def _cluster(kind: type[Cluster], folder: Path) -> Cluster:
         cluster_write_quorum=COPIES,
         drive_new_account_mb=ROOM_MB // COPIES,
     )
+
+
+def _hollow_out(folder: Path) -> None:
+    """Free the space of large files, but delete none. ext4 without a journal creates files slowly after deletions."""
+    for path in folder.rglob("*"):
+        if path.is_file() and path.stat().st_size > MIB:
+            os.truncate(path, 0)
 
 
 def _make_sources(folder: Path, size: int, files: int) -> None:
