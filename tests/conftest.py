@@ -8,6 +8,7 @@ import os
 import shutil
 import signal
 import tempfile
+from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -56,12 +57,14 @@ def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool 
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    gc.set_threshold(20_000)  # pytest and hypothesis create millions of objects
+    gc.set_threshold(50_000, 20, 20)  # pytest and hypothesis create millions of objects
     # Remove the developer's own settings from the environment.
     for name in os.environ.keys() - clean_environment().keys():
         del os.environ[name]
     if not config.getoption("--soak"):
         temporary.prefer_memory()
+        with suppress(AttributeError, OSError):  # Linux then switches less often between the dozens of processes
+            os.sched_setscheduler(0, os.SCHED_BATCH, os.sched_param(0))
     config.stash[REAPER] = Reaper()
     # Also keep the developer's own files apart, such as the list of gateways that use TLS.
     config.stash[CONFIG_HOME] = config.stash[REAPER].new_folder("cloudgrpc-test-config-")

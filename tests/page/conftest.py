@@ -12,10 +12,11 @@ from tab import MISSING, Tab, find_chromium, launched
 
 # Not for the session: Playwright's event loop would be in the way of every later `asyncio.run`.
 @pytest.fixture(scope="module")
-def chromium():
+def chromium(request):
     if not find_chromium():
         (pytest.fail if os.environ.get("CI") else pytest.skip)(MISSING)
-    with launched() as browser:
+    needs_whole = request.config.getoption("--soak") or request.node.get_closest_marker("whole_browser")
+    with launched(is_shell_enough=not needs_whole) as browser:
         yield browser
 
 

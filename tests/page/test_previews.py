@@ -7,9 +7,12 @@ import io
 import mimetypes
 import wave
 
+import pytest
 from playwright.sync_api import expect
 
 from user import small_file
+
+pytestmark = pytest.mark.whole_browser
 
 PDF = b"""%PDF-1.4
 1 0 obj<</Type/Catalog/Pages 2 0 R>>endobj
