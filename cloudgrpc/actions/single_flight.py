@@ -5,6 +5,8 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
+from cloudgrpc.shielding import retrieve_error
+
 if TYPE_CHECKING:
     from collections.abc import Callable, Coroutine
 
@@ -29,7 +31,7 @@ class SingleFlight(Generic[T]):
         """
         if self._running is None or self._running.done():
             self._running = asyncio.create_task(self._work())
-            self._running.add_done_callback(_retrieve_error)
+            self._running.add_done_callback(retrieve_error)
         running = self._running
         await asyncio.wait({running}, timeout=self._seconds)
         if not running.done():
@@ -40,9 +42,3 @@ class SingleFlight(Generic[T]):
         """Wait until the running call has ended."""
         if self._running is not None:
             await asyncio.wait({self._running})
-
-
-def _retrieve_error(call: asyncio.Task[Any]) -> None:
-    """Retrieve the call's error, because the event loop reports errors that no caller retrieved."""
-    if not call.cancelled():
-        call.exception()

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, Generic, TypeVar
 import grpc
 
 from cloudgrpc.network import rpc, tls_diagnosis
+from cloudgrpc.shielding import shielded
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -92,7 +93,7 @@ class ClusterChannel(Generic[Calls]):
             self._diagnosed_at = time.monotonic()
             diagnosis = asyncio.to_thread(tls_diagnosis.diagnose, self._host, self._port, self._tls, self._expected)
             self._diagnosis = asyncio.ensure_future(diagnosis)
-        return await asyncio.shield(self._diagnosis)
+        return await shielded(self._diagnosis)
 
     async def close(self) -> None:
         """Close the channel and all replaced channels, and cancel their calls."""

@@ -40,6 +40,7 @@ from cloudgrpc.meta.transfers import small_uploads, uploads
 from cloudgrpc.meta.transfers.upload_sessions import Span
 from cloudgrpc.meta.transfers.uploads import Answer
 from cloudgrpc.network.wire import pack_data
+from cloudgrpc.shielding import shielded
 from contract.meta_fixture import GB, Meta, introduction, visitor, wish_for
 from contract.transfer_fixture import (
     DIGEST,
@@ -528,7 +529,7 @@ class SlowToTakeUp:
         self.holds.set()
         handed_over = asyncio.create_task(self._run_late(function, *words))
         try:
-            return await asyncio.shield(handed_over)
+            return await shielded(handed_over)
         except asyncio.CancelledError:
             await handed_over  # the real database also finishes a call whose caller was cancelled
             raise

@@ -25,6 +25,7 @@ from cloudgrpc.core.payments.payment_states import (
 from cloudgrpc.errors import CampayDown, CloudError, PaymentsOff, ReferenceKnown, ReferenceTaken, ReferenceWrong
 from cloudgrpc.meta.clock.confirmed import earliest_now
 from cloudgrpc.meta.payments import payments
+from cloudgrpc.shielding import shielded
 
 if TYPE_CHECKING:
     from cloudgrpc.core.nodes.peers import Visitor
@@ -85,7 +86,7 @@ class PaymentReconciler:
             task = asyncio.create_task(self._check(payment_id))
             self._checks[payment_id] = task
             task.add_done_callback(lambda done: self._check_ended(payment_id, done))
-        await asyncio.shield(task)
+        await shielded(task)
 
     async def look_due(self) -> None:
         """Ask Campay about every payment that is due. Upkeep calls this every round."""

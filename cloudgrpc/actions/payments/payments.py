@@ -22,6 +22,7 @@ from cloudgrpc.integrations.campay.client import Unclear
 from cloudgrpc.meta.accounts import site
 from cloudgrpc.meta.payments import payment_lists, payments
 from cloudgrpc.meta.payments.payments import Order
+from cloudgrpc.shielding import shielded
 
 if TYPE_CHECKING:
     from cloudgrpc.actions.payments.payment_reconciliation import PaymentReconciler
@@ -193,7 +194,7 @@ class Payments:
         task = asyncio.create_task(self._collect(campay, payment, phone))
         self._collecting.add(task)
         task.add_done_callback(self._collection_ended)
-        await asyncio.shield(task)
+        await shielded(task)
 
     def _collection_ended(self, task: asyncio.Task[None]) -> None:
         self._collecting.discard(task)

@@ -22,6 +22,7 @@ from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.errors import PeerSilent, TooManySlow
 from cloudgrpc.meta.transfers import uploads
 from cloudgrpc.meta.transfers.uploads import Planned, Stored
+from cloudgrpc.shielding import shielded
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Coroutine
@@ -313,7 +314,7 @@ async def _run_to_end(work: Coroutine[Any, Any, None]) -> None:
     """Run the work to its end, and raise a cancellation only then."""
     task = asyncio.ensure_future(work)
     try:
-        await asyncio.shield(task)
+        await shielded(task)
     except asyncio.CancelledError:
         await asyncio.gather(task, return_exceptions=True)
         raise

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import CloudError
 from cloudgrpc.meta.files.tree import key_id_of
+from cloudgrpc.shielding import shielded
 
 if TYPE_CHECKING:
     from cloudgrpc.actions.transfers.small_uploads import SmallFile, SmallUploads
@@ -52,7 +53,7 @@ class UploadGroups:
         sender.files.append(file)
         if len(sender.files) >= sender.expected:
             sender.is_whole.set()
-        outcome = (await asyncio.shield(sender.storing))[place]
+        outcome = (await shielded(sender.storing))[place]
         if isinstance(outcome, CloudError):
             raise outcome
         return outcome

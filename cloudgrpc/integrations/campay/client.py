@@ -22,6 +22,7 @@ from cloudgrpc.core.payments.phone import masked
 from cloudgrpc.errors import CampayDown, MobileMoneyDown
 from cloudgrpc.integrations.campay import answers
 from cloudgrpc.integrations.campay.answers import Answer, Unanswered
+from cloudgrpc.shielding import shielded
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -212,7 +213,7 @@ class Turns:
             self._slots.release()
             raise Unanswered("the gateway is stopping", was_sent=False) from None
         task.add_done_callback(lambda _: self._slots.release())
-        return await asyncio.shield(asyncio.wrap_future(task))
+        return await shielded(asyncio.wrap_future(task))
 
     def close(self) -> None:
         self._threads.shutdown(wait=False, cancel_futures=True)
