@@ -98,7 +98,7 @@ class NodeFolder:
         return self.path.joinpath(chunk_id[:2], chunk_id)
 
     def name_of(self, chunk_id: str) -> str:
-        """Return `of` as text. Building a Path costs more than opening the file."""
+        """Return `of` as text. That saves building a Path for each chunk that a client reads."""
         return f"{self.path}/{chunk_id[:2]}/{chunk_id}"
 
     def close(self) -> None:

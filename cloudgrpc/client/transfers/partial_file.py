@@ -6,7 +6,7 @@ The partial file stays after an interruption, and the next download of the same 
 writes it holds a lock on it. If a second process downloads the same file meanwhile, it uses another partial file.
 """
 
-# ruff: noqa: PTH105, PTH108 - for a small file, Path objects cost as much as all its system calls
+# ruff: noqa: PTH105, PTH108 - paths are text here, because each Path object slows down a batch of small files
 
 from __future__ import annotations
 
@@ -75,7 +75,7 @@ class PartialFile:
             self._append(piece)
             return
         self._hasher = self._hasher or ThreadPoolExecutor(1, thread_name_prefix="hash")
-        hashing = self._hasher.submit(self._digest.update, piece)  # takes about as long as the writing
+        hashing = self._hasher.submit(self._digest.update, piece)  # on another core, while this thread writes
         try:
             self._append(piece)
         finally:
