@@ -3,11 +3,10 @@
 from __future__ import annotations
 
 import contextlib
-import math
-import time
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
+from cloudgrpc.actions.cached import Cached
 from cloudgrpc.actions.page_tokens import read_token, write_token
 from cloudgrpc.actions.single_flight import SingleFlight
 from cloudgrpc.core.accounts.otp import check_email
@@ -33,22 +32,21 @@ class SiteAdmin:
 
     def __init__(self, database: Database, configured: SiteSettings) -> None:
         self._db = database
-        self._configured = self._last = configured
-        self._read_at = -math.inf
+        self._configured = configured
+        self._cached = Cached(self._from_database, FRESH_S, initial=(configured, list[str]()))
         self._reading = SingleFlight(self.read, PATIENCE_S)
 
     async def read(self) -> tuple[SiteSettings, list[str]]:
         """Return the settings in force, and the names of those that an operator has set."""
-        overrides = await self._db.read(site.overrides)
-        self._last, self._read_at = self._configured.with_values(overrides), time.monotonic()
-        return self._last, sorted(overrides)
+        return await self._cached.refresh()
 
     async def for_pages(self) -> SiteSettings:
         """Return recent settings. A page must also load while the database is away, to be able to say so."""
-        if time.monotonic() - self._read_at > FRESH_S:
+        if not self._cached.is_fresh:
             with contextlib.suppress(CloudError, TimeoutError):
                 await self._reading.ask()
-        return self._last
+        settings, _ = self._cached.value
+        return settings
 
     async def logo(self) -> bytes:
         """Return the logo. Raises: Missing."""
@@ -89,3 +87,7 @@ class SiteAdmin:
 
     async def close(self) -> None:
         await self._reading.close()
+
+    async def _from_database(self) -> tuple[SiteSettings, list[str]]:
+        overrides = await self._db.read(site.overrides)
+        return self._configured.with_values(overrides), sorted(overrides)

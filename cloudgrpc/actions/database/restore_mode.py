@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-import time
+from functools import partial
 from typing import TYPE_CHECKING
 
+from cloudgrpc.actions.cached import Cached
 from cloudgrpc.errors import DriveRestored
 from cloudgrpc.meta.database import restore_mode
 
@@ -26,25 +27,20 @@ class RestoreMode:
     def __init__(self, database: Database, *, sells: bool) -> None:
         self._db = database
         self._sells = sells
-        self._is_restored = False
-        self._read_at = -KNOWN_S
+        self._is_restored = Cached(partial(database.look, restore_mode.is_restored), KNOWN_S, initial=False)
 
     async def check(self) -> None:
         """Check that users' data may be changed. Raises: DriveRestored."""
-        if time.monotonic() - self._read_at >= KNOWN_S:
-            await self.is_paused()
-        if self._is_restored:
+        if await self._is_restored.get():
             raise DriveRestored
 
     async def is_paused(self) -> bool:
         """Read from the database whether the drive is read-only. If so, upkeep must not create or delete anything."""
-        self._is_restored = await self._db.look(restore_mode.is_restored)
-        self._read_at = time.monotonic()
-        return self._is_restored
+        return await self._is_restored.refresh()
 
     def forget(self) -> None:
         """Read the state again at the next check, because it has just changed."""
-        self._read_at = -KNOWN_S
+        self._is_restored.forget()
 
     async def reconcile(self, operator: Operator, *, is_opening: bool, force: bool) -> Reconciliation:
         """Return how far nodes and payments were checked since the restore.

@@ -8,8 +8,10 @@ import logging
 import secrets
 import time
 from dataclasses import dataclass
+from functools import partial
 from typing import TYPE_CHECKING
 
+from cloudgrpc.actions.cached import Cached
 from cloudgrpc.core.accounts.rate_limit import RateLimit, in_seconds, per_hour
 from cloudgrpc.core.nodes import join_code
 from cloudgrpc.core.nodes.join_code import JoinCode
@@ -127,8 +129,7 @@ class Joining:
         self._cluster_place = cluster_place
         self._tries_per_hour = tries_per_hour
         self._trusted: dict[str, str] = {}  # node -> digest of the authorities that it reported last
-        self._revoked: Sequence[str] = ()
-        self._revoked_read_at = -REVOKED_S
+        self._revoked = Cached[list[str]](partial(database.read, certificates.revoked_serials), REVOKED_S, initial=[])
         self._recorded_at: dict[str, float] = {}  # serial -> when the database was last seen to have it
 
     async def invite(self, operator: str, node_id: str, address: str = "") -> Invitation:
@@ -203,16 +204,13 @@ class Joining:
         """
         _check_node_id(node_id)
         revoked = await self._db.run(certificates.revoke, node_id, operator)
-        self._revoked_read_at = -REVOKED_S
+        self._revoked.forget()
         log.warning("the certificates of %s were revoked by %s", node_id, operator)
         return revoked
 
     async def revoked(self) -> Sequence[str]:
         """Return the serials of certificates that are refused although they have not expired."""
-        if time.monotonic() - self._revoked_read_at >= REVOKED_S:
-            self._revoked = await self._db.read(certificates.revoked_serials)
-            self._revoked_read_at = time.monotonic()
-        return self._revoked
+        return await self._revoked.get()
 
     async def refusal(self, presented: PresentedCertificate) -> CloudError | None:
         """Return why a certificate is refused although it has not expired, or None if it is accepted."""
