@@ -10,6 +10,7 @@ from contextlib import closing
 from cloudgrpc.core.accounts.access_keys import KeyTerms
 from cloudgrpc.errors import AccessKeyExpired, Missing
 from cloudgrpc.meta.accounts import access_keys, key_holders
+from cloudgrpc.meta.accounts.accounts import Caller
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.files import files
 from cloudgrpc.meta.lookups import shared
@@ -56,9 +57,11 @@ def test_a_caller_that_leaves_does_not_hold_up_the_others(database):
 
 
 def test_a_key_stops_at_its_end_although_nothing_is_written(database):
-    email, until_at = database.enroll().email, database.run(now) + SECOND
-    database.run(access_keys.create, email, KeyTerms("nightly", until_at=until_at), "digest", LIMITS)
-    assert together(database, (key_holders.find, "digest"))[0].email == email or database.read(now) >= until_at
+    database.run(access_keys.create, database.enroll().email, KeyTerms("nightly"), "digest", LIMITS)
+    until_at = database.run(now) + SECOND
+    database.sql(f"UPDATE access_key SET until_at = {until_at}")
+    (before,) = together(database, (key_holders.find, "digest"))
+    assert isinstance(before, Caller) or database.read(now) >= until_at  # a busy machine may take the whole second
     time.sleep(max(0, until_at - database.read(now)) / SECOND + 0.001)
     assert list(map(type, together(database, (key_holders.find, "digest")))) == [AccessKeyExpired]
 

@@ -96,11 +96,11 @@ def test_a_download_from_afar_begins_at_the_gateway_and_changes_to_the_nodes(use
 def test_every_download_asks_the_same_node_for_a_chunk_and_all_nodes_for_a_file(user: User) -> None:
     file_id = user.upload("film", DATA).file_id
 
-    def first_nodes() -> tuple[str, ...]:
-        chunks = call(user, "GetDownloadTickets", file_id=file_id, length=len(DATA)).chunks
-        return tuple(chunk.tickets[0].node.node_id for chunk in chunks)
+    def tickets():
+        return [one.tickets for one in call(user, "GetDownloadTickets", file_id=file_id, length=len(DATA)).chunks]
 
-    assert len({first_nodes() for _ in range(8)}) == 1
+    user.cluster.wait(lambda: set(map(len, tickets())) == {2}, what="every node's first answer to the gateway")
+    assert len({tuple(first.node.node_id for first, *_ in tickets()) for _ in range(8)}) == 1
     orders = Counter(tuple(reading_order(f"{number:032x}", ["c", "a", "b"])) for number in range(300))
     assert orders == dict.fromkeys(map(tuple, ("abc", "bca", "cab")), 100)
 
