@@ -13,9 +13,8 @@ from __future__ import annotations
 
 import fnmatch
 import re
+from dataclasses import dataclass
 from typing import TYPE_CHECKING
-
-from msgspec import Struct
 
 from cloudgrpc.core.files.paths import loose_key
 
@@ -27,7 +26,8 @@ ID = re.compile("[0-9a-fA-F]{32}")
 WILD = re.compile(r"[*?\[]")
 
 
-class Address(Struct, frozen=True):
+@dataclass(frozen=True)
+class Address:
     """A path as a tuple of names, whether something exists there or not."""
 
     names: tuple[str, ...] = ()

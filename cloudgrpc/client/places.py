@@ -9,8 +9,6 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from msgspec import Struct
-
 from cloudgrpc.client.address import (
     ID,
     ROOT,
@@ -37,7 +35,8 @@ UNTOLD = -1  # the `file_count` of a folder where the gateway does not report it
 NO_NAMES = {".", ".."}  # valid names may begin with these, but a gateway refuses them as a prefix
 
 
-class RemotePlace(Struct, frozen=True):
+@dataclass(frozen=True)
+class RemotePlace:
     """A file, a folder or a list of shares that exists at the gateway."""
 
     entry_id: str  # "" for the root folder; for a list of shares its path, which is not an ID

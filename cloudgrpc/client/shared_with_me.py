@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from typing import TYPE_CHECKING
-
-from msgspec import Struct
 
 from cloudgrpc.core.files.paths import free_name, name_key
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -17,7 +16,8 @@ if TYPE_CHECKING:
 PAGE = 1000
 
 
-class Share(Struct, frozen=True):
+@dataclass(frozen=True)
+class Share:
     """A file or folder that somebody shares with this person."""
 
     name: str  # as used in paths: numbered if another entry has the same name

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import dataclasses
 import importlib
+import pkgutil
 import subprocess
 import sys
 import warnings
@@ -163,6 +165,17 @@ def test_every_name_from_before_the_move_is_found(module: str) -> None:
         warnings.simplefilter("ignore", DeprecationWarning)
         old = importlib.import_module(f"cloudgrpc.{module}")
         assert [name for name in NAMES[module].split() if not hasattr(old, name)] == []
+
+
+@pytest.mark.filterwarnings("ignore::DeprecationWarning")
+def test_released_records_still_work_with_asdict_and_replace() -> None:
+    released = """
+        address.Address batches.Parcel local_tree.LocalEntry local_tree.LocalFolder local_tree.LocalTree
+        long_upload.Kept many.Outcome places.Place ranges.Range receiving.Downloaded receiving.Extent
+        remote_tree.RemoteEntry remote_tree.RemoteTree sending.Uploaded shared_with_me.Share sync.Deletions
+    """
+    records = [pkgutil.resolve_name(f"cloudgrpc.clients:{name}") for name in released.split()]
+    assert [record for record in records if not dataclasses.is_dataclass(record)] == []
 
 
 def test_what_an_old_module_never_had_is_still_missing() -> None:

@@ -9,11 +9,11 @@ from __future__ import annotations
 
 import time
 from contextlib import ExitStack, closing, contextmanager
+from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 import grpc
 from blake3 import blake3
-from msgspec import Struct
 
 from cloudgrpc.client.transfers.attributes import attributes_for
 from cloudgrpc.client.transfers.local_files import destination
@@ -43,7 +43,8 @@ QUICK_S = 0.5
 LITTER_BYTES = 8 << 20  # after larger downloads, partial files of other versions are deleted
 
 
-class Downloaded(Struct, frozen=True):
+@dataclass(frozen=True)
+class Downloaded:
     """A finished download. `checksum` is "blake3:<hex>", and `size` is in bytes."""
 
     path: Path
@@ -247,7 +248,8 @@ class FileDownload:
             self._part.start_over()
 
 
-class Extent(Struct, frozen=True):
+@dataclass(frozen=True)
+class Extent:
     """A part of a file: `length` bytes from byte `start` on."""
 
     start: int = 0

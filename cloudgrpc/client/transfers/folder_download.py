@@ -13,8 +13,6 @@ from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
-from msgspec import Struct
-
 from cloudgrpc.client.transfers.attributes import (
     OUTSIDE,
     drive_attributes,
@@ -44,7 +42,8 @@ if TYPE_CHECKING:
     from cloudgrpc.client.transfers.transfer import Transfers
 
 
-class RemoteEntry(Struct, frozen=True):
+@dataclass(frozen=True)
+class RemoteEntry:
     """A file or folder of the drive, and the path that it gets on this computer."""
 
     place: RemotePlace

@@ -4,15 +4,15 @@ from __future__ import annotations
 
 import argparse
 import re
-
-from msgspec import Struct
+from dataclasses import dataclass
 
 from cloudgrpc.errors import InvalidField
 
 FORM = re.compile(r"(\d{1,18})-(\d{1,18})?|-(\d{1,18})", re.ASCII)
 
 
-class Range(Struct, frozen=True):
+@dataclass(frozen=True)
+class Range:
     """A range of bytes of a file whose size need not be known yet."""
 
     first: int | None  # None: the last `last` bytes

@@ -11,10 +11,10 @@ the upload with its fingerprint. What is already stored is then read and hashed 
 from __future__ import annotations
 
 from contextlib import suppress
+from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 import grpc
-from msgspec import Struct
 
 from cloudgrpc.client.session import CALL_TIMEOUT_S
 from cloudgrpc.client.transfers.file_source import Pieces
@@ -51,7 +51,8 @@ ASK_TIMEOUT_S = 5.0  # for calls after Ctrl-C, when a person waits
 HOPELESS = (FileChanged, VersionMoved)
 
 
-class UploadProgress(Struct, frozen=True):
+@dataclass(frozen=True)
+class UploadProgress:
     """The state of an interrupted upload at the gateway."""
 
     path: Path

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from contextlib import contextmanager
+from dataclasses import dataclass
 from typing import TYPE_CHECKING, TypeVar
 
 import grpc
-from msgspec import Struct
 
 from cloudgrpc.errors import UploadDiffers
 
@@ -23,7 +23,8 @@ Reply = TypeVar("Reply")
 SMALL_TIMEOUT_S = 60.0  # deadline for a small file; larger files have none, because they can take long on a slow line
 
 
-class Uploaded(Struct, frozen=True):
+@dataclass(frozen=True)
+class Uploaded:
     """A finished upload. `checksum` is "blake3:<hex>", and `size` is in bytes."""
 
     file_id: str

@@ -5,11 +5,12 @@ from __future__ import annotations
 import os
 import sys
 import time
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from msgspec import Struct, structs
+from msgspec import Struct
 
 from cloudgrpc.client.transfers.attributes import (
     OUTSIDE,
@@ -233,7 +234,7 @@ class Downloading:
             elif entry.is_different:  # in a new folder
                 wanted.append(entry)
             elif path := overwriting.path_for(entry.path, partial(is_equal, file=entry.file)):
-                wanted.append(structs.replace(entry, path=path, is_different=path == entry.path))
+                wanted.append(replace(entry, path=path, is_different=path == entry.path))
         return wanted
 
     def _command(self, words: Sequence[str], output: str | None) -> str:
