@@ -7,7 +7,7 @@ docs/architecture.md describes the folders, the layers and the data flows.
 from importlib import import_module
 from typing import TYPE_CHECKING
 
-__version__ = "0.1.0"
+__version__ = "0.3.0"
 __all__ = [
     "AsyncDrive",
     "CloudError",
