@@ -6,7 +6,7 @@ The module `address` describes the paths. An ID has 32 hexadecimal digits.
 from __future__ import annotations
 
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.address import (
@@ -215,13 +215,15 @@ class Places:
         if not address.is_shared:
             return self._resolve(address, "", address.names)
         share = self._share(address)
-        return self._resolve(address, share.entry.file_id, address.names[2:])
+        place = self._resolve(address, share.entry.file_id, address.names[2:])
+        return place if address.names[2:] else replace(place, name=share.name)
 
     def whole(self, place: RemotePlace) -> RemotePlace:
         """Return the place with all details that the gateway has; listings contain only some. Raises: Missing."""
         if place.is_shared_list:
             return place
-        return _place(self._resolved("", place.entry_id), place.path)
+        found = _place(self._resolved("", place.entry_id), place.path)
+        return replace(found, name=place.name) if place.path.startswith(SHARED) else found
 
     def by_id(self, word: str) -> RemotePlace:
         """Return the file or folder with this ID. Raises: Missing."""
@@ -233,7 +235,8 @@ class Places:
         top, *below = address_of(reply.path).names
         shares = self._shared().get(reply.owner_email, {}).values()
         name = next((share.name for share in shares if share.entry.share_token == reply.share_token), top)
-        return _place(reply, str(Address((reply.owner_email, name, *below), is_shared=True)))
+        address = Address((reply.owner_email, name, *below), is_shared=True)
+        return replace(_place(reply, str(address)), name=address.name)
 
     def _require_folder(self, place: RemotePlace) -> RemotePlace:
         if not place.is_folder or place.is_shared_list:

@@ -20,7 +20,7 @@ PAGE = 1000
 class Share:
     """A file or folder that somebody shares with this person."""
 
-    name: str  # as used in paths: numbered if another entry has the same name
+    name: str  # as used in paths
     entry: pb.SharedFileEntry
 
 
@@ -33,11 +33,15 @@ def shared_with_me(session: Session) -> Shares:
 
 
 def by_owner(entries: Iterable[pb.SharedFileEntry]) -> Shares:
-    """Group shares by owner. Two with the same name become `a.jpg` and `a (2).jpg`, in the order they were shared."""
+    """Group shares by owner.
+
+    An older gateway does not name shares. Two with the same name then become `a.jpg` and `a (2).jpg`, in the order they
+    were shared.
+    """
     found: Shares = {}
     for entry in sorted(entries, key=lambda entry: (entry.shared_at, entry.share_token)):
         shares = found.setdefault(entry.shared_by_email, {})
-        name = _free_name(entry.filename, shares)
+        name = entry.share_name or _free_name(entry.filename, shares)
         shares[name_key(name)] = Share(name, entry)
     return found
 

@@ -272,6 +272,7 @@ class Share(Table):
     permission = TextField(constraints=[Check("permission IN ('read', 'write')")])
     created_at = BigIntegerField()
     until_at = BigIntegerField(null=True)  # null if the share does not expire
+    name = TextField(default="")  # in the receiver's paths; ShareName reserves it
 
     class Meta:
         table_name = "share"
@@ -280,6 +281,23 @@ class Share(Table):
             (("email", "created_at", "share_id"), False),
             (("account", "created_at", "share_id"), False),
         )
+
+
+class ShareName(Table):
+    """A name in the paths of a person's shares. It outlives share, entry and owner, so it has no foreign keys."""
+
+    email = TextField()  # of the receiver
+    owner = TextField()  # the owner's folder in paths; "" for the name of the folder that holds those folders
+    entry_id = TextField()  # "" if owner is ""
+    name = TextField()
+    loose_key = TextField()  # core.files.paths.loose_key(name), because clients also find names by that
+    check_at = BigIntegerField(index=True)  # when upkeep next checks whether a share has the name
+    is_unused = BooleanField(default=False)  # no share had it at the last check, or since
+
+    class Meta:
+        table_name = "share_name"
+        primary_key = CompositeKey("email", "owner", "entry_id")
+        indexes = ((("email", "owner", "loose_key"), False),)
 
 
 class Chunk(Table):

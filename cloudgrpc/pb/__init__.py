@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 87712ab6443b7a74b985186953a1845bca0275e29ef820dd0cb3ebd1ba5bb2c7
+# sha256 of the proto: ba3bea70deedba76727f0b951d1cdef4c738d420c26a86a0f48ad33ce28873d0

@@ -2010,6 +2010,7 @@ class SharedFileEntry(_message.Message):
     UNTIL_FIELD_NUMBER: _builtins.int
     SHARE_TOKEN_FIELD_NUMBER: _builtins.int
     FILE_SIZE_FIELD_NUMBER: _builtins.int
+    SHARE_NAME_FIELD_NUMBER: _builtins.int
     file_id: _builtins.str
     filename: _builtins.str
     shared_by_email: _builtins.str
@@ -2020,6 +2021,8 @@ class SharedFileEntry(_message.Message):
     """"" for never"""
     share_token: _builtins.str
     file_size: _builtins.int
+    share_name: _builtins.str
+    """for paths: unlike filename, it is unique for the owner and never changes"""
     def __init__(
         self,
         *,
@@ -2032,10 +2035,11 @@ class SharedFileEntry(_message.Message):
         until: _builtins.str = ...,
         share_token: _builtins.str = ...,
         file_size: _builtins.int = ...,
+        share_name: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["file_id", b"file_id", "file_size", b"file_size", "filename", b"filename", "is_folder", b"is_folder", "permission", b"permission", "share_token", b"share_token", "shared_at", b"shared_at", "shared_by_email", b"shared_by_email", "until", b"until"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["file_id", b"file_id", "file_size", b"file_size", "filename", b"filename", "is_folder", b"is_folder", "permission", b"permission", "share_name", b"share_name", "share_token", b"share_token", "shared_at", b"shared_at", "shared_by_email", b"shared_by_email", "until", b"until"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

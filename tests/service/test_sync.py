@@ -294,6 +294,21 @@ def test_the_root_folder_can_be_synced_and_what_is_shared(
     assert there(bob, "/inner") == here(copy)
 
 
+def test_a_sync_to_an_ended_share_leaves_another_of_its_name_alone(
+    alice: Person, cluster: Cluster, photos: Path
+) -> None:
+    carol = cluster.enroll("carol.reports@example.org")
+    first, second = carol.mkdir("Reports"), carol.mkdir("Reports", carol.mkdir("old"))
+    token = carol.share(first, "alice@example.org", "write")
+    carol.share(second, "alice@example.org", "write")
+    carol.upload("kept", b"kept", folder=second)
+    carol.unshare(token)
+    path = f"shared:{carol.email}/Reports"
+    alice.here("sync", "--delete", "--yes", str(photos), path, exit_code=Exit.USAGE)
+    assert carol.names(second) == ["kept"]
+    assert "kept" in alice.here("ls", f"{path} (2)")
+
+
 @pytest.mark.parametrize("words", [["a", "b"], ["drive:/a", "drive:/b"], ["drive:/a", "shared:x@y.org/b"]])
 def test_it_must_be_clear_which_side_is_the_drive(alice: Person, words: list[str]) -> None:
     assert "put drive: before the path in your drive" in alice.here("sync", *words, exit_code=Exit.USAGE)

@@ -103,6 +103,39 @@ def test_shares_appear_by_owner_with_their_permissions(dav: Dav) -> None:
     dav("GET", f"{theirs}/work/a", 404)
 
 
+def test_the_path_of_an_ended_share_leads_to_no_other(dav: Dav) -> None:
+    owner = someone(dav.user.cluster)
+    first, second = owner.mkdir("work"), owner.mkdir("work", owner.mkdir("private"))
+    token, theirs = owner.share(first, dav.user.email, "write"), f"/shared/{owner.email}"
+    owner.share(second, dav.user.email, "write")
+    owner.upload("a", b"a", folder=second)
+    owner.unshare(token)
+    owner.move(second, name="renamed")
+    dav("DELETE", f"{theirs}/work/a", 404)
+    assert set(dav.find(theirs)) == {f"{theirs}/", f"{theirs}/work (2)/"}
+    assert dav.read(f"{theirs}/work (2)/a") == b"a"
+
+
+def test_the_folder_of_shares_never_changes_places_with_an_own_folder(dav: Dav) -> None:
+    owner = someone(dav.user.cluster)
+    token = owner.share(owner.mkdir("work"), dav.user.email, "write")
+    dav.user.upload("mine", b"mine", folder=dav.user.mkdir("shared"))
+    assert set(dav.find("/")) == {"/", "/shared/", "/shared (own)/"}
+    assert set(dav.find("/shared")) == {"/shared/", f"/shared/{owner.email}/"}
+    dav("PUT", "/shared (own)/new", 201, b"new")
+    assert dav.user.names(dav.user.resolve("/shared").folder.folder_id) == ["mine", "new"]
+    owner.unshare(token)
+    dav("DELETE", "/shared/mine", 404)
+    dav("MKCOL", "/shared", 403)
+    assert dav.read("/shared (own)/mine") == b"mine"
+
+    early = Dav(someone(dav.user.cluster))
+    early("MKCOL", "/shared", 201)
+    owner.share(owner.mkdir("more"), early.user.email)
+    early("DELETE", "/shared", 204)
+    assert set(early.find("/")) == {"/", "/shared (2)/"}
+
+
 def test_saving_through_a_temporary_file_keeps_a_private_file_private(dav: Dav) -> None:
     Browser(dav.user).upload("diary", b"old", mode="600")
     dav("PUT", "/new.tmp", 201, b"new")

@@ -11,7 +11,7 @@ from cloudgrpc.core import units
 from cloudgrpc.core.accounts import otp
 from cloudgrpc.core.paging import check_page_size
 from cloudgrpc.errors import InvalidField, ListTooLong
-from cloudgrpc.meta.files import sharing
+from cloudgrpc.meta.files import share_names, sharing
 from cloudgrpc.meta.files.sharing import Terms
 
 if TYPE_CHECKING:
@@ -85,9 +85,10 @@ class Sharing:
         return found, _token(last)
 
     async def end_expired(self) -> None:
-        """Delete shares that have expired. Upkeep calls this every round."""
+        """Delete shares that have expired, and free the names of long ended ones. Upkeep calls this every round."""
         while ended := await self._db.run(sharing.end_expired, ENDED_AT_ONCE):
             log.info("%d shares expired", ended)
+        await self._db.run(share_names.expire, ENDED_AT_ONCE)
 
 
 def _token(last: Place | None) -> str:

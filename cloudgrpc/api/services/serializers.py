@@ -144,4 +144,5 @@ def shared_file(share: WithMe) -> pb.SharedFileEntry:
         until=rfc3339(share.terms.until_at),
         share_token=share.share_id,
         file_size=share.size_bytes,
+        share_name=share.share_name,
     )

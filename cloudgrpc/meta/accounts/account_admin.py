@@ -12,6 +12,7 @@ from cloudgrpc.meta.accounts import access_keys, accounts, addresses, closed_acc
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.events.events import OPERATOR
+from cloudgrpc.meta.files import share_names
 from cloudgrpc.meta.models import Account, Session, Share
 from cloudgrpc.meta.payment_models import Payment
 
@@ -63,6 +64,7 @@ def remove(user: str, confirmation: str, operator: str, visitor: Visitor) -> Non
     if Payment.select().where((Payment.account_id == account.account_id) & Payment.state.in_(OPEN)).exists():
         raise PaymentOpen(user=account.email)
     Share.delete().where(Share.email == account.email).execute()
+    share_names.forget(account.email)
     closed_accounts.erase(account, **_cause(operator, visitor))
     notices.add(account.email, REMOVED, account.email)
 
@@ -97,7 +99,8 @@ def set_quota(user: str, quota_bytes: int, expected_bytes: int | None, operator:
 def disable(user: str, reason: str, operator: str, visitor: Visitor) -> str:
     """Disable an account: end its sessions and refuse every sign-in. Return the account's ID.
 
-    Its files and shares stay. If the account is already disabled, only the reason is replaced.
+    Its files stay. Its shares and links work again once it is enabled. If the account is already disabled, only the
+    reason is replaced.
 
     Raises: UserUnknown.
     """

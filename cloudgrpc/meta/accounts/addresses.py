@@ -14,6 +14,7 @@ from cloudgrpc.meta.accounts import invitations, notices, overcommit, sessions, 
 from cloudgrpc.meta.accounts.accounts import check_enabled, use_proof
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.events import events
+from cloudgrpc.meta.files import share_names
 from cloudgrpc.meta.link_models import Notice
 from cloudgrpc.meta.models import Account, Share, Version
 
@@ -54,6 +55,7 @@ def move(account: Account, email: str, **cause: Any) -> None:
     before = account.email
     Account.update(email=email).where(Account.account_id == account.account_id).execute()
     _move_shares(account, email)
+    share_names.follow(account.account_id, before, email)
     # The limit on versions recognizes the owner's last version by the address.
     Version.update(made_by=email).where(Version.made_by == before).execute()
     Notice.update(email=email).where((Notice.email == before) & Notice.kind.in_((SHARED, RECEIVED))).execute()

@@ -13,6 +13,7 @@ from peewee import SQL, Select, fn
 from cloudgrpc.core.accounts import otp
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.webdav.locks import LONGEST_S
+from cloudgrpc.meta.files.share_names import RESERVED_US
 from cloudgrpc.meta.key_models import AccessKey
 from cloudgrpc.meta.link_models import Link, LinkDownload, Notice
 from cloudgrpc.meta.models import (
@@ -31,6 +32,7 @@ from cloudgrpc.meta.models import (
     Proof,
     Session,
     Share,
+    ShareName,
     Stray,
     Upload,
 )
@@ -133,6 +135,7 @@ def _lifetimes(spans: Spans) -> list[Limit]:
     uploads = Upload.state.in_(("open", "committed", "abandoned"))  # all of them, but by the index
     return [
         Limit(Entry.trashed_at),
+        Limit(ShareName.check_at, RESERVED_US),
         Limit(Chunk.unreferenced_at),
         Limit(Stray.first_seen_at),
         Limit(Backup.began_at),

@@ -18,6 +18,7 @@ from cloudgrpc.meta.database.backup import KEPT, columns_of, name_of
 from cloudgrpc.meta.db import is_postgres, lift_timeouts, now, rows
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.events import events
+from cloudgrpc.meta.files import share_names
 from cloudgrpc.meta.models import (
     DATABASE,
     Account,
@@ -80,6 +81,7 @@ def restore(file: BinaryIO, operator: str) -> Restored:
         raise BackupUnreadable(reason=f"its rows are inconsistent: {reason}") from error
     sealing.check_master_keys()
     _update_sequence_and_statistics()
+    share_names.name_older_shares()
     cluster_id = _begin_anew(header, own_keys)
     events.record(
         "cluster.restored",

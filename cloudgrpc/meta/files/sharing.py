@@ -17,7 +17,7 @@ from cloudgrpc.meta.accounts import notices, rate_limits
 from cloudgrpc.meta.clock.confirmed import confirmed_now
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import tree
+from cloudgrpc.meta.files import share_names, tree
 from cloudgrpc.meta.files.ancestry import Ancestry
 from cloudgrpc.meta.files.changes import reach_to_change, record
 from cloudgrpc.meta.models import Account, Entry, Share, Version, new_id
@@ -52,6 +52,7 @@ class WithMe:
     owner_email: str
     terms: Terms
     created_at: int
+    share_name: str  # in the person's paths; unlike `name`, it is unique for the owner and never changes
 
 
 @dataclass(frozen=True)
@@ -93,6 +94,7 @@ def share(person: Person, entry_id: str, email: str, terms: Terms, *, notify: bo
             permission=terms.permission,
             created_at=now(),
             until_at=terms.until_at,
+            name=share_names.reserve(email, entry.owner_email, entry.entry_id, entry.name),
         )
         mails = RateLimit(f"share mails of {person.account_id}", DAY_US // MAILS_PER_DAY, MAILS_PER_DAY)
         if notify and not rate_limits.take([mails]):
@@ -138,8 +140,8 @@ def unshare_with(person: Person, entry_id: str, email: str) -> None:
 def with_me(person: Person, after: Place | None, limit: int) -> tuple[list[WithMe], Place | None]:
     """Return a page of the shares that the person received, the newest first, and the `after` of the next page.
 
-    The latter is None at the end. A page may be short, because entries in the trash and shares of closed accounts are
-    left out.
+    The latter is None at the end. A page may be short, because entries in the trash and shares of closed or
+    disabled accounts are left out.
     """
     if tree.is_confined(person):
         return [], None
@@ -200,13 +202,13 @@ def _is_active() -> Any:
 
 
 def _named() -> Any:
-    """Return a query for shares, with the entry's name and the owner's e-mail address as the last columns."""
-    query = Share.select(Share.share_id, Share.account, Share.entry, Share.email, Entry.name, Account.email)
-    return query.join(Entry).switch(Share).join(Account)
+    """Return a query for shares, with the share's name and the owner's e-mail address as the last columns."""
+    query = Share.select(Share.share_id, Share.account, Share.entry, Share.email, Share.name, Account.email)
+    return query.join(Account)
 
 
 def _with_me(person: Person) -> Any:
-    """Return a query for the active shares that the person received from open accounts.
+    """Return a query for the active shares that the person received from open, enabled accounts.
 
     The last column is the owner's root folder.
     """
@@ -221,13 +223,14 @@ def _with_me(person: Person) -> Any:
             Account.email,
             Share.permission,
             Share.until_at,
+            Share.name,
             Account.root_id,
         )
         .join(Entry)
         .join(Version, JOIN.LEFT_OUTER, on=(Version.version_id == Entry.version_id))
         .switch(Share)
         .join(Account)
-        .where((Share.email == person.email) & _is_active() & Account.closes_at.is_null())
+        .where(Share.email == person.email, _is_active(), Account.closes_at.is_null(), Account.disabled_at.is_null())
     )
 
 
@@ -250,9 +253,11 @@ def _next_place(found: list[Any], limit: int, count: int) -> Place | None:
 
 
 def _view(row: tuple[Any, ...]) -> WithMe:
-    share_id, created_at, entry_id, name, kind, size_bytes, owner_email, permission, until_at, _ = row
+    share_id, created_at, entry_id, name, kind, size_bytes, owner_email, permission, until_at, share_name, _ = row
     terms = Terms(permission, until_at)
-    return WithMe(share_id, entry_id, name, kind == "folder", size_bytes or 0, owner_email, terms, created_at)
+    return WithMe(
+        share_id, entry_id, name, kind == "folder", size_bytes or 0, owner_email, terms, created_at, share_name
+    )
 
 
 def _end(person: Person, which: Any) -> bool:

@@ -88,6 +88,7 @@ class Reached:
     owner_names: tuple[str, ...]  # names on the path from the owner's root folder
     hidden: int  # how many of these names are above the shared entry, so that the person may not see them
     is_key_read_only: bool = False
+    share_name: str = ""  # of that share, in the person's paths
 
     @property
     def path(self) -> str:
@@ -100,8 +101,10 @@ class Reached:
 
     @property
     def seen_path(self) -> str:
-        """Return `path`, with "shared:<owner>" in front for somebody else's drive. The shell accepts such paths."""
-        return self.path if self.is_own else f"shared:{self.owner_email}{self.path}"
+        """Return the path that the shell accepts: `path`, or "shared:OWNER/SHARE/…" in somebody else's drive."""
+        if self.is_own:
+            return self.path
+        return "/".join([f"shared:{self.owner_email}", self.share_name, *self.owner_names[self.hidden + 1 :]])
 
     @property
     def depth(self) -> int:
@@ -196,9 +199,10 @@ def _reach() -> Any:
             Account.account_id,
             Account.email,
             Account.root_id,
-            Account.closes_at,
+            fn.COALESCE(Account.closes_at, Account.disabled_at),
             Share.share_id,
             Share.permission,
+            Share.name,
         )
         .join(Account)
         .switch(Entry)
@@ -231,17 +235,17 @@ def reach(person: Person, entry_id: str, what: str = "File") -> Reached:
     """Return a live entry that the person owns or that is shared with them. The ID "" is their root folder.
 
     `what` is the word for the entry in the error. Raises: Missing, also if the entry is in the trash, is not shared
-    with the person, or belongs to somebody else's closed account.
+    with the person, or belongs to somebody else's closed or disabled account.
     """
     chain = _REACH.all(entry_id=sound(entry_id or person.root_id), email=person.email, now=now())
     if not chain:
         raise Missing(what=f"{what} {entry_id}")
-    kind, name, parent_id, version_id, created_at, modified_at, owner_id, owner_email, root_id, closes_at = chain[0][
+    kind, name, parent_id, version_id, created_at, modified_at, owner_id, owner_email, root_id, blocked_at = chain[0][
         1:11
     ]
     is_live = chain[-1][0] == root_id
     permission, share, top = _best_permission(person, owner_id, chain)
-    if not is_live or not permission or (owner_id != person.account_id and closes_at is not None):
+    if not is_live or not permission or (owner_id != person.account_id and blocked_at is not None):
         raise Missing(what=f"{what} {entry_id}")
     names = [row[2] for row in chain[:-1]]  # the root folder has none
     return Reached(
@@ -260,6 +264,7 @@ def reach(person: Person, entry_id: str, what: str = "File") -> Reached:
         owner_names=tuple(reversed(names)),
         hidden=len(names) - len(names[: top if is_confined(person) else top + 1]),
         is_key_read_only=person.key is not None and person.key.is_read_only,
+        share_name=chain[top][13] if share else "",
     )
 
 

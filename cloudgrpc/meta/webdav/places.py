@@ -1,6 +1,7 @@
 """Find what a path below /dav names.
 
 What others share appears as shared/OWNER/NAME. The first two of these folders are virtual: no entry belongs to them.
+An own entry that later got the name of the first one appears as "shared (own)".
 """
 
 from __future__ import annotations
@@ -13,17 +14,15 @@ from cloudgrpc.core.webdav.conditions import NO_CONDITIONS
 from cloudgrpc.core.webdav.locks import lock_path
 from cloudgrpc.errors import DavRefused, Missing, ParentMissing
 from cloudgrpc.meta.db import is_postgres
-from cloudgrpc.meta.files import sharing, tree
+from cloudgrpc.meta.files import share_names, sharing, tree
+from cloudgrpc.meta.files.share_names import SHARED
 from cloudgrpc.meta.lookups import shared
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from cloudgrpc.core.webdav.conditions import Conditions, Names
     from cloudgrpc.meta.accounts.accounts import Caller
     from cloudgrpc.meta.files.tree import Reached
 
-SHARED = "shared"
 SHARES_PER_QUERY = 1000
 VIRTUAL = "it belongs to the list of what others share with you"
 
@@ -95,8 +94,11 @@ class Place:
 
 def locate(person: Caller, names: Names) -> Place:
     """Return what is at a path. Raises: Missing if the person's root folder is gone."""
-    if names and names[0].startswith(SHARED) and names[0] == shared_name(person) and (found := shares(person)):
-        return _among_shares(person, names, found)
+    if names and names[0].startswith(SHARED) and (virtual := shared_name(person)):
+        if names[0] == virtual:
+            return _among_shares(person, names, shares(person))
+        if names[0] == own_alias(person, virtual) and (hidden := tree.live_child(person.root_id, virtual)):
+            return _walk(person, names, hidden.entry_id, names[1:])
     return _in_own_folder(person, names)
 
 
@@ -119,30 +121,35 @@ def locate_to_change(person: Caller, *paths: Names) -> list[Place]:
 
 
 def shared_name(person: Caller) -> str:
-    """Return the name of the folder with all shares. It never hides one of the person's own entries."""
-    return _unique(SHARED, lambda name: tree.live_child(person.root_id, name) is not None)
+    """Return the name of the folder with all shares, or "" if there is none. It stays reserved after the last share."""
+    return "" if tree.is_confined(person) else share_names.folder_name(person.email)
+
+
+def own_alias(person: Caller, virtual: str) -> str:
+    """Return the name under which the person's own entry appears if it is called like the folder with all shares."""
+    alias = f"{virtual} (own)"
+
+    def is_taken(name: str) -> bool:
+        return tree.live_child(person.root_id, name) is not None
+
+    return free_name(alias, is_taken) if is_taken(alias) else alias
 
 
 def shares(person: Caller) -> dict[str, dict[str, str]]:
-    """Return the IDs of shared entries by owner and name. Of equal names, the later share gets a number."""
+    """Return the IDs of shared entries by owner and name."""
     received, after = sharing.with_me(person, None, SHARES_PER_QUERY)
     while after:
         page, after = sharing.with_me(person, after, SHARES_PER_QUERY)
         received += page
     found: dict[str, dict[str, str]] = {}
     for share in reversed(received):
-        named = found.setdefault(name_key(share.owner_email).replace("/", "_"), {})
-        named[_unique(name_key(share.name), named.__contains__)] = share.entry_id
+        found.setdefault(share_names.owner_folder(share.owner_email), {})[share.share_name] = share.entry_id
     return found
-
-
-def _unique(name: str, is_taken: Callable[[str], bool]) -> str:
-    return free_name(name, is_taken) if is_taken(name) else name
 
 
 def _among_shares(person: Caller, names: Names, found: dict[str, dict[str, str]]) -> Place:
     if len(names) == 1:
-        return Place(names, members=tuple(found))
+        return Place(names, members=tuple(found) or None, is_in_virtual=True)
     named = found.get(name_key(names[1]), {})
     if len(names) == 2:
         return Place(names, members=tuple(named) or None, is_in_virtual=True)

@@ -75,16 +75,17 @@ def members(
     by_path: dict[str, list[Lock]] = {}
     for lock in near:
         by_path.setdefault(lock.path, []).append(lock)
+    virtual = "" if place.names else places.shared_name(person)
 
     def member(entry_id: str, entry: File | Folder, its_usage: StorageUsage | None) -> Resource:
-        names = (*place.names, entry.name)
+        names = (*place.names, places.own_alias(person, virtual) if entry.name == virtual else entry.name)
         own = [ShownLock(lock, names) for lock in by_path.get(f"{path}{name_key(entry.name)}/", ())] if near else []
         return Resource(names, entry, dead.get(entry_id, {}), inherited + own, its_usage)
 
     found = [member(one.folder_id, one, usage) for one in page.folders]
     found += [member(one.file_id, one, None) for one in page.files]
-    if not place.names and after is None and places.shares(person):
-        found.append(Resource((places.shared_name(person),)))
+    if virtual and after is None and places.shares(person):
+        found.append(Resource((virtual,)))
     return found, page.last
 
 

@@ -188,6 +188,7 @@ export const french = {
   "The server is read-only for now. You can look and download.":
     "Le serveur est en lecture seule pour l’instant. Vous pouvez consulter et télécharger.",
   "Nothing is in the trash.": "La corbeille est vide.",
+  "“{name}” in your programs": "« {name} » dans vos programmes",
   "Nobody shares anything with you yet.": "Personne ne partage encore rien avec vous.",
 
   // Of the page itself

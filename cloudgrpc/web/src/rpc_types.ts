@@ -305,6 +305,7 @@ export interface SharedFileEntry {
   until?: string;
   shareToken?: string;
   fileSize?: string;
+  shareName?: string;
 }
 
 export interface ResolvePathRequest {

@@ -71,7 +71,9 @@ function WithMe(): JSX.Element {
 }
 
 function ReceivedRow({ share, leave }: { share: Received; leave: () => void }): JSX.Element {
-  const { fileId = "", filename = "", isFolder = false, sharedByEmail, until } = share;
+  const { fileId = "", filename = "", isFolder = false, sharedByEmail, until, shareName } = share;
+  const inPaths = shareName && shareName !== filename.normalize() &&
+    t("“{name}” in your programs", { name: shareName });
   const href = isFolder ? `/shared/${fileId}` : `/preview/${fileId}?in=/shared`;
   return (
     <li>
@@ -80,7 +82,7 @@ function ReceivedRow({ share, leave }: { share: Received; leave: () => void }): 
         <b class="label-row">
           <FileName name={filename} isFolder={isFolder} />
         </b>
-        <small>{listed(sharedByEmail, may(share), until && t("until {day}", { day: when(until) }))}</small>
+        <small>{listed(sharedByEmail, may(share), until && t("until {day}", { day: when(until) }), inPaths)}</small>
       </Link>
       <button type="button" class="button plain" aria-label={`${t("Remove")}: ${filename}`} onClick={leave}>
         {t("Remove")}

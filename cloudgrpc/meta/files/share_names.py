@@ -1,0 +1,175 @@
+"""Name shares, so that the path OWNER/NAME of one share never leads to another.
+
+A share keeps its name for life, also if its entry is renamed. Afterwards the name stays reserved for that entry for
+half a year or more. The same holds for the folder in which WebDAV lists a person's shares.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from peewee import fn
+
+from cloudgrpc.core.clock import DAY_US
+from cloudgrpc.core.files.paths import free_name, loose_key, name_key
+from cloudgrpc.meta.clock.confirmed import confirmed_now
+from cloudgrpc.meta.db import now, rows
+from cloudgrpc.meta.files import tree
+from cloudgrpc.meta.files.ancestry import Ancestry
+from cloudgrpc.meta.models import Account, Entry, Share, ShareName
+from cloudgrpc.meta.prepared import Prepared, blank
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+SHARED = "shared"
+RESERVED_US = 180 * DAY_US
+
+
+def owner_folder(owner_email: str) -> str:
+    """Return the name of the folder with one owner's shares."""
+    return name_key(owner_email).replace("/", "_")
+
+
+def reserve(email: str, owner_email: str, entry_id: str, wanted: str) -> str:
+    """Return the name under which `email` finds an entry: the one that it had before, or else a free one.
+
+    The caller has locked the owner's drive.
+    """
+    if not _renewed(email, "", ""):
+        _insert(email, "", "", _free_folder_name(email, avoids_trash=True))
+    owner = owner_folder(owner_email)
+    if before := _renewed(email, owner, entry_id):
+        return before
+    name = _unique(name_key(wanted), lambda name: _TAKEN.one(email=email, owner=owner, key=loose_key(name)) is not None)
+    _insert(email, owner, entry_id, name)
+    return name
+
+
+def folder_name(email: str) -> str:
+    """Return the name of the folder with a person's shares, or "" if nothing was shared with them lately."""
+    row = _NAME.one(email=email, owner="", entry_id="")
+    return row[0] if row else ""
+
+
+def follow(account_id: str, before: str, email: str) -> None:
+    """Let the names follow an account to its new address, after its shares have moved.
+
+    The names of its own shares stay reserved at the old address, which somebody else may take.
+    """
+    forget(email)
+    ShareName.update(email=email).where(ShareName.email == before).execute()
+    affected = _with_owners(Share.name).where((Share.email == email) | (Share.account == account_id))
+    for share_id, receiver, owner_email, entry_id, name in rows(affected):
+        Share.update(name=reserve(receiver, owner_email, entry_id, name)).where(Share.share_id == share_id).execute()
+
+
+def forget(email: str) -> None:
+    """Free the names of all shares that an address received."""
+    ShareName.delete().where(ShareName.email == email).execute()
+
+
+def expire(limit: int) -> int:
+    """Check up to `limit` names, and free those that had no share at two checks in a row. Return their number."""
+    due = _DUE.all(now=confirmed_now(), limit=limit)
+    for email, owner, entry_id in due:
+        is_due = _is(email, owner, entry_id) & (ShareName.check_at <= confirmed_now())
+        shares = Share.select().where(Share.email == email)
+        if entry_id:
+            shares = shares.join(Account).where(Share.entry == entry_id, fn.REPLACE(Account.email, "/", "_") == owner)
+        is_unused = not shares.exists()
+        if is_unused:
+            ShareName.delete().where(is_due & ShareName.is_unused).execute()
+        ShareName.update(is_unused=is_unused, check_at=now() + RESERVED_US).where(is_due).execute()
+    return len(due)
+
+
+def name_older_shares() -> None:
+    """Store the names that version 0.2 computed for each listing, after a migration or the restore of its backup.
+
+    That version numbered only the shares that it listed, in the order of their creation.
+    """
+    query = _with_owners(Entry.name, Share.until_at, Account.root_id).switch(Share).join(Entry).where(Share.name == "")
+    unnamed, ancestry, moment = rows(query), Ancestry(), now()
+    ancestry.learn(row[3] for row in unnamed)
+
+    def is_hidden(row: tuple[Any, ...]) -> bool:
+        *_, entry_id, _, until_at, root_id = row
+        return (until_at is not None and until_at <= moment) or ancestry.names_below(entry_id, root_id) is None
+
+    for email in {row[1] for row in unnamed}:
+        _insert(email, "", "", _free_folder_name(email, avoids_trash=False))
+    given: set[tuple[str, str, str]] = set()
+    for share_id, email, owner_email, entry_id, wanted, *_ in sorted(unnamed, key=is_hidden):
+        name = _give_exactly(email, owner_folder(owner_email), entry_id, name_key(wanted), given)
+        Share.update(name=name).where(Share.share_id == share_id).execute()
+
+
+def _give_exactly(email: str, owner: str, entry_id: str, wanted: str, given: set[tuple[str, str, str]]) -> str:
+    """Unlike `reserve`, allow names that differ only in the kind of spaces."""
+    name = _unique(wanted, lambda name: (email, owner, name) in given)
+    given.add((email, owner, name))
+    _insert(email, owner, entry_id, name)
+    return name
+
+
+def _free_folder_name(email: str, *, avoids_trash: bool) -> str:
+    """Avoid the person's own entries. A program may still sync to the path of one that was just deleted."""
+    root_id = Account.select(Account.root_id).where(Account.email == email).scalar()
+
+    def is_taken(name: str) -> bool:
+        trashed = Entry.select(Entry.entry_id).where(Entry.trashed_from_id == root_id, Entry.name_key == name)
+        return tree.live_child(root_id, name) is not None or (avoids_trash and trashed.exists())
+
+    return _unique(SHARED, is_taken) if root_id else SHARED
+
+
+def _unique(name: str, is_taken: Callable[[str], bool]) -> str:
+    return free_name(name, is_taken) if is_taken(name) else name
+
+
+def _renewed(email: str, owner: str, entry_id: str) -> str:
+    """Return the reserved name, or "" if there is none."""
+    row = _NAME.one(email=email, owner=owner, entry_id=entry_id)
+    if row is None:
+        return ""
+    name, is_unused = row
+    # Only an unused name is written to. Owners who share with one person would otherwise wait for each other.
+    if is_unused and not ShareName.update(is_unused=False).where(_is(email, owner, entry_id)).execute():
+        return ""
+    return str(name)
+
+
+def _insert(email: str, owner: str, entry_id: str, name: str) -> None:
+    ShareName.insert(
+        email=email, owner=owner, entry_id=entry_id, name=name, loose_key=loose_key(name), check_at=now() + RESERVED_US
+    ).on_conflict_ignore().execute()
+
+
+def _is(email: str, owner: str, entry_id: str) -> Any:
+    return (ShareName.email == email) & (ShareName.owner == owner) & (ShareName.entry_id == entry_id)
+
+
+def _with_owners(*columns: Any) -> Any:
+    query = Share.select(Share.share_id, Share.email, Account.email, Share.entry, *columns).join(Account)
+    return query.order_by(Share.created_at, Share.share_id)
+
+
+_NAME = Prepared(
+    lambda: ShareName.select(ShareName.name, ShareName.is_unused).where(
+        _is(blank("email"), blank("owner"), blank("entry_id"))
+    )
+)
+_TAKEN = Prepared(
+    lambda: ShareName.select(ShareName.name).where(
+        ShareName.email == blank("email"), ShareName.owner == blank("owner"), ShareName.loose_key == blank("key")
+    )
+)
+_DUE = Prepared(
+    lambda: (
+        ShareName.select(ShareName.email, ShareName.owner, ShareName.entry_id)
+        .where(ShareName.check_at <= blank("now"))
+        .order_by(ShareName.check_at)
+        .limit(blank("limit"))
+    )
+)
