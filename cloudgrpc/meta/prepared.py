@@ -10,7 +10,7 @@ import functools
 import re
 import threading
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
 import peewee
 
@@ -18,6 +18,8 @@ from cloudgrpc.meta.models import DATABASE
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
+
+Row = TypeVar("Row")
 
 SOME = 128  # how many IDs, or rows to insert, one statement takes
 
@@ -94,15 +96,23 @@ def spread(name: str, ids: Sequence[str]) -> Iterator[dict[str, Sequence[str]]]:
 
 @contextmanager
 def inserted_together(*inserts: Prepared) -> Iterator[None]:
-    """Hold back the rows that the block gives to these plain INSERTs, and insert them at its end, in this order."""
-    held = _held.rows = {insert: [] for insert in inserts}
+    """Hold back the rows that the block gives to these plain INSERTs, and insert many at a time, in this order.
+
+    Queries inside the block may not see these rows.
+    """
+    _held.rows = {insert: [] for insert in inserts}
     try:
         yield
+        _insert_held()
     finally:
         _held.rows = {}
-    for insert, rows in held.items():
-        for start in range(0, len(rows), SOME):
-            insert.insert_all(rows[start : start + SOME])
+
+
+def _insert_held() -> None:
+    for insert, rows in _held.rows.items():
+        if rows:
+            insert.insert_all(rows)
+            rows.clear()
 
 
 class Prepared:
@@ -141,6 +151,8 @@ class Prepared:
         """Return the number of changed rows."""
         if self in _held.rows:
             _held.rows[self].append(values)
+            if len(_held.rows[self]) == SOME:
+                _insert_held()
             return 1
         return int(self._run(values).rowcount)
 
@@ -182,6 +194,25 @@ class Prepared:
                     slots.append(parameter)
             self._compiled[placeholder] = sql, slots
         return self._compiled[placeholder]
+
+
+class Records(Generic[Row]):
+    """A prepared SELECT whose rows are instances of a class. Each column fills the field of its name or alias."""
+
+    def __init__(self, kind: Callable[..., Row], build: Callable[[], Any]) -> None:
+        self._kind = kind
+        self._query = Prepared(build)
+
+    def one(self, **values: object) -> Row | None:
+        row = self._query.named(**values)
+        return self._kind(**row) if row else None
+
+    def all(self, **values: object) -> list[Row]:
+        return [self._kind(**row) for row in self._query.all_named(**values)]
+
+    def among(self, ids: Sequence[str], **values: object) -> list[Row]:
+        """Return the rows for any number of IDs, which fill the placeholder `some("ids")`."""
+        return [row for batch in spread("ids", ids) for row in self.all(**batch, **values)]
 
 
 def _padded(ids: Sequence[str]) -> list[str]:

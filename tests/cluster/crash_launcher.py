@@ -9,7 +9,7 @@ after the second call of `put` since the file was written. Without the file, the
     claim collected complete        transactions of a payment
     collect                         the request to Campay to collect money
     restore                         the transaction that restores a backup
-    _add_version add_empty_version  steps within the transaction `commit`; a batch of new files takes only the second
+    _write _add_version             steps within a commit: the rows of all its files, and those of one
     _put _begin_anew                steps within `restore`: inserting some rows, and what follows after all rows
 """
 
@@ -27,7 +27,7 @@ from cloudgrpc.chunks.replicated import ReplicatedStore
 from cloudgrpc.integrations.campay.client import Campay
 from cloudgrpc.meta.database import restoring
 from cloudgrpc.meta.db import Database
-from cloudgrpc.meta.transfers import uploads
+from cloudgrpc.meta.transfers import committing
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -79,8 +79,8 @@ Database.run = around_async(Database.run, lambda _, function, *args: function.__
 ReplicatedStore.put = around_async(ReplicatedStore.put, lambda *args: "put")  # type: ignore[method-assign]
 RemoteStore.put = around_async(RemoteStore.put, lambda *args: "put_one")  # type: ignore[method-assign]
 Campay.collect = around_async(Campay.collect, lambda *args: "collect")  # type: ignore[method-assign]
-uploads._add_version = around("_add_version", uploads._add_version)
-uploads.add_empty_version = around("add_empty_version", uploads.add_empty_version)
+committing._add_version = around("_add_version", committing._add_version)
+committing._write = around("_write", committing._write)
 restoring._put = around("_put", restoring._put)
 restoring._begin_anew = around("_begin_anew", restoring._begin_anew)
 

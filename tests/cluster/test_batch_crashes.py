@@ -22,10 +22,10 @@ pytestmark = pytest.mark.timeout(300)
 FILES = [small_file(f"file{number}", b"new %d" % number, request_id=f"{number}") for number in range(10)]
 SIZE = sum(len(file.content) for file in FILES)
 NUMBERS = itertools.count(1)
-COMMITTED = "after commit 1"
+COMMITTED = "after commit_all 1"
 SOAK = pytest.mark.soak
-MOMENTS = ["after begin 1", "after put 5", pytest.param("before commit 1", marks=SOAK), COMMITTED]
-MOMENTS += [pytest.param(f"after add_empty_version {number}", marks=SOAK) for number in (1, 10)]
+MOMENTS = ["after begin_all 1", "after put 5", pytest.param("before commit_all 1", marks=SOAK), COMMITTED]
+MOMENTS += [pytest.param(f"after _add_version {number}", marks=SOAK) for number in (1, 10)]
 
 
 class Batches(Crashes):

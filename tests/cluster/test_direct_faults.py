@@ -109,7 +109,7 @@ def test_wrong_bytes_of_a_node_are_not_delivered_and_the_node_finds_them(user: U
         "after record_receipts 1",
         *(
             pytest.param(f"{side} {step}", marks=SOAK)
-            for step in ("begin 1", "receive 2", "record_receipts 2", "_add_version 1", "finish 1")
+            for step in ("begin 1", "receive 2", "record_receipts 2", "_write 1", "finish 1")
             for side in ("before", "after")
         ),
     ],

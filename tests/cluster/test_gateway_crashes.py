@@ -37,8 +37,8 @@ MOMENTS = ["before begin 1", "after begin 1", "before put 1", "after put_one 1",
 MOMENTS += [
     "after put 3",
     "before commit 1",
-    "before _add_version 1",
-    "after _add_version 1",
+    "before _write 1",
+    "after _write 1",
     COMMITTED,
 ]
 
@@ -47,8 +47,8 @@ EVERY_CRASH = [(engine, kind, moment) for engine in ENGINES for kind in ("over",
 # A short run tests only a selection: mainly crashes between two steps, while an existing file is replaced.
 SHORT_RUN = {("sqlite", "over", f"after {what} 1") for what in ("begin", "put_one", "receive")}
 SHORT_RUN |= {("sqlite", "over", "before commit 1"), ("sqlite", "over", COMMITTED)}
-SHORT_RUN |= {("sqlite", kind, "after _add_version 1") for kind in ("over", "new")}
-SHORT_RUN |= {("postgres", kind, "after _add_version 1") for kind in ("over", "new")}
+SHORT_RUN |= {("sqlite", kind, "after _write 1") for kind in ("over", "new")}
+SHORT_RUN |= {("postgres", kind, "after _write 1") for kind in ("over", "new")}
 SHORT_RUN |= {("postgres", "over", COMMITTED)}
 Crash = tuple[str, str, str]
 CRASHES = [

@@ -23,7 +23,7 @@ from cloudgrpc.meta.files import changes, purging, tree
 from cloudgrpc.meta.models import Account, Chunk, Copy, Entry, Event, Extent, Upload, Version, new_id
 from cloudgrpc.meta.nodes import nodes
 from cloudgrpc.meta.replication import copies, orphans, spread
-from cloudgrpc.meta.transfers import uploads
+from cloudgrpc.meta.transfers import beginning, committing, uploads
 from cloudgrpc.meta.transfers.uploads import Planned, Stored, UploadRequest
 
 if TYPE_CHECKING:
@@ -154,7 +154,7 @@ class Meta:
         return self.run(_send, upload_id, position, length, tuple(on))
 
     def commit(self, upload_id: str, quorum: int = 1, keep: int = KEEP) -> Answer:
-        return self.run(uploads.commit, upload_id, [], "blake3:00", quorum, keep)
+        return self.run(committing.commit, upload_id, [], "blake3:00", quorum, keep)
 
     def put(self, person: Caller, name: str, *lengths: int, on: Iterable[str] = ("pool",), parent_id: str = "") -> str:
         """Upload a file with chunks of these lengths to these nodes, and return its id."""
@@ -163,7 +163,7 @@ class Meta:
             upload_id = _begin(wish_for(person, name, sum(lengths), parent_id=parent_id))
             for position, length in enumerate(lengths):
                 _send(upload_id, position, length, tuple(on))
-            return uploads.commit(upload_id, [], "blake3:00", 1, KEEP).file_id
+            return committing.commit(upload_id, [], "blake3:00", 1, KEEP).file_id
 
         return self.run(work)
 
@@ -242,7 +242,7 @@ def wish_for(
 
 
 def plan(upload_id: str, planned: Planned) -> None:
-    """Record the id of a chunk before it is sent, as `uploads.begin` and `uploads.receive` do."""
+    """Record the id of a chunk before it is sent, as `beginning.begin` and `uploads.receive` do."""
     uploads.plan(upload_id, [planned])
 
 
@@ -283,7 +283,7 @@ def _prove(email: str, peer: str) -> str:
 
 def _begin(wish: UploadRequest) -> str:
     upload_id = new_id()
-    assert isinstance(uploads.begin(upload_id, wish, [], HOUR, LIMITS), uploads.Opened)
+    assert isinstance(beginning.begin(upload_id, wish, [], HOUR, LIMITS), beginning.Opened)
     return upload_id
 
 

@@ -18,7 +18,7 @@ from cloudgrpc.meta.files.copying import CopyTo
 from cloudgrpc.meta.files.sharing import Terms
 from cloudgrpc.meta.files.trash import RestoreTarget
 from cloudgrpc.meta.models import Chunk, Extent, new_id
-from cloudgrpc.meta.transfers import uploads
+from cloudgrpc.meta.transfers import beginning, committing, uploads
 from cloudgrpc.meta.transfers.uploads import Planned, Stored, UploadRequest
 from contract.drive_model import Model
 from contract.meta_fixture import HOUR, MIME, Meta
@@ -284,9 +284,9 @@ def _outcome(work: Callable[[], Any]) -> Any:
 def _upload(wish: UploadRequest, digest: str) -> uploads.Answer:
     upload_id, chunk_id = new_id(), new_id()
     planned = [Planned(0, chunk_id)] if wish.size_bytes else []
-    assert isinstance(uploads.begin(upload_id, wish, planned, HOUR, LIMITS), uploads.Opened)
+    assert isinstance(beginning.begin(upload_id, wish, planned, HOUR, LIMITS), beginning.Opened)
     stored = [Stored(chunk_id, wish.size_bytes, "sum", ("pool",))] if wish.size_bytes else []
-    return uploads.commit(upload_id, stored, digest, 1, KEEP)
+    return committing.commit(upload_id, stored, digest, 1, KEEP)
 
 
 def _id_of(folder_id: str, name: str) -> str:

@@ -14,7 +14,7 @@ from cloudgrpc.meta.accounts import account_admin, accounts
 from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
 from cloudgrpc.meta.files import files
 from cloudgrpc.meta.models import Event
-from cloudgrpc.meta.transfers import uploads
+from cloudgrpc.meta.transfers import committing
 from contract.meta_fixture import GB, KEEP, Meta, session
 
 if TYPE_CHECKING:
@@ -189,7 +189,7 @@ def test_of_a_commit_and_the_act_at_once_the_file_is_there_or_refused(database: 
         database.send(upload_id, 0, 1)
     outcomes = database.race(
         [
-            *(partial(uploads.commit, upload_id, [], "blake3:00", 1, KEEP) for upload_id in uploading),
+            *(partial(committing.commit, upload_id, [], "blake3:00", 1, KEEP) for upload_id in uploading),
             partial(account_admin.disable, alice.email, "", KEY, OPERATOR),
         ]
     )

@@ -14,7 +14,7 @@ from cloudgrpc.meta.files import changes
 from cloudgrpc.meta.models import Event, Node, RemovedNode, new_id
 from cloudgrpc.meta.nodes import node_admin, nodes
 from cloudgrpc.meta.replication import copies, orphans, scrubs
-from cloudgrpc.meta.transfers import uploads
+from cloudgrpc.meta.transfers import committing, uploads
 from cloudgrpc.meta.transfers.uploads import Answer, Planned, Stored
 from contract import meta_fixture
 from contract.meta_fixture import HOUR, KEEP, NOT_IDS, SECOND, Meta, plan
@@ -236,10 +236,10 @@ def test_a_receipt_that_comes_after_its_node_was_removed_counts_for_nothing(data
         stored = [Stored(planned.chunk_id, 10, "sum", on)]
         if len(on) - 1 < quorum:
             with pytest.raises(UploadEnded):
-                database.run(uploads.commit, upload_id, stored, "d", quorum, KEEP)
+                database.run(committing.commit, upload_id, stored, "d", quorum, KEEP)
             assert database.run(uploads.abandon, upload_id)
         else:
-            database.run(uploads.commit, upload_id, stored, "d", quorum, KEEP)
+            database.run(committing.commit, upload_id, stored, "d", quorum, KEEP)
             assert [database.state(planned.chunk_id, one) for one in on] == [None, "good", "good"]
     assert not database.run(copies.add_good, planned.chunk_id, "node1")
     with pytest.raises(NodeUnknown):
@@ -258,7 +258,7 @@ def test_whatever_commits_while_its_node_is_removed_keeps_its_quorum_or_ends(dat
             on = ("node1", "going") if number % 2 else ("node1", "node2", "going")
             ready.append((upload_id, Stored(planned.chunk_id, 10, "sum", on)))
         removal = functools.partial(node_admin.remove, "going", KEY, is_lost=True)
-        commits = [functools.partial(uploads.commit, one, [stored], "d", 2, KEEP) for one, stored in ready]
+        commits = [functools.partial(committing.commit, one, [stored], "d", 2, KEEP) for one, stored in ready]
         *ended, lost = database.race([*commits, removal])
         assert isinstance(lost, node_admin.Loss), lost
         for answer, (upload_id, stored) in zip(ended, ready, strict=True):

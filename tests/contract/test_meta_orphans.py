@@ -13,7 +13,7 @@ from cloudgrpc.meta.models import Chunk, Copy, Stray, new_id
 from cloudgrpc.meta.nodes import nodes
 from cloudgrpc.meta.replication import copies, orphans
 from cloudgrpc.meta.replication.orphans import Findings
-from cloudgrpc.meta.transfers import uploads
+from cloudgrpc.meta.transfers import committing, uploads
 from cloudgrpc.meta.transfers.uploads import Planned
 from contract.meta_fixture import HOUR, SECOND, Meta, plan
 
@@ -326,7 +326,7 @@ def test_an_inventory_taken_while_uploads_end_finds_no_stray_among_them(database
         listed += [database.send(upload_id, 0, 10, on=["node1"]) for upload_id in open_uploads]
         compare = functools.partial(orphans.compare_page, "node1", listed, ("", ""), database.run(now), 1)
         answers = database.race(
-            [compare, *(functools.partial(uploads.commit, one, [], "d", 1) for one in open_uploads)]
+            [compare, *(functools.partial(committing.commit, one, [], "d", 1) for one in open_uploads)]
         )
         assert answers[0] == Findings(unknown=0, missing=0)
         assert strays(database) == {}

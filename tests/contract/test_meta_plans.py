@@ -39,8 +39,8 @@ from cloudgrpc.meta.monitoring import overview
 from cloudgrpc.meta.nodes import certificates, node_admin, nodes
 from cloudgrpc.meta.replication import consistency, copies, orphans, reclaiming, scrubs, spread
 from cloudgrpc.meta.replication.spread import Spare
-from cloudgrpc.meta.transfers import small_downloads, small_uploads, uploads
-from cloudgrpc.meta.transfers.small_uploads import Sent
+from cloudgrpc.meta.transfers import beginning, committing, small_downloads, uploads
+from cloudgrpc.meta.transfers.committing import Sent
 from cloudgrpc.meta.transfers.uploads import Planned, Stored
 from contract import meta_fixture
 from contract.meta_fixture import HOUR, KEEP, LIMITS, Meta, fresh_meta, session, visitor, wish_for
@@ -153,7 +153,7 @@ def test_no_statement_of_a_file_a_chunk_or_a_round_reads_a_whole_table(database:
     # Without a bad copy, an orphan and a stray, the rounds would end before their real queries.
     database.lose(database.orphan(alice), "pool")
     database.compare("pool", chunk_id, new_id())
-    small = small_uploads.PlannedUpload(new_id(), wish_for(alice, "empty", 0, request_id="s"), [])
+    small = beginning.PlannedUpload(new_id(), wish_for(alice, "empty", 0, request_id="s"), [])
     check(
         database,
         statements,
@@ -173,13 +173,13 @@ def test_no_statement_of_a_file_a_chunk_or_a_round_reads_a_whole_table(database:
         partial(brief_lists.page, alice, "", ("file", "a", file_id), 10),
         partial(small_downloads.chunks_from, database.read(files.find_file, alice, file_id), 10),
         partial(copies.holders, [chunk_id]),
-        partial(uploads.begin, upload_id, wish, [planned], HOUR, LIMITS),
+        partial(beginning.begin, upload_id, wish, [planned], HOUR, LIMITS),
         partial(uploads.receive, upload_id, [stored], [], HOUR),
-        partial(uploads.commit, upload_id, [], "d", 1, KEEP),
+        partial(committing.commit, upload_id, [], "d", 1, KEEP),
         partial(uploads.abandon, database.begin(alice, "c", 1)),
-        partial(small_uploads.begin, [small], HOUR, LIMITS),
-        partial(small_uploads.commit, [Sent(small.upload_id, [], "d", 1)], KEEP),
-        partial(small_uploads.abandon, [small.upload_id]),
+        partial(beginning.begin_all, [small], HOUR, LIMITS),
+        partial(committing.commit_all, [Sent(small.upload_id, [], "d", 1)], KEEP),
+        partial(uploads.abandon_all, [small.upload_id]),
         partial(uploads.expired, 10),
         partial(uploads.forget, HOUR),
         partial(copies.doubts, 10),

@@ -25,8 +25,9 @@ from cloudgrpc.meta.files.searching import SearchFilter
 from cloudgrpc.meta.files.sharing import Terms
 from cloudgrpc.meta.models import Account, Chunk, Version, new_id
 from cloudgrpc.meta.replication import consistency
-from cloudgrpc.meta.transfers import upload_sessions, uploads
-from cloudgrpc.meta.transfers.uploads import Answer, Opened, Planned
+from cloudgrpc.meta.transfers import beginning, committing, upload_sessions, uploads
+from cloudgrpc.meta.transfers.beginning import Opened
+from cloudgrpc.meta.transfers.uploads import Answer, Planned
 from contract.backup_fixture import another, back_up, restore
 from contract.meta_fixture import HOUR, KEEP, LIMITS, MASTER_KEYS, Meta, plan, sealing_with, session, wish_for
 
@@ -92,7 +93,7 @@ def test_each_content_has_a_key_of_its_own_and_an_account_one_for_them_all(datab
 
 def test_first_uploads_at_once_make_one_account_key(database: Meta, alice: Caller) -> None:
     works = [
-        partial(uploads.begin, new_id(), wish_for(alice, f"file{n}", 1, request_id=f"r{n}"), [], HOUR, LIMITS)
+        partial(beginning.begin, new_id(), wish_for(alice, f"file{n}", 1, request_id=f"r{n}"), [], HOUR, LIMITS)
         for n in range(6)
     ]
     begun = database.race(works)
@@ -105,7 +106,7 @@ def test_first_uploads_at_once_make_one_account_key(database: Meta, alice: Calle
 
 def test_what_is_begun_opens_as_what_is_committed(database: Meta, alice: Caller) -> None:
     upload_id = new_id()
-    begun = database.run(uploads.begin, upload_id, wish_for(alice, "a", 10), [], HOUR, LIMITS)
+    begun = database.run(beginning.begin, upload_id, wish_for(alice, "a", 10), [], HOUR, LIMITS)
     assert isinstance(begun, Opened)
     chunk_id = database.send(upload_id, 0, 10)
     file_id = database.commit(upload_id).file_id
@@ -167,10 +168,10 @@ def test_a_chunk_that_is_sent_again_leaves_the_first_as_long_as_it_is_on_disk(da
 def test_a_digest_is_plain_for_everybody_who_asks_and_sealed_in_the_tables(database: Meta, alice: Caller) -> None:
     wish = wish_for(alice, "a", 10, request_id="r")
     upload_id = new_id()
-    database.run(uploads.begin, upload_id, wish, [], HOUR, LIMITS)
+    database.run(beginning.begin, upload_id, wish, [], HOUR, LIMITS)
     database.send(upload_id, 0, 10)
     answer = database.commit(upload_id)
-    again = database.run(uploads.begin, new_id(), wish, [], HOUR, LIMITS)
+    again = database.run(beginning.begin, new_id(), wish, [], HOUR, LIMITS)
     assert isinstance(again, Answer)
     file_id = answer.file_id
     everything = SearchFilter(None, "file", "", None, None)
@@ -244,7 +245,7 @@ def test_a_version_made_the_newest_again_has_the_key_it_had(database: Meta, alic
     file_id = database.put(alice, "a", 10)
     upload_id = database.begin(alice, "a", 5)
     database.send(upload_id, 0, 5)
-    database.run(uploads.commit, upload_id, [], "blake3:11", 1, KEEP)
+    database.run(committing.commit, upload_id, [], "blake3:11", 1, KEEP)
     assert database.run(versions.restore, alice, file_id, 1, None, KEEP) == 3
     first, _, third = rows_of(database, file_id)
     assert (third.wrapped_key, third.digest) == (first.wrapped_key, first.digest)
@@ -304,9 +305,9 @@ def test_a_master_key_that_is_missing_is_named_wherever_it_is_needed(
         for work in (
             sealing.check_master_keys,
             partial(files.find_file, alice, file_id),
-            partial(uploads.begin, new_id(), wish_for(alice, "b", 1), [], HOUR, LIMITS),
+            partial(beginning.begin, new_id(), wish_for(alice, "b", 1), [], HOUR, LIMITS),
             # A key for bob must not be created here, since the other gateways could not decrypt it.
-            partial(uploads.begin, new_id(), wish_for(bob, "b", 1), [], HOUR, LIMITS),
+            partial(beginning.begin, new_id(), wish_for(bob, "b", 1), [], HOUR, LIMITS),
         ):
             with pytest.raises(MasterKeyMissing, match=MASTER_KEYS.current):
                 database.run(work)

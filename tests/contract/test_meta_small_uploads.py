@@ -11,9 +11,10 @@ from cloudgrpc.errors import Missing, NameTaken, QuotaExceeded, ReadOnlyShare, U
 from cloudgrpc.meta.files import changes, files, sharing
 from cloudgrpc.meta.files.sharing import Terms
 from cloudgrpc.meta.models import Receipt, Upload, UploadChunk, new_id
-from cloudgrpc.meta.transfers import small_uploads, uploads
-from cloudgrpc.meta.transfers.small_uploads import PlannedUpload, Sent
-from cloudgrpc.meta.transfers.uploads import Answer, Opened, Planned, Stored, UploadRequest
+from cloudgrpc.meta.transfers import beginning, committing, uploads
+from cloudgrpc.meta.transfers.beginning import Opened, PlannedUpload
+from cloudgrpc.meta.transfers.committing import Sent
+from cloudgrpc.meta.transfers.uploads import Answer, Planned, Stored, UploadRequest
 from contract.meta_fixture import HOUR, KEEP, LIMITS, MIME, Meta
 
 if TYPE_CHECKING:
@@ -40,7 +41,7 @@ def wanted(person: Caller, name: str, *, parent_id: str = "", request_id: str = 
 
 
 def begin(database: Meta, *them: PlannedUpload) -> list[Any]:
-    return database.run(small_uploads.begin, them, HOUR, LIMITS)
+    return database.run(beginning.begin_all, them, HOUR, LIMITS)
 
 
 def sent(one: PlannedUpload, on: tuple[str, ...] = ("pool",), quorum: int = 1) -> Sent:
@@ -49,7 +50,7 @@ def sent(one: PlannedUpload, on: tuple[str, ...] = ("pool",), quorum: int = 1) -
 
 
 def commit(database: Meta, *them: PlannedUpload) -> list[Answer | CloudError]:
-    return database.run(small_uploads.commit, [sent(one) for one in them], KEEP)
+    return database.run(committing.commit_all, [sent(one) for one in them], KEEP)
 
 
 def kinds(outcomes: list[Any]) -> list[type]:
@@ -103,7 +104,7 @@ def test_of_two_that_both_want_to_be_the_first_one_is(database: Meta, alice: Cal
     them = [wanted(alice, "a", expected_version=0), wanted(alice, "a", expected_version=0)]
     begin(database, *them)
     assert kinds(commit(database, *them)) == [Answer, VersionMoved]
-    database.run(small_uploads.abandon, [one.upload_id for one in them])
+    database.run(uploads.abandon_all, [one.upload_id for one in them])
     assert database.used(alice.account_id) == (SIZE, 0)
     database.check_books(alice)
 
@@ -136,7 +137,7 @@ def test_when_their_leases_ran_out_none_is_committed_and_all_are_abandoned(datab
     assert kinds(commit(database, *them)) == [UploadEnded, UploadEnded]
     left = database.run(uploads.expired, 10)
     assert sorted(left) == sorted(one.upload_id for one in them)
-    database.run(small_uploads.abandon, left)
+    database.run(uploads.abandon_all, left)
     assert database.used(alice.account_id) == (0, 0)
     assert names(database, alice) == []
     assert database.events("upload.abandoned") == 2
@@ -148,10 +149,10 @@ def test_one_whose_folder_went_or_that_lacks_its_quorum_fails_alone(database: Me
     begin(database, *them)
     database.run(changes.trash, alice, folder)
     told = [sent(them[0]), sent(them[1]), sent(them[2], quorum=2)]
-    assert kinds(database.run(small_uploads.commit, told, KEEP)) == [Answer, UploadEnded, UploadEnded]
+    assert kinds(database.run(committing.commit_all, told, KEEP)) == [Answer, UploadEnded, UploadEnded]
     assert names(database, alice) == ["a"]
     assert database.run(Receipt.select().count) == 0, "nothing stays of what failed half way"
-    database.run(small_uploads.abandon, [one.upload_id for one in them])
+    database.run(uploads.abandon_all, [one.upload_id for one in them])
     assert database.used(alice.account_id) == (SIZE, 0)
     database.check_books(alice)
 
@@ -182,9 +183,9 @@ def test_batches_into_the_same_drives_at_once_do_not_wait_for_each_other_in_a_ri
         for number in range(4)
         for person, places in ((alice, [of_alice, of_bob]), (bob, [of_bob, of_alice]))
     ]
-    for begun in database.race([partial(small_uploads.begin, batch, HOUR, LIMITS) for batch in batches]):
+    for begun in database.race([partial(beginning.begin_all, batch, HOUR, LIMITS) for batch in batches]):
         assert kinds(begun) == [Opened, Opened]
-    commits = [partial(small_uploads.commit, [sent(one) for one in batch], KEEP) for batch in batches]
+    commits = [partial(committing.commit_all, [sent(one) for one in batch], KEEP) for batch in batches]
     for answers in database.race(commits):
         assert kinds(answers) == [Answer, Answer]
     assert postgres_deadlocks() == before

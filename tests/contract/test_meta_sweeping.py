@@ -10,7 +10,7 @@ import pytest
 from cloudgrpc.meta.files import changes, copying, files, purging, versions
 from cloudgrpc.meta.files.copying import CopyTo
 from cloudgrpc.meta.models import Chunk, Entry, Extent, Version
-from cloudgrpc.meta.transfers import uploads
+from cloudgrpc.meta.transfers import committing
 from contract.meta_fixture import KEEP, LIMITS, Meta
 
 if TYPE_CHECKING:
@@ -76,7 +76,7 @@ def test_a_large_file_and_a_file_of_many_versions_go_in_small_steps_too(database
 def test_old_versions_go_from_the_file_at_once_and_their_rows_later(database: Meta, alice: Caller) -> None:
     file_id = database.put(alice, "file", 5)
     upload_id = database.begin(alice, "file", 0)
-    database.run(uploads.commit, upload_id, [], "blake3:01", 1, 1)
+    database.run(committing.commit, upload_id, [], "blake3:01", 1, 1)
     assert [one.version for one in database.read(versions.page, alice, file_id, None, 9)[0]] == [2]
     assert database.used(alice.account_id) == (0, 0) == database.counted(alice.account_id)
     assert rows_of(database) == [3, 2, 1]

@@ -21,7 +21,7 @@ from cloudgrpc.meta.files.sharing import Terms
 from cloudgrpc.meta.models import Account, Stray, Version, new_id
 from cloudgrpc.meta.monitoring import census
 from cloudgrpc.meta.replication import consistency, orphans
-from cloudgrpc.meta.transfers import uploads
+from cloudgrpc.meta.transfers import beginning
 from contract.meta_fixture import HOUR, KEEP, LIMITS, MASTER_KEYS, Meta, sealing_with, wish_for
 
 if TYPE_CHECKING:
@@ -208,7 +208,7 @@ def test_what_uploads_were_answered_with_is_sealed_and_answered_again(database: 
     assert database.run(plain_data.seal_answer, upload_id) == 1
     assert database.run(plain_data.seal_answer, upload_id) == 0
     assert PLAIN not in {digest for (digest,) in database.rows("SELECT digest FROM upload")}
-    assert database.run(uploads.begin, new_id(), wish, [], HOUR, LIMITS) == answer
+    assert database.run(beginning.begin, new_id(), wish, [], HOUR, LIMITS) == answer
 
 
 def test_an_upload_begun_plain_ends_plain_and_is_sealed_then(database: Meta, alice: Caller) -> None:

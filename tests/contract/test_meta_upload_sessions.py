@@ -26,8 +26,8 @@ from cloudgrpc.meta.files import changes, files, sharing
 from cloudgrpc.meta.files.sharing import Terms
 from cloudgrpc.meta.models import Upload, UploadChunk, Version, new_id
 from cloudgrpc.meta.replication import copies
+from cloudgrpc.meta.transfers import beginning, uploads
 from cloudgrpc.meta.transfers import upload_sessions as sessions
-from cloudgrpc.meta.transfers import uploads
 from cloudgrpc.meta.transfers.upload_sessions import Session, Span
 from cloudgrpc.meta.transfers.uploads import Answer, Planned, Stored
 from contract.meta_fixture import HOUR, KEEP, LIMITS, NOT_IDS, Meta, wish_for
@@ -43,7 +43,7 @@ def alice(database: Meta) -> Caller:
     return database.enroll()
 
 
-def beginning(
+def opening(
     person: Caller, name: str = "film", size: int = SIZE, expected_version: int | None = None, **wish: Any
 ) -> functools.partial[Session]:
     wanted = dataclasses.replace(wish_for(person, name, size, **wish), expected_version=expected_version)
@@ -51,7 +51,7 @@ def beginning(
 
 
 def begin(database: Meta, person: Caller, name: str = "film", size: int = SIZE, **wish: Any) -> str:
-    return database.run(beginning(person, name, size, **wish)).upload_id
+    return database.run(opening(person, name, size, **wish)).upload_id
 
 
 def plan(database: Meta, upload_id: str, *positions: int) -> list[Planned]:
@@ -105,7 +105,7 @@ def let(database: Meta, owner: Caller, entry_id: str, guest: Caller, permission:
 
 
 def test_an_upload_begins_with_nothing_stored_and_all_its_bytes_reserved(database: Meta, alice: Caller) -> None:
-    session = database.run(beginning(alice))
+    session = database.run(opening(alice))
     assert (session.name, session.size_bytes, session.chunk_count) == ("film", SIZE, 4)
     assert (session.fingerprint, session.stored, session.stored_bytes, session.answer) == ("a word", (), 0, None)
     assert session.ends_at - session.created_at == HOUR
@@ -207,7 +207,7 @@ def test_the_request_id_of_an_unfinished_upload_leads_to_it(database: Meta, alic
     upload_id = begin(database, alice, request_id="r")
     send(database, upload_id, 0)
     found = database.digest()
-    again = database.run(beginning(alice, request_id="r"))
+    again = database.run(opening(alice, request_id="r"))
     assert (again.upload_id, again.stored) == (upload_id, (Span(0, 1),))
     assert database.digest() == found
     assert database.used(alice.account_id) == (0, SIZE)
@@ -217,9 +217,9 @@ def test_the_request_id_of_a_finished_upload_leads_to_its_answer(database: Meta,
     upload_id = begin(database, alice, request_id="r")
     send(database, upload_id, 0, 1, 2, 3)
     answer = database.run(finishing(database, alice, upload_id))
-    again = database.run(beginning(alice, request_id="r"))
+    again = database.run(opening(alice, request_id="r"))
     assert (again.answer, again.stored, again.stored_bytes) == (answer, (Span(0, 4),), SIZE)
-    assert database.run(uploads.begin, new_id(), wish_for(alice, "film", SIZE, request_id="r"), [], HOUR, LIMITS) == (
+    assert database.run(beginning.begin, new_id(), wish_for(alice, "film", SIZE, request_id="r"), [], HOUR, LIMITS) == (
         answer
     )
 
@@ -232,7 +232,7 @@ def test_the_request_id_of_what_ended_begins_anew(database: Meta, alice: Caller,
         database.run(sessions.cancel, alice, upload_id)
     else:
         database.age("upload", "lease_until_at", 2 * HOUR)
-    again = database.run(beginning(alice, request_id="r"))
+    again = database.run(opening(alice, request_id="r"))
     assert again.upload_id != upload_id
     assert again.stored == ()
     assert database.used(alice.account_id) == (0, SIZE) == database.counted(alice.account_id)
@@ -240,22 +240,22 @@ def test_the_request_id_of_what_ended_begins_anew(database: Meta, alice: Caller,
 
 def test_a_request_id_is_not_taken_for_another_upload(database: Meta, alice: Caller) -> None:
     upload_id = begin(database, alice, request_id="r")
-    for other in (beginning(alice, "other", request_id="r"), beginning(alice, size=SIZE + 1, request_id="r")):
+    for other in (opening(alice, "other", request_id="r"), opening(alice, size=SIZE + 1, request_id="r")):
         with pytest.raises(RequestIdReused):
             database.run(other)
     one_stream = functools.partial(
-        uploads.begin, new_id(), wish_for(alice, "film", SIZE, request_id="r"), [], HOUR, LIMITS
+        beginning.begin, new_id(), wish_for(alice, "film", SIZE, request_id="r"), [], HOUR, LIMITS
     )
     with pytest.raises(RequestIdReused):
         database.run(one_stream)
     assert find(database, alice, upload_id).answer is None
     database.begin(alice, "film", SIZE, request_id="s")
     with pytest.raises(RequestIdReused):
-        database.run(beginning(alice, request_id="s"))
+        database.run(opening(alice, request_id="s"))
 
 
 def test_uploads_begun_at_once_with_one_request_id_are_one(database: Meta, alice: Caller) -> None:
-    begun = database.race([beginning(alice, request_id="r") for _ in range(4)])
+    begun = database.race([opening(alice, request_id="r") for _ in range(4)])
     assert len({session.upload_id for session in begun}) == 1
     assert database.used(alice.account_id) == (0, SIZE) == database.counted(alice.account_id)
 
@@ -418,7 +418,7 @@ def test_the_expected_version_is_asked_when_an_upload_begins_too(database: Meta,
     database.put(alice, "film", 7)
     for expected in (0, 2):
         with pytest.raises(VersionMoved):
-            database.run(beginning(alice, expected_version=expected))
+            database.run(opening(alice, expected_version=expected))
     upload_id = begin(database, alice, expected_version=1)
     send(database, upload_id, 0, 1, 2, 3)
     assert database.run(finishing(database, alice, upload_id)).version == 2
@@ -589,6 +589,6 @@ def test_the_last_byte_can_be_reserved_and_not_one_more(database: Meta) -> None:
     with pytest.raises(QuotaExceeded):
         begin(database, person, "b", 11)
     begin(database, person, "b", 10)
-    answers = database.race([beginning(person, f"more{n}", 1) for n in range(3)])
+    answers = database.race([opening(person, f"more{n}", 1) for n in range(3)])
     assert all(isinstance(answer, QuotaExceeded) for answer in answers)
     assert database.used(person.account_id) == (0, SIZE + 10) == database.counted(person.account_id)

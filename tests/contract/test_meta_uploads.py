@@ -17,8 +17,9 @@ from cloudgrpc.meta.files import changes, files
 from cloudgrpc.meta.models import Account, Entry, Receipt, Upload, UploadChunk, Version, new_id
 from cloudgrpc.meta.nodes import nodes
 from cloudgrpc.meta.replication import copies
-from cloudgrpc.meta.transfers import uploads
-from cloudgrpc.meta.transfers.uploads import Answer, Opened, Planned, Stored
+from cloudgrpc.meta.transfers import beginning, committing, uploads
+from cloudgrpc.meta.transfers.beginning import Opened
+from cloudgrpc.meta.transfers.uploads import Answer, Planned, Stored
 from contract.meta_fixture import HOUR, KEEP, LIMITS, NOT_IDS, Meta, plan, wish_for
 
 if TYPE_CHECKING:
@@ -42,7 +43,7 @@ def deadlocks(database: Meta, request: pytest.FixtureRequest) -> Callable[[], in
 
 
 def begin(person: Caller, name: str, size: int, **wish: Any) -> functools.partial[Answer | Opened]:
-    return functools.partial(uploads.begin, new_id(), wish_for(person, name, size, **wish), [], HOUR, LIMITS)
+    return functools.partial(beginning.begin, new_id(), wish_for(person, name, size, **wish), [], HOUR, LIMITS)
 
 
 def make_folder(database: Meta, person: Caller, name: str) -> str:
@@ -86,7 +87,7 @@ def test_an_empty_file_is_a_file(database: Meta, alice: Caller) -> None:
 def test_a_chunk_is_written_down_before_it_is_sent(database: Meta, alice: Caller) -> None:
     first, second = Planned(0, new_id()), Planned(1, new_id())
     upload_id = new_id()
-    database.run(uploads.begin, upload_id, wish_for(alice, "a", 20), [first], HOUR, LIMITS)
+    database.run(beginning.begin, upload_id, wish_for(alice, "a", 20), [first], HOUR, LIMITS)
     database.run(uploads.receive, upload_id, [Stored(first.chunk_id, 10, "s", ("pool",))], [second], HOUR)
     names = database.run(lambda: {chunk.chunk_id for chunk in UploadChunk.select()})
     assert names == {first.chunk_id, second.chunk_id}
@@ -172,7 +173,7 @@ def test_of_a_commit_and_an_abandon_at_once_exactly_one_happens(database: Meta, 
         upload_id = database.begin(alice, f"file{attempt}", 10)
         chunk_id = database.send(upload_id, 0, 10)
         works: list[Any] = [
-            functools.partial(uploads.commit, upload_id, [], "d", 1, KEEP),
+            functools.partial(committing.commit, upload_id, [], "d", 1, KEEP),
             functools.partial(uploads.abandon, upload_id),
         ]
         committed, abandoned = database.race(works)
@@ -383,7 +384,7 @@ def test_an_upload_to_a_name_that_exists_adds_a_version(database: Meta, alice: C
 def test_an_upload_may_say_which_version_it_replaces(database: Meta, alice: Caller) -> None:
     def begin_at(version: int) -> str:
         upload_id, wish = new_id(), dataclasses.replace(wish_for(alice, "a", 10), expected_version=version)
-        database.run(uploads.begin, upload_id, wish, [], HOUR, LIMITS)
+        database.run(beginning.begin, upload_id, wish, [], HOUR, LIMITS)
         database.send(upload_id, 0, 10)
         return upload_id
 
@@ -406,7 +407,7 @@ def test_first_uploads_of_one_name_that_end_at_once_make_one_file(database: Meta
     for _ in range(5):
         upload_id = database.begin(alice, "same", 10)
         database.send(upload_id, 0, 10)
-        works.append(functools.partial(uploads.commit, upload_id, [], "d", 1, KEEP))
+        works.append(functools.partial(committing.commit, upload_id, [], "d", 1, KEEP))
     answers = database.race(works)
     assert len({answer.file_id for answer in answers}) == 1
     assert sorted(database.run(lambda: [one.number for one in Version.select()])) == [1, 2, 3, 4, 5]
@@ -484,7 +485,7 @@ def test_many_uploads_into_one_folder_at_once_never_lock_each_other_out(
     for n in range(8):
         upload_id = database.begin(alice, f"file{n}", 10)
         database.send(upload_id, 0, 10, on=["node1", "pool"])
-        works += [functools.partial(uploads.commit, upload_id, [], "d", 1, KEEP), begin(alice, f"next{n}", 1)]
+        works += [functools.partial(committing.commit, upload_id, [], "d", 1, KEEP), begin(alice, f"next{n}", 1)]
     before = deadlocks()
     answers = database.race(works)
     assert all(isinstance(answer, Opened | Answer) for answer in answers)
@@ -497,16 +498,16 @@ def test_a_heartbeat_does_not_wait_for_an_upload_to_its_node(database: Meta, ali
         pytest.skip("SQLite has one writer")
     upload_id = database.begin(alice, "a", 10)
     database.send(upload_id, 0, 10)
-    committing, done = threading.Event(), threading.Event()
+    committed, done = threading.Event(), threading.Event()
 
     def commit_slowly() -> None:
-        uploads.commit(upload_id, [], "d", 1, KEEP)
-        committing.set()
+        committing.commit(upload_id, [], "d", 1, KEEP)
+        committed.set()
         assert done.wait(20)
 
     async def beat_meanwhile() -> None:
         slow = asyncio.create_task(database.database.run(commit_slowly))
-        assert await asyncio.to_thread(committing.wait, 20)
+        assert await asyncio.to_thread(committed.wait, 20)
         beat = functools.partial(nodes.heartbeat, "pool", "folder of pool", 1, 1, is_read_only=False)
         await asyncio.wait_for(database.database.run(beat), 10)
         assert not slow.done()
@@ -525,7 +526,7 @@ def test_an_upload_that_ends_while_its_file_is_deleted_leaves_one_of_both_orders
         upload_id = database.begin(alice, f"file{attempt}", 10)
         database.send(upload_id, 0, 10)
         delete = functools.partial(way, alice, file_id)
-        committed, deleted = database.race([functools.partial(uploads.commit, upload_id, [], "d", 1, KEEP), delete])
+        committed, deleted = database.race([functools.partial(committing.commit, upload_id, [], "d", 1, KEEP), delete])
         assert isinstance(committed, Answer)
         assert not isinstance(deleted, Exception)
         live = database.run(lambda: [one.entry_id for one in Entry.select().where(Entry.parent.is_null(False))])

@@ -14,7 +14,7 @@ from cloudgrpc.meta.files.changes import Move
 from cloudgrpc.meta.files.copying import CopyTo
 from cloudgrpc.meta.files.sharing import Terms
 from cloudgrpc.meta.models import Event, Version
-from cloudgrpc.meta.transfers import uploads
+from cloudgrpc.meta.transfers import committing
 from contract.meta_fixture import KEEP, LIMITS, Meta
 
 if TYPE_CHECKING:
@@ -43,7 +43,7 @@ def put(database: Meta, person: Caller, name: str, *sizes: int, parent_id: str =
     for size in sizes:
         upload_id = database.begin(person, name, size, parent_id=parent_id)
         database.send(upload_id, 0, size)
-        file_id = database.run(uploads.commit, upload_id, [], f"blake3:{upload_id}", 1, keep).file_id
+        file_id = database.run(committing.commit, upload_id, [], f"blake3:{upload_id}", 1, keep).file_id
     return file_id
 
 
@@ -69,7 +69,7 @@ def test_the_pages_put_together_are_all_versions_the_newest_first(
     database.run(sharing.share, alice, file_id, bob.email, Terms("write", None))
     upload_id = database.begin(bob, "any name", 4, parent_id=file_id)
     database.send(upload_id, 0, 4)
-    database.run(uploads.commit, upload_id, [], "blake3:04", 1, KEEP)
+    database.run(committing.commit, upload_id, [], "blake3:04", 1, KEEP)
     found = contents(database, alice, file_id, limit)
     assert [(one.version, one.size_bytes, one.is_newest) for one in found] == [
         (4, 4, True),
@@ -181,7 +181,7 @@ def test_a_restore_and_an_upload_at_once_are_two_versions_and_no_loss(database: 
         database.race(
             [
                 partial(versions.restore, alice, file_id, 1, None, KEEP),
-                partial(uploads.commit, upload_id, [], "blake3:55", 1, KEEP),
+                partial(committing.commit, upload_id, [], "blake3:55", 1, KEEP),
             ]
         )
         found = sizes(database, alice, file_id)

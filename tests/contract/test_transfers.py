@@ -36,7 +36,7 @@ from cloudgrpc.meta.accounts import account_admin
 from cloudgrpc.meta.files import changes
 from cloudgrpc.meta.nodes import nodes
 from cloudgrpc.meta.replication import copies
-from cloudgrpc.meta.transfers import small_uploads, uploads
+from cloudgrpc.meta.transfers import beginning, uploads
 from cloudgrpc.meta.transfers.upload_sessions import Span
 from cloudgrpc.meta.transfers.uploads import Answer
 from cloudgrpc.network.wire import pack_data
@@ -514,7 +514,7 @@ class SlowToTakeUp:
     The real database has many threads, so a later call can overtake an earlier one.
     """
 
-    def __init__(self, database: Database, begin: Callable[..., Any] = uploads.begin) -> None:
+    def __init__(self, database: Database, begin: Callable[..., Any] = beginning.begin) -> None:
         self._begin = begin
         self.go_on = asyncio.Event()
         self.holds = asyncio.Event()
@@ -571,7 +571,7 @@ def test_a_batch_whose_client_has_left_never_ends_its_retry(
     database: Meta, stores: dict[str, FakeNode], alice: Caller
 ) -> None:
     async def work() -> None:
-        slow = SlowToTakeUp(database.database, small_uploads.begin)
+        slow = SlowToTakeUp(database.database, beginning.begin_all)
         gateway = Gateway(database, stores, slow)  # type: ignore[arg-type]
         files = [SmallFile(wish_for(alice, name, 5, request_id=name), b"12345") for name in ("a", "b", "c")]
         first = asyncio.create_task(gateway.small_uploads.upload(alice.account_id, files))
@@ -592,7 +592,7 @@ def test_batches_that_wait_for_their_drive_take_no_room_from_others(
     database: Meta, stores: dict[str, FakeNode], alice: Caller
 ) -> None:
     async def work() -> None:
-        slow = SlowToTakeUp(database.database, small_uploads.begin)
+        slow = SlowToTakeUp(database.database, beginning.begin_all)
         gateway = Gateway(database, stores, slow)  # type: ignore[arg-type]
         batches = [
             asyncio.create_task(gateway.small_uploads.upload(alice.account_id, [SmallFile(wish, b"12345")]))

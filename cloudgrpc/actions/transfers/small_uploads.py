@@ -23,9 +23,10 @@ from cloudgrpc.chunks.sealed import INLINE_BYTES, closed
 from cloudgrpc.core.transfers.chunking import chunk_count
 from cloudgrpc.core.transfers.content import Content
 from cloudgrpc.errors import CloudError, TooManyCalls
-from cloudgrpc.meta.transfers import small_uploads
-from cloudgrpc.meta.transfers.small_uploads import PlannedUpload, Sent
-from cloudgrpc.meta.transfers.uploads import Answer, Planned, Stored
+from cloudgrpc.meta.transfers import beginning, committing
+from cloudgrpc.meta.transfers.beginning import PlannedUpload
+from cloudgrpc.meta.transfers.committing import Sent
+from cloudgrpc.meta.transfers.uploads import Answer, Planned, Stored, abandon_all
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
@@ -33,7 +34,8 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.nodes.nodes import Placing
     from cloudgrpc.actions.transfers.intake import Parts
     from cloudgrpc.config import Drive
-    from cloudgrpc.meta.transfers.uploads import Opened, UploadRequest
+    from cloudgrpc.meta.transfers.beginning import Opened
+    from cloudgrpc.meta.transfers.uploads import UploadRequest
 
 # How many batches of one account may run at once. They are limited because, unlike a stream, a batch is in memory
 # before it has a slot of the memory budget.
@@ -151,11 +153,11 @@ class SmallUploads:
             await self._commit([upload for upload in uploads if upload.outcome is None])
         finally:
             if lost := [upload.wanted.upload_id for upload in uploads if upload.is_lost]:
-                await self._parts.db.run(small_uploads.abandon, lost)
+                await self._parts.db.run(abandon_all, lost)
 
     async def _begin(self, uploads: Sequence[_Upload]) -> None:
         wanted = [upload.wanted for upload in uploads]
-        begun = await self._parts.db.run(small_uploads.begin, wanted, self._lease_us, self._limits)
+        begun = await self._parts.db.run(beginning.begin_all, wanted, self._lease_us, self._limits)
         for upload, one in zip(uploads, begun, strict=True):
             upload.note(one)
 
@@ -181,7 +183,7 @@ class SmallUploads:
     async def _commit(self, uploads: Sequence[_Upload]) -> None:
         sent = [Sent(one.wanted.upload_id, one.stored, one.digest, one.quorum) for one in uploads]
         for upload, outcome in zip(
-            uploads, await self._parts.db.run(small_uploads.commit, sent, self._keep), strict=True
+            uploads, await self._parts.db.run(committing.commit_all, sent, self._keep), strict=True
         ):
             upload.outcome = outcome
 

@@ -19,7 +19,7 @@ from cloudgrpc.actions.transfers.intake import ChunkRange, Intake
 from cloudgrpc.core.transfers.chunking import chunk_count
 from cloudgrpc.core.transfers.content import Content
 from cloudgrpc.errors import UploadSizeWrong
-from cloudgrpc.meta.transfers import uploads
+from cloudgrpc.meta.transfers import beginning, committing, uploads
 from cloudgrpc.meta.transfers.uploads import Answer
 
 if TYPE_CHECKING:
@@ -58,12 +58,12 @@ class Uploads:
         planned, content = chunk_range.plan(), Content()
         try:
             async with self._begin_lock(request):
-                begun = await run(uploads.begin, upload_id, request, planned, self._lease_us, self._limits)
+                begun = await run(beginning.begin, upload_id, request, planned, self._lease_us, self._limits)
             if isinstance(begun, Answer):  # an earlier try with this request_id succeeded
                 return begun
             intake = Intake(self._parts, chunk_range, planned, read, seal=begun.seal, content=content)
             await intake.run()
-            return await run(uploads.commit, upload_id, intake.unwritten, content.digest, intake.quorum, self._keep)
+            return await run(committing.commit, upload_id, intake.unwritten, content.digest, intake.quorum, self._keep)
         except BaseException:
             await run(uploads.abandon, upload_id)
             raise

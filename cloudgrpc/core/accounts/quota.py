@@ -1,6 +1,49 @@
-"""Limit the sum of all accounts' quotas."""
+"""Decide what fits into an account's quota, and limit the sum of all accounts' quotas.
+
+Every version of every file counts with its size, also in the trash. A change counts by what it adds, less the old
+versions that it pushes out. An unfinished upload reserves its whole size, and has a credit for the versions that its
+commit will push out.
+"""
 
 from __future__ import annotations
+
+from dataclasses import dataclass
+
+
+@dataclass(frozen=True)
+class Balance:
+    """An account's quota, and what counts against it."""
+
+    quota_bytes: int
+    used_bytes: int = 0
+    reserved_bytes: int = 0
+    credit_bytes: int = 0
+
+    @property
+    def left_bytes(self) -> int:
+        """Return how much more fits. It is negative if the quota was lowered below its use."""
+        return self.quota_bytes - self.used_bytes - self.reserved_bytes + self.credit_bytes
+
+    def fits(self, size_bytes: int) -> bool:
+        """Return whether the account may grow by this much. One above its quota can still do what needs no storage."""
+        return size_bytes <= max(0, self.left_bytes)
+
+    def may_reserve(self, size_bytes: int, credit_bytes: int) -> bool:
+        """Return whether an upload of this size and credit may begin."""
+        return self.fits(size_bytes - credit_bytes) if credit_bytes else size_bytes <= self.left_bytes
+
+    def reserving(self, size_bytes: int, credit_bytes: int) -> Balance:
+        return Balance(
+            self.quota_bytes, self.used_bytes, self.reserved_bytes + size_bytes, self.credit_bytes + credit_bytes
+        )
+
+
+def credit_for(size_bytes: int, freed_bytes: int, promised_bytes: int) -> int:
+    """Return how much of a new version is paid for by the versions that it will push out.
+
+    `promised_bytes`: how much of those versions unfinished uploads already count on. Each version counts only once.
+    """
+    return max(0, min(size_bytes, freed_bytes - promised_bytes))
 
 
 def promise_limit(capacity_bytes: int, copies: int, overcommit: float) -> int:

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 from peewee import fn
 
-from cloudgrpc.meta.accounts import sessions
+from cloudgrpc.meta.accounts import quota, sessions
 from cloudgrpc.meta.accounts.accounts import use_proof
 from cloudgrpc.meta.clock.confirmed import confirmed_now
 from cloudgrpc.meta.db import locked, now, rows
@@ -92,8 +92,9 @@ def erase(account: Account, **cause: Any) -> None:
     Entry.update(trashed_at=None, trashed_from_id=None, purged_at=now()).where(tops).execute()
     Session.delete().where(Session.account == account_id).execute()
     AccessKey.delete().where(AccessKey.account == account_id).execute()
+    quota.clear(account_id)
     # Clearing the key makes all encrypted contents of the account unreadable, wherever copies of them remain.
-    cleared = {"full_name": "", "root_id": "", "quota_bytes": 0, "used_bytes": 0, "wrapped_key": ""}
+    cleared = {"full_name": "", "root_id": "", "quota_bytes": 0, "wrapped_key": ""}
     Account.update(email=f"removed {account_id}", closes_at=account.closes_at or now(), **cleared).where(
         Account.account_id == account_id
     ).execute()

@@ -1,18 +1,73 @@
-"""Check and charge a drive's quota. The caller must have locked the drive.
+"""Keep the ledger of each drive. No other module writes an account's counters.
 
-A change counts by what it adds, less the old versions that it deletes. An open upload reserves its whole size, and has
-a credit for the versions that its commit will delete.
+`core.accounts.quota` has the rules. The caller must have locked the drive.
 """
 
 from __future__ import annotations
 
-from typing import Any
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any
 
 from peewee import fn
 
+from cloudgrpc.core.accounts.quota import Balance, credit_for
 from cloudgrpc.core.units import format_size
-from cloudgrpc.errors import QuotaExceeded
+from cloudgrpc.errors import CloudError, Missing, QuotaExceeded
 from cloudgrpc.meta.models import Account, Upload
+from cloudgrpc.meta.prepared import Prepared, Records, blank
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+
+@dataclass(frozen=True)
+class Claim:
+    """What an upload needs of its drive's quota. `name` names the file in an error."""
+
+    owner_id: str
+    name: str
+    size_bytes: int
+    credit_bytes: int
+
+
+def balance_of(owner_id: str) -> Balance:
+    """Return the account's balance. Raises: Missing."""
+    balance = _BALANCE.one(owner_id=owner_id)
+    if balance is None:
+        raise Missing(what=f"Account {owner_id}")
+    return balance
+
+
+def credit(owner_id: str, file_id: str, size_bytes: int, freed_bytes: int) -> int:
+    """Return the credit of a new version that will push `freed_bytes` out of the file."""
+    promised_bytes = _PROMISED.column(owner_id=owner_id, file_id=file_id)[0] if freed_bytes else 0
+    return credit_for(size_bytes, freed_bytes, promised_bytes)
+
+
+def reserve(claims: Sequence[Claim]) -> list[CloudError | None]:
+    """Reserve quota for each claim that still fits, in order. Return None for these, and the error for the others."""
+    before = {owner_id: balance_of(owner_id) for owner_id in {claim.owner_id for claim in claims}}
+    after, refusals = dict(before), list[CloudError | None]()
+    for claim in claims:
+        balance = after[claim.owner_id]
+        if balance.may_reserve(claim.size_bytes, claim.credit_bytes):
+            after[claim.owner_id] = balance.reserving(claim.size_bytes, claim.credit_bytes)
+            refusals.append(None)
+        else:
+            refusals.append(_exceeded(balance, claim.name, claim.size_bytes - claim.credit_bytes))
+    for owner_id, balance in after.items():
+        _add(owner_id, reserved_bytes=balance.reserved_bytes - before[owner_id].reserved_bytes)
+    return refusals
+
+
+def settle(owner_id: str, size_bytes: int) -> None:
+    """Turn the reservation of committed uploads into used storage."""
+    _add(owner_id, used_bytes=size_bytes, reserved_bytes=-size_bytes)
+
+
+def unreserve(owner_id: str, size_bytes: int) -> None:
+    """Release the reservation of an abandoned upload."""
+    _add(owner_id, reserved_bytes=-size_bytes)
 
 
 def charge(owner_id: str, name: str, size: int, freed: int = 0) -> None:
@@ -20,32 +75,54 @@ def charge(owner_id: str, name: str, size: int, freed: int = 0) -> None:
 
     `freed`: the bytes that the same transaction will release.
     """
-    # An account whose quota was lowered below its use can still do what needs no more storage.
-    if size > freed:
-        check(owner_id, name, size - freed)
-    Account.update(used_bytes=Account.used_bytes + size).where(Account.account_id == owner_id).execute()
+    check(owner_id, name, size - freed)
+    _add(owner_id, used_bytes=size)
 
 
 def release(owner_id: str, size: int) -> None:
-    Account.update(used_bytes=Account.used_bytes - size).where(Account.account_id == owner_id).execute()
+    _add(owner_id, used_bytes=-size)
+
+
+def clear(owner_id: str) -> None:
+    """Release all used storage of an account that is being removed."""
+    release(owner_id, balance_of(owner_id).used_bytes)
 
 
 def check(owner_id: str, name: str, size: int) -> None:
     """Check that `size` more bytes fit into the quota. Raises: QuotaExceeded, which says how much is left."""
-    account = Account.get_by_id(owner_id)
-    left = account.quota_bytes - account.used_bytes - account.reserved_bytes
-    if size > left:
-        left += _credits(Upload.account == owner_id)
-    if size > left:
-        raise QuotaExceeded(
-            name=name, needed=format_size(size), left=format_size(max(0, left)), quota=format_size(account.quota_bytes)
-        )
+    balance = balance_of(owner_id)
+    if not balance.fits(size):
+        raise _exceeded(balance, name, size)
 
 
-def credited(file_id: str) -> int:
-    """Return how many bytes of a file's versions open uploads already count on."""
-    return _credits(Upload.entry_id == file_id)
+def _exceeded(balance: Balance, name: str, needed_bytes: int) -> QuotaExceeded:
+    left, quota = format_size(max(0, balance.left_bytes)), format_size(balance.quota_bytes)
+    return QuotaExceeded(name=name, needed=format_size(needed_bytes), left=left, quota=quota)
 
 
-def _credits(uploads: Any) -> int:
-    return int(Upload.select(fn.SUM(Upload.credit_bytes)).where((Upload.state == "open") & uploads).scalar() or 0)
+def _add(owner_id: str, *, used_bytes: int = 0, reserved_bytes: int = 0) -> None:
+    if used_bytes or reserved_bytes:
+        _ADD.run(owner_id=owner_id, used_bytes=used_bytes, reserved_bytes=reserved_bytes)
+
+
+def _credits(which: Any) -> Any:
+    total = fn.COALESCE(fn.SUM(Upload.credit_bytes), 0).cast("BIGINT")
+    return Upload.select(total).where(Upload.account == blank("owner_id"), Upload.state == "open", which)
+
+
+_PROMISED = Prepared(lambda: _credits(Upload.entry_id == blank("file_id")))
+_BALANCE = Records(
+    Balance,
+    lambda: Account.select(
+        Account.quota_bytes,
+        Account.used_bytes,
+        Account.reserved_bytes,
+        _credits(Upload.entry_id.is_null(False)).alias("credit_bytes"),
+    ).where(Account.account_id == blank("owner_id")),
+)
+_ADD = Prepared(
+    lambda: Account.update(
+        used_bytes=Account.used_bytes + blank("used_bytes"),
+        reserved_bytes=Account.reserved_bytes + blank("reserved_bytes"),
+    ).where(Account.account_id == blank("owner_id"))
+)

@@ -6,6 +6,7 @@ from playhouse.migrate import SchemaMigrator
 from cloudgrpc.meta.files import share_names
 
 STATEMENTS: list[str] = [
+    "CREATE INDEX upload_credit ON upload (account_id, entry_id) WHERE state = 'open'",
     "ALTER TABLE share ADD COLUMN name TEXT NOT NULL DEFAULT ''",
     """CREATE TABLE share_name (
         email TEXT NOT NULL, owner TEXT NOT NULL, entry_id TEXT NOT NULL, name TEXT NOT NULL, loose_key TEXT NOT NULL,

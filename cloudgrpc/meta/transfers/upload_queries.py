@@ -1,4 +1,4 @@
-"""Define the queries that every upload runs, in the order of their use. The functions in `uploads` run them."""
+"""Define the queries that every upload runs, in the order of their use."""
 
 from __future__ import annotations
 
@@ -7,36 +7,9 @@ from typing import Any
 from peewee import Case, Value, fn
 
 from cloudgrpc.core.encryption.sealing import TAG_BYTES
-from cloudgrpc.meta.db import locked
-from cloudgrpc.meta.encryption.sealing import owners_key
-from cloudgrpc.meta.models import Account, Chunk, Copy, Entry, Extent, Node, Receipt, Upload, UploadChunk, Version
-from cloudgrpc.meta.prepared import Prepared, blank
+from cloudgrpc.meta.models import Chunk, Copy, Entry, Extent, Node, Receipt, Upload, UploadChunk, Version
+from cloudgrpc.meta.prepared import Prepared, blank, some
 
-EARLIER = Prepared(
-    lambda: locked(
-        Upload.select(
-            Upload.upload_id,
-            Upload.state,
-            Upload.name,
-            Upload.size_bytes,
-            Upload.parent_id,
-            Upload.entry_id,
-            Upload.chunks_stored,
-            Upload.digest,
-            Upload.version,
-            Upload.is_resumable,
-            Upload.lease_until_at,
-            Upload.wrapped_key,
-            owners_key(Upload.account),
-        ).where((Upload.actor_id == blank("actor_id")) & (Upload.request_id == blank("request_id")))
-    )
-)
-RESERVE = Prepared(
-    lambda: Account.update(reserved_bytes=Account.reserved_bytes + blank("size_bytes")).where(
-        (Account.account_id == blank("account_id"))
-        & (Account.quota_bytes - Account.used_bytes - Account.reserved_bytes >= blank("size_bytes"))
-    )
-)
 OPEN = Prepared(
     lambda: Upload.insert(
         upload_id=blank("upload_id"),
@@ -87,46 +60,7 @@ FILL = Prepared(
     )
 )
 RECEIPT = Prepared(lambda: Receipt.insert(chunk=blank("chunk_id"), node_id=blank("node_id")))
-LOCK_DRIVE = Prepared(
-    lambda: locked(
-        Account.select(Account.account_id).where(
-            Account.account_id == Upload.select(Upload.account).where(Upload.upload_id == blank("upload_id"))
-        )
-    )
-)
-
-
-def to_commit(which: Any) -> Any:
-    """Return a query for the fields of `uploads.OpenUpload`, and whether the sender is disabled."""
-    return locked(
-        Upload.select(
-            Upload.upload_id,
-            Upload.account,
-            Upload.parent_id,
-            Upload.name,
-            Upload.mime_type,
-            Upload.size_bytes,
-            Upload.expected_version,
-            Upload.credit_bytes,
-            Upload.link_id,
-            Upload.key_id,
-            Upload.modified_ns,
-            Upload.mode,
-            Upload.link_target,
-            Upload.wrapped_key,
-            owners_key(Upload.account),
-            Account.account_id,
-            Account.email,
-            Account.root_id,
-            Account.disabled_at,
-            Account.disabled_reason,
-        )
-        .join(Account, on=(Account.account_id == Upload.actor_id))
-        .where(which & _IS_OPEN & (Upload.lease_until_at > blank("now")))
-    )
-
-
-TO_COMMIT = Prepared(lambda: to_commit(Upload.upload_id == blank("upload_id")))
+OWNERS = Prepared(lambda: Upload.select(Upload.account).distinct().where(Upload.upload_id.in_(some("ids"))))
 
 
 def receipts_of_chunk() -> Any:
@@ -135,15 +69,6 @@ def receipts_of_chunk() -> Any:
     return its_node.where(Receipt.chunk == UploadChunk.chunk_id)
 
 
-WHOLE = Prepared(
-    lambda: UploadChunk.select(
-        fn.COUNT(UploadChunk.chunk_id),
-        fn.COALESCE(fn.SUM(UploadChunk.length), 0),
-        fn.COALESCE(fn.MAX(UploadChunk.position), -1),
-        fn.COALESCE(fn.SUM(Case(None, [(receipts_of_chunk() < blank("quorum"), 1)], 0)), 0),
-        fn.COALESCE(fn.SUM(receipts_of_chunk()), 0),
-    ).where(UploadChunk.upload == blank("upload_id"))
-)
 NEW_FILE = Prepared(
     lambda: Entry.insert(
         entry_id=blank("entry_id"),
@@ -188,6 +113,23 @@ NEW_VERSION = Prepared(
         wrapped_key=blank("wrapped_key"),
     )
 )
+NEW_CHUNK = Prepared(
+    lambda: Chunk.insert(
+        chunk_id=blank("chunk_id"),
+        length=blank("length"),
+        checksum=blank("checksum"),
+        created_at=blank("now"),
+        is_sealed=blank("is_sealed"),
+    )
+)
+NEW_COPY = Prepared(
+    lambda: Copy.insert(chunk=blank("chunk_id"), node=blank("node_id"), state="good", created_at=blank("now"))
+)
+NEW_EXTENT = Prepared(
+    lambda: Extent.insert(
+        version=blank("version_id"), position=blank("position"), chunk=blank("chunk_id"), length=blank("length")
+    )
+)
 
 
 def _adopt_chunks(which: Any) -> Any:
@@ -230,24 +172,12 @@ def _adopt_copies(which: Any) -> Any:
 
 ADOPT_CHUNKS = Prepared(lambda: _adopt_chunks(UploadChunk.upload == blank("upload_id")))
 ADOPT_COPIES = Prepared(lambda: _adopt_copies(UploadChunk.upload == blank("upload_id")))
-ADOPT_EXTENTS = Prepared(
-    lambda: Extent.insert_from(
-        UploadChunk.select(blank("version_id"), UploadChunk.position, UploadChunk.chunk_id, UploadChunk.length).where(
-            UploadChunk.upload == blank("upload_id")
-        ),
-        [Extent.version, Extent.position, Extent.chunk, Extent.length],
-    )
-)
 FORGET_CHUNKS = Prepared(lambda: UploadChunk.delete().where(UploadChunk.upload == blank("upload_id")))
 # These queries do the same as ADOPT_CHUNKS, ADOPT_COPIES and FORGET_CHUNKS, but for a single chunk.
 ADOPT_CHUNK = Prepared(lambda: _adopt_chunks(UploadChunk.chunk_id == blank("chunk_id")))
 ADOPT_COPIES_OF_CHUNK = Prepared(lambda: _adopt_copies(UploadChunk.chunk_id == blank("chunk_id")))
 FORGET_CHUNK = Prepared(lambda: UploadChunk.delete().where(UploadChunk.chunk_id == blank("chunk_id")))
-CHARGE = Prepared(
-    lambda: Account.update(
-        used_bytes=Account.used_bytes + blank("size_bytes"), reserved_bytes=Account.reserved_bytes - blank("size_bytes")
-    ).where(Account.account_id == blank("account_id"))
-)
+FORGET_CHUNKS_OF_ALL = Prepared(lambda: UploadChunk.delete().where(UploadChunk.upload.in_(some("ids"))))
 COMMITTED = Prepared(
     lambda: Upload.update(
         state="committed",

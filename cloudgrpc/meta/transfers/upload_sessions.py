@@ -15,10 +15,11 @@ from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.files.files import Holder, Piece
 from cloudgrpc.meta.files.tree import key_id_of
 from cloudgrpc.meta.models import Receipt, Upload, UploadChunk
-from cloudgrpc.meta.prepared import Prepared, blank
-from cloudgrpc.meta.transfers import uploads
+from cloudgrpc.meta.prepared import Prepared, Records, blank
+from cloudgrpc.meta.transfers import beginning, committing, uploads
 from cloudgrpc.meta.transfers.upload_queries import receipts_of_chunk
 from cloudgrpc.meta.transfers.upload_targets import find_target
+from cloudgrpc.meta.transfers.uploads import UploadRow, only
 
 if TYPE_CHECKING:
     from cloudgrpc.core.encryption.sealing import Seal
@@ -79,21 +80,22 @@ def begin(
 
     With `is_resumed`, also return an unfinished upload of the same file to the same place, if it has this fingerprint.
 
-    Raises: the same errors as `uploads.make`, and RequestIdReused if the earlier upload had other data or was not
+    Raises: the same errors as `beginning.begin`, and RequestIdReused if the earlier upload had other data or was not
     resumable.
     """
-    uploads.lock_drive_for(request)
-    earlier = uploads.look_back(request)
+    only(beginning.lock_drives([request]))
+    earlier = beginning.look_back([request])(request)
     if earlier is not None:
         if not earlier.is_resumable:
             raise RequestIdReused
-        if earlier.answer is not None or earlier.lease_until_at > now():
+        if earlier.state == "committed" or earlier.lease_until_at > now():
             return find(request.person, earlier.upload_id, quorum)
         uploads.abandon(earlier.upload_id)
     if is_resumed and fingerprint and (same := _find_same(request, fingerprint)):
         _set_attributes(same, request.attributes)
         return find(request.person, same, quorum)
-    uploads.make(upload_id, request, lease_us, limits, is_resumable=True, fingerprint=fingerprint)
+    wanted = beginning.PlannedUpload(upload_id, request, is_resumable=True, fingerprint=fingerprint)
+    only(beginning.begin_all([wanted], lease_us, limits))
     return find(request.person, upload_id, quorum)
 
 
@@ -114,11 +116,10 @@ def find_writable(person: Person, upload_id: str) -> tuple[int, Seal | None]:
     row = _FIND.one(upload_id=upload_id, actor_id=person.account_id, key_id=key_id_of(person))
     if row is None:
         raise UploadUnknown(upload_id=upload_id)
-    state, _, parent_id, name, size_bytes, _, _, ends_at, *_, wrapped_key, owners_key = row
-    if state != "open" or ends_at <= now():
+    if row.state != "open" or row.lease_until_at <= now():
         raise UploadEnded
-    find_target(person, parent_id, name)
-    return size_bytes, sealing.seal_of(owners_key, wrapped_key)
+    find_target(person, row.parent_id, row.name)
+    return row.size_bytes, sealing.seal_of(row.owners_key, row.wrapped_key)
 
 
 def page(person: Person, after: str, limit: int, quorum: int) -> list[Session]:
@@ -198,7 +199,7 @@ def finish(
     digest = session.answer.digest if session.answer else content.digest
     if checksum not in {"", digest}:
         raise UploadDiffers(name=session.name)
-    return session.answer or uploads.commit(upload_id, [], digest, quorum, keep, expected_version=expected_version)
+    return session.answer or committing.commit(upload_id, [], digest, quorum, keep, expected_version=expected_version)
 
 
 def cancel(person: Person, upload_id: str) -> None:
@@ -235,55 +236,33 @@ def _check_target(person: Person, session: Session, expected_version: int | None
     target.check_version(session.expected_version if expected_version is None else expected_version)
 
 
-def _load(query: Prepared, person: Person, upload_id: str, quorum: int) -> Session:
+def _load(query: Records[UploadRow], person: Person, upload_id: str, quorum: int) -> Session:
     row = query.one(upload_id=upload_id, actor_id=person.account_id, key_id=key_id_of(person))
     if row is None:
         raise UploadUnknown(upload_id=upload_id)
     session = _session(row, quorum)
-    if session.answer is None and (row[0] != "open" or session.ends_at <= now()):
+    if session.answer is None and (row.state != "open" or session.ends_at <= now()):
         raise UploadEnded
     return session
 
 
-def _session(row: tuple[Any, ...], quorum: int) -> Session:
-    state, upload_id, parent_id, name, size, fingerprint, created_at, ends_at, expected_version, *rest = row
-    *answer, wrapped_key, owners_key = rest
-    is_finished = state == "committed"
-    count = chunk_count(size)
-    spans = _SPANS.all(upload_id=upload_id, quorum=quorum) if not is_finished else [(0, count, size)] if count else []
+def _session(row: UploadRow, quorum: int) -> Session:
+    answer, count = row.answer(), chunk_count(row.size_bytes)
+    whole = [(0, count, row.size_bytes)] if count else []
+    spans = whole if answer else _SPANS.all(upload_id=row.upload_id, quorum=quorum)
     return Session(
-        upload_id=upload_id,
-        parent_id=parent_id,
-        name=name,
-        size_bytes=size,
-        fingerprint=fingerprint,
-        created_at=created_at,
-        ends_at=ends_at,
-        expected_version=expected_version,
+        upload_id=row.upload_id,
+        parent_id=row.parent_id,
+        name=row.name,
+        size_bytes=row.size_bytes,
+        fingerprint=row.fingerprint,
+        created_at=row.created_at,
+        ends_at=row.lease_until_at,
+        expected_version=row.expected_version,
         stored=tuple(Span(first, count) for first, count, _ in spans),
         stored_bytes=sum(int(length) for _, _, length in spans),
-        answer=uploads.answer_of(answer, wrapped_key, owners_key) if is_finished else None,
-        keys=(owners_key, wrapped_key),
-    )
-
-
-def _sessions() -> Any:
-    return Upload.select(
-        Upload.state,
-        Upload.upload_id,
-        Upload.parent_id,
-        Upload.name,
-        Upload.size_bytes,
-        Upload.fingerprint,
-        Upload.created_at,
-        Upload.lease_until_at,
-        Upload.expected_version,
-        Upload.entry_id,
-        Upload.chunks_stored,
-        Upload.digest,
-        Upload.version,
-        Upload.wrapped_key,
-        sealing.owners_key(Upload.account),
+        answer=answer,
+        keys=(row.owners_key, row.wrapped_key),
     )
 
 
@@ -295,7 +274,7 @@ def _is_visible() -> Any:
 
 def _one_session() -> Any:
     is_it = (Upload.upload_id == blank("upload_id")) & _is_visible()
-    return _sessions().where(is_it & Upload.is_resumable)
+    return uploads.select_rows().where(is_it & Upload.is_resumable)
 
 
 def _is_unfinished() -> Any:
@@ -327,15 +306,16 @@ def _spans() -> Any:
     )
 
 
-_FIND = Prepared(_one_session)
-_FIND_LOCKED = Prepared(lambda: locked(_one_session()))
-_PAGE = Prepared(
+_FIND = Records(UploadRow, _one_session)
+_FIND_LOCKED = Records(UploadRow, lambda: locked(_one_session()))
+_PAGE = Records(
+    UploadRow,
     lambda: (
-        _sessions()
+        uploads.select_rows()
         .where(_is_unfinished() & (Upload.upload_id > blank("after")))
         .order_by(Upload.upload_id)
         .limit(blank("limit"))
-    )
+    ),
 )
 _SAME = Prepared(
     lambda: (

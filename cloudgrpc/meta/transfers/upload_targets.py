@@ -2,19 +2,44 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
+from contextlib import suppress
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Protocol
 
-from cloudgrpc.errors import NameTaken, VersionMoved
+from cloudgrpc.core.files.paths import name_key
+from cloudgrpc.errors import Missing, NameTaken, VersionMoved
 from cloudgrpc.meta.files import tree, versions
 from cloudgrpc.meta.files.changes import inside
+from cloudgrpc.meta.models import Entry
+from cloudgrpc.meta.prepared import Records, blank, some
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Iterator, Sequence
 
     from cloudgrpc.meta.files.tree import Limits, Person, Reached
 
-    Reach = Callable[[Person, str], Reached]  # raises: Missing
+
+class Addressed(Protocol):
+    """An upload, with the fields that say where it goes."""
+
+    @property
+    def person(self) -> Person: ...
+    @property
+    def parent_id(self) -> str: ...
+    @property
+    def name(self) -> str: ...
+    @property
+    def link_id(self) -> str: ...
+    @property
+    def stored_request_id(self) -> str: ...
+
+
+@dataclass(frozen=True)
+class _Child:
+    name_key: str
+    entry_id: str
+    kind: str
 
 
 @dataclass(frozen=True)
@@ -49,40 +74,93 @@ class Target:
         if self.folder is not None and self.existing_id is None:
             tree.check_place(self.folder, self.name, limits)
 
+    def freed_bytes(self, made_by: str, keep: int) -> int:
+        """Return the bytes that a new version by the person with this address would push out of the file."""
+        return versions.freed_by_next(self.owner_id, self.existing_id, made_by, keep) if self.existing_id else 0
 
-def reach(person: Person, parent_id: str) -> Reached:
-    """Return the folder to upload into, or the file to replace. Raises: Missing."""
-    return tree.reach(person, parent_id, "Folder")
 
-
-class Reaching:
-    """Do the same as `reach`, but with a cache. Use it only in a transaction that has locked all drives concerned.
-
-    The locks keep the cached results true until the transaction ends, unless the transaction itself changes them.
-    """
+class Targets:
+    """Finds the targets of uploads, and caches what it reads. The locks of the drives keep that true."""
 
     def __init__(self) -> None:
-        self._reached: dict[tuple[str, str, str], Reached] = {}
+        self._reached: dict[tuple[str, str, str, str], Reached] = {}
+        self._children: dict[tuple[str, str], _Child | None] = {}  # by folder and name key
 
-    def __call__(self, person: Person, parent_id: str) -> Reached:
-        """Return the cached or new result of `reach`. Raises: Missing."""
-        key = person.account_id, tree.key_id_of(person), parent_id
+    def reach(self, person: Person, parent_id: str) -> Reached:
+        """Return the folder to upload into, or the file to replace. Raises: Missing."""
+        key = person.account_id, person.root_id, tree.key_id_of(person), parent_id
         if key not in self._reached:
-            self._reached[key] = reach(person, parent_id)
+            self._reached[key] = tree.reach(person, parent_id, "Folder")
         return self._reached[key]
 
+    def find(self, person: Person, parent_id: str, name: str) -> Target:
+        """Find the file that an upload creates or replaces. Raises: Missing, ReadOnlyShare, NameTaken (by a folder)."""
+        reached = self.reach(person, parent_id).check_writable()
+        if not reached.is_folder:
+            return Target(None, reached.entry_id, reached.name, reached.owner_id, reached.owner_path, reached.seen_path)
+        place = reached.entry_id, name_key(name)
+        if place not in self._children:
+            self.read_ahead([place])
+        existing = self._children[place]
+        if existing is not None and existing.kind == "folder":
+            raise NameTaken(name=name)
+        owner_path, seen_path = inside(reached.owner_path, name), inside(reached.seen_path, name)
+        return Target(reached, existing.entry_id if existing else None, name, reached.owner_id, owner_path, seen_path)
 
-def find_target(person: Person, parent_id: str, name: str, reaching: Reach = reach) -> Target:
-    """Find the file that an upload creates or replaces. Raises: Missing, ReadOnlyShare, NameTaken (by a folder)."""
-    reached = reaching(person, parent_id).check_writable()
-    if not reached.is_folder:
-        return Target(None, reached.entry_id, reached.name, reached.owner_id, reached.owner_path, reached.seen_path)
-    existing = tree.live_child(reached.entry_id, name)
-    if existing is not None and existing.kind == "folder":
-        raise NameTaken(name=name)
-    return target_in(reached, name, existing.entry_id if existing else None)
+    def place_of(self, upload: Addressed) -> tuple[str, str] | None:
+        """Return the folder and the name key of an upload's file, or None if the sender cannot reach it."""
+        with suppress(Missing):
+            reached = self.reach(upload.person, upload.parent_id)
+            if reached.is_folder:
+                return reached.entry_id, name_key(upload.name)
+            return reached.parent_id or "", name_key(reached.name)
+        return None
+
+    def read_ahead(self, places: Sequence[tuple[str, str]]) -> None:
+        """Look up these pairs of folder and name key, with one statement for each folder."""
+        by_folder = defaultdict[str, list[str]](list)
+        for folder_id, key in places:
+            by_folder[folder_id].append(key)
+            self._children[folder_id, key] = None
+        for folder_id, keys in by_folder.items():
+            for child in _CHILDREN.among(keys, folder_id=folder_id):
+                self._children[folder_id, child.name_key] = child
 
 
-def target_in(folder: Reached, name: str, existing_id: str | None = None) -> Target:
-    owner_path, seen_path = inside(folder.owner_path, name), inside(folder.seen_path, name)
-    return Target(folder, existing_id, name, folder.owner_id, owner_path, seen_path)
+def find_target(person: Person, parent_id: str, name: str) -> Target:
+    return Targets().find(person, parent_id, name)
+
+
+def rounds(uploads: Sequence[Addressed]) -> Iterator[tuple[slice, Targets]]:
+    """Split uploads, in order, into rounds that can be checked first and written together afterwards.
+
+    The uploads of a round do not depend on each other, except through the quota: they differ in their file and their
+    request_id. One through a link is alone, because the link chooses its name and counts its files.
+    """
+    start = 0
+    while start < len(uploads):
+        targets, end = Targets(), start
+        places, request_ids = set[tuple[str, str]](), set[str]()
+        for upload in uploads[start:]:
+            place = targets.place_of(upload)
+            if end > start and (upload.link_id or uploads[start].link_id):
+                break
+            if place in places or upload.stored_request_id in request_ids:
+                break
+            if place:
+                places.add(place)
+            if upload.stored_request_id:
+                request_ids.add(upload.stored_request_id)
+            end += 1
+        targets.read_ahead(list(places))
+        yield slice(start, end), targets
+        start = end
+
+
+# The condition on trashed_at makes SQLite use the index of live names.
+_CHILDREN = Records(
+    _Child,
+    lambda: Entry.select(Entry.name_key, Entry.entry_id, Entry.kind).where(
+        Entry.parent == blank("folder_id"), Entry.name_key.in_(some("ids")), Entry.trashed_at.is_null()
+    ),
+)

@@ -14,7 +14,7 @@ from cloudgrpc.errors import ConditionFailed, DavRefused, LockUnknown, NameTaken
 from cloudgrpc.meta.files import changes, copying, tree
 from cloudgrpc.meta.files.attributes import set_attributes
 from cloudgrpc.meta.models import Version, new_id
-from cloudgrpc.meta.transfers import uploads
+from cloudgrpc.meta.transfers import beginning, committing, uploads
 from cloudgrpc.meta.webdav import locks, properties
 from cloudgrpc.meta.webdav.checks import check_conditions, check_unlocked, held
 from cloudgrpc.meta.webdav.places import locate_to_change
@@ -107,8 +107,8 @@ def lock(request: DavRequest, terms: LockTerms, mime_type: str, limits: Limits) 
             new_id(),
             uploads.UploadRequest(request.person, nearest.entry_id, place.name, 0, mime_type, ""),
         )
-        uploads.begin_locked(upload_id, empty, [], EMPTY_LEASE_US, limits)
-        uploads.commit_locked(upload_id, [], Content().digest, 1, limits.keep_versions)
+        beginning.begin(upload_id, empty, [], EMPTY_LEASE_US, limits)
+        committing.commit(upload_id, [], Content().digest, 1, limits.keep_versions)
     return shown(locks.add(place, request.person.account_id, terms), place), not place.exists
 
 

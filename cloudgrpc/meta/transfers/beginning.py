@@ -1,0 +1,207 @@
+"""Begin uploads, by whichever protocol they come. A single file is a list of one.
+
+Each upload of a list succeeds or fails alone. `_admit` has the rules that can refuse one, the ledger then reserves
+quota for those that are left, and `_open` writes their rows together.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from functools import cache
+from typing import TYPE_CHECKING
+
+from cloudgrpc.errors import CloudError, RequestIdReused
+from cloudgrpc.meta.accounts import quota
+from cloudgrpc.meta.db import locked, now
+from cloudgrpc.meta.encryption import sealing
+from cloudgrpc.meta.files import tree
+from cloudgrpc.meta.links import drops
+from cloudgrpc.meta.models import Upload
+from cloudgrpc.meta.prepared import Records, blank, inserted_together, some
+from cloudgrpc.meta.transfers import upload_queries as queries
+from cloudgrpc.meta.transfers import uploads
+from cloudgrpc.meta.transfers.upload_targets import Targets, rounds
+from cloudgrpc.meta.transfers.uploads import UploadRow, attempt
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Sequence
+
+    from cloudgrpc.core.encryption.sealing import Seal
+    from cloudgrpc.meta.files.tree import Limits
+    from cloudgrpc.meta.transfers.upload_targets import Target
+    from cloudgrpc.meta.transfers.uploads import Answer, Planned, UploadRequest
+
+
+@dataclass(frozen=True)
+class PlannedUpload:
+    """An upload to begin, with its first chunks."""
+
+    upload_id: str
+    request: UploadRequest
+    planned: Sequence[Planned] = ()
+    is_resumable: bool = False
+    fingerprint: str = ""
+
+
+@dataclass(frozen=True)
+class Opened:
+    """A new upload that can receive chunks. `seal` encrypts them, and is None if they are stored unencrypted."""
+
+    seal: Seal | None
+
+
+@dataclass(frozen=True)
+class _Admitted:
+    """An upload that lacks only its quota."""
+
+    upload: PlannedUpload
+    target: Target
+    claim: quota.Claim
+    wrapped_key: str
+    seal: Seal | None
+
+
+def begin_all(wanted: Sequence[PlannedUpload], lease_us: int, limits: Limits) -> list[Answer | Opened | CloudError]:
+    """Reserve quota and open the uploads, each with its own data key. Return the result or the error of each one.
+
+    If an upload with the same request_id was already committed, the result is its reply. An open one is an earlier
+    attempt whose connection broke, and the new upload replaces it.
+
+    Errors: Missing (the folder), ReadOnlyShare, NameTaken (by a folder), TooDeep, PathTooLong, VersionMoved,
+    QuotaExceeded, RequestIdReused, MasterKeyMissing, LinkEnded, LinkFull.
+    """
+    refusals = lock_drives([one.request for one in wanted])
+    reachable = [one for one, refusal in zip(wanted, refusals, strict=True) if refusal is None]
+    outcomes: dict[str, Answer | Opened | CloudError] = {}
+    for part, targets in rounds([one.request for one in reachable]):
+        outcomes |= _begin_round(reachable[part], targets, lease_us, limits)
+    return [refusal or outcomes[one.upload_id] for one, refusal in zip(wanted, refusals, strict=True)]
+
+
+def begin(
+    upload_id: str, request: UploadRequest, planned: Sequence[Planned], lease_us: int, limits: Limits
+) -> Answer | Opened:
+    """Call `begin_all` for one upload, and raise its error."""
+    (begun,) = begin_all([PlannedUpload(upload_id, request, planned)], lease_us, limits)
+    if isinstance(begun, CloudError):
+        raise begun
+    return begun
+
+
+def lock_drives(requests: Sequence[UploadRequest]) -> list[CloudError | None]:
+    """Lock the drives that the uploads go to. Return Missing for an upload whose folder cannot be reached, else None.
+
+    Such an upload must fail even if the folder can be reached a moment later, because its drive is not locked.
+    """
+    targets = Targets()
+    found = [attempt(targets.reach, request.person, request.parent_id) for request in requests]
+    # All at once, because two lists that locked their drives one after another could deadlock.
+    tree.lock(one.owner_id for one in found if not isinstance(one, CloudError))
+    return [one if isinstance(one, CloudError) else None for one in found]
+
+
+def look_back(requests: Sequence[UploadRequest]) -> Callable[[UploadRequest], UploadRow | None]:
+    """Return a function that gives the earlier upload with the sender and the request_id of one of these requests.
+
+    It raises RequestIdReused if the earlier upload had another name, size or folder.
+    """
+    found = {
+        (actor_id, row.request_id): row
+        for actor_id in {request.person.account_id for request in requests}
+        for row in _EARLIER.among([one.stored_request_id for one in requests if one.request_id], actor_id=actor_id)
+    }
+
+    def earlier(request: UploadRequest) -> UploadRow | None:
+        row = found.get((request.person.account_id, request.stored_request_id))
+        same = request.parent_id or request.person.root_id, request.name, request.size_bytes
+        if row is not None and (row.parent_id, row.name, row.size_bytes) != same:
+            raise RequestIdReused
+        return row
+
+    return earlier
+
+
+def _begin_round(
+    wanted: Sequence[PlannedUpload], targets: Targets, lease_us: int, limits: Limits
+) -> dict[str, Answer | Opened | CloudError]:
+    earlier_of, key_of = look_back([one.request for one in wanted]), cache(sealing.wrapped_of)
+    outcomes: dict[str, Answer | Opened | CloudError] = {}
+    admitted = []
+    for one in wanted:
+        outcome = attempt(_admit, one, targets, limits, earlier_of, key_of)
+        if isinstance(outcome, _Admitted):
+            admitted.append(outcome)
+        else:
+            outcomes[one.upload_id] = outcome
+    refusals, moment = quota.reserve([one.claim for one in admitted]), now()
+    with inserted_together(queries.OPEN, queries.PLAN):
+        for its, refusal in zip(admitted, refusals, strict=True):
+            outcomes[its.upload.upload_id] = refusal or _open(its, moment, lease_us)
+    return outcomes
+
+
+def _admit(
+    upload: PlannedUpload,
+    targets: Targets,
+    limits: Limits,
+    earlier_of: Callable[[UploadRequest], UploadRow | None],
+    key_of: Callable[[str], str],
+) -> _Admitted | Answer:
+    """Apply every rule but the quota to one upload. What this writes stays even if the upload is refused."""
+    request = upload.request
+    earlier, name = earlier_of(request), request.name
+    if earlier is not None:
+        if answer := earlier.answer():
+            return answer
+        if earlier.is_resumable:
+            raise RequestIdReused
+    if request.link_id:
+        replaced_id = earlier.upload_id if earlier else ""
+        name = drops.admit(request.link_id, replaced_id, request.parent_id, name, request.size_bytes)
+    target = targets.find(request.person, request.parent_id, name)
+    target.check_place(limits)
+    target.check_version(request.expected_version)
+    wrapped_key, seal = sealing.new_data_key(target.owner_id, key_of(target.owner_id))
+    if earlier is not None:
+        uploads.abandon(earlier.upload_id)
+    freed_bytes = target.freed_bytes(request.person.email, limits.keep_versions)
+    credit_bytes = quota.credit(target.owner_id, target.existing_id or "", request.size_bytes, freed_bytes)
+    claim = quota.Claim(target.owner_id, request.name, request.size_bytes, credit_bytes)
+    return _Admitted(upload, target, claim, wrapped_key, seal)
+
+
+def _open(admitted: _Admitted, moment: int, lease_us: int) -> Opened:
+    upload, request, claim = admitted.upload, admitted.upload.request, admitted.claim
+    queries.OPEN.run(
+        upload_id=upload.upload_id,
+        owner_id=claim.owner_id,
+        actor_id=request.person.account_id,
+        parent_id=request.parent_id or request.person.root_id,
+        name=request.name,
+        mime_type=request.mime_type,
+        size_bytes=request.size_bytes,
+        request_id=request.stored_request_id or None,
+        lease_until_at=moment + lease_us,
+        created_at=moment,
+        expected_version=request.expected_version,
+        is_resumable=upload.is_resumable,
+        fingerprint=upload.fingerprint,
+        credit_bytes=claim.credit_bytes,
+        entry_id=admitted.target.existing_id if claim.credit_bytes else None,
+        link_id=request.link_id,
+        key_id=tree.key_id_of(request.person),
+        modified_ns=request.attributes.modified_ns,
+        mode=request.attributes.mode,
+        link_target=request.attributes.link_target,
+        wrapped_key=admitted.wrapped_key,
+    )
+    uploads.plan(upload.upload_id, upload.planned)
+    return Opened(admitted.seal)
+
+
+_EARLIER = Records(
+    UploadRow,
+    lambda: locked(
+        uploads.select_rows().where(Upload.actor_id == blank("actor_id"), Upload.request_id.in_(some("ids")))
+    ),
+)

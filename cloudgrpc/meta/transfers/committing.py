@@ -1,0 +1,371 @@
+"""Commit uploads, by whichever protocol they came. A single file is a list of one.
+
+Each upload of a list succeeds or fails alone. `_check` has the rules that can refuse one, and writes nothing.
+`_add_version` writes the rows of those that passed together. `_conclude` does what follows from a new version.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from dataclasses import dataclass, replace
+from functools import cache
+from typing import TYPE_CHECKING, Any
+
+from peewee import JOIN
+
+from cloudgrpc.core.encryption.sealing import TAG_BYTES
+from cloudgrpc.core.files import paths
+from cloudgrpc.core.files.attributes import Attributes
+from cloudgrpc.errors import CloudError, Missing, UploadEnded
+from cloudgrpc.meta.accounts import key_holders, quota
+from cloudgrpc.meta.accounts.accounts import check_enabled
+from cloudgrpc.meta.db import is_postgres, locked, now
+from cloudgrpc.meta.encryption import sealing
+from cloudgrpc.meta.events import events
+from cloudgrpc.meta.files import versions
+from cloudgrpc.meta.files.changes import record
+from cloudgrpc.meta.links import drops
+from cloudgrpc.meta.models import Account, Node, Receipt, Upload, UploadChunk, new_id
+from cloudgrpc.meta.prepared import Prepared, Records, blank, inserted_together, some, spread
+from cloudgrpc.meta.transfers import upload_queries as queries
+from cloudgrpc.meta.transfers import uploads
+from cloudgrpc.meta.transfers.upload_targets import rounds
+from cloudgrpc.meta.transfers.uploads import Answer, Stored, attempt, only
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping, Sequence
+
+    from cloudgrpc.core.accounts.access_keys import KeyScope
+    from cloudgrpc.meta.files.tree import Person
+    from cloudgrpc.meta.transfers.upload_targets import Target, Targets
+
+
+@dataclass(frozen=True)
+class Sent:
+    """An upload whose chunks are all on nodes."""
+
+    upload_id: str
+    stored: Sequence[Stored]  # the last chunks, whose receipts are not recorded yet; most files have only one
+    digest: str
+    quorum: int  # how many receipts each chunk needs
+    expected_version: int | None = None  # replaces the value from the beginning of the upload, unless it is None
+
+
+@dataclass(slots=True)
+class OpenUpload:
+    """An open upload and its sender."""
+
+    upload_id: str
+    owner_id: str
+    parent_id: str
+    name: str
+    mime_type: str
+    size_bytes: int
+    expected_version: int | None
+    credit_bytes: int
+    link_id: str
+    key_id: str
+    modified_ns: int | None
+    mode: int | None
+    link_target: str
+    wrapped_key: str
+    owners_key: str
+    account_id: str  # of the person who uploads, like the following fields
+    email: str
+    root_id: str
+    disabled_at: int | None
+    disabled_reason: str
+    key: KeyScope | None = None
+    stored_request_id: str = ""  # of no concern to a commit
+
+    @property
+    def person(self) -> Person:
+        return self
+
+
+@dataclass(slots=True)
+class _ChunkRow:
+    """A chunk of an open upload, with one of its receipts."""
+
+    upload_id: str
+    position: int
+    chunk_id: str
+    length: int | None
+    checksum: str
+    node_id: str | None
+
+
+@dataclass(frozen=True)
+class _Checked:
+    """An upload that nothing can refuse any more."""
+
+    upload: OpenUpload
+    target: Target
+    chunks: Sequence[Stored]
+    digest: str
+    stored_digest: str
+
+
+def commit_all(sent: Sequence[Sent], keep: int) -> list[Answer | CloudError]:
+    """Make each upload its file's newest version, in order. Return the reply or the error of each one.
+
+    `keep` is the number of versions that a file may have, including the new one. An upload that fails stays as it was.
+
+    Errors: UploadEnded (the lease expired, another attempt replaced the upload, or its folder was deleted),
+    ReadOnlyShare, NameTaken (a folder took the name), VersionMoved, AccountDisabled, QuotaExceeded, InvalidField.
+    """
+    by_id = {one.upload_id: one for one in sent}
+    uploads.lock_drives(list(by_id))
+    found = {upload.upload_id: upload for upload in _OPEN.among(list(by_id), now=now())}
+    holder_of = cache(key_holders.find_by_id)
+    outcomes: dict[str, Answer | CloudError] = {}
+    opened = []
+    for upload_id in by_id:
+        outcome = attempt(_with_sender, found.get(upload_id), holder_of)
+        if isinstance(outcome, CloudError):
+            outcomes[upload_id] = outcome
+        else:
+            opened.append(outcome)
+    chunks = _chunks_of([by_id[upload.upload_id] for upload in opened])
+    for part, targets in rounds(opened):
+        checked = []
+        for upload in opened[part]:
+            result = attempt(_check, upload, by_id[upload.upload_id], chunks[upload.upload_id], targets, keep)
+            if isinstance(result, CloudError):
+                outcomes[upload.upload_id] = result
+            else:
+                checked.append(result)
+        outcomes |= _write(checked, keep)
+    return [outcomes[one.upload_id] for one in sent]
+
+
+def commit(
+    upload_id: str,
+    stored: Sequence[Stored],
+    digest: str,
+    quorum: int,
+    keep: int,
+    *,
+    expected_version: int | None = None,
+) -> Answer:
+    """Call `commit_all` for one upload, and raise its error."""
+    return only(commit_all([Sent(upload_id, stored, digest, quorum, expected_version)], keep))
+
+
+def _with_sender(upload: OpenUpload | None, holder_of: Callable[[str], Person]) -> OpenUpload:
+    """Check that the upload is open and its sender still admitted, and confine it to what its access key opens."""
+    if upload is None:
+        raise UploadEnded
+    check_enabled(upload.disabled_at, upload.disabled_reason)
+    if upload.key_id:
+        holder = holder_of(upload.key_id)
+        upload.root_id, upload.key = holder.root_id, holder.key
+    return upload
+
+
+def _chunks_of(sent: Sequence[Sent]) -> dict[str, list[Stored] | None]:
+    """Return each upload's chunks in order, or None if there is a gap. Receipts of removed nodes are left out."""
+    recorded = _CHUNKS.among([one.upload_id for one in sent])
+    named = {row.node_id for row in recorded if row.node_id}
+    named.update(node_id for one in sent for chunk in one.stored for node_id in chunk.node_ids)
+    nodes = {node_id for ids in spread("ids", sorted(named)) for node_id in _NODES.column(**ids)}
+    by_upload = defaultdict[str, dict[int, list[_ChunkRow]]](dict)
+    for row in recorded:
+        by_upload[row.upload_id].setdefault(row.position, []).append(row)
+    return {one.upload_id: _in_order(by_upload[one.upload_id], one.stored, nodes) for one in sent}
+
+
+def _in_order(
+    recorded: Mapping[int, Sequence[_ChunkRow]], stored: Sequence[Stored], nodes: set[str]
+) -> list[Stored] | None:
+    last, chunks = {chunk.chunk_id: chunk for chunk in stored}, []
+    for position in range(len(recorded)):
+        if position not in recorded:
+            return None
+        row, receipts = recorded[position][0], tuple(row.node_id or "" for row in recorded[position])
+        chunk = last.pop(row.chunk_id, None) or Stored(row.chunk_id, row.length or 0, row.checksum, receipts)
+        if not nodes.issuperset(chunk.node_ids):
+            chunk = replace(chunk, node_ids=tuple(node_id for node_id in chunk.node_ids if node_id in nodes))
+        chunks.append(chunk)
+    return None if last else chunks  # a chunk that is left over has been replaced by another attempt
+
+
+def _check(upload: OpenUpload, sent: Sent, chunks: Sequence[Stored] | None, targets: Targets, keep: int) -> _Checked:
+    if upload.link_id:
+        name = drops.admit(upload.link_id, upload.upload_id, upload.parent_id, upload.name, upload.size_bytes)
+        upload = replace(upload, name=name, email="")  # the owner is not its author
+    if upload.link_target:
+        Attributes(link_target=upload.link_target).check_content(upload.size_bytes, sent.digest)
+    try:
+        target = targets.find(upload, upload.parent_id, upload.name)
+    except Missing as error:
+        raise UploadEnded from error
+    target.check_version(upload.expected_version if sent.expected_version is None else sent.expected_version)
+    if upload.credit_bytes and (gone := upload.credit_bytes - target.freed_bytes(upload.email, keep)) > 0:
+        quota.check(upload.owner_id, upload.name, gone)
+    # The caller has stored all chunks. So if one is missing, the upload was changed in the meantime.
+    if chunks is None or sum(chunk.length for chunk in chunks) != upload.size_bytes:
+        raise UploadEnded
+    if any(len(chunk.node_ids) < sent.quorum for chunk in chunks):
+        raise UploadEnded
+    seal = sealing.seal_of(upload.owners_key, upload.wrapped_key)
+    return _Checked(upload, target, chunks, sent.digest, seal.close_digest(sent.digest) if seal else sent.digest)
+
+
+def _write(checked: Sequence[_Checked], keep: int) -> dict[str, Answer]:
+    moment, sizes = now(), Counter[str]()
+    tables = queries.NEW_FILE, queries.NEW_VERSION, queries.NEW_CHUNK, queries.NEW_COPY, queries.NEW_EXTENT
+    with inserted_together(*tables, events.RECORD):
+        answers = {one.upload.upload_id: _add_version(one, moment) for one in checked}
+    for ids in spread("ids", list(answers)):
+        queries.FORGET_CHUNKS_OF_ALL.run(**ids)
+    for one in checked:
+        sizes[one.upload.owner_id] += one.upload.size_bytes
+    for owner_id, size_bytes in sizes.items():
+        quota.settle(owner_id, size_bytes)
+    for one in checked:
+        _conclude(one, answers[one.upload.upload_id], keep)
+    return answers
+
+
+def _add_version(checked: _Checked, moment: int) -> Answer:
+    """Write the rows of a new version. The inserts are held back, so no query here may rely on them."""
+    upload, target, version_id = checked.upload, checked.target, new_id()
+    mode = _mode(upload, target)
+    entry_id, number = _make_newest(upload, target, version_id, moment)
+    queries.NEW_VERSION.run(
+        version_id=version_id,
+        entry_id=entry_id,
+        number=number,
+        size_bytes=upload.size_bytes,
+        digest=checked.stored_digest,
+        mime_type=upload.mime_type,
+        now=moment,
+        made_by=upload.email,
+        modified_ns=upload.modified_ns,
+        mode=mode,
+        link_target=upload.link_target,
+        wrapped_key=upload.wrapped_key,
+    )
+    _add_chunks(version_id, checked.chunks, moment, is_sealed=bool(upload.wrapped_key))
+    answer = Answer(entry_id, len(checked.chunks), checked.digest, number)
+    queries.COMMITTED.run(
+        upload_id=upload.upload_id,
+        entry_id=entry_id,
+        chunks_stored=answer.chunks_stored,
+        digest=checked.stored_digest,
+        version=number,
+    )
+    if not upload.link_id:
+        record(
+            "file.uploaded",
+            f"{target.owner_path} was uploaded",
+            upload,
+            target.owner_id,
+            seen=f"{target.seen_path} was uploaded",
+            file_id=entry_id,
+            version=number,
+            bytes=upload.size_bytes,
+        )
+    return answer
+
+
+def _conclude(checked: _Checked, answer: Answer, keep: int) -> None:
+    """Do what follows from a new version, whose rows are written and charged."""
+    upload, path = checked.upload, checked.target.owner_path
+    if upload.link_id:
+        drops.record(upload.link_id, answer.file_id, path, upload.size_bytes)
+    else:
+        versions.prune(upload.owner_id, answer.file_id, path, answer.version, keep)
+
+
+def _mode(upload: OpenUpload, target: Target) -> int | None:
+    """Return the new version's mode. A private file stays private when a client without modes replaces it."""
+    if upload.mode is not None or upload.link_target or target.existing_id is None:
+        return upload.mode
+    mode, link_target = queries.NEWEST_MODE.one(entry_id=target.existing_id)
+    return None if link_target else mode
+
+
+def _make_newest(upload: OpenUpload, target: Target, version_id: str, moment: int) -> tuple[str, int]:
+    """Point the file at its new version, and create it if it is new. Return its ID and the version's number."""
+    if target.existing_id is not None:
+        (number,) = queries.NEXT_NUMBER.one(entry_id=target.existing_id)
+        queries.NEWEST.run(entry_id=target.existing_id, version_id=version_id, now=moment)
+        return target.existing_id, int(number)
+    entry_id = new_id()
+    queries.NEW_FILE.run(
+        entry_id=entry_id,
+        account_id=upload.owner_id,
+        parent_id=target.folder_id,
+        name=upload.name,
+        name_key=paths.name_key(upload.name),
+        version_id=version_id,
+        now=moment,
+    )
+    return entry_id, 1
+
+
+def _add_chunks(version_id: str, chunks: Sequence[Stored], moment: int, *, is_sealed: bool) -> None:
+    for position, chunk in enumerate(chunks):
+        chunk_id, length = chunk.chunk_id, chunk.length + (TAG_BYTES if is_sealed else 0)
+        queries.NEW_CHUNK.run(
+            chunk_id=chunk_id, length=length, checksum=chunk.checksum, is_sealed=is_sealed, now=moment
+        )
+        queries.NEW_EXTENT.run(version_id=version_id, position=position, chunk_id=chunk_id, length=chunk.length)
+        for node_id in chunk.node_ids:
+            queries.NEW_COPY.run(chunk_id=chunk_id, node_id=node_id, now=moment)
+
+
+def _open_uploads() -> Any:
+    return locked(
+        Upload.select(
+            Upload.upload_id,
+            Upload.account.alias("owner_id"),
+            Upload.parent_id,
+            Upload.name,
+            Upload.mime_type,
+            Upload.size_bytes,
+            Upload.expected_version,
+            Upload.credit_bytes,
+            Upload.link_id,
+            Upload.key_id,
+            Upload.modified_ns,
+            Upload.mode,
+            Upload.link_target,
+            Upload.wrapped_key,
+            sealing.owners_key(Upload.account).alias("owners_key"),
+            Account.account_id,
+            Account.email,
+            Account.root_id,
+            Account.disabled_at,
+            Account.disabled_reason,
+        )
+        .join(Account, on=(Account.account_id == Upload.actor_id))
+        .where(Upload.upload_id.in_(some("ids")), Upload.state == "open", Upload.lease_until_at > blank("now"))
+    )
+
+
+def _nodes() -> Any:
+    """Return a query for those of some nodes that exist. None of them can be removed until the transaction ends."""
+    query = Node.select(Node.node_id).where(Node.node_id.in_(some("ids")))
+    return query.for_update("FOR KEY SHARE") if is_postgres() else query  # type: ignore[arg-type]
+
+
+_OPEN = Records(OpenUpload, _open_uploads)
+_NODES = Prepared(_nodes)
+_CHUNKS = Records(
+    _ChunkRow,
+    lambda: (
+        UploadChunk.select(
+            UploadChunk.upload,
+            UploadChunk.position,
+            UploadChunk.chunk_id,
+            UploadChunk.length,
+            UploadChunk.checksum,
+            Receipt.node_id,
+        )
+        .join(Receipt, JOIN.LEFT_OUTER)
+        .where(UploadChunk.upload.in_(some("ids")))
+    ),
+)
