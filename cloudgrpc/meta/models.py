@@ -244,6 +244,9 @@ class Version(Table):
     modified_ns = BigIntegerField(null=True)  # the time of change by the client's clock; null if it sent none
     mode = IntegerField(null=True)  # permission bits, at most 0o777; null if unknown
     link_target = TextField(default="")  # equals the content of a symbolic link; "" for other files
+    # The account or access key that reported the digest of a direct upload. "" if the gateway has computed the digest.
+    claimed_by = TextField(default="")
+    checksums = TextField(default="")  # "SHA1:<hex> MD5:<hex>", encrypted as the digest is; "" until they are computed
 
     class Meta:
         table_name = "version"

@@ -63,7 +63,8 @@ def is_equal(path: Path, file: pb.FileEntry | pb.FileInfo, on_read: Callable[[in
     try:
         target = os.readlink(path)  # noqa: PTH115 - Path would tidy the target
     except OSError:
-        return not file.attributes.link_target and has_content(path, file.file_size, file.checksum, on_read)
+        checksum = "" if isinstance(file, pb.FileInfo) and file.is_checksum_claimed else file.checksum
+        return not file.attributes.link_target and has_content(path, file.file_size, checksum, on_read)
     return target == file.attributes.link_target
 
 

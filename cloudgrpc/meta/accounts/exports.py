@@ -11,6 +11,7 @@ from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.events import history
 from cloudgrpc.meta.files import sharing
 from cloudgrpc.meta.files.ancestry import Ancestry
+from cloudgrpc.meta.files.digests import trusted_digest
 from cloudgrpc.meta.files.tree import Person
 from cloudgrpc.meta.links import links
 from cloudgrpc.meta.models import Account, Entry, Session, Version
@@ -113,7 +114,7 @@ def versions(person: Person, after: After, limit: int) -> Page:
             "number": version.number,
             "size_bytes": version.size_bytes,
             "mime_type": version.mime_type,
-            "checksum": sealing.listed_digest(owners_key, version.wrapped_key, version.digest),
+            "checksum": trusted_digest(version, owners_key, person),
             "created_at": rfc3339(version.created_at),
             "made_by": version.made_by,
             "modified_ns": version.modified_ns,

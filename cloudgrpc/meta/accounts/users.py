@@ -165,7 +165,7 @@ def _newest_files(account: Account, most: int) -> list[File]:
         if len(ids) >= most or len(batch) < FILES_AT_ONCE:
             break
     found = {row["entry_id"]: row for row in files.listed().where(Entry.entry_id.in_(ids[:most]))}
-    return files.views([found[entry_id] for entry_id in ids[:most]], is_own=True)[1]
+    return files.views([found[entry_id] for entry_id in ids[:most]], None, is_own=True)[1]
 
 
 def _live(entry_ids: Sequence[str], root_id: str) -> set[str]:

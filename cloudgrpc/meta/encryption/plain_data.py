@@ -374,7 +374,7 @@ _SHARERS = Prepared(
     )
 )
 _GIVE_KEY = Prepared(
-    lambda: Version.update(wrapped_key=blank("wrapped_key"), digest=blank("digest")).where(
+    lambda: Version.update(wrapped_key=blank("wrapped_key"), digest=blank("digest"), checksums="").where(
         (Version.version_id == blank("version_id")) & (Version.wrapped_key == "")
     )
 )

@@ -302,6 +302,8 @@ def _versions() -> Any:
         Version.modified_ns,
         Version.mode,
         Version.link_target,
+        Version.claimed_by,
+        Version.checksums,
     )
     return Version.insert_from(
         copies.join(twin, on=(twin.c.like_version_id == Version.version_id)).with_cte(twin),
@@ -318,6 +320,8 @@ def _versions() -> Any:
             Version.modified_ns,
             Version.mode,
             Version.link_target,
+            Version.claimed_by,
+            Version.checksums,
         ],
     )
 

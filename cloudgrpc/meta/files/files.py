@@ -16,7 +16,7 @@ from cloudgrpc.core.transfers import chunking
 from cloudgrpc.errors import InvalidField, Missing, VersionUnknown
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meta.files import tree
+from cloudgrpc.meta.files import digests, tree
 from cloudgrpc.meta.link_models import Link
 from cloudgrpc.meta.models import Account, Chunk, Copy, Entry, Extent, Share, Version
 from cloudgrpc.meta.prepared import Prepared, blank, some, spread
@@ -43,7 +43,7 @@ class File:
     name: str
     size_bytes: int
     mime_type: str
-    digest: str
+    digest: str  # "" if the person must not rely on it
     version: int
     created_at: int
     modified_at: int
@@ -53,6 +53,7 @@ class File:
     chunk_count: int = 0
     seal: Seal | None = field(default=None, repr=False, compare=False)  # None if not encrypted or not needed
     attributes: Attributes = NO_ATTRIBUTES
+    claimed_digest: str = ""  # in place of `digest`: another person's claim, which can only make a download fail
 
 
 @dataclass(frozen=True)
@@ -137,24 +138,27 @@ def find_file(person: Person, file_id: str, version: int = 0) -> File:
     row = (_NUMBERED if version else _NEWEST).named(entry_id=reached.entry_id, number=version)
     if row is None:
         raise VersionUnknown(version=version, name=reached.name)
-    return _file_to_read(row, _own_shared(reached), is_top=reached.is_top)
+    return _file_to_read(row, _own_shared(reached), person, is_top=reached.is_top)
 
 
-def readable(file: Reached) -> File:
+def readable(file: Reached, person: Person) -> File:
     """Return a file as `find_file` does, but without whether it is shared."""
-    return unsealed(_NEWEST.named(entry_id=file.entry_id), is_top=file.is_top)
+    return unsealed(_NEWEST.named(entry_id=file.entry_id), person, is_top=file.is_top)
 
 
-def unsealed(row: dict[str, Any], *, is_top: bool = False) -> File:
+def unsealed(row: dict[str, Any], person: Person, *, is_top: bool = False) -> File:
     """Return a row of `listed` as `readable` does. The caller must have checked the access."""
     seal = sealing.seal_of(row["owners_key"], row["wrapped_key"])
-    return _file_to_list(row, set(), is_top=is_top, chunk_count=chunking.chunk_count(row["size_bytes"]), seal=seal)
+    count = chunking.chunk_count(row["size_bytes"])
+    return _file_to_list(row, set(), person, is_top=is_top, chunk_count=count, seal=seal)
 
 
-def describe(entry: Reached) -> File | Folder:
+def describe(entry: Reached, person: Person | None = None) -> File | Folder:
     """Return an entry as a list does, but without counts and whether it is shared."""
     row, is_top = _NEWEST.named(entry_id=entry.entry_id), entry.is_top
-    return _folder(row, {}, set(), is_top=is_top) if entry.is_folder else _file_to_list(row, set(), is_top=is_top)
+    if entry.is_folder:
+        return _folder(row, {}, set(), is_top=is_top)
+    return _file_to_list(row, set(), person, is_top=is_top)
 
 
 def find_with_trash(person: Person, file_id: str) -> File:
@@ -164,7 +168,7 @@ def find_with_trash(person: Person, file_id: str) -> File:
     row = _files(_IS_NEWEST).where(Entry.entry_id == tree.sound(file_id)).first()
     if row is None:
         raise Missing(what=f"File {file_id}")
-    return replace(_file_to_read(row, set()), is_trashed=True)
+    return replace(_file_to_read(row, set(), person), is_trashed=True)
 
 
 def resolve(person: Person, folder_id: str, names: Iterable[str], *, loosely: bool = False) -> LocatedEntry:
@@ -183,7 +187,7 @@ def resolve(person: Person, folder_id: str, names: Iterable[str], *, loosely: bo
         if found is None:
             raise Missing(what=walked)
         entry_id, kind = found.entry_id, found.kind
-    return _locate(tree.reach(person, entry_id) if walked else reached)
+    return _locate(tree.reach(person, entry_id) if walked else reached, person)
 
 
 def page(
@@ -219,7 +223,7 @@ def page(
             break
     more, found = len(found) > limit, found[:limit]
     return Page(
-        *views(found, is_own=folder.is_own),
+        *views(found, person, is_own=folder.is_own),
         last=(found[-1]["kind"], found[-1]["name_key"], found[-1]["entry_id"]) if more else None,
     )
 
@@ -232,7 +236,7 @@ def stamp(person: Person, folder_id: str) -> str:
     return hashlib.sha256(repr((folder.path, folder.permission, sorted(rows(entries)))).encode()).hexdigest()[:32]
 
 
-def views(found: Sequence[dict[str, Any]], *, is_own: bool) -> tuple[list[Folder], list[File]]:
+def views(found: Sequence[dict[str, Any]], person: Person | None, *, is_own: bool) -> tuple[list[Folder], list[File]]:
     """Convert rows of the query `listed` to folders and files.
 
     `is_own` says that the person owns them. Only the owner may see whether they are shared.
@@ -241,7 +245,7 @@ def views(found: Sequence[dict[str, Any]], *, is_own: bool) -> tuple[list[Folder
     counts, shared = _child_counts(folder_ids), _shared_ids([row["entry_id"] for row in found]) if is_own else set()
     return (
         [_folder(row, counts, shared) for row in found if row["kind"] == "folder"],
-        [_file_to_list(row, shared) for row in found if row["kind"] == "file"],
+        [_file_to_list(row, shared, person) for row in found if row["kind"] == "file"],
     )
 
 
@@ -370,7 +374,7 @@ def _lookalike(folder_id: str, name: str) -> tree.Child | None:
     return found[0] if found else None
 
 
-def _locate(reached: Reached) -> LocatedEntry:
+def _locate(reached: Reached, person: Person) -> LocatedEntry:
     row, shared = _NEWEST.named(entry_id=reached.entry_id), _own_shared(reached)
     if reached.is_folder:
         if reached.path == "/":
@@ -378,7 +382,7 @@ def _locate(reached: Reached) -> LocatedEntry:
         counts = _child_counts([reached.entry_id])
         return LocatedEntry(_folder(row, counts, shared, is_top=reached.is_top), reached)
     count = _chunk_count(row["version_id"])
-    return LocatedEntry(_file_to_list(row, shared, is_top=reached.is_top, chunk_count=count), reached)
+    return LocatedEntry(_file_to_list(row, shared, person, is_top=reached.is_top, chunk_count=count), reached)
 
 
 @functools.cache
@@ -402,7 +406,12 @@ def _of_kind(kind: str, in_trash: bool, has_end: bool, with_digests: bool) -> Pr
 
 
 def _files(version: peewee.Expression, join: str = JOIN.INNER, *, with_digests: bool = True) -> Any:
-    sealed = Version.digest, Version.wrapped_key, sealing.owners_key(Entry.account).alias("owners_key")
+    sealed = (
+        Version.digest,
+        Version.claimed_by,
+        Version.wrapped_key,
+        sealing.owners_key(Entry.account).alias("owners_key"),
+    )
     return (
         Entry.select(
             Entry.entry_id,
@@ -427,14 +436,20 @@ def _files(version: peewee.Expression, join: str = JOIN.INNER, *, with_digests: 
     )
 
 
-def _file_to_read(row: dict[str, Any], shared: set[str], *, is_top: bool = False) -> File:
+def _file_to_read(row: dict[str, Any], shared: set[str], person: Person, *, is_top: bool = False) -> File:
     """Return a file whose content can be read, with its seal. Raises: MasterKeyMissing, KeyDamaged, Missing."""
     seal = sealing.seal_of(row["owners_key"], row["wrapped_key"])
-    return _file_to_list(row, shared, is_top=is_top, chunk_count=_chunk_count(row["version_id"]), seal=seal)
+    return _file_to_list(row, shared, person, is_top=is_top, chunk_count=_chunk_count(row["version_id"]), seal=seal)
 
 
 def _file_to_list(
-    row: dict[str, Any], shared: set[str], *, is_top: bool = False, chunk_count: int = 0, seal: Seal | None = None
+    row: dict[str, Any],
+    shared: set[str],
+    person: Person | None,
+    *,
+    is_top: bool = False,
+    chunk_count: int = 0,
+    seal: Seal | None = None,
 ) -> File:
     """Return a file for a list, which needs no `seal`."""
     digest = row.get("digest", "")
@@ -442,13 +457,15 @@ def _file_to_list(
         digest = seal.open_digest(digest)
     elif digest:
         digest = sealing.listed_digest(row["owners_key"], row["wrapped_key"], digest)
+    is_trusted = digests.is_trusted(row.get("claimed_by", ""), person)
     return File(
         file_id=row["entry_id"],
         parent_id=_parent(row, is_top=is_top),
         name=row["name"],
         size_bytes=row["size_bytes"],
         mime_type=row["mime_type"],
-        digest=digest,
+        digest=digest if is_trusted else "",
+        claimed_digest="" if is_trusted else digest,
         version=row["number"],
         created_at=row["created_at"],
         modified_at=row["modified_at"],

@@ -55,7 +55,7 @@ def search(person: Person, folder_id: str, wanted: SearchFilter, after: str, lim
             break
     count = min(limit, how_many_fit(len(path.encode()) for path in paths.values()))
     page_ids = list(paths)[:count]
-    return _views(page_ids, paths, is_own=folder.is_own), page_ids[-1] if count < len(paths) else last
+    return _views(person, page_ids, paths, is_own=folder.is_own), page_ids[-1] if count < len(paths) else last
 
 
 def _parts(folder: Reached, after: str) -> tuple[list[Any], str]:
@@ -119,10 +119,10 @@ def _condition(wanted: SearchFilter) -> Any:
     return condition
 
 
-def _views(entry_ids: list[str], paths: dict[str, str], *, is_own: bool) -> list[Found]:
+def _views(person: Person, entry_ids: list[str], paths: dict[str, str], *, is_own: bool) -> list[Found]:
     found = []
     for batch in tree.batches(entry_ids):
-        folders, found_files = files.views(list(files.listed().where(Entry.entry_id.in_(batch))), is_own=is_own)
+        folders, found_files = files.views(list(files.listed().where(Entry.entry_id.in_(batch))), person, is_own=is_own)
         found += [Found(folder, paths[folder.folder_id]) for folder in folders]
         found += [Found(file, paths[file.file_id]) for file in found_files]
     return found

@@ -13,7 +13,7 @@ from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import tree
+from cloudgrpc.meta.files import digests, tree
 from cloudgrpc.meta.files.changes import check_version, reach_to_change, record
 from cloudgrpc.meta.models import Account, Entry, Extent, Version, new_id
 from cloudgrpc.meta.prepared import Prepared, blank
@@ -79,7 +79,7 @@ def page(person: Person, file_id: str, before: int | None, limit: int) -> tuple[
             version=one.number,
             size_bytes=one.size_bytes,
             mime_type=one.mime_type,
-            digest=sealing.listed_digest(owners_key, one.wrapped_key, one.digest),
+            digest=digests.trusted_digest(one, owners_key, person),
             created_at=one.created_at,
             made_by=one.made_by,
             is_newest=one.version_id == file.version_id,
@@ -102,7 +102,7 @@ def restore(person: Person, file_id: str, number: int, expected_version: int | N
     check_version(file.version_id, file.name, expected_version)
     wanted = _version(file, number)
     newest = Version.get_by_id(file.version_id)
-    if _has_same_content(newest, wanted, sealing.wrapped_of(file.owner_id)):
+    if _has_same_content(newest, wanted, sealing.wrapped_of(file.owner_id), person):
         return int(newest.number)
     freed = freed_by_next(file.owner_id, file.entry_id, person.email, keep)
     quota.charge(file.owner_id, file.name, wanted.size_bytes, freed)
@@ -156,6 +156,8 @@ def add(file_id: str, like_id: str, made_by: str, wrapped_key: str) -> int:
         number=number,
         size_bytes=source.size_bytes,
         digest=source.digest,
+        claimed_by=source.claimed_by,
+        checksums=source.checksums,
         mime_type=source.mime_type,
         modified_ns=source.modified_ns,
         mode=source.mode,
@@ -272,15 +274,11 @@ def _reach_to_change(person: Person, file_id: str) -> Reached:
     return file
 
 
-def _has_same_content(one: Version, other: Version, owners_key: str) -> bool:
-    """Return whether two versions of the same owner have equal contents and attributes.
-
-    The digests are decrypted first, because encrypted digests of equal contents differ.
-    """
+def _has_same_content(one: Version, other: Version, owners_key: str, person: Person) -> bool:
+    """Return whether two versions of the same owner are known to have equal contents and attributes."""
     if one.mime_type != other.mime_type or _attributes(one) != _attributes(other):
         return False
-    first, second = (sealing.listed_digest(owners_key, version.wrapped_key, version.digest) for version in (one, other))
-    return first == second != ""  # a version with a damaged key equals no other, so that a good one can replace it
+    return digests.have_same_bytes(one, other, owners_key, person)
 
 
 def _attributes(version: Version) -> Attributes:

@@ -13,6 +13,19 @@ STATEMENTS: list[str] = [
         check_at BIGINT NOT NULL, is_unused BOOLEAN NOT NULL, PRIMARY KEY (email, owner, entry_id))""",
     "CREATE INDEX share_name_key ON share_name (email, owner, loose_key)",
     "CREATE INDEX share_name_check ON share_name (check_at)",
+    "ALTER TABLE version ADD COLUMN claimed_by TEXT NOT NULL DEFAULT ''",
+    "ALTER TABLE version ADD COLUMN checksums TEXT NOT NULL DEFAULT ''",
+    # Any encrypted content above 8 MiB may have come by the direct path. Its author counts as the sender, unless
+    # somebody else made another version from the same chunks.
+    """UPDATE version SET claimed_by = COALESCE(
+        (SELECT account_id FROM account WHERE email = version.made_by AND NOT EXISTS (
+            SELECT 1 FROM extent own
+            JOIN extent same ON same.chunk_id = own.chunk_id
+            JOIN version other ON other.version_id = same.version_id
+            WHERE own.version_id = version.version_id AND own.position = 0 AND other.made_by <> version.made_by)),
+        'unknown')
+    WHERE size_bytes > 8388608 AND wrapped_key <> '' AND made_by <> ''""",
+    "CREATE INDEX version_claimed ON version (version_id) WHERE claimed_by <> ''",
 ]
 
 

@@ -51,7 +51,7 @@ def find(person: Person, file_ids: Sequence[str]) -> list[tuple[File, Piece | No
     for file_id in file_ids:
         row = rows.get(file_id)
         if row and row["kind"] == "file" and row["parent"] in readable:
-            found.append(files.unsealed(row))
+            found.append(files.unsealed(row, person))
         else:  # shared without its folder, or to be refused
             found.append(files.find_file(person, file_id))
     pieces = _first_chunks({file.version_id: file.seal for file in found})

@@ -30,8 +30,8 @@ def check_conditions(request: DavRequest, place: Place, *others: Place) -> None:
     @cache
     def state_of(names: Names | None) -> State:
         if names == place.names:  # clients also send the token of a destination without its address
-            return _state(place, *others)
-        return State() if names is None else _state(locate(request.person, names))
+            return _state(request, place, *others)
+        return State() if names is None else _state(request, locate(request.person, names))
 
     if not request.conditions.hold(state_of(place.names), state_of):
         raise ConditionFailed(path=place.path)
@@ -62,9 +62,9 @@ def modified_s(entry: File | Folder) -> int:
     return entry.modified_at // 10**6 if reported_ns is None else reported_ns // 10**9
 
 
-def _state(place: Place, *others: Place) -> State:
+def _state(request: DavRequest, place: Place, *others: Place) -> State:
     tokens = frozenset(lock.token for one in (place, *others) for lock in locks.near(one))
     if place.entry is None:
         return State(place.exists, tokens=tokens)
-    entry = files.describe(place.entry)
+    entry = files.describe(place.entry, request.person)
     return State(True, etag_of(entry.digest) if isinstance(entry, File) else "", modified_s(entry), tokens)

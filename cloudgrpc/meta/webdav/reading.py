@@ -54,7 +54,7 @@ class UploadTarget:
 def find(request: DavRequest, *, with_usage: bool) -> tuple[Place, Resource]:
     """Return what is at the request's path. Raises: Missing, ConditionFailed."""
     place = _existing(request)
-    resource = _resource(place)
+    resource = _resource(request.person, place)
     if with_usage and place.entry and place.entry.is_folder and place.entry.is_own:
         resource = replace(resource, usage=files.room(place.drive_id))
     return place, resource
@@ -94,7 +94,7 @@ def content(request: DavRequest) -> tuple[File, list[Piece]] | None:
     entry = _existing(request).entry
     if entry is None or entry.is_folder:
         return None
-    file = files.readable(entry)
+    file = files.readable(entry, request.person)
     return file, files.pieces(file.version_id, -1, 1, file.seal)
 
 
@@ -134,15 +134,15 @@ def _existing(request: DavRequest) -> Place:
     return place
 
 
-def _resource(place: Place) -> Resource:
+def _resource(person: Caller, place: Place) -> Resource:
     if place.entry is None:
         return Resource(place.names)
     covering = [shown(lock, place) for lock in locks.near(place, below=False) if lock.covers(place.lock_path)]
-    return Resource(place.names, files.describe(place.entry), properties.of(place.entry.entry_id), covering)
+    return Resource(place.names, files.describe(place.entry, person), properties.of(place.entry.entry_id), covering)
 
 
 def _virtual_members(person: Caller, place: Place) -> list[Resource]:
     if len(place.names) == 1:
         return [Resource((*place.names, owner)) for owner in place.members or ()]
     named = places.shares(person).get(name_key(place.name), {})
-    return [_resource(Place((*place.names, name), tree.reach(person, one))) for name, one in named.items()]
+    return [_resource(person, Place((*place.names, name), tree.reach(person, one))) for name, one in named.items()]

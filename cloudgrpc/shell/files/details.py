@@ -112,4 +112,4 @@ def _of_file(file: pb.FileEntry) -> Iterator[tuple[str, str]]:
     yield "Type", file.mime_type
     yield "Version", str(file.version)
     yield "ID", file.file_id
-    yield "Checksum", file.checksum or "unknown: its key cannot be decrypted, so the file cannot be read"
+    yield "Checksum", file.checksum or "unknown: not verified yet, or the key of the file is damaged"
