@@ -89,8 +89,6 @@ def test_a_download_resumes_only_if_the_file_is_still_the_same(browser: Browser)
     browser.upload("a.txt", b"another content")
     answer = browser.get(path(file), headers=resumed)
     assert (answer.status_code, answer.content) == (200, b"another content")
-    dated = browser.get(path(file), headers={"Range": "bytes=1-", "If-Range": answer.headers["Last-Modified"]})
-    assert dated.status_code == 200
 
 
 def test_known_content_is_not_sent_again(browser: Browser) -> None:

@@ -27,7 +27,7 @@ from cloudgrpc.errors import (
     PeerSilent,
 )
 from cloudgrpc.meta.accounts import key_holders
-from cloudgrpc.meta.files import files
+from cloudgrpc.meta.files import dates, files
 from cloudgrpc.meta.replication import copies
 from cloudgrpc.network.rpc import PIECE_BYTES
 from cloudgrpc.network.wire import lay
@@ -38,6 +38,7 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.transfers.budget import Slot
     from cloudgrpc.actions.transfers.intake import Parts
     from cloudgrpc.chunks.base import Fetching
+    from cloudgrpc.core.transfers.preconditions import DateHistory
     from cloudgrpc.errors import CloudError
     from cloudgrpc.meta.files.files import File, Holder, Piece
     from cloudgrpc.meta.files.tree import Person
@@ -159,6 +160,9 @@ class Downloads:
         if left < 0:
             raise InvalidField(field="offset", reason=f"is past the end of the file, which has {file.size_bytes} bytes")
         return Opened(person, file, offset, left if length is None else min(length, left))
+
+    async def date_history(self, opened: Opened) -> DateHistory:
+        return await self._db.read(dates.history, opened.reader, opened.file)
 
     async def send(self, opened: Opened, write: Write) -> None:
         """Send the bytes in pieces to `write`, which returns when the client can take more.

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from cloudgrpc.api.http import conditional
 from cloudgrpc.api.http.content_headers import OTHER, content_headers
 from cloudgrpc.api.http.streamed_response import StreamedResponse
 
@@ -28,6 +29,7 @@ def routes(calls: HttpCalls, accounts: Accounts, own_account: OwnAccount) -> lis
             async for piece in own_account.export(caller):
                 await write(piece.encode())
 
-        return StreamedResponse(write_body, {**content_headers(NAME, OTHER), "Cache-Control": "no-store"})
+        headers = {**content_headers(NAME, OTHER), "Cache-Control": "no-store"}
+        return conditional.generated(request, StreamedResponse(write_body, headers))
 
     return [calls.route(f"/{NAME}", export, "AuthService/ExportAccount")]

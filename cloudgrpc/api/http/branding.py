@@ -5,15 +5,16 @@ from __future__ import annotations
 import json
 from typing import TYPE_CHECKING
 
-from starlette.responses import JSONResponse, Response
 from starlette.routing import Route
 
+from cloudgrpc.api.http import conditional
 from cloudgrpc.api.http.content_headers import content_headers
 from cloudgrpc.api.http.static_files import FOREVER, KINDS, REVALIDATED, STATIC
 from cloudgrpc.core.accounts.site import LOGO_PATH, logo_digest, logo_type
 
 if TYPE_CHECKING:
     from starlette.requests import Request
+    from starlette.responses import Response
 
     from cloudgrpc.actions.accounts.site import SiteAdmin
     from cloudgrpc.api.http.http_calls import HttpCalls
@@ -26,12 +27,14 @@ def routes(calls: HttpCalls, site: SiteAdmin) -> list[Route]:
     async def logo(request: Request) -> Response:
         picture = await site.logo()
         caching = FOREVER if request.query_params.get("v") == logo_digest(picture) else REVALIDATED
-        return Response(picture, headers={**content_headers("logo", logo_type(picture)), "Cache-Control": caching})
+        headers = {**content_headers("logo", logo_type(picture)), "Cache-Control": caching}
+        return conditional.from_memory(request, picture, headers)
 
-    async def manifest(_request: Request) -> Response:
+    async def manifest(request: Request) -> Response:
         title = (await site.for_pages()).title
         named = json.loads((STATIC / MANIFEST).read_bytes()) | {"name": title, "short_name": title}
-        return JSONResponse(named, headers={"Cache-Control": REVALIDATED}, media_type=KINDS[".webmanifest"])
+        headers = {"Content-Type": KINDS[".webmanifest"], "Cache-Control": REVALIDATED}
+        return conditional.from_memory(request, json.dumps(named).encode(), headers)
 
     return [calls.route(LOGO_PATH, logo, "AdminService/GetSite"), Route(f"/{MANIFEST}", manifest)]
 

@@ -15,6 +15,8 @@ from typing import TYPE_CHECKING
 
 from starlette.responses import PlainTextResponse, Response
 
+from cloudgrpc.api.http import conditional
+
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
@@ -59,16 +61,14 @@ class StaticFiles:
             return PlainTextResponse("There is no such file.\n", 404)
         is_named = request.query_params.get("v") == file.digest
         headers = {
-            "ETag": f'"{file.digest}"',
+            "Content-Type": file.kind,
             "Cache-Control": FOREVER if is_named else REVALIDATED,
             "Vary": "Accept-Encoding",
         }
-        if file.digest in request.headers.get("if-none-match", ""):
-            return Response(status_code=304, headers=headers)
-        content = file.content
         if file.compressed and "gzip" in request.headers.get("accept-encoding", ""):
-            content, headers["Content-Encoding"] = file.compressed, "gzip"
-        return Response(content, media_type=file.kind, headers=headers)
+            headers["Content-Encoding"] = "gzip"
+            return conditional.from_memory(request, file.compressed, headers, f"{file.digest}-gzip")
+        return conditional.from_memory(request, file.content, headers, file.digest)
 
     def index(self, facts: Mapping[str, object], name: str = INDEX) -> Response:
         """Return a page. `facts`: what its script must know at once."""

@@ -2,15 +2,14 @@
 
 from __future__ import annotations
 
-import hashlib
 from typing import TYPE_CHECKING
 
 from starlette.responses import Response
 
 from cloudgrpc.actions.files.thumbnails import MIME_TYPE, MOST_BYTES
-from cloudgrpc.api.http import parameters
+from cloudgrpc.api.http import conditional, parameters
 from cloudgrpc.api.http.content_headers import content_headers
-from cloudgrpc.api.http.downloads import CACHED, is_known
+from cloudgrpc.api.http.downloads import CACHED
 from cloudgrpc.api.http.http_calls import body_of
 
 if TYPE_CHECKING:
@@ -27,9 +26,8 @@ PATIENCE_S = 30.0  # for the picture to arrive
 def routes(calls: HttpCalls, thumbnails: Thumbnails) -> list[Route]:
     async def send(request: Request) -> Response:
         picture = await thumbnails.read(await calls.caller_of(request), *_version_in(request))
-        tag = f'"{hashlib.sha256(picture).hexdigest()[:32]}"'
-        headers = {**content_headers("thumbnail.jpg", MIME_TYPE), "Cache-Control": CACHED, "ETag": tag}
-        return Response(None, 304, headers) if is_known(request, tag) else Response(picture, 200, headers)
+        headers = {**content_headers("thumbnail.jpg", MIME_TYPE), "Cache-Control": CACHED}
+        return conditional.from_memory(request, picture, headers)
 
     async def receive(request: Request) -> Response:
         caller = await calls.caller_of(request)

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 from urllib.parse import parse_qs
 from zipfile import ZipFile, ZipInfo
 
+from cloudgrpc.api.http import conditional
 from cloudgrpc.api.http.content_headers import content_headers
 from cloudgrpc.api.http.http_calls import body_of
 from cloudgrpc.api.http.streamed_response import StreamedResponse
@@ -70,7 +71,8 @@ class ZipDownload:
         entry_ids = list(dict.fromkeys(form.get("id", [])))
         if not 1 <= len(entry_ids) <= SELECTED_MOST:
             raise InvalidField(field="id", reason=f"must be there 1 to {SELECTED_MOST} times")
-        return await self.archive(caller, [serializers.folder_id(one) for one in entry_ids], form.get("name", [""])[0])
+        selected, name = [serializers.folder_id(one) for one in entry_ids], form.get("name", [""])[0]
+        return conditional.generated(request, await self.archive(caller, selected, name))
 
     async def archive(self, caller: Person, entry_ids: Sequence[str], name: str = "") -> Response:
         """Return these files and folders as one archive. Raises: Missing, ArchiveTooLarge, InvalidField."""

@@ -5,12 +5,11 @@ from __future__ import annotations
 import base64
 import contextlib
 import re
-from datetime import UTC
-from email.utils import parsedate_to_datetime
 from functools import lru_cache
 from typing import TYPE_CHECKING
 from urllib.parse import unquote_to_bytes
 
+from cloudgrpc.api.http.conditional import READS, date_s, preconditions_of
 from cloudgrpc.api.http.content_headers import kind_by_name
 from cloudgrpc.api.http.request_body import length_of
 from cloudgrpc.core.files import paths
@@ -54,13 +53,10 @@ def names_of(request: Request) -> Names:
 def conditions_of(request: Request, names: Names) -> Conditions:
     if not any(name.startswith(b"if") for name, _ in request.scope["headers"]):
         return NO_CONDITIONS
-    headers = request.headers
-    return Conditions(
-        parse_if(headers.get("if", ""), names, _names_in),
-        headers.get("if-match", ""),
-        "" if request.method in {"GET", "HEAD"} else headers.get("if-none-match", ""),  # a download answers with 304
-        date_s(headers.get("if-unmodified-since", "")),
-    )
+    clauses = parse_if(request.headers.get("if", ""), names, _names_in)
+    if request.method in READS:  # a download checks those of HTTP itself, because it may answer with 304
+        return Conditions(clauses) if clauses else NO_CONDITIONS
+    return Conditions(clauses, preconditions_of(request))
 
 
 def depth_of(request: Request, *allowed: str) -> str:
@@ -119,14 +115,6 @@ def time_ns(text: str) -> int | None:
     else:
         return None
     return moment if moment in TIME_RANGE_NS else None
-
-
-def date_s(text: str) -> int | None:
-    try:
-        date = parsedate_to_datetime(text)
-    except (ValueError, OverflowError):
-        return None
-    return int(date.replace(tzinfo=date.tzinfo or UTC).timestamp())
 
 
 def _host(address: str) -> str:

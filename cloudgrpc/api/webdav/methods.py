@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 from starlette.responses import Response
 
 from cloudgrpc.actions.webdav.path_uploads import Incoming
+from cloudgrpc.api.http import conditional
 from cloudgrpc.api.http.content_headers import TEXT, kind_by_name
 from cloudgrpc.api.http.http_calls import body_of
 from cloudgrpc.api.http.request_body import RequestBody
@@ -16,7 +17,7 @@ from cloudgrpc.api.webdav.headers import INFINITY
 from cloudgrpc.core.webdav.conditions import etag_of
 from cloudgrpc.errors import DepthInfinite, InvalidField, PropertiesTooLarge
 from cloudgrpc.meta.files.files import File
-from cloudgrpc.meta.webdav.checks import modified_s
+from cloudgrpc.meta.webdav.checks import etags, modified_s
 
 if TYPE_CHECKING:
     from starlette.requests import Request
@@ -52,8 +53,8 @@ class Methods:
     async def get(self, request: Request, dav: DavRequest) -> Response:
         opened = await self._resources.open(dav)
         if opened is None:
-            return Response(FOLDER_TEXT, headers={**replies.HEADERS, "Content-Type": TEXT})
-        return await self._files.answer(request, opened, etag_of(opened.file.digest), modified_s(opened.file))
+            return conditional.from_memory(request, FOLDER_TEXT.encode(), {**replies.HEADERS, "Content-Type": TEXT})
+        return await self._files.answer(request, opened, etags(opened.file), modified_s(opened.file))
 
     async def put(self, request: Request, dav: DavRequest) -> Response:
         if "content-range" in request.headers:  # the part would replace the whole file

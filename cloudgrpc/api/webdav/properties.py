@@ -10,9 +10,8 @@ from wsgiref.handlers import format_date_time
 from cloudgrpc.api.webdav import replies
 from cloudgrpc.api.webdav.bodies import serialized
 from cloudgrpc.api.webdav.headers import time_ns
-from cloudgrpc.core.webdav.conditions import etag_of
 from cloudgrpc.meta.files.files import File
-from cloudgrpc.meta.webdav.checks import modified_s
+from cloudgrpc.meta.webdav.checks import etags, modified_s
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -85,7 +84,7 @@ _LIVE: dict[str, Callable[[Resource], object]] = {
     "{DAV:}lockdiscovery": lambda one: "".join(map(replies.active_lock, one.locks)),
     "{DAV:}getcontentlength": lambda one: one.entry.size_bytes if isinstance(one.entry, File) else None,
     "{DAV:}getcontenttype": lambda one: replies.text(one.entry.mime_type) if isinstance(one.entry, File) else None,
-    "{DAV:}getetag": lambda one: etag_of(one.entry.digest) if isinstance(one.entry, File) else None,
+    "{DAV:}getetag": lambda one: etags(one.entry)[0] if isinstance(one.entry, File) else None,
     "{DAV:}quota-available-bytes": lambda one: one.usage and max(0, one.usage.allocated_bytes - one.usage.used_bytes),
     "{DAV:}quota-used-bytes": lambda one: one.usage and one.usage.used_bytes,
 }

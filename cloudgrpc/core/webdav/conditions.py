@@ -6,6 +6,7 @@ import re
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from cloudgrpc.core.transfers.preconditions import NO_PRECONDITIONS, WEAK, Preconditions, Validators, digest_etag
 from cloudgrpc.errors import InvalidField
 
 if TYPE_CHECKING:
@@ -14,6 +15,7 @@ if TYPE_CHECKING:
 Names = tuple[str, ...]  # a path below /dav
 
 ETAG_DIGITS = 32  # some clients cut off an If header that has longer tags
+NOTHING = Validators(exists=False)
 CLAUSES_MOST = 100  # each may cost a look-up while the drive is locked
 _TEST = re.compile(r"\s*+(not)?\s*+(?:<([^<>]++)>|\[([^\[\]]++)\])", re.IGNORECASE)
 _CLAUSE = re.compile(rf"\s*+(?:<(?P<url>[^<>]++)>)?\s*+\((?P<tests>(?:{_TEST.pattern})+)\s*+\)\s*+", re.IGNORECASE)
@@ -23,9 +25,7 @@ _CLAUSE = re.compile(rf"\s*+(?:<(?P<url>[^<>]++)>)?\s*+\((?P<tests>(?:{_TEST.pat
 class State:
     """What conditions can ask about a path."""
 
-    exists: bool = False
-    etag: str = ""  # only files have one
-    modified_s: int = 0
+    validators: Validators = NOTHING  # only files have entity tags
     tokens: frozenset[str] = frozenset()
 
 
@@ -38,7 +38,9 @@ class Test:
     etag: str
 
     def holds(self, state: State) -> bool:
-        return (self.token in state.tokens if self.token else _strong(self.etag) == state.etag) != self.is_negated
+        if self.token:
+            return (self.token in state.tokens) != self.is_negated
+        return (self.etag.strip().removeprefix(WEAK) in state.validators.etags) != self.is_negated
 
 
 @dataclass(frozen=True)
@@ -52,9 +54,7 @@ class Clause:
 @dataclass(frozen=True)
 class Conditions:
     clauses: tuple[Clause, ...] = ()  # one of them must hold
-    match: str = ""
-    none_match: str = ""
-    unmodified_since_s: int | None = None
+    http: Preconditions = NO_PRECONDITIONS
 
     @property
     def tokens(self) -> set[str]:
@@ -64,13 +64,11 @@ class Conditions:
     def pins_content(self) -> bool:
         """Return whether the client relies on a certain content, or on there being none."""
         has_etag = any(test.etag for clause in self.clauses for test in clause.tests)
-        return bool(has_etag or self.match or self.none_match or self.unmodified_since_s is not None)
+        return bool(has_etag or self.http.match or self.http.none_match or self.http.unmodified_since_s is not None)
 
     def hold(self, own: State, state_of: Callable[[Names | None], State]) -> bool:
         """Return whether the request may run. `own`: the state of its own path."""
-        if (self.match and not _matches(self.match, own)) or _matches(self.none_match, own):
-            return False
-        if not self.match and self.unmodified_since_s is not None and own.modified_s > self.unmodified_since_s:
+        if self.http.refusal(own.validators, is_read=False):
             return False
         return not self.clauses or any(
             all(test.holds(state_of(clause.names)) for test in clause.tests) for clause in self.clauses
@@ -81,7 +79,7 @@ NO_CONDITIONS = Conditions()
 
 
 def etag_of(digest: str) -> str:
-    return f'"{digest.removeprefix("blake3:")[:ETAG_DIGITS]}"'
+    return digest_etag(digest, ETAG_DIGITS)
 
 
 def parse_if(header: str, own: Names, names_of: Callable[[str], Names | None]) -> tuple[Clause, ...]:
@@ -98,14 +96,3 @@ def parse_if(header: str, own: Names, names_of: Callable[[str], Names | None]) -
         clauses.append(Clause(names, tuple(tests)))
         position = found.end()
     return tuple(clauses)
-
-
-def _matches(header: str, state: State) -> bool:
-    if header == "*":
-        return state.exists
-    return bool(state.etag) and state.etag in map(_strong, header.split(","))
-
-
-def _strong(etag: str) -> str:
-    """Remove the mark of a weak tag, which a proxy adds when it compresses a response."""
-    return etag.strip().removeprefix("W/")

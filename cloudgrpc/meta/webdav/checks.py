@@ -5,10 +5,11 @@ from __future__ import annotations
 from functools import cache
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.webdav.conditions import NO_CONDITIONS, State, etag_of
+from cloudgrpc.core.transfers.preconditions import NO_HISTORY, Validators, file_etags
+from cloudgrpc.core.webdav.conditions import ETAG_DIGITS, NO_CONDITIONS, State
 from cloudgrpc.core.webdav.locks import may_add_or_remove, may_write
 from cloudgrpc.errors import ConditionFailed, PathLocked
-from cloudgrpc.meta.files import files
+from cloudgrpc.meta.files import dates, files
 from cloudgrpc.meta.files.files import File
 from cloudgrpc.meta.webdav import locks
 from cloudgrpc.meta.webdav.places import locate
@@ -56,6 +57,10 @@ def held(request: DavRequest, found: Iterable[Lock]) -> list[Lock]:
     return [lock for lock in found if lock.token in tokens and lock.holder_id == request.person.account_id]
 
 
+def etags(file: File) -> tuple[str, ...]:
+    return file_etags(file.digest, file.version_id, ETAG_DIGITS)
+
+
 def modified_s(entry: File | Folder) -> int:
     """Return the time of change that a client reported, or else the time of the upload."""
     reported_ns = entry.attributes.modified_ns
@@ -65,6 +70,9 @@ def modified_s(entry: File | Folder) -> int:
 def _state(request: DavRequest, place: Place, *others: Place) -> State:
     tokens = frozenset(lock.token for one in (place, *others) for lock in locks.near(one))
     if place.entry is None:
-        return State(place.exists, tokens=tokens)
+        return State(Validators(exists=place.exists), tokens)
     entry = files.describe(place.entry, request.person)
-    return State(True, etag_of(entry.digest) if isinstance(entry, File) else "", modified_s(entry), tokens)
+    if not isinstance(entry, File):
+        return State(Validators(modified_s=modified_s(entry)), tokens)
+    history = dates.history(request.person, entry) if request.conditions.http.has_dates else NO_HISTORY
+    return State(Validators(etags(entry), modified_s(entry), history), tokens)

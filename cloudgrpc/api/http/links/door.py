@@ -21,7 +21,7 @@ from starlette.responses import RedirectResponse, Response
 from starlette.routing import Route
 
 from cloudgrpc.actions.links.visits import UNLOCKED_DAYS
-from cloudgrpc.api.http import parameters
+from cloudgrpc.api.http import conditional, parameters
 from cloudgrpc.api.http.http_calls import body_of
 from cloudgrpc.api.http.links.pages import address_of
 from cloudgrpc.api.http.links.words import LANGUAGES
@@ -107,7 +107,7 @@ class LinkDoor:
             raise Missing(what="The file")
         await self._visits.check_not_used_up(visit, is_resuming=True)  # before anything about the file is told
         if isinstance(entry, Folder):
-            response = await self._archives.archive(guest, [entry.folder_id])
+            response = conditional.generated(request, await self._archives.archive(guest, [entry.folder_id]))
         else:
             response = await self._files.content(request, guest, entry.file_id, entry.version)
         if request.method == "GET" and response.status_code in {200, 206}:

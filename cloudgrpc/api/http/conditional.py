@@ -1,0 +1,118 @@
+"""Answer conditional and range requests. Every route that serves bytes does so through this module."""
+
+from __future__ import annotations
+
+import hashlib
+from dataclasses import dataclass
+from datetime import UTC
+from email.utils import parsedate_to_datetime
+from http import HTTPStatus
+from typing import TYPE_CHECKING
+from wsgiref.handlers import format_date_time
+
+from starlette.responses import Response
+
+from cloudgrpc.api.http.http_calls import error_response
+from cloudgrpc.core.transfers.byte_range import requested_range
+from cloudgrpc.core.transfers.preconditions import NO_PRECONDITIONS, Preconditions, Validators
+from cloudgrpc.errors import ConditionFailed, InvalidField
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from starlette.requests import Request
+
+    from cloudgrpc.errors import CloudError
+
+READS = frozenset({"GET", "HEAD"})
+
+
+@dataclass(frozen=True)
+class Selection:
+    """The bytes that a response must contain, with its status and headers."""
+
+    part: range
+    status: int
+    headers: dict[str, str]
+
+
+def preconditions_of(request: Request) -> Preconditions:
+    if not any(name.startswith(b"if-") for name, _ in request.scope["headers"]):
+        return NO_PRECONDITIONS
+    headers = request.headers
+    if_range = headers.get("if-range", "").strip()
+    range_date_s = None if '"' in if_range else date_s(if_range)
+    return Preconditions(
+        match=",".join(headers.getlist("if-match")),
+        none_match=",".join(headers.getlist("if-none-match")),
+        unmodified_since_s=date_s(headers.get("if-unmodified-since", "")),
+        modified_since_s=date_s(headers.get("if-modified-since", "")),
+        range_validator=if_range if range_date_s is None else range_date_s,
+    )
+
+
+def select(request: Request, current: Validators, size_bytes: int, headers: Mapping[str, str]) -> Selection | Response:
+    """Return which bytes of a content to send, or the response that is sent in their place: 304, 412 or 416."""
+    headers = {**headers, "ETag": current.etags[0], "Accept-Ranges": "bytes"}
+    if current.modified_s is not None:
+        headers["Last-Modified"] = format_date_time(current.modified_s)
+    conditions = preconditions_of(request)
+    if refused := _refusal(request, conditions, current, headers):
+        return refused
+    wanted = requested_range(request.headers.get("range", ""), size_bytes)
+    if wanted is None or not conditions.allows_range(current):
+        return Selection(range(size_bytes), HTTPStatus.OK, headers)
+    if conditions.may_join_versions(current):
+        return _failed()
+    if not wanted:
+        error = InvalidField(field="Range", reason=f"is past the end of the file, which has {size_bytes} bytes")
+        response = _error(error, HTTPStatus.REQUESTED_RANGE_NOT_SATISFIABLE)
+        response.headers.update({"Content-Range": f"bytes */{size_bytes}", "ETag": headers["ETag"]})
+        return response
+    headers["Content-Range"] = f"bytes {wanted.start}-{wanted.stop - 1}/{size_bytes}"
+    return Selection(wanted, HTTPStatus.PARTIAL_CONTENT, headers)
+
+
+def from_memory(request: Request, content: bytes, headers: Mapping[str, str], tag: str = "") -> Response:
+    """Return a content, or what the request wants of it. `tag`: without quotes; "" to derive it from the content."""
+    current = Validators((f'"{tag or hashlib.sha256(content).hexdigest()[:32]}"',))
+    chosen = select(request, current, len(content), headers)
+    if isinstance(chosen, Response):
+        return chosen
+    return Response(content[chosen.part.start : chosen.part.stop], chosen.status, chosen.headers)
+
+
+def generated(request: Request, response: Response) -> Response:
+    """Check the preconditions for a response that is made while it is sent.
+
+    It has no tag, date or ranges. So a client that resumes it gets the whole, or 412 if it insists on a tag.
+    """
+    return _refusal(request, preconditions_of(request), Validators(), response.headers) or response
+
+
+def date_s(text: str) -> int | None:
+    """Return an HTTP date as seconds since 1970, or None if it is invalid."""
+    try:
+        date = parsedate_to_datetime(text)
+    except (ValueError, OverflowError):
+        return None
+    return int(date.replace(tzinfo=date.tzinfo or UTC).timestamp())
+
+
+def _refusal(
+    request: Request, conditions: Preconditions, current: Validators, headers: Mapping[str, str]
+) -> Response | None:
+    status = conditions.refusal(current, is_read=request.method in READS)
+    if status is HTTPStatus.NOT_MODIFIED:
+        return Response(None, status, headers)
+    return _failed() if status else None
+
+
+def _failed() -> Response:
+    return _error(ConditionFailed(path="The file"), HTTPStatus.PRECONDITION_FAILED)
+
+
+def _error(error: CloudError, status: HTTPStatus) -> Response:
+    response = error_response(error)
+    response.status_code = status
+    return response
