@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: ba3bea70deedba76727f0b951d1cdef4c738d420c26a86a0f48ad33ce28873d0
+# sha256 of the proto: d0c2fbcd2dfff0380c148bc0b0c89084ed0daee53e8b6dbfd0d1853dfd98e4a4

@@ -1409,6 +1409,7 @@ class FileInfo(_message.Message):
     LENGTH_FIELD_NUMBER: _builtins.int
     SUITS_DIRECT_FIELD_NUMBER: _builtins.int
     ATTRIBUTES_FIELD_NUMBER: _builtins.int
+    IS_CHECKSUM_CLAIMED_FIELD_NUMBER: _builtins.int
     filename: _builtins.str
     file_size: _builtins.int
     mime_type: _builtins.str
@@ -1422,6 +1423,10 @@ class FileInfo(_message.Message):
     """of the content that follows"""
     suits_direct: _builtins.bool
     """the part is large and encrypted, so DirectService can serve it"""
+    is_checksum_claimed: _builtins.bool
+    """Somebody else reported `checksum`, and the gateway has not verified it yet. Check the download with it, but do not
+    conclude that another file has this content. Lists show an empty checksum meanwhile.
+    """
     @_builtins.property
     def attributes(self) -> Global___FileAttributes: ...
     def __init__(
@@ -1437,10 +1442,11 @@ class FileInfo(_message.Message):
         length: _builtins.int = ...,
         suits_direct: _builtins.bool = ...,
         attributes: Global___FileAttributes | None = ...,
+        is_checksum_claimed: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["attributes", b"attributes"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["attributes", b"attributes", "checksum", b"checksum", "file_size", b"file_size", "filename", b"filename", "length", b"length", "mime_type", b"mime_type", "offset", b"offset", "suits_direct", b"suits_direct", "total_chunks", b"total_chunks", "version", b"version"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["attributes", b"attributes", "checksum", b"checksum", "file_size", b"file_size", "filename", b"filename", "is_checksum_claimed", b"is_checksum_claimed", "length", b"length", "mime_type", b"mime_type", "offset", b"offset", "suits_direct", b"suits_direct", "total_chunks", b"total_chunks", "version", b"version"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

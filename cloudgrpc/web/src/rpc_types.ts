@@ -458,6 +458,7 @@ export interface FileInfo {
   length?: string;
   suitsDirect?: boolean;
   attributes?: FileAttributes;
+  isChecksumClaimed?: boolean;
 }
 
 export interface SetAttributesRequest {
