@@ -121,7 +121,9 @@ def _webdav(port: int, key: str, pids: Sequence[int]) -> Server:
 @contextmanager
 def _bare(bench: Bench) -> Iterator[Server]:
     port = free_port()
-    with _serving(bench, port, [sys.executable, str(ROOT / "scripts" / "bench_dav_bare.py"), str(port)]) as pid:
+    with _serving(
+        bench, port, [sys.executable, str(ROOT / "scripts" / "bench_dav_bare.py"), str(port)], PYTHONPATH=str(ROOT)
+    ) as pid:
         yield _webdav(port, "none", [pid])
 
 

@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
+import asyncio
 import sys
 from collections import defaultdict
 from typing import TYPE_CHECKING
 
-import uvicorn
 from starlette.applications import Starlette
 from starlette.responses import Response
 from starlette.routing import Route
+
+from cloudgrpc.servers.http_listener import HttpListener
+from cloudgrpc.servers.process import run_async
 
 if TYPE_CHECKING:
     from starlette.requests import Request
@@ -44,5 +47,10 @@ def build_app() -> Starlette:
     return Starlette(routes=[Route("/{path:path}", respond, methods=["GET", "PUT", "MKCOL", "PROPFIND"])])
 
 
+async def serve(port: int) -> None:
+    await HttpListener(build_app(), "127.0.0.1", port, "PORT").start()
+    await asyncio.Event().wait()
+
+
 if __name__ == "__main__":
-    uvicorn.run(build_app(), port=int(sys.argv[1]), http="httptools", log_level="error")
+    run_async(serve(int(sys.argv[1])))

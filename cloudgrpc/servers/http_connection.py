@@ -1,291 +1,194 @@
-"""Read the requests of one HTTP connection, with limits that uvicorn lacks, and without copying large bodies.
-
-httptools gets each head alone. Given the whole stream, it would take headers and pipelined requests without limit, add
-trailers to the headers, and drop the body of a request that offers an upgrade.
-"""
+"""Pass the requests of one HTTP connection to an ASGI app. h11 parses and writes every byte of the protocol."""
 
 from __future__ import annotations
 
 import asyncio
-import re
-from collections import deque
+import logging
 from contextlib import suppress
-from functools import partial
-from typing import TYPE_CHECKING, Any, cast
+from email.utils import formatdate
+from http import HTTPStatus
+from typing import TYPE_CHECKING, Any
+from urllib.parse import unquote, urlsplit
 
-import httptools
-from uvicorn.protocols.http.httptools_impl import HttpToolsProtocol
+import h11
 
-from cloudgrpc.core.nodes.peers import visitor_of
 from cloudgrpc.errors import CloudError
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from starlette.types import ASGIApp, Message, Scope
 
-    from starlette.types import Message, Receive, Scope, Send
-    from uvicorn.protocols.http.httptools_impl import RequestResponseCycle
+    from cloudgrpc.servers.client_socket import ClientSocket
 
-HEAD_BYTES = 32 << 10  # also for trailers
-PIECES_AHEAD = 2  # of a body, up to 1 MiB each
-CHUNKED_BYTES = 256 << 10
-HEADERS_S = 15.0  # for the headers of a request to arrive
-STALLED_S = 120.0  # how long a client may read nothing of a response; transfers of files have their own limit
-NOTHING = memoryview(b"")
+log = logging.getLogger(__name__)
 
-_END_OF_HEAD = re.compile(rb"\n\r?\n")
+HEAD_BYTES, HEAD_LINES = 32 << 10, 200  # also for trailers
+HEADERS_S = 15.0  # for the head of the next request to arrive
+# h11 parses all headers or trailers in one go. So it gets small steps wherever it could find too many of them.
+SMALL_STEP_BYTES, LARGE_STEP_BYTES, STEP_LINES = 2 << 10, 128 << 10, 5000
+EVENTS_PER_TURN = 64  # then other connections run, because a body may consist of chunks of one byte
+PHRASES = {status.value: status.phrase.encode() for status in HTTPStatus}
 
 
-class HttpConnection(HttpToolsProtocol):
-    """A connection that ends when its client is too slow. uvicorn would wait forever.
+async def serve(app: ASGIApp, client: ClientSocket) -> None:
+    """Answer requests until the connection cannot be used again. Raises: ConnectionError if the client leaves."""
+    # A task for each request keeps its context variables from the next one, which may be another person's.
+    while await asyncio.create_task(_Exchange(client).run(app)):
+        await client.drain()
+
+
+class _Exchange:
+    """One request and its response.
 
     A response that has begun stops when its client leaves. If it fails, the connection is cut, because only that tells
     the client that the response is incomplete.
     """
 
-    _headers_timer: asyncio.TimerHandle | None = None
-    _stalled_timer: asyncio.TimerHandle | None = None
-    _responding: asyncio.Task[None] | None = None
+    def __init__(self, client: ClientSocket) -> None:
+        self._client = client
+        self._http = h11.Connection(h11.SERVER, max_incomplete_event_size=HEAD_BYTES - 1)
+        self._step_bytes = SMALL_STEP_BYTES
+        self._has_length = False  # all that follows is content
+        self._events = 0
+        self._is_head = False
+        self._unsent = b""  # the head of the response, which shares a packet with a body that follows at once
 
-    def __init__(self, per_address: int, **common: Any) -> None:
-        super().__init__(**common)
-        self.address = ""  # as limits count it, which for IPv6 is a network
-        self._per_address = per_address
-        self._early = b""  # the beginning of the next request
-        self._left_bytes = 0  # of a body with a Content-Length
-        self._chunked: _ChunkedBody | None = None
-        self._pieces = deque[bytes | memoryview]()  # of the body, which the app has not read yet
-
-    def connection_made(self, transport: asyncio.Transport) -> None:  # type: ignore[override]
-        super().connection_made(transport)
-        self.app = self._respond
-        self.address = visitor_of(f"ipv4:{self.client[0]}:0", "", "", behind_proxy=False).host if self.client else ""
-        others: Iterable[Any] = self.connections
-        if self._per_address and sum(one.address == self.address for one in others) > self._per_address:
-            transport.abort()
-        else:
-            self._await_headers()
-
-    def connection_lost(self, exc: Exception | None) -> None:
-        self._stop_headers_timer()
-        self._stop_stalled_timer()
-        if self._responding and self.cycle.response_started and not self.cycle.response_complete:
-            self._responding.cancel()
-        super().connection_lost(exc)
-
-    def readable_bytes(self) -> int:
-        """Return how much is worth reading at once. A chunked body, such as Finder's, has no known length."""
-        return CHUNKED_BYTES if self._chunked else self._left_bytes
-
-    def data_received(self, data: bytes | memoryview) -> None:
-        self._unset_keepalive_if_required()
-        rest = memoryview(data)
+    async def run(self, app: ASGIApp) -> bool:
+        """Return whether another request may follow."""
         try:
-            while rest and not self.transport.is_closing():
-                rest = self._read_body(rest) if self.readable_bytes() else self._read_head(rest)
-        except httptools.HttpParserError:
-            self._refuse()
-        if not self._is_responding:
-            self._await_headers()
+            with self._client.idle():
+                async with asyncio.timeout(HEADERS_S):
+                    scope = self._scope(await self._request())
+            await self._respond(app, scope)
+            if self._http.our_state is not h11.DONE:
+                return False
+            with self._client.idle():
+                while self._http.their_state is h11.SEND_BODY:  # many clients read nothing before they have sent all
+                    async with asyncio.timeout(HEADERS_S):
+                        await self._next_event()
+        except h11.RemoteProtocolError:
+            self._refuse(HTTPStatus.BAD_REQUEST)
+            return False
+        except TimeoutError:
+            return False  # the end of the last response may still wait to be sent
+        self._client.unread(self._http.trailing_data[0])
+        return self._http.their_state is h11.DONE
 
-    def on_header(self, name: bytes, value: bytes) -> None:
-        super().on_header(name, value.rstrip(b" \t"))
+    async def _request(self) -> Any:
+        """Return the head of the request. Some clients send an empty line after the last body: RFC 9112, 2.2."""
+        for _ in range(HEAD_LINES):
+            if start := (await self._client.read(SMALL_STEP_BYTES)).lstrip(b"\r\n"):
+                self._http.receive_data(start)
+                return await self._next_event()
+        raise h11.RemoteProtocolError("too many empty lines")
 
-    def on_headers_complete(self) -> None:
-        """Start the app. httptools has refused invalid and contradictory lengths."""
-        names, values = [name for name, _ in self.headers], dict(self.headers)
-        hosts, encodings = names.count(b"host"), names.count(b"transfer-encoding")
-        if hosts > 1 or (not hosts and self.parser.get_http_version() != "1.0"):
-            raise httptools.HttpParserError("a request needs one host")
-        if encodings > 1 or values.get(b"transfer-encoding", b"chunked").lower() != b"chunked":
-            raise httptools.HttpParserError("only the encoding chunked is known")
-        if b"#" in self.url:  # uvicorn would drop the rest, so that DELETE /folder/#1 would delete the folder
-            raise httptools.HttpParserError("an address has no fragment")
-        self._left_bytes = int(values.get(b"content-length", 0))
-        super().on_headers_complete()
-        self._chunked = _ChunkedBody() if encodings else None
-        self._pieces = deque()
-        self._pass_on(b"")
+    def _scope(self, request: h11.Request) -> Scope:
+        """Describe a request for the app. Raises: RemoteProtocolError."""
+        headers, target = list(request.headers), request.target
+        named = dict(headers)
+        is_chunked = b"transfer-encoding" in named
+        if is_chunked and b"content-length" in named:
+            raise h11.RemoteProtocolError("a proxy may have seen another end of the body")
+        if b"#" in target or not request.http_version.startswith(b"1."):
+            raise h11.RemoteProtocolError("this is no request of HTTP/1")
+        self._is_head = request.method == b"HEAD"
+        self._step_bytes = int(named.get(b"content-length", LARGE_STEP_BYTES))
+        self._has_length = not is_chunked
+        path, _, query = target.partition(b"?")
+        if not path.startswith(b"/"):
+            with suppress(ValueError):
+                path = urlsplit(path).path or b"/"
+        return {
+            "type": "http",
+            "asgi": {"version": "3.0", "spec_version": "2.3"},
+            "http_version": request.http_version.decode(),
+            "method": request.method.decode(),
+            "path": unquote(path.decode()),
+            "raw_path": path,
+            "query_string": query,
+            "headers": headers,
+            "cloudgrpc.abort": self._client.abort,  # the payment sandbox simulates lost answers with it
+            **self._client.endpoints,
+        }
 
-    def on_message_complete(self) -> None:
-        """Do nothing, because the parser of the head does not see where the body ends."""
+    async def _respond(self, app: ASGIApp, scope: Scope) -> None:
+        try:
+            await app(scope, self._receive, self._send)
+        except Exception as error:
+            if not isinstance(error, CloudError):
+                log.exception("an HTTP request failed")
+        finally:
+            self._client.cancel_when_lost(None)
+            self._refuse(HTTPStatus.INTERNAL_SERVER_ERROR)
 
-    def on_response_complete(self) -> None:
-        self.cycle.transport.write(b"")  # the answer to HEAD has no body that would send the head
-        super().on_response_complete()
-        self._pieces.clear()
-        if early := self._early:
-            self._early = b""
-            self.data_received(early)
+    def _refuse(self, status: HTTPStatus) -> None:
+        """Answer with an error, or cut a response that has begun. Leave a complete response alone."""
+        if self._http.our_state in {h11.IDLE, h11.SEND_RESPONSE}:
+            self._begin(status, [(b"connection", b"close"), (b"content-length", b"0")])
+            self._write(h11.EndOfMessage())
+        elif self._http.our_state in {h11.SEND_BODY, h11.ERROR}:
+            self._client.abort()
 
-    def pause_writing(self) -> None:
-        super().pause_writing()
-        self._stalled_timer = self.loop.call_later(STALLED_S, self.transport.abort)
+    async def _next_event(self) -> Any:
+        """Return the next part of the request. Raises: RemoteProtocolError, ConnectionError."""
+        self._events += 1
+        if not self._events % EVENTS_PER_TURN:
+            await asyncio.sleep(0)
+        lines = 0
+        while (event := self._http.next_event()) is h11.NEED_DATA:
+            if lines > HEAD_LINES:
+                raise h11.RemoteProtocolError("too many headers")
+            data = await self._client.read(self._step_bytes)
+            step_lines = 0 if self._has_length else data.count(b"\n")
+            if step_lines > STEP_LINES:
+                self._client.unread(data)
+                self._step_bytes = STEP_LINES
+            else:
+                self._http.receive_data(data)
+                lines += step_lines
+        return event
 
-    def resume_writing(self) -> None:
-        super().resume_writing()
-        self._stop_stalled_timer()
+    async def _receive(self) -> Message:
+        if self._http.they_are_waiting_for_100_continue:
+            self._write(h11.InformationalResponse(status_code=100, headers=[], reason=b"Continue"))
+        try:
+            if self._http.their_state is h11.SEND_BODY:
+                event = await self._next_event()
+                has_more = isinstance(event, h11.Data)
+                return {"type": "http.request", "body": event.data if has_more else b"", "more_body": has_more}
+            await self._client.wait_lost()
+        except h11.RemoteProtocolError:
+            self._refuse(HTTPStatus.BAD_REQUEST)
+            self._client.close()
+        except ConnectionError:
+            pass
+        return {"type": "http.disconnect"}
 
-    @property
-    def _is_responding(self) -> bool:
-        return self.cycle is not None and not self.cycle.response_complete
-
-    def _read_head(self, data: memoryview) -> memoryview:
-        """Begin a request once its head is whole and the last one is answered. Return what follows the head."""
-        early = self._early = (self._early + data).lstrip(b"\r\n")
-        if not early:
-            return NOTHING
-        if self._is_responding:
-            self.flow.pause_reading()
-            return NOTHING
-        end = _END_OF_HEAD.search(early, max(0, len(early) - len(data) - 2), HEAD_BYTES)
-        if end is None:
-            if len(early) >= HEAD_BYTES or not early[:1].isalpha():  # a TLS handshake would wait in vain
-                raise httptools.HttpParserError("this is no head of a request")
-            return NOTHING
-        self._early = b""
-        self.parser = httptools.HttpRequestParser(self)
-        with suppress(httptools.HttpParserUpgrade):
-            # Lines may end without CR, as in health checks by netcat.
-            self.parser.feed_data(early[: end.end()].replace(b"\r\n", b"\n").replace(b"\n", b"\r\n"))
-        return memoryview(early)[end.end() :]
-
-    def _read_body(self, data: memoryview) -> memoryview:
-        """Pass on the bytes that belong to the body, and return the others."""
-        if chunked := self._chunked:
-            content = chunked.decode(data)
-            if chunked.is_complete:
-                self._chunked = None
-            self._pass_on(content)
-            if chunked.is_followed:  # the client sends that request again, on a new connection
-                self.shutdown()
-            return NOTHING
-        piece = data[: min(len(data), self._left_bytes)]
-        self._left_bytes -= len(piece)
-        self._pass_on(piece)
-        return data[len(piece) :]
-
-    def _pass_on(self, piece: bytes | memoryview) -> None:
-        self._stop_headers_timer()
-        if self.cycle.response_complete:
+    async def _send(self, message: Message) -> None:
+        """Send a part of the response, and wait until the client can take a further one."""
+        if self._http.their_state is h11.ERROR:
+            raise asyncio.CancelledError  # `_receive` has answered
+        if message["type"] == "http.response.start":
+            self._begin(message["status"], list(message.get("headers", ())))
+            asyncio.get_running_loop().call_soon(self._write)
+            self._client.cancel_when_lost(asyncio.current_task())
             return
-        if piece:
-            self._pieces.append(piece)
-        self.cycle.more_body = bool(self.readable_bytes())
-        if self.cycle.more_body and len(self._pieces) >= PIECES_AHEAD:
-            self.flow.pause_reading()
-        if piece or not self.cycle.more_body:
-            self.cycle.message_event.set()
-
-    def _refuse(self) -> None:
-        if self._chunked and self.cycle.response_started:
-            self.transport.abort()
+        body = message.get("body", b"")
+        events = [h11.Data(body)] if body and not self._is_head else []
+        if message.get("more_body"):
+            self._write(*events)
+            await self._client.drain()
         else:
-            self.send_400_response("Invalid HTTP request received.")
+            self._client.cancel_when_lost(None)
+            self._write(*events, h11.EndOfMessage())
 
-    async def _respond(self, scope: Scope, receive: Receive, send: Send) -> None:
-        cycle, pieces, self._responding = self.cycle, self._pieces, asyncio.current_task()
-        scope["cloudgrpc.abort"] = self.transport.abort  # the payment sandbox simulates lost answers with it
+    def _begin(self, status: int, headers: list[tuple[bytes, bytes]]) -> None:
+        headers.append((b"date", formatdate(usegmt=True).encode()))
+        self._unsent = self._http.send(h11.Response(status_code=status, headers=headers, reason=PHRASES[status]))
 
-        async def receive_piece() -> Message:
-            if not pieces:
-                end = await receive()
-                if not pieces:
-                    return end
-            piece = pieces.popleft()
-            cycle.message_event.clear()
-            return {"type": "http.request", "body": piece, "more_body": bool(pieces) or cycle.more_body}
-
-        cycle.transport = cast("asyncio.Transport", _HeadWithBody(self.transport, self.loop))
-        if scope["http_version"] == "1.0":
-            send = partial(_send_unchunked, cycle, send)
-        try:
-            await self.config.loaded_app(scope, receive_piece, send)
-        except (CloudError, asyncio.CancelledError):
-            if not cycle.response_started:
-                raise
-            cycle.disconnected = True  # otherwise uvicorn would log an error, and first send what is buffered
-            self.transport.abort()
-
-    def _await_headers(self) -> None:
-        # Between two requests, uvicorn's own timer runs until the first byte of the next one.
-        if self._headers_timer is None:
-            self._headers_timer = self.loop.call_later(HEADERS_S, self.transport.abort)
-
-    def _stop_headers_timer(self) -> None:
-        if self._headers_timer is not None:
-            self._headers_timer.cancel()
-            self._headers_timer = None
-
-    def _stop_stalled_timer(self) -> None:
-        if self._stalled_timer is not None:
-            self._stalled_timer.cancel()
-            self._stalled_timer = None
-
-
-class _HeadWithBody:
-    """The transport of one response. It sends the head together with a body that follows at once, in one packet."""
-
-    def __init__(self, transport: asyncio.Transport, loop: asyncio.AbstractEventLoop) -> None:
-        self.is_closing = transport.is_closing
-        self._transport = transport
-        self._loop = loop
-        self._head: bytes | None = None  # b"" once it is sent
-
-    def write(self, data: bytes) -> None:
-        if self._head is None:
-            self._head = data
-            self._loop.call_soon(self._send)
-        else:
-            self._send(data)
-
-    def close(self) -> None:
-        self._send()
-        self._transport.close()
-
-    def _send(self, data: bytes = b"") -> None:
-        if self._head:
-            data, self._head = self._head + data, b""
-        if data and not self.is_closing():
-            self._transport.write(data)
-
-
-class _ChunkedBody:
-    """Decode a body of unknown length with a parser of its own, which calls the methods `on_…`."""
-
-    def __init__(self) -> None:
-        self.is_complete = False
-        self.is_followed = False  # by bytes of another request, which are lost
-        self._pieces: list[bytes] = []
-        self._bytes_without_content = 0
-        self._parser = httptools.HttpRequestParser(self)
-        self._parser.feed_data(b"PUT / HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n")
-
-    def decode(self, data: memoryview) -> bytes:
-        """Return the content in the next bytes. Raises: HttpParserError."""
-        try:
-            self._parser.feed_data(data)
-        except (httptools.HttpParserError, httptools.HttpParserUpgrade) as error:
-            if not self.is_complete:
-                raise httptools.HttpParserError("a chunk is not valid") from error
-            self.is_followed = True
-        content, self._pieces = b"".join(self._pieces), []
-        self._bytes_without_content = 0 if content else self._bytes_without_content + len(data)
-        if self._bytes_without_content > HEAD_BYTES:
-            raise httptools.HttpParserError("the trailers are too long")
-        return content
-
-    def on_message_begin(self) -> None:
-        self.is_followed = self.is_complete
-
-    def on_body(self, piece: bytes) -> None:
-        if not self.is_complete:
-            self._pieces.append(piece)
-
-    def on_message_complete(self) -> None:
-        self.is_complete = True
-
-
-async def _send_unchunked(cycle: RequestResponseCycle, send: Send, message: Message) -> None:
-    """Keep uvicorn from sending chunks by HTTP/1.0, as nginx speaks it. There, a body ends with its connection."""
-    cycle.chunked_encoding, cycle.expected_content_length = False, len(message.get("body", b""))
-    await send(message)
+    def _write(self, *events: h11.Event) -> None:
+        parts = [self._unsent] if self._unsent else []
+        self._unsent = b""
+        for event in events:
+            parts += self._http.send_with_data_passthrough(event) or ()
+        if parts:
+            self._client.write(parts[0] if len(parts) == 1 else b"".join(parts))

@@ -1,90 +1,89 @@
-"""Serve HTTP with uvicorn, in the event loop that also serves gRPC.
-
-uvicorn must not install its own signal handlers or logging, because the process has its own.
-"""
+"""Accept HTTP connections in the event loop that also serves gRPC, and decide which yields when the port is full."""
 
 from __future__ import annotations
 
 import asyncio
-import contextlib
 import errno
+import logging
+import resource
 import socket
-from functools import partial
+import time
+from collections import Counter
+from contextlib import suppress
+from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-import uvicorn
-
+from cloudgrpc.core.nodes.peers import visitor_of
 from cloudgrpc.errors import PortInUse
 from cloudgrpc.network import rpc
 from cloudgrpc.network.tls_contexts import server_context
-from cloudgrpc.servers.http_connection import HttpConnection
-from cloudgrpc.servers.large_reads import LargeReads
+from cloudgrpc.servers import http_connection
+from cloudgrpc.servers.client_socket import STALLED_S, ClientSocket
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Callable
 
     from starlette.types import ASGIApp
 
     from cloudgrpc.network.rpc import Tls
 
-CONNECTIONS = 500  # at the same time; a further connection gets status 503
-BACKLOG = 128
+log = logging.getLogger(__name__)
+
+MAX_CONNECTIONS = 2000
+BACKLOG = 1024
+RETRY_S = 0.1  # after a failure to accept, as when descriptors have run out
+STOP_S = 1.0
+MIN_WASTED_S = 0.01  # among connections that are all busy, the number of each address decides
+
+
+@dataclass(frozen=True)
+class _Connection:
+    client: ClientSocket
+    address: str  # as limits count it, which for IPv6 is a network
 
 
 class HttpListener:
     """An HTTP server for an ASGI app.
 
+    No address has a limit of its own, because thousands of people may share it. Instead, a new connection to a full
+    port ends the one that has wasted most time, weighted by how many connections its address has.
+
     `port`: 0 for any free port. `flag`: the command-line option that an error about the port names. `tls` returns the
-    certificate for each new connection; None for plain HTTP. `per_address`: how many connections one address may have;
-    0 for no limit.
+    certificate for each new connection; None for plain HTTP.
     """
 
-    def __init__(
-        self,
-        app: ASGIApp,
-        host: str,
-        port: int,
-        flag: str,
-        *,
-        tls: Callable[[], Tls] | None = None,
-        per_address: int = 0,
-    ) -> None:
-        self._host, self._port, self._flag = host, port, flag
-        config = uvicorn.Config(
-            app,
-            http=partial(_connect, per_address),  # type: ignore[arg-type]  # uvicorn calls it like a class
-            lifespan="off",
-            ws="none",
-            access_log=False,
-            log_config=None,
-            log_level="error",  # with warnings, anybody could fill the log with invalid requests
-            proxy_headers=False,  # with them, any caller could fake its address
-            server_header=False,
-            limit_concurrency=CONNECTIONS,
-            timeout_graceful_shutdown=1,
-        )
-        config.load()
-        config.ssl = server_context(tls) if tls else None
-        self._server = _Server(config)
-        self._serving: asyncio.Task[None] | None = None
+    def __init__(self, app: ASGIApp, host: str, port: int, flag: str, *, tls: Callable[[], Tls] | None = None) -> None:
+        self._app, self._host, self._port, self._flag = app, host, port, flag
+        self._context = server_context(tls) if tls else None
+        max_files, _ = resource.getrlimit(resource.RLIMIT_NOFILE)
+        self._max_connections = min(MAX_CONNECTIONS, max_files // 2) if max_files > 0 else MAX_CONNECTIONS
+        self._connections: dict[asyncio.Task[None], _Connection] = {}
+        self._by_address = Counter[str]()
+        self._tasks: set[asyncio.Task[None]] = set()  # also of ended connections whose request still runs
+        self._accepting: asyncio.Task[None] | None = None
 
     async def start(self) -> int:
         """Start listening, and return the port. Raises: PortInUse, AddressUnusable."""
         rpc.check_port(self._host, self._port, self._flag)
         listener = self._bind()
-        self._serving = asyncio.create_task(self._server.serve([listener]))
-        ready = asyncio.create_task(self._server.ready.wait())
-        await asyncio.wait([self._serving, ready], return_when=asyncio.FIRST_COMPLETED)
-        ready.cancel()
-        if self._serving.done():
-            self._serving.result()
+        listener.setblocking(False)
+        self._accepting = asyncio.create_task(self._accept(listener))
+        self._accepting.add_done_callback(lambda _: listener.close())
         return int(listener.getsockname()[1])
 
     async def stop(self) -> None:
         """Stop listening. Requests in progress have one second to finish."""
-        if self._serving is not None:
-            self._server.should_exit = True
-            await self._serving
+        if self._accepting is None:
+            return
+        self._accepting.cancel()
+        deadline = time.monotonic() + STOP_S
+        while self._tasks and time.monotonic() < deadline:
+            for task in [task for task, connection in self._connections.items() if connection.client.is_idle]:
+                task.cancel()
+            await asyncio.wait(self._tasks, timeout=STOP_S / 20)
+        for task in self._tasks:
+            task.cancel()
+        await asyncio.wait([self._accepting, *self._tasks], timeout=STOP_S)
 
     def _bind(self) -> socket.socket:
         host = self._host.strip("[]")
@@ -96,22 +95,58 @@ class HttpListener:
                 raise PortInUse(port=self._port, host=self._host, flag=self._flag) from error
             raise
 
+    async def _accept(self, listener: socket.socket) -> None:
+        while True:
+            try:
+                accepted, peer = await asyncio.get_running_loop().sock_accept(listener)
+            except OSError as error:
+                log.debug("a client was not accepted: %s", error)
+                await asyncio.sleep(RETRY_S)
+                continue
+            if len(self._connections) >= self._max_connections:
+                self._evict()
+            scheme = "https" if self._context else "http"
+            client = ClientSocket({"scheme": scheme, "client": peer[:2], "server": accepted.getsockname()[:2]})
+            address = visitor_of(f"ipv4:{peer[0]}:0", "", "", behind_proxy=False).host
+            task = asyncio.create_task(self._serve(accepted, client))
+            self._connections[task] = _Connection(client, address)
+            self._by_address[address] += 1
+            self._tasks.add(task)
+            task.add_done_callback(self._tasks.discard)
+            task.add_done_callback(self._forget)
+            await asyncio.sleep(0)  # the task takes the socket over
 
-def _connect(per_address: int, **common: Any) -> LargeReads:
-    connection = HttpConnection(per_address, **common)
-    return LargeReads(connection, connection.readable_bytes)
+    def _evict(self) -> None:
+        now = time.monotonic()
 
+        def waste(task: asyncio.Task[None]) -> float:
+            connection = self._connections[task]
+            return max(connection.client.wasted_s(now), MIN_WASTED_S) * self._by_address[connection.address]
 
-class _Server(uvicorn.Server):
-    def __init__(self, config: uvicorn.Config) -> None:
-        super().__init__(config)
-        self.ready = asyncio.Event()
+        task = max(self._connections, key=waste)
+        client = self._connections[task].client
+        self._forget(task)
+        client.abort()
+        if client.is_idle:  # a running request ends as if its client had left
+            task.cancel()
 
-    async def startup(self, sockets: list[socket.socket] | None = None) -> None:
-        await super().startup(sockets)
-        self.ready.set()
+    def _forget(self, task: asyncio.Task[None]) -> None:
+        if connection := self._connections.pop(task, None):
+            self._by_address[connection.address] -= 1
+            if not self._by_address[connection.address]:
+                del self._by_address[connection.address]
 
-    @contextlib.contextmanager
-    def capture_signals(self) -> Iterator[None]:
-        """Keep uvicorn from replacing the signal handlers of this process."""
-        yield
+    async def _serve(self, accepted: socket.socket, client: ClientSocket) -> None:
+        timeouts = {"ssl_handshake_timeout": http_connection.HEADERS_S, "ssl_shutdown_timeout": STALLED_S}
+        tls: Any = {"ssl": self._context, **timeouts} if self._context else {}
+        try:
+            with suppress(OSError):  # the client has left, is late, or failed its handshake
+                accepted.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+                await asyncio.get_running_loop().connect_accepted_socket(lambda: client, accepted, **tls)
+                await http_connection.serve(self._app, client)
+                await client.drain()
+                with client.idle():
+                    client.close()
+                    await asyncio.wait_for(client.wait_lost(), STALLED_S)
+        finally:
+            client.abort()

@@ -25,7 +25,9 @@ REFUSED = {
     "gzip": PUT + b"Transfer-Encoding: gzip, chunked\r\n\r\n0\r\n\r\n",
     "fragment": b"DELETE /folder/#1 HTTP/1.1\r\nHost: x\r\n\r\n",
     "long head": (PUT + b"X: ").ljust(HEAD_BYTES, b"x"),
-    "long trailer": CHUNKED + b"0\r\nX: ".ljust(HEAD_BYTES + 1, b"x"),
+    "many headers": PUT + b"a:\r\n" * 2000 + b"\r\n",
+    "HTTP/2": b"PRI * HTTP/2.0\r\n\r\n",
+    "long trailer": CHUNKED + b"0\r\n" + b"X: ".ljust(HEAD_BYTES, b"x"),
     "bad chunk": CHUNKED + b"1\r\nab\r\n0\r\n\r\n",
     "TLS": b"\x16\x03\x01\x02\x00",
 }
@@ -73,8 +75,25 @@ def test_chunks_are_joined_and_trailers_are_no_headers(port, step):
     assert answers(port, head + b"2;n=1\r\nab\r\n1\r\nc\r\n0\r\nX: late\r\n\r\n", step) == [b"/a abc"]
 
 
-def test_a_request_right_behind_chunks_is_told_to_come_again(port):
-    assert b"connection: close" in exchange(port, CHUNKED + b"1\r\na\r\n0\r\n\r\n" + LAST)
+def test_a_request_right_behind_chunks_is_answered(port):
+    assert answers(port, CHUNKED + b"1\r\na\r\n0\r\n\r\n" + LAST) == [b"/a a", b"/last "]
+
+
+def test_chunks_of_nothing_but_line_ends_arrive_whole(port):
+    chunk = b"%x\r\n%s\r\n" % (70_000, b"\n" * 70_000)
+    assert answers(port, CHUNKED + chunk * 3 + b"0\r\n\r\n" + LAST) == [b"/a " + b"\n" * 210_000, b"/last "]
+
+
+def test_a_client_that_asks_first_is_invited_to_send_its_body(port):
+    with socket.create_connection((HOST, port), PATIENCE_S) as line, line.makefile("rb") as reader:
+        line.sendall(PUT + b"Expect: 100-continue\r\nContent-Length: 1\r\n\r\n")
+        assert reader.readline() == b"HTTP/1.1 100 Continue\r\n"
+        line.sendall(b"a" + LAST)
+        assert b"</a a>" in reader.read()
+
+
+def test_a_request_may_name_its_whole_address(port):
+    assert answers(port, LAST.replace(b"/last", b"http://x/last?a")) == [b"/last "]
 
 
 def test_a_body_arrives_although_its_client_offers_http2(port):

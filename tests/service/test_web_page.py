@@ -18,7 +18,6 @@ from browser import Browser
 from cloudgrpc.config import Web
 from cloudgrpc.errors import Exit
 from cloudgrpc.servers import http_connection
-from cloudgrpc.servers.gateway.http_servers import PER_ADDRESS
 from cloudgrpc.trust.credentials import Credentials
 from cloudgrpc.trust.gateway_credentials import HERE, certify
 from cloudgrpc.trust.identity import THE_GATEWAY
@@ -92,16 +91,6 @@ def test_nothing_but_its_files_is_sent(cluster: Cluster, path: str) -> None:
         line.sendall(f"GET {path} HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n".encode())
         answer = b"".join(iter(lambda: line.recv(65536), b""))
     assert answer.startswith(b"HTTP/1.1 404") or b"<title>CloudGrpc</title>" in answer
-
-
-def test_an_address_with_too_many_connections_gets_no_more(cluster: Cluster, page: WebClient) -> None:
-    place = (HOST, int(str(cluster.settings["web_port"])))
-    with ExitStack() as open_connections:
-        lines = [open_connections.enter_context(socket.create_connection(place)) for _ in range(PER_ADDRESS + 20)]
-        with pytest.raises(requests.ConnectionError):
-            page.get("/")
-        assert sum(is_closed(line) for line in lines) >= 20
-    assert page.get("/").ok
 
 
 def is_closed(line: socket.socket) -> bool:

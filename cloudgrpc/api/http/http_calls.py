@@ -101,7 +101,7 @@ class HttpCalls:
             await self._calls.run(f"{PREFIX}{method}", self.visitor(request), respond)
         except CloudError as error:
             if has_begun:
-                raise  # uvicorn then cuts the connection, so that the client notices
+                raise  # the server then cuts the connection, so that the client notices
             await (report or error_response)(error)(request.scope, request.receive, send)
 
     def visitor(self, request: Request) -> Visitor:

@@ -36,8 +36,6 @@ class StreamedResponse(Response):
             if self.check:
                 await self.check()
             await send({"type": "http.response.body", "body": data, "more_body": True})
-            # uvicorn waits for the client before it sends something, not afterwards.
-            await send({"type": "http.response.body", "body": b"", "more_body": True})
 
         await send({"type": "http.response.start", "status": self.status_code, "headers": self.raw_headers})
         if scope["method"] != "HEAD":

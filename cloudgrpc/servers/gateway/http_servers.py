@@ -25,8 +25,6 @@ if TYPE_CHECKING:
     from cloudgrpc.servers.gateway.credentials import GatewayTrust
     from cloudgrpc.servers.http_listener import HttpListener
 
-PER_ADDRESS = 100  # connections with the page's server; a browser opens six, and a whole office may share one address
-
 
 class HttpServers:
     """`inner_port`: of the server for Campay and monitoring; None if it is off.
@@ -157,8 +155,7 @@ def _page_listener(
     )
     dav = Methods(components.resources, components.path_uploads, files, config.web.public_url)
     app = DavDoor(app, calls, components.accounts, dav)
-    per_address = 0 if config.gateway.behind_proxy else PER_ADDRESS  # all connections come from the proxy
-    return HttpListener(app, config.web_host, config.web.port, "[web] port", tls=tls, per_address=per_address)
+    return HttpListener(app, config.web_host, config.web.port, "[web] port", tls=tls)
 
 
 def _console_routes(config: Config, components: GatewayComponents, calls: HttpCalls) -> list[Route]:

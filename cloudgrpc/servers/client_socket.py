@@ -1,0 +1,136 @@
+"""Read from and write to a client's connection, and measure how long it has been of no use."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from collections import deque
+from contextlib import contextmanager
+from typing import TYPE_CHECKING, Any
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+AHEAD_BYTES = 256 << 10  # received and not read yet; then the client has to wait
+STALLED_S = 120.0  # how long a client may read nothing of a response; transfers of files have their own limit
+MIN_BYTES_PER_S = 1000  # a slower transfer falls behind
+SENDING_S = 30.0  # how long a large write may take to reach a phone, during which nothing shows progress
+WORKING_WEIGHT = 0.05  # of the time in which the client waits for the server
+
+
+class ClientSocket(asyncio.Protocol):
+    """`endpoints`: the scheme and both addresses, as ASGI names them."""
+
+    def __init__(self, endpoints: dict[str, Any]) -> None:
+        self.endpoints = endpoints
+        self.is_idle = True  # no request is being answered
+        self._transport: Any = None
+        self._received = deque[bytes]()
+        self._offset = 0  # in the first of them
+        self._ahead_bytes = 0
+        self._readable, self._writable, self._lost = asyncio.Event(), asyncio.Event(), asyncio.Event()
+        self._writable.set()
+        self._is_reading = False
+        self._useful_until = time.monotonic()
+        self._responding: asyncio.Task[Any] | None = None
+
+    def wasted_s(self, now: float) -> float:
+        """Return for how long the connection has been idle or too slow. Negative while a large write is under way."""
+        awaits_client = self.is_idle or self._is_reading or not self._writable.is_set()
+        return (now - self._useful_until) * (1 if awaits_client else WORKING_WEIGHT)
+
+    @contextmanager
+    def idle(self) -> Iterator[None]:
+        """Mark a time in which the client's bytes do not count as progress."""
+        self.is_idle, self._useful_until = True, time.monotonic()
+        yield
+        self.is_idle, self._useful_until = False, time.monotonic()
+
+    async def read(self, max_bytes: int) -> bytes:
+        """Return the next bytes. Raises: ConnectionError after the last."""
+        while not self._received:
+            if self._lost.is_set():
+                raise ConnectionResetError
+            self._readable.clear()
+            self._is_reading = True
+            try:
+                await self._readable.wait()
+            finally:
+                self._is_reading = False
+        data = self._received[0][self._offset : self._offset + max_bytes]
+        self._offset += len(data)
+        if self._offset == len(self._received[0]):
+            self._offset = 0
+            self._count_ahead(-len(self._received.popleft()))
+        self._progress(len(data), 0)
+        return data
+
+    def unread(self, data: bytes) -> None:
+        """Put back the end of what was read last."""
+        if self._offset >= len(data):
+            self._offset -= len(data)
+        else:
+            self._received.appendleft(data[: len(data) - self._offset])
+            self._count_ahead(len(data) - self._offset)
+            self._offset = 0
+
+    def write(self, data: bytes | memoryview) -> None:
+        if not self._transport.is_closing():
+            self._transport.write(data)
+            self._progress(len(data), SENDING_S)
+
+    async def drain(self) -> None:
+        """Wait until the client can take more. Raises: CancelledError if it has left or takes nothing."""
+        if not self._writable.is_set():
+            timer = asyncio.get_running_loop().call_later(STALLED_S, self.abort)
+            try:
+                await self._writable.wait()
+            finally:
+                timer.cancel()
+        if self._transport.is_closing():
+            raise asyncio.CancelledError
+
+    def cancel_when_lost(self, task: asyncio.Task[Any] | None) -> None:
+        self._responding = task
+
+    async def wait_lost(self) -> None:
+        await self._lost.wait()
+
+    def close(self) -> None:
+        """End the connection after what was written."""
+        if not self._transport.is_closing():
+            self._transport.close()
+
+    def abort(self) -> None:
+        if self._transport and not self._lost.is_set():
+            self._transport.abort()
+
+    def connection_made(self, transport: asyncio.BaseTransport) -> None:
+        self._transport = transport
+
+    def data_received(self, data: bytes) -> None:
+        self._received.append(data)
+        self._count_ahead(len(data))
+        self._readable.set()
+
+    def connection_lost(self, _exc: Exception | None) -> None:
+        for event in (self._lost, self._readable, self._writable):
+            event.set()
+        if self._responding:
+            self._responding.cancel()
+
+    def pause_writing(self) -> None:
+        self._writable.clear()
+
+    def resume_writing(self) -> None:
+        self._writable.set()
+
+    def _count_ahead(self, change_bytes: int) -> None:
+        was_full = self._ahead_bytes > AHEAD_BYTES
+        self._ahead_bytes += change_bytes
+        if was_full != (self._ahead_bytes > AHEAD_BYTES) and not self._transport.is_closing():
+            (self._transport.resume_reading if was_full else self._transport.pause_reading)()
+
+    def _progress(self, moved_bytes: int, ahead_s: float) -> None:
+        if not self.is_idle:
+            self._useful_until = min(self._useful_until + moved_bytes / MIN_BYTES_PER_S, time.monotonic() + ahead_s)
