@@ -351,6 +351,12 @@ RPCS: dict[str, Rpc] = {
     "HistoryService/RestoreFile": _ones_own(
         lambda p: pb.RestoreFileRequest(session_token=p.token, file_id=p.trashed_id)
     ),
+    "HistoryService/RestoreSince": _session(
+        lambda p: pb.RestoreSinceRequest(session_token=p.token, since="2020-01-01T00:00:00Z")
+    ),
+    "HistoryService/DeleteOlderVersions": _ones_own(
+        lambda p: pb.DeleteOlderVersionsRequest(session_token=p.token, file_id=p.file_id)
+    ),
     "HistoryService/EmptyTrash": _session(lambda p: pb.EmptyTrashRequest(session_token=p.token)),
     "HistoryService/ListVersions": _ones_own(
         lambda p: pb.ListVersionsRequest(session_token=p.token, file_id=p.file_id)

@@ -38,6 +38,7 @@ REFUSED = frozenset(
         ),
         *(f"FileService/{name}" for name in ("DeleteFile", "DeleteFolder", "ShareFile", "SetAttributes")),
         *(f"HistoryService/{name}" for name in ("RestoreFile", "EmptyTrash", "RestoreVersion", "DeleteVersion")),
+        *(f"HistoryService/{name}" for name in ("RestoreSince", "DeleteOlderVersions")),
         *(f"SharingService/{name}" for name in ("UnshareFile", "CreateLink", "ChangeLink")),
         *(f"UploadService/{name}" for name in ("BeginUpload", "PutChunks", "FinishUpload", "CancelUpload")),
         *(f"DirectService/{name}" for name in ("GetUploadTickets", "RecordReceipts")),

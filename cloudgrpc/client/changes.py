@@ -91,23 +91,22 @@ def copy(
 
 def remove(
     session: Session, place: RemotePlace, *, is_recursive: bool, is_permanent: bool, if_version: int | None
-) -> None:
-    """Delete a file or folder. Raises: FolderNotEmpty, VersionMoved."""
+) -> bool:
+    """Delete a file or folder, and return whether that was permanent. Raises: FolderNotEmpty, VersionMoved."""
     if not place.is_folder:
-        delete(session, place.entry_id, is_permanent=is_permanent, if_version=if_version)
-        return
+        return delete(session, place.entry_id, is_permanent=is_permanent, if_version=if_version)
     request = pb.DeleteFolderRequest(
         session_token=session.token, folder_id=changeable(place), permanent=is_permanent, recursive=is_recursive
     )
-    session.call(session.gateway.files.DeleteFolder, request, TREE_TIMEOUT_S)
+    return session.call(session.gateway.files.DeleteFolder, request, TREE_TIMEOUT_S).permanent or is_permanent
 
 
-def delete(session: Session, entry_id: str, *, is_permanent: bool, if_version: int | None = None) -> None:
-    """Delete whatever has this ID with all that it contains, even if it is in the trash."""
+def delete(session: Session, entry_id: str, *, is_permanent: bool, if_version: int | None = None) -> bool:
+    """Delete whatever has this ID with its contents, even in the trash. Return whether that was permanent."""
     request = pb.DeleteFileRequest(
         session_token=session.token, file_id=entry_id, permanent=is_permanent, expected_version=if_version
     )
-    session.call(session.gateway.files.DeleteFile, request, TREE_TIMEOUT_S)
+    return session.call(session.gateway.files.DeleteFile, request, TREE_TIMEOUT_S).permanent or is_permanent
 
 
 def inside(folder: RemotePlace, name: str) -> str:

@@ -6,6 +6,7 @@ from itertools import islice
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.session import TREE_TIMEOUT_S
+from cloudgrpc.errors import UsageWrong
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
@@ -57,6 +58,14 @@ def delete_version(session: Session, file: RemotePlace, number: int) -> None:
     session.call(session.gateway.history.DeleteVersion, request)
 
 
+def delete_older_versions(session: Session, place: RemotePlace) -> pb.DeleteOlderVersionsResponse:
+    """Permanently delete the older versions of a file, or of all files below a folder."""
+    if place.is_shared_list:
+        raise UsageWrong(reason=f"{place.path} lists what others share; only they can delete its versions")
+    request = pb.DeleteOlderVersionsRequest(session_token=session.token, file_id=place.entry_id)
+    return session.call(session.gateway.history.DeleteOlderVersions, request, TREE_TIMEOUT_S)
+
+
 def trash_pages(session: Session, size: int = 0) -> Iterator[Sequence[pb.TrashEntry]]:
     """Yield the items in the trash page by page, newest first. `size`: 0 leaves it to the gateway."""
     request = pb.ListTrashRequest(session_token=session.token, page_size=size)
@@ -82,6 +91,12 @@ def restore(session: Session, entry_id: str, folder: RemotePlace | None, name: s
         make_room=is_anyway,
     )
     return session.call(session.gateway.history.RestoreFile, request, TREE_TIMEOUT_S).path
+
+
+def restore_since(session: Session, since: str) -> pb.RestoreSinceResponse:
+    """Restore everything that was deleted since a moment, which is RFC 3339 text."""
+    request = pb.RestoreSinceRequest(session_token=session.token, since=since)
+    return session.call(session.gateway.history.RestoreSince, request, TREE_TIMEOUT_S)
 
 
 def empty_trash(session: Session) -> pb.EmptyTrashResponse:

@@ -22,7 +22,10 @@ def add_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("name", metavar="NAME", help="what the key is for")
     words = "open only this folder, as the key's root; it is created if the key can write"
     REMOTE.on(parser.add_argument("--folder", metavar="PATH", default="/", help=words))
-    parser.add_argument("--read-only", action="store_true", help="allow no changes")
+    access = parser.add_mutually_exclusive_group()
+    access.add_argument("--read-only", action="store_true", help="allow no changes")
+    words = "for programs with their own history, such as restic: what the key deletes or replaces is gone at once"
+    access.add_argument("--for-backups", action="store_true", help=words)
     parser.add_argument(
         "--until", metavar="DATE", default="never", help="when it ends: 2027-12-31, 90d, never (default)"
     )
@@ -34,7 +37,9 @@ def options(args: argparse.Namespace, now: Callable[[], datetime]) -> pb.AccessK
     if not args.folder.startswith("/"):  # an empty variable in a script must not open the whole drive
         raise UsageWrong(reason="--folder needs a path that begins with /, such as /backup")
     until = "" if args.until == "never" else dates.end(args.until, now())
-    return pb.AccessKeyOptions(name=args.name, folder=args.folder, read_only=args.read_only, until=until)
+    return pb.AccessKeyOptions(
+        name=args.name, folder=args.folder, read_only=args.read_only, until=until, for_backups=args.for_backups
+    )
 
 
 def print_added(added: pb.AddAccessKeyResponse | pb.AddUserKeyResponse, *, is_json: bool) -> None:
@@ -62,7 +67,8 @@ def _facts(key: pb.AccessKeyInfo) -> dict[str, object]:
 def _terms(key: pb.AccessKeyInfo) -> str:
     place = {"/": "the whole drive", "": "a folder that was deleted"}.get(key.folder, render.printable(key.folder))
     until = f" until {render.local_time(key.until)}" if key.until else ""
-    return f"{'read' if key.read_only else 'read and write'} {place}{until}"
+    loss = "; what it deletes or replaces is gone at once" if key.for_backups else ""
+    return f"{'read' if key.read_only else 'read and write'} {place}{until}{loss}"
 
 
 def _block(key: pb.AccessKeyInfo) -> str:

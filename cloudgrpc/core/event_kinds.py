@@ -116,7 +116,8 @@ KINDS = {
     "user.enabled": "an operator enabled an account again",
     "version.deleted": "a person deleted an older version of a file",
     "version.restored": "an older version of a file was restored as its newest",
-    "versions.ended": "old versions of a file were deleted because of the version limit",
+    "versions.deleted": "a person deleted all older versions of a file, or in a folder",
+    "versions.ended": "old versions of a file were deleted because of the version limit, or of a full quota",
 }
 
 

@@ -106,6 +106,8 @@ class AsyncDrive:
     restore_version = _awaited(Drive.restore_version)
     remove_version = _awaited(Drive.remove_version)
     restore = _awaited(Drive.restore)
+    remove_older_versions = _awaited(Drive.remove_older_versions)
+    restore_since = _awaited(Drive.restore_since)
     empty_trash = _awaited(Drive.empty_trash)
     share = _awaited(Drive.share)
     unshare = _awaited(Drive.unshare)

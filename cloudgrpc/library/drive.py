@@ -307,6 +307,10 @@ class Drive:
         """Permanently delete an older version."""
         history.delete_version(self._session, self._paths.file(path), version)
 
+    def remove_older_versions(self, path: StrPath = "/") -> int:
+        """Permanently delete the older versions of a file, or of all files below a folder. Return the freed bytes."""
+        return history.delete_older_versions(self._session, self._paths.find(path)).bytes
+
     def trash(self) -> Iterator[TrashItem]:
         """Yield what is in the trash, newest first."""
         return (records.trash_item_of(entry) for page in history.trash_pages(self._session) for entry in page)
@@ -317,6 +321,14 @@ class Drive:
             return history.restore(self._session, item.id, None, "")
         there = self._paths.target(parsed(target, parsed(item.path).name))
         return history.restore(self._session, item.id, there.folder, there.name)
+
+    def restore_since(self, since: datetime) -> int:
+        """Restore everything that was deleted since a moment, and return how many items that were.
+
+        A taken name gets a number, and an item whose folder is gone goes to the root folder. An item whose path would
+        be too long stays in the trash.
+        """
+        return history.restore_since(self._session, _time_text(since)).restored
 
     def empty_trash(self) -> int:
         """Permanently delete everything in the trash, and return how many bytes that freed."""

@@ -110,7 +110,7 @@ class Account(Table):
     email = TextField(unique=True)  # normalized by core.accounts.otp.check_email
     full_name = TextField()
     quota_bytes = BigIntegerField(constraints=[Check("quota_bytes >= 0")])
-    # The total size of all file versions, including the trash. Copies on several nodes count once.
+    # The total size of all file versions but the extra ones, including the trash. Copies on several nodes count once.
     used_bytes = BigIntegerField(default=0, constraints=[Check("used_bytes >= 0")])
     reserved_bytes = BigIntegerField(default=0, constraints=[Check("reserved_bytes >= 0")])  # for open uploads
     root_id = TextField()  # entry_id of the root folder; "" if the account was removed and its rows are being deleted
@@ -247,6 +247,8 @@ class Version(Table):
     # The account or access key that reported the digest of a direct upload. "" if the gateway has computed the digest.
     claimed_by = TextField(default="")
     checksums = TextField(default="")  # "SHA1:<hex> MD5:<hex>", encrypted as the digest is; "" until they are computed
+    # Kept beyond the version limit, see `core.files.retention`. It is not in used_bytes, and never the newest.
+    is_extra = BooleanField(default=False)
 
     class Meta:
         table_name = "version"

@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: d0c2fbcd2dfff0380c148bc0b0c89084ed0daee53e8b6dbfd0d1853dfd98e4a4
+# sha256 of the proto: e13d620daf1a31da46f083eae901cc0bf7bbee3fc7e1e49569898c0e410c0c63

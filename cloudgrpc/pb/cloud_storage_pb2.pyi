@@ -313,6 +313,7 @@ class WhoAmIResponse(_message.Message):
     ASKED_AT_FIELD_NUMBER: _builtins.int
     KEY_NAME_FIELD_NUMBER: _builtins.int
     KEY_READ_ONLY_FIELD_NUMBER: _builtins.int
+    KEY_FOR_BACKUPS_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     user_id: _builtins.str
     email: _builtins.str
@@ -326,6 +327,7 @@ class WhoAmIResponse(_message.Message):
     key_name: _builtins.str
     """of the access key in use, whose end is then session_expires_at; "" for a session"""
     key_read_only: _builtins.bool
+    key_for_backups: _builtins.bool
     def __init__(
         self,
         *,
@@ -339,10 +341,11 @@ class WhoAmIResponse(_message.Message):
         asked_at: _builtins.str = ...,
         key_name: _builtins.str = ...,
         key_read_only: _builtins.bool = ...,
+        key_for_backups: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["asked_at", b"asked_at", "closes_at", b"closes_at", "created_at", b"created_at", "email", b"email", "full_name", b"full_name", "key_name", b"key_name", "key_read_only", b"key_read_only", "session_expires_at", b"session_expires_at", "success", b"success", "user_id", b"user_id"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["asked_at", b"asked_at", "closes_at", b"closes_at", "created_at", b"created_at", "email", b"email", "full_name", b"full_name", "key_for_backups", b"key_for_backups", "key_name", b"key_name", "key_read_only", b"key_read_only", "session_expires_at", b"session_expires_at", "success", b"success", "user_id", b"user_id"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -356,12 +359,15 @@ class AccessKeyOptions(_message.Message):
     FOLDER_FIELD_NUMBER: _builtins.int
     READ_ONLY_FIELD_NUMBER: _builtins.int
     UNTIL_FIELD_NUMBER: _builtins.int
+    FOR_BACKUPS_FIELD_NUMBER: _builtins.int
     name: _builtins.str
     folder: _builtins.str
     """a path that becomes the key's root, created if the key can write; "" for the whole drive"""
     read_only: _builtins.bool
     until: _builtins.str
     """"" for no end"""
+    for_backups: _builtins.bool
+    """what the key deletes or replaces in its owner's drive is deleted permanently"""
     def __init__(
         self,
         *,
@@ -369,10 +375,11 @@ class AccessKeyOptions(_message.Message):
         folder: _builtins.str = ...,
         read_only: _builtins.bool = ...,
         until: _builtins.str = ...,
+        for_backups: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["folder", b"folder", "name", b"name", "read_only", b"read_only", "until", b"until"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["folder", b"folder", "for_backups", b"for_backups", "name", b"name", "read_only", b"read_only", "until", b"until"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -393,6 +400,7 @@ class AccessKeyInfo(_message.Message):
     PEER_FIELD_NUMBER: _builtins.int
     CLIENT_FIELD_NUMBER: _builtins.int
     BY_OPERATOR_FIELD_NUMBER: _builtins.int
+    FOR_BACKUPS_FIELD_NUMBER: _builtins.int
     key_id: _builtins.str
     """gives no access"""
     name: _builtins.str
@@ -410,6 +418,7 @@ class AccessKeyInfo(_message.Message):
     client: _builtins.str
     """and the program"""
     by_operator: _builtins.bool
+    for_backups: _builtins.bool
     def __init__(
         self,
         *,
@@ -424,10 +433,11 @@ class AccessKeyInfo(_message.Message):
         peer: _builtins.str = ...,
         client: _builtins.str = ...,
         by_operator: _builtins.bool = ...,
+        for_backups: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["by_operator", b"by_operator", "client", b"client", "created_at", b"created_at", "folder", b"folder", "key_id", b"key_id", "last_used_at", b"last_used_at", "name", b"name", "peer", b"peer", "read_only", b"read_only", "state", b"state", "until", b"until"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["by_operator", b"by_operator", "client", b"client", "created_at", b"created_at", "folder", b"folder", "for_backups", b"for_backups", "key_id", b"key_id", "last_used_at", b"last_used_at", "name", b"name", "peer", b"peer", "read_only", b"read_only", "state", b"state", "until", b"until"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -1683,21 +1693,26 @@ Global___DeleteFileRequest: _TypeAlias = DeleteFileRequest  # noqa: Y015
 
 @_typing.final
 class DeleteFileResponse(_message.Message):
+    """permanent: the request or a key for backups bypassed the trash."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
     MESSAGE_FIELD_NUMBER: _builtins.int
+    PERMANENT_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     message: _builtins.str
+    permanent: _builtins.bool
     def __init__(
         self,
         *,
         success: _builtins.bool = ...,
         message: _builtins.str = ...,
+        permanent: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["message", b"message", "success", b"success"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["message", b"message", "permanent", b"permanent", "success", b"success"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -2274,17 +2289,20 @@ class DeleteFolderResponse(_message.Message):
 
     SUCCESS_FIELD_NUMBER: _builtins.int
     MESSAGE_FIELD_NUMBER: _builtins.int
+    PERMANENT_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     message: _builtins.str
+    permanent: _builtins.bool
     def __init__(
         self,
         *,
         success: _builtins.bool = ...,
         message: _builtins.str = ...,
+        permanent: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["message", b"message", "success", b"success"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["message", b"message", "permanent", b"permanent", "success", b"success"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -2556,6 +2574,59 @@ class RestoreFileResponse(_message.Message):
 Global___RestoreFileResponse: _TypeAlias = RestoreFileResponse  # noqa: Y015
 
 @_typing.final
+class RestoreSinceRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SESSION_TOKEN_FIELD_NUMBER: _builtins.int
+    SINCE_FIELD_NUMBER: _builtins.int
+    session_token: _builtins.str
+    since: _builtins.str
+    def __init__(
+        self,
+        *,
+        session_token: _builtins.str = ...,
+        since: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["session_token", b"session_token", "since", b"since"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___RestoreSinceRequest: _TypeAlias = RestoreSinceRequest  # noqa: Y015
+
+@_typing.final
+class RestoreSinceResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    RESTORED_FIELD_NUMBER: _builtins.int
+    DISPLACED_FIELD_NUMBER: _builtins.int
+    FAILED_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    restored: _builtins.int
+    """items of the trash; a folder counts once"""
+    displaced: _builtins.int
+    """of these, how many got another name or went to the root folder"""
+    failed: _builtins.int
+    """items that stay in the trash, because their paths would be too deep or too long"""
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+        restored: _builtins.int = ...,
+        displaced: _builtins.int = ...,
+        failed: _builtins.int = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["displaced", b"displaced", "failed", b"failed", "restored", b"restored", "success", b"success"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___RestoreSinceResponse: _TypeAlias = RestoreSinceResponse  # noqa: Y015
+
+@_typing.final
 class EmptyTrashRequest(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
@@ -2668,6 +2739,7 @@ class VersionEntry(_message.Message):
     CREATED_AT_FIELD_NUMBER: _builtins.int
     MADE_BY_EMAIL_FIELD_NUMBER: _builtins.int
     IS_NEWEST_FIELD_NUMBER: _builtins.int
+    IS_EXTRA_FIELD_NUMBER: _builtins.int
     ATTRIBUTES_FIELD_NUMBER: _builtins.int
     version: _builtins.int
     file_size: _builtins.int
@@ -2676,6 +2748,8 @@ class VersionEntry(_message.Message):
     created_at: _builtins.str
     made_by_email: _builtins.str
     is_newest: _builtins.bool
+    is_extra: _builtins.bool
+    """kept beyond the version limit while there is free storage; it does not count in the quota"""
     @_builtins.property
     def attributes(self) -> Global___FileAttributes: ...
     def __init__(
@@ -2688,11 +2762,12 @@ class VersionEntry(_message.Message):
         created_at: _builtins.str = ...,
         made_by_email: _builtins.str = ...,
         is_newest: _builtins.bool = ...,
+        is_extra: _builtins.bool = ...,
         attributes: Global___FileAttributes | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["attributes", b"attributes"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["attributes", b"attributes", "checksum", b"checksum", "created_at", b"created_at", "file_size", b"file_size", "is_newest", b"is_newest", "made_by_email", b"made_by_email", "mime_type", b"mime_type", "version", b"version"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["attributes", b"attributes", "checksum", b"checksum", "created_at", b"created_at", "file_size", b"file_size", "is_extra", b"is_extra", "is_newest", b"is_newest", "made_by_email", b"made_by_email", "mime_type", b"mime_type", "version", b"version"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -2800,6 +2875,54 @@ class DeleteVersionResponse(_message.Message):
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___DeleteVersionResponse: _TypeAlias = DeleteVersionResponse  # noqa: Y015
+
+@_typing.final
+class DeleteOlderVersionsRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SESSION_TOKEN_FIELD_NUMBER: _builtins.int
+    FILE_ID_FIELD_NUMBER: _builtins.int
+    session_token: _builtins.str
+    file_id: _builtins.str
+    """or a folder's ID; "" is the root folder"""
+    def __init__(
+        self,
+        *,
+        session_token: _builtins.str = ...,
+        file_id: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["file_id", b"file_id", "session_token", b"session_token"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___DeleteOlderVersionsRequest: _TypeAlias = DeleteOlderVersionsRequest  # noqa: Y015
+
+@_typing.final
+class DeleteOlderVersionsResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    VERSIONS_FIELD_NUMBER: _builtins.int
+    BYTES_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    versions: _builtins.int
+    bytes: _builtins.int
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+        versions: _builtins.int = ...,
+        bytes: _builtins.int = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["bytes", b"bytes", "success", b"success", "versions", b"versions"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___DeleteOlderVersionsResponse: _TypeAlias = DeleteOlderVersionsResponse  # noqa: Y015
 
 @_typing.final
 class ListHistoryRequest(_message.Message):

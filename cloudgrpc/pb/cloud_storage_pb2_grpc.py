@@ -1543,6 +1543,11 @@ class HistoryServiceStub:
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RestoreFileRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RestoreFileResponse.FromString,
                 _registered_method=True)
+        self.RestoreSince = channel.unary_unary(
+                '/cloudstorage.HistoryService/RestoreSince',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RestoreSinceRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RestoreSinceResponse.FromString,
+                _registered_method=True)
         self.EmptyTrash = channel.unary_unary(
                 '/cloudstorage.HistoryService/EmptyTrash',
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.EmptyTrashRequest.SerializeToString,
@@ -1562,6 +1567,11 @@ class HistoryServiceStub:
                 '/cloudstorage.HistoryService/DeleteVersion',
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.DeleteVersionRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.DeleteVersionResponse.FromString,
+                _registered_method=True)
+        self.DeleteOlderVersions = channel.unary_unary(
+                '/cloudstorage.HistoryService/DeleteOlderVersions',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.DeleteOlderVersionsRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.DeleteOlderVersionsResponse.FromString,
                 _registered_method=True)
         self.ListHistory = channel.unary_unary(
                 '/cloudstorage.HistoryService/ListHistory',
@@ -1583,6 +1593,13 @@ class HistoryServiceServicer:
 
     def RestoreFile(self, request, context):
         """Restore a file or folder from the trash to its previous folder or to another one.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def RestoreSince(self, request, context):
+        """Restore everything that was moved to the trash since a moment, as RestoreFile does with make_room.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -1616,6 +1633,13 @@ class HistoryServiceServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def DeleteOlderVersions(self, request, context):
+        """Permanently delete all older versions of a file, or of the files below a folder. The trash is left as it is.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
     def ListHistory(self, request, context):
         """List the events in the caller's drive and account, and the caller's actions elsewhere, the newest first.
         """
@@ -1636,6 +1660,11 @@ def add_HistoryServiceServicer_to_server(servicer, server):
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RestoreFileRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RestoreFileResponse.SerializeToString,
             ),
+            'RestoreSince': grpc.unary_unary_rpc_method_handler(
+                    servicer.RestoreSince,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RestoreSinceRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RestoreSinceResponse.SerializeToString,
+            ),
             'EmptyTrash': grpc.unary_unary_rpc_method_handler(
                     servicer.EmptyTrash,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.EmptyTrashRequest.FromString,
@@ -1655,6 +1684,11 @@ def add_HistoryServiceServicer_to_server(servicer, server):
                     servicer.DeleteVersion,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.DeleteVersionRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.DeleteVersionResponse.SerializeToString,
+            ),
+            'DeleteOlderVersions': grpc.unary_unary_rpc_method_handler(
+                    servicer.DeleteOlderVersions,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.DeleteOlderVersionsRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.DeleteOlderVersionsResponse.SerializeToString,
             ),
             'ListHistory': grpc.unary_unary_rpc_method_handler(
                     servicer.ListHistory,
@@ -1717,6 +1751,33 @@ class HistoryService:
             '/cloudstorage.HistoryService/RestoreFile',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.RestoreFileRequest.SerializeToString,
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.RestoreFileResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def RestoreSince(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.HistoryService/RestoreSince',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.RestoreSinceRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.RestoreSinceResponse.FromString,
             options,
             channel_credentials,
             insecure,
@@ -1825,6 +1886,33 @@ class HistoryService:
             '/cloudstorage.HistoryService/DeleteVersion',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.DeleteVersionRequest.SerializeToString,
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.DeleteVersionResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def DeleteOlderVersions(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.HistoryService/DeleteOlderVersions',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.DeleteOlderVersionsRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.DeleteOlderVersionsResponse.FromString,
             options,
             channel_credentials,
             insecure,

@@ -435,6 +435,8 @@ class HistoryServiceStub:
     """List the trash, the most recently deleted first."""
     RestoreFile: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RestoreFileRequest, _cloud_storage_pb2.RestoreFileResponse]
     """Restore a file or folder from the trash to its previous folder or to another one."""
+    RestoreSince: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RestoreSinceRequest, _cloud_storage_pb2.RestoreSinceResponse]
+    """Restore everything that was moved to the trash since a moment, as RestoreFile does with make_room."""
     EmptyTrash: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.EmptyTrashRequest, _cloud_storage_pb2.EmptyTrashResponse]
     """Permanently delete everything in the trash."""
     ListVersions: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListVersionsRequest, _cloud_storage_pb2.ListVersionsResponse]
@@ -443,6 +445,8 @@ class HistoryServiceStub:
     """Restore an older version by adding its content as a new version. The other versions are kept."""
     DeleteVersion: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.DeleteVersionRequest, _cloud_storage_pb2.DeleteVersionResponse]
     """Permanently delete an older version."""
+    DeleteOlderVersions: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.DeleteOlderVersionsRequest, _cloud_storage_pb2.DeleteOlderVersionsResponse]
+    """Permanently delete all older versions of a file, or of the files below a folder. The trash is left as it is."""
     ListHistory: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListHistoryRequest, _cloud_storage_pb2.ListHistoryResponse]
     """List the events in the caller's drive and account, and the caller's actions elsewhere, the newest first."""
 
@@ -455,6 +459,8 @@ class HistoryServiceAsyncStub(HistoryServiceStub):
     """List the trash, the most recently deleted first."""
     RestoreFile: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RestoreFileRequest, _cloud_storage_pb2.RestoreFileResponse]  # type: ignore[assignment]
     """Restore a file or folder from the trash to its previous folder or to another one."""
+    RestoreSince: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RestoreSinceRequest, _cloud_storage_pb2.RestoreSinceResponse]  # type: ignore[assignment]
+    """Restore everything that was moved to the trash since a moment, as RestoreFile does with make_room."""
     EmptyTrash: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.EmptyTrashRequest, _cloud_storage_pb2.EmptyTrashResponse]  # type: ignore[assignment]
     """Permanently delete everything in the trash."""
     ListVersions: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListVersionsRequest, _cloud_storage_pb2.ListVersionsResponse]  # type: ignore[assignment]
@@ -463,6 +469,8 @@ class HistoryServiceAsyncStub(HistoryServiceStub):
     """Restore an older version by adding its content as a new version. The other versions are kept."""
     DeleteVersion: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.DeleteVersionRequest, _cloud_storage_pb2.DeleteVersionResponse]  # type: ignore[assignment]
     """Permanently delete an older version."""
+    DeleteOlderVersions: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.DeleteOlderVersionsRequest, _cloud_storage_pb2.DeleteOlderVersionsResponse]  # type: ignore[assignment]
+    """Permanently delete all older versions of a file, or of the files below a folder. The trash is left as it is."""
     ListHistory: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListHistoryRequest, _cloud_storage_pb2.ListHistoryResponse]  # type: ignore[assignment]
     """List the events in the caller's drive and account, and the caller's actions elsewhere, the newest first."""
 
@@ -484,6 +492,14 @@ class HistoryServiceServicer(metaclass=_abc_1.ABCMeta):
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.RestoreFileResponse, _abc.Awaitable[_cloud_storage_pb2.RestoreFileResponse]]:
         """Restore a file or folder from the trash to its previous folder or to another one."""
+
+    @_abc_1.abstractmethod
+    def RestoreSince(
+        self,
+        request: _cloud_storage_pb2.RestoreSinceRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.RestoreSinceResponse, _abc.Awaitable[_cloud_storage_pb2.RestoreSinceResponse]]:
+        """Restore everything that was moved to the trash since a moment, as RestoreFile does with make_room."""
 
     @_abc_1.abstractmethod
     def EmptyTrash(
@@ -516,6 +532,14 @@ class HistoryServiceServicer(metaclass=_abc_1.ABCMeta):
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.DeleteVersionResponse, _abc.Awaitable[_cloud_storage_pb2.DeleteVersionResponse]]:
         """Permanently delete an older version."""
+
+    @_abc_1.abstractmethod
+    def DeleteOlderVersions(
+        self,
+        request: _cloud_storage_pb2.DeleteOlderVersionsRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.DeleteOlderVersionsResponse, _abc.Awaitable[_cloud_storage_pb2.DeleteOlderVersionsResponse]]:
+        """Permanently delete all older versions of a file, or of the files below a folder. The trash is left as it is."""
 
     @_abc_1.abstractmethod
     def ListHistory(

@@ -23,6 +23,7 @@ READS = {
 WRITES = {
     *("UploadFile", "UploadFiles", "CreateFolder", "DeleteFile", "DeleteFolder", "MoveFile", "RenameFile", "CopyFile"),
     *("SetAttributes", "RestoreFile", "EmptyTrash", "RestoreVersion", "DeleteVersion"),
+    *("RestoreSince", "DeleteOlderVersions"),
     *("BeginUpload", "PutChunks", "FinishUpload", "CancelUpload", "GetUploadTickets", "RecordReceipts"),
 }
 

@@ -110,9 +110,12 @@ class Files:
             paths.check_name(to.name, "new_name")
         return await self._db.run(copying.copy, person, entry_id, to, self._limits, self._keep)
 
-    async def delete(self, person: Person, entry_id: str, how: Removal, *, permanent: bool) -> None:
-        """Move an entry to the trash, or delete it permanently. Raises: see `changes.trash` and `changes.purge`."""
-        await self._db.run(changes.purge if permanent else changes.trash, person, entry_id, how)
+    async def delete(self, person: Person, entry_id: str, how: Removal, *, permanent: bool) -> bool:
+        """Delete an entry, and return whether it is in the trash. Raises: see `changes.trash` and `changes.purge`."""
+        if not permanent:
+            return await self._db.run(changes.trash, person, entry_id, how)
+        await self._db.run(changes.purge, person, entry_id, how)
+        return False
 
     async def room(self, person: Person) -> StorageUsage:
         return await self._db.read(files.room, person.account_id)

@@ -15,13 +15,14 @@ from cloudgrpc.meta.files import purging, trash
 if TYPE_CHECKING:
     from cloudgrpc.config import Drive
     from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.files.trash import Emptied, RestoreTarget, Trashed
+    from cloudgrpc.meta.files.trash import Emptied, Restored, RestoreTarget, Trashed
     from cloudgrpc.meta.files.tree import Person
 
 log = logging.getLogger(__name__)
 
 PAGE_MOST = 1000
 TAKEN_AT_ONCE = 100  # entries deleted in one transaction; each may be a large folder
+RESTORED_AT_ONCE = 25  # entries in one transaction, during which others cannot write
 SWEPT_AT_ONCE = 250  # rows removed in one transaction, so that others can write between two batches
 DAY_US = 86_400_000_000
 
@@ -52,6 +53,17 @@ class Trash:
         if place.name:
             paths.check_name(place.name, "new_name")
         return await self._db.run(trash.restore, person, entry_id, place, self._limits)
+
+    async def restore_since(self, person: Person, since: int) -> Restored:
+        """Restore everything that was deleted at the moment `since` or later, in batches."""
+        total, after = trash.Restored(), None
+        while True:
+            restored, after = await self._db.run(
+                trash.restore_since, person, since, after, RESTORED_AT_ONCE, self._limits
+            )
+            total += restored
+            if after is None:
+                return total
 
     async def empty(self, person: Person) -> Emptied:
         """Permanently delete everything that is in the trash now, in batches."""

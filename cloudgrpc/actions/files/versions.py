@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from cloudgrpc.config import Drive
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.files.tree import Person
-    from cloudgrpc.meta.files.versions import Content
+    from cloudgrpc.meta.files.versions import Content, Deleted
 
 log = logging.getLogger(__name__)
 
@@ -43,6 +43,21 @@ class Versions:
     async def delete(self, person: Person, file_id: str, number: int) -> None:
         """Delete one version of a file. Raises: see `versions.delete`."""
         await self._db.run(versions.delete, person, file_id, number)
+
+    async def delete_older(self, person: Person, entry_id: str) -> Deleted:
+        """Delete the older versions of a file, or of all files below a folder. Raises: Missing, OwnerOnly."""
+        found = await self._db.read(versions.files_with_older, person, entry_id)
+        batches = [
+            await self._db.run(versions.delete_older, person, entry_id, found[start : start + PRUNED_AT_ONCE])
+            for start in range(0, len(found), PRUNED_AT_ONCE)
+        ]
+        return versions.Deleted(sum(one.versions for one in batches), sum(one.freed_bytes for one in batches))
+
+    async def drop_extra(self) -> None:
+        """Delete the extra versions whose storage other data has taken. Upkeep calls this every round."""
+        for owner_id in await self._db.read(versions.short_of_storage):
+            while await self._db.run(versions.drop_extra, owner_id, PRUNED_AT_ONCE) == PRUNED_AT_ONCE:
+                pass
 
     async def end_old(self) -> None:
         """Delete versions beyond the number that is kept. Upkeep calls this every round.

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 from cloudgrpc.core.accounts.access_keys import KeyTerms, check_key_name
 from cloudgrpc.core.files import paths
 from cloudgrpc.core.units import micros_of, rfc3339
+from cloudgrpc.errors import InvalidField
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import AuthServiceServicer
 
@@ -45,8 +46,10 @@ def key_terms(options: pb.AccessKeyOptions) -> KeyTerms:
     folder = tuple(filter(None, options.folder.split("/")))
     for name in folder:
         paths.check_name(name, "folder")
+    if options.read_only and options.for_backups:
+        raise InvalidField(field="for_backups", reason="needs a key that can write")
     until_at = micros_of(options.until, "until") if options.until else None
-    return KeyTerms(check_key_name(options.name), folder, options.read_only, until_at)
+    return KeyTerms(check_key_name(options.name), folder, options.read_only, until_at, options.for_backups)
 
 
 def key_info(key: ListedKey) -> pb.AccessKeyInfo:
@@ -55,6 +58,7 @@ def key_info(key: ListedKey) -> pb.AccessKeyInfo:
         name=key.name,
         folder=key.folder,
         read_only=key.is_read_only,
+        for_backups=key.is_for_backups,
         until=rfc3339(key.until_at),
         state=key.state,
         created_at=rfc3339(key.created_at),

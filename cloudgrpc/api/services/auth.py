@@ -76,6 +76,7 @@ class AuthService(AccessKeyCalls):
             asked_at=rfc3339(caller.read_at),
             key_name=caller.key.name if caller.key else "",
             key_read_only=caller.key is not None and caller.key.is_read_only,
+            key_for_backups=caller.key is not None and caller.key.is_for_backups,
         )
 
     async def ListSessions(self, request: pb.ListSessionsRequest, _context: Context) -> pb.ListSessionsResponse:

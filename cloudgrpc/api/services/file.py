@@ -140,15 +140,16 @@ class FileService(FileServiceServicer):
     async def DeleteFile(self, request: pb.DeleteFileRequest, _context: Context) -> pb.DeleteFileResponse:
         caller = await self._accounts.writer(request.session_token)
         how = Removal(expected_version=serializers.expected_version(request))
-        await self._files.delete(caller, serializers.file_id(request.file_id), how, permanent=request.permanent)
-        return pb.DeleteFileResponse(success=True, message=_deletion_message(request))
+        file_id = serializers.file_id(request.file_id)
+        is_trashed = await self._files.delete(caller, file_id, how, permanent=request.permanent)
+        return pb.DeleteFileResponse(success=True, message=_deletion_message(is_trashed), permanent=not is_trashed)
 
     async def DeleteFolder(self, request: pb.DeleteFolderRequest, _context: Context) -> pb.DeleteFolderResponse:
         caller = await self._accounts.writer(request.session_token)
         how = Removal(is_of_folder=True, only_empty=not request.recursive)
         folder_id = serializers.file_id(request.folder_id, how.what)
-        await self._files.delete(caller, folder_id, how, permanent=request.permanent)
-        return pb.DeleteFolderResponse(success=True, message=_deletion_message(request))
+        is_trashed = await self._files.delete(caller, folder_id, how, permanent=request.permanent)
+        return pb.DeleteFolderResponse(success=True, message=_deletion_message(is_trashed), permanent=not is_trashed)
 
     async def MoveFile(self, request: pb.MoveFileRequest, _context: Context) -> pb.MoveFileResponse:
         caller = await self._accounts.writer(request.session_token)
@@ -248,8 +249,8 @@ def add_file_service(service: FileService, server: grpc.aio.Server) -> None:
     server.add_registered_method_handlers("cloudstorage.FileService", handlers)
 
 
-def _deletion_message(request: pb.DeleteFileRequest | pb.DeleteFolderRequest) -> str:
-    return "Permanently deleted." if request.permanent else "Moved to the trash."
+def _deletion_message(is_trashed: bool) -> str:
+    return "Moved to the trash." if is_trashed else "Permanently deleted."
 
 
 def _check_size(response: ListResponse) -> ListResponse:

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 import grpc
 
 from cloudgrpc.api.services import serializers
-from cloudgrpc.core.units import rfc3339
+from cloudgrpc.core.units import micros_of, rfc3339
 from cloudgrpc.meta.files.trash import RestoreTarget
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import HistoryServiceServicer
@@ -43,6 +43,13 @@ class HistoryService(HistoryServiceServicer):
         path = await self._trash.restore(caller, serializers.file_id(request.file_id), place)
         return pb.RestoreFileResponse(success=True, message=f"Restored to {path}.", path=path)
 
+    async def RestoreSince(self, request: pb.RestoreSinceRequest, _context: Context) -> pb.RestoreSinceResponse:
+        caller = await self._accounts.writer(request.session_token)
+        done = await self._trash.restore_since(caller, micros_of(request.since, "since"))
+        return pb.RestoreSinceResponse(
+            success=True, restored=done.entries, displaced=done.displaced, failed=done.failed
+        )
+
     async def EmptyTrash(self, request: pb.EmptyTrashRequest, _context: Context) -> pb.EmptyTrashResponse:
         caller = await self._accounts.writer(request.session_token)
         emptied = await self._trash.empty(caller)
@@ -73,6 +80,13 @@ class HistoryService(HistoryServiceServicer):
         await self._versions.delete(caller, serializers.file_id(request.file_id), request.version)
         return pb.DeleteVersionResponse(success=True, message=f"Version {request.version} was permanently deleted.")
 
+    async def DeleteOlderVersions(
+        self, request: pb.DeleteOlderVersionsRequest, _context: Context
+    ) -> pb.DeleteOlderVersionsResponse:
+        caller = await self._accounts.writer(request.session_token)
+        deleted = await self._versions.delete_older(caller, serializers.folder_id(request.file_id))
+        return pb.DeleteOlderVersionsResponse(success=True, versions=deleted.versions, bytes=deleted.freed_bytes)
+
     async def ListHistory(self, request: pb.ListHistoryRequest, _context: Context) -> pb.ListHistoryResponse:
         caller = await self._accounts.caller(request.session_token)
         found, token = await self._history.happenings(caller, request.page_size, request.page_token)
@@ -101,6 +115,7 @@ def _version_entry(content: Content) -> pb.VersionEntry:
         created_at=rfc3339(content.created_at),
         made_by_email=content.made_by,
         is_newest=content.is_newest,
+        is_extra=content.is_extra,
         attributes=serializers.file_attributes(content.attributes),
     )
 

@@ -36,13 +36,17 @@ if TYPE_CHECKING:
 class Up:
     """A sync from this computer to the drive."""
 
-    verb, doing, done, deleted = "upload", "Uploading", "Uploaded", "moved to the trash:"
+    verb, doing, done = "upload", "Uploading", "Uploaded"
 
     def __init__(self, session: Session, transfers: Transfers, local: LocalSide, drive: DriveSide) -> None:
         self.source = self.local = local
         self.target = self.drive = drive
         self._session = session
         self._transfers = transfers
+
+    @property
+    def deleted(self) -> str:
+        return "permanently deleted" if self.drive.has_purged else "moved to the trash:"
 
     def apply(self, steps: Sequence[Step], meter: Meter) -> tuple[Outcome, Counter[Act]]:
         """Run all steps but deletions. Return the outcome, and how many files were copied, moved and updated."""

@@ -149,6 +149,7 @@ class DriveSide:
         """
         self.parent: RemotePlace | None = None  # set only if the folder must still be created
         self.places: dict[Key, RemotePlace] = {}
+        self.has_purged = False  # a key for backups deletes permanently
         self._is_target = is_target
         self._session = places.session
         self._tree = RemoteTree()
@@ -188,7 +189,8 @@ class DriveSide:
             file_id=place.entry_id,
             expected_version=place.file.version or None if place.file else None,
         )
-        self._session.call(self._session.gateway.files.DeleteFile, request, TREE_TIMEOUT_S)
+        if self._session.call(self._session.gateway.files.DeleteFile, request, TREE_TIMEOUT_S).permanent:
+            self.has_purged = True
 
     def _items(self) -> Iterator[Item]:
         for folder in self._tree.folders:

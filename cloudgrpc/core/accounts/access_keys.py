@@ -20,6 +20,7 @@ class KeyScope(Struct, frozen=True):
     name: str
     is_confined: bool
     is_read_only: bool
+    is_for_backups: bool = False
 
 
 class KeyTerms(Struct, frozen=True):
@@ -29,6 +30,7 @@ class KeyTerms(Struct, frozen=True):
     folder: tuple[str, ...] = ()
     is_read_only: bool = False
     until_at: int | None = None
+    is_for_backups: bool = False  # what it deletes or replaces goes neither to the trash nor into an older version
 
 
 def is_access_key(token: str) -> bool:

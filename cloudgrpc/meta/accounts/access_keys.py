@@ -30,6 +30,7 @@ class ListedKey:
     name: str
     folder: str  # its present path; "" if it was deleted
     is_read_only: bool
+    is_for_backups: bool
     is_by_operator: bool
     state: str
     created_at: int
@@ -63,6 +64,7 @@ def create(user: str, terms: KeyTerms, digest: str, limits: Limits, **cause: Any
         name=terms.name,
         folder_id=_folder_id(account, terms, limits),
         is_read_only=terms.is_read_only,
+        is_for_backups=terms.is_for_backups,
         is_by_operator=is_by_operator,
         created_at=now(),
         until_at=terms.until_at,
@@ -76,6 +78,7 @@ def create(user: str, terms: KeyTerms, digest: str, limits: Limits, **cause: Any
         account_id=account_id,
         key_id=key.key_id,
         read_only=terms.is_read_only,
+        for_backups=terms.is_for_backups,
         until=rfc3339(terms.until_at),
         **cause,
     )
@@ -138,6 +141,7 @@ def _view(account: Account, key: AccessKey) -> ListedKey:
         name=key.name,
         folder=tree.visible_path(folder_id) if has_folder else "",
         is_read_only=key.is_read_only,
+        is_for_backups=key.is_for_backups,
         is_by_operator=key.is_by_operator,
         state=_state(account, key, has_folder=has_folder),
         created_at=key.created_at,

@@ -58,7 +58,7 @@ _is_within = shared(tree.is_within)
 def _holder(row: tuple[Any, ...] | None) -> Caller:
     if row is None:
         raise AccessKeyWrong
-    key_id, name, folder_id, is_read_only, until_at, *account = row
+    key_id, name, folder_id, is_read_only, is_for_backups, until_at, *account = row
     account_id, email, full_name, root_id, created_at, closes_at, disabled_at, disabled_reason = account
     moment = now()
     if until_at is not None and until_at <= moment:
@@ -68,7 +68,7 @@ def _holder(row: tuple[Any, ...] | None) -> Caller:
         raise AccountClosed(closes_at=day(closes_at))
     if folder_id and not _is_within(root_id, folder_id):
         raise AccessKeyFolderGone(name=name)
-    scope = KeyScope(key_id, name, bool(folder_id), bool(is_read_only))
+    scope = KeyScope(key_id, name, bool(folder_id), bool(is_read_only), bool(is_for_backups))
     return Caller(account_id, email, full_name, folder_id or root_id, created_at, "", until_at, None, moment, scope)
 
 
@@ -78,6 +78,7 @@ def _holders() -> Any:
         AccessKey.name,
         AccessKey.folder_id,
         AccessKey.is_read_only,
+        AccessKey.is_for_backups,
         AccessKey.until_at,
         Account.account_id,
         Account.email,

@@ -114,13 +114,16 @@ def move(person: Person, entry_id: str, to: Move, limits: Limits) -> str:
     return inside(target.path, name)
 
 
-def trash(person: Person, entry_id: str, conditions: Removal = ANY) -> None:
-    """Move a file, or a folder with everything in it, to its owner's trash.
+def trash(person: Person, entry_id: str, conditions: Removal = ANY) -> bool:
+    """Move a file, or a folder with everything in it, to its owner's trash. Return False if it was purged instead.
 
     Raises: Missing (also if the entry is already in the trash), InvalidField for the root folder, ReadOnlyShare,
     OwnerOnly, VersionMoved, FolderNotEmpty.
     """
     entry = reach_to_change(person, entry_id, conditions.what).check_movable("file_id")
+    if tree.keeps_no_past(person, entry.owner_id):
+        purge(person, entry_id, conditions)
+        return False
     _check_removal(Entry.get_by_id(entry.entry_id), conditions)
     folder = tree.reach_folder(person, entry.parent_id or "")
     Entry.update(parent=None, trashed_at=now(), trashed_from_id=entry.parent_id, trashed_path=folder.owner_path).where(
@@ -134,6 +137,7 @@ def trash(person: Person, entry_id: str, conditions: Removal = ANY) -> None:
         seen=f"{entry.seen_path} was moved to the trash",
         entry_id=entry.entry_id,
     )
+    return True
 
 
 def purge(person: Person, entry_id: str, conditions: Removal = ANY) -> int:

@@ -294,7 +294,7 @@ def usage(person: Person) -> Usage:
             fn.COUNT(Entry.entry_id),
             fn.SUM(Version.size_bytes),
         )
-        .join(Version, JOIN.LEFT_OUTER, on=(Version.entry == Entry.entry_id))
+        .join(Version, JOIN.LEFT_OUTER, on=(Version.entry == Entry.entry_id) & ~Version.is_extra)
         .group_by(is_live, Entry.kind, is_newest, Version.mime_type)
     )
     by_type: dict[str, int] = {}

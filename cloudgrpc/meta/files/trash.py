@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
@@ -9,7 +10,16 @@ from peewee import JOIN, fn
 
 from cloudgrpc.core.files import paths
 from cloudgrpc.core.paging import how_many_fit
-from cloudgrpc.errors import AccessKeyConfined, Missing, NameTaken, NotInTrash, OtherDrive, PlaceGone
+from cloudgrpc.errors import (
+    AccessKeyConfined,
+    Missing,
+    NameTaken,
+    NotInTrash,
+    OtherDrive,
+    PathTooLong,
+    PlaceGone,
+    TooDeep,
+)
 from cloudgrpc.meta.clock.confirmed import confirmed_now
 from cloudgrpc.meta.db import rows
 from cloudgrpc.meta.events import events
@@ -48,6 +58,16 @@ class RestoreTarget:
 class Emptied:
     entries: int
     size_bytes: int
+
+
+@dataclass(frozen=True)
+class Restored:
+    entries: int = 0
+    displaced: int = 0  # restored under another name, or to the root folder
+    failed: int = 0  # left in the trash
+
+    def __add__(self, other: Restored) -> Restored:
+        return Restored(self.entries + other.entries, self.displaced + other.displaced, self.failed + other.failed)
 
 
 def page(person: Person, after: tuple[int, str] | None, limit: int) -> tuple[list[Trashed], tuple[int, str] | None]:
@@ -104,6 +124,27 @@ def restore(person: Person, entry_id: str, place: RestoreTarget, limits: Limits)
         "entry.restored", f"{path} was restored from the trash", person, person.account_id, entry_id=entry_id
     )
     return path
+
+
+def restore_since(
+    person: Person, since: int, after: tuple[int, str] | None, limit: int, limits: Limits
+) -> tuple[Restored, tuple[int, str] | None]:
+    """Restore a page of the entries that were deleted at `since` or later. `after` is as in `page`.
+
+    The last deletion is undone first, so that a folder is back before the files that were deleted from it.
+    """
+    tree.lock([person.account_id])
+    listed, last = page(person, after, limit)
+    recent = [one for one in listed if one.trashed_at >= since]
+    restored = displaced = 0
+    for one in recent:
+        with suppress(TooDeep, PathTooLong):  # both are raised before any change
+            place = Entry.get_by_id(one.entry_id).trashed_from_id, one.name
+            restore(person, one.entry_id, RestoreTarget(None, make_room=True), limits)
+            entry = Entry.get_by_id(one.entry_id)
+            restored += 1
+            displaced += (entry.parent_id, entry.name) != place
+    return Restored(restored, displaced, len(recent) - restored), last if recent == listed else None
 
 
 def last_trashed_at(person: Person) -> int:

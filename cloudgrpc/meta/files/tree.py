@@ -56,6 +56,14 @@ def is_confined(person: Person) -> bool:
     return person.key is not None and person.key.is_confined
 
 
+def keeps_no_past(person: Person, owner_id: str) -> bool:
+    """Return whether what the person deletes or replaces in a drive is deleted permanently.
+
+    A key for backups does that, but only in its owner's drive.
+    """
+    return person.key is not None and person.key.is_for_backups and person.account_id == owner_id
+
+
 def key_id_of(person: Person) -> str:
     return person.key.key_id if person.key else ""
 
@@ -415,17 +423,17 @@ def extent_below(entry_id: str) -> tuple[int, int]:
 
 
 def bytes_below(tops: Any) -> dict[str, int]:
-    """Return for each entry that matches the condition `tops` the total size of all file versions in it.
+    """Return for each entry that matches the condition `tops` the quota that the file versions in it use.
 
     The result has the entries' IDs as keys. Entries without files may be missing. Copies on several nodes count once.
     """
     size = fn.SUM(Version.size_bytes)
-    themselves = Version.select(Version.entry, size).join(Entry).where(tops).group_by(Version.entry)
+    themselves = Version.select(Version.entry, size).join(Entry).where(tops & ~Version.is_extra).group_by(Version.entry)
     folders = _folders_below(tops)
     held = (
         entries_of(folders, folders.c.top_id, size, by=Entry.parent)
         .join(Version, on=(Version.entry == Entry.entry_id))
-        .where(Entry.kind == "file")
+        .where((Entry.kind == "file") & ~Version.is_extra)
         .group_by(folders.c.top_id)
     )
     return {top_id: int(total) for top_id, total in [*rows(themselves), *rows(held)]}

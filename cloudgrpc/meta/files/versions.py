@@ -5,9 +5,11 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from peewee import fn
+from peewee import JOIN, fn
 
+from cloudgrpc.core.files import retention
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, Attributes
+from cloudgrpc.core.files.retention import StoredVersion
 from cloudgrpc.errors import Missing, VersionNewest, VersionUnknown
 from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.db import now, rows
@@ -36,6 +38,13 @@ class Content:
     made_by: str  # e-mail address; "" for old versions, for which it was not recorded
     is_newest: bool
     attributes: Attributes = NO_ATTRIBUTES
+    is_extra: bool = False
+
+
+@dataclass(frozen=True)
+class Deleted:
+    versions: int
+    freed_bytes: int
 
 
 _NEWEST_NUMBER = Prepared(
@@ -47,7 +56,15 @@ _NEWEST_NUMBER = Prepared(
 )
 _NEWEST_FIRST = Prepared(
     lambda: (
-        Version.select(Version.version_id, Version.made_by, Version.size_bytes)
+        Version.select(
+            Version.version_id,
+            Version.size_bytes,
+            Version.created_at,
+            # "" is in old versions, when only owners could write.
+            (Version.made_by == "")
+            | Version.made_by.in_(Account.select(Account.email).where(Account.account_id == blank("owner_id"))),
+            Version.is_extra,
+        )
         .where(Version.entry == blank("entry_id"))
         .order_by(Version.number.desc())
     )
@@ -84,6 +101,7 @@ def page(person: Person, file_id: str, before: int | None, limit: int) -> tuple[
             made_by=one.made_by,
             is_newest=one.version_id == file.version_id,
             attributes=_attributes(one),
+            is_extra=one.is_extra,
         )
         for one in found[:limit]
     ]
@@ -141,6 +159,30 @@ def delete(person: Person, file_id: str, number: int) -> None:
     )
 
 
+def files_with_older(person: Person, entry_id: str) -> list[str]:
+    """Return the files that have older versions, at or below an entry of the person. Raises: Missing, OwnerOnly."""
+    found = tree.below(Entry.entry_id == tree.reach(person, entry_id).check_own().entry_id)
+    is_older = (Version.entry == Entry.entry_id) & (Version.version_id != Entry.version_id)
+    return [one for (one,) in rows(tree.entries_of(found, Entry.entry_id).join(Version, on=is_older).distinct())]
+
+
+def delete_older(person: Person, entry_id: str, file_ids: Sequence[str]) -> Deleted:
+    """Permanently delete the older versions of files that `files_with_older` found, if they are still below the entry.
+
+    Raises: Missing, OwnerOnly.
+    """
+    top = reach_to_change(person, entry_id).check_own().check_writable()
+    count = size = 0
+    for file_id in file_ids:
+        if tree.is_within(top.entry_id, file_id) and (older := _newest_first(top.owner_id, file_id)[1:]):
+            count += len(older)
+            size += discard(top.owner_id, [one.version_id for one in older])
+    if count:
+        message = f"older versions in {top.owner_path} were permanently deleted: {count}"
+        record("versions.deleted", message, person, top.owner_id, entry_id=top.entry_id, versions=count, bytes=size)
+    return Deleted(count, size)
+
+
 def add(file_id: str, like_id: str, made_by: str, wrapped_key: str) -> int:
     """Add a version to a file, and return its number. Its content is that of the version `like_id` of any file.
 
@@ -172,15 +214,17 @@ def add(file_id: str, like_id: str, made_by: str, wrapped_key: str) -> int:
 
 
 def prune(owner_id: str, file_id: str, path: str, newest: int, keep: int) -> int:
-    """Delete all but the `keep` newest versions of a file. Return how many were deleted.
+    """Apply the rules of `retention` to a file. Return how many versions were deleted.
 
-    The newest version by the owner is kept too. Otherwise, people with write access could remove the owner's work by
-    adding many versions. The caller must have locked the drive. `newest` is the number of the newest version, and
-    `path` is the file's path in the owner's drive.
+    The caller must have locked the drive. `newest` is the number of the newest version, and `path` is the file's path
+    in the owner's drive.
     """
     if newest <= keep:  # numbers start at 1, so there are at most `keep` versions
         return 0
-    old = list(_beyond_limit(owner_id, _newest_first(file_id), keep))
+    extra, old = retention.thin(_newest_first(owner_id, file_id), keep)
+    if extra:
+        Version.update(is_extra=True).where(Version.version_id.in_([one.version_id for one in extra])).execute()
+        quota.release(owner_id, sum(one.size_bytes for one in extra))
     if old:
         events.record(
             "versions.ended",
@@ -188,7 +232,7 @@ def prune(owner_id: str, file_id: str, path: str, newest: int, keep: int) -> int
             account_id=owner_id,
             file_id=file_id,
             versions=len(old),
-            bytes=discard(owner_id, old),
+            bytes=discard(owner_id, [one.version_id for one in old]),
             by="",
         )
     return len(old)
@@ -196,25 +240,29 @@ def prune(owner_id: str, file_id: str, path: str, newest: int, keep: int) -> int
 
 def freed_by_next(owner_id: str, file_id: str, made_by: str, keep: int) -> int:
     """Return the bytes that `prune` will free if the person with the address `made_by` adds a version now."""
-    return sum(_beyond_limit(owner_id, [("", made_by, 0), *_newest_first(file_id)], keep).values())
+    found = _newest_first(owner_id, file_id)
+    if len(found) < keep:
+        return 0
+    added = StoredVersion("", 0, 0, made_by in {"", Account.get_by_id(owner_id).email}, is_extra=False)
+    return sum(one.size_bytes for one in retention.beyond_limit([added, *found], keep))
 
 
-def _newest_first(file_id: str) -> list[tuple[str, str, int]]:
-    """Return the ID, author and size of each version of a file."""
-    return _NEWEST_FIRST.all(entry_id=file_id)
+def limit_for(person: Person, owner_id: str, keep: int) -> int:
+    """Return how many versions a file of this owner keeps when the person adds one."""
+    return 1 if tree.keeps_no_past(person, owner_id) else keep
 
 
-def _beyond_limit(owner_id: str, found: Sequence[tuple[str, str, int]], keep: int) -> dict[str, int]:
-    """Return the sizes of the versions that the limit does not keep, by their IDs."""
-    if len(found) <= keep:
-        return {}
-    owners = {"", Account.get_by_id(owner_id).email}  # "" is in old versions, when only owners could write
-    own = next((version_id for version_id, made_by, _ in found if made_by in owners), None)
-    return {version_id: size for version_id, _, size in found[keep:] if version_id != own}
+def _newest_first(owner_id: str, file_id: str) -> list[StoredVersion]:
+    return [
+        StoredVersion(version_id, size_bytes, created_at, bool(is_by_owner), bool(is_extra))
+        for version_id, size_bytes, created_at, is_by_owner, is_extra in _NEWEST_FIRST.all(
+            entry_id=file_id, owner_id=owner_id
+        )
+    ]
 
 
 def discard(owner_id: str, version_ids: Sequence[str]) -> int:
-    """Permanently delete versions that are not the newest of their file. Return the freed bytes.
+    """Permanently delete versions of one file, other than its newest. Return the freed bytes.
 
     The versions are moved to a new entry that is marked as permanently deleted. The module `purging` then deletes their
     rows in small steps. The caller must have locked the drive.
@@ -233,8 +281,8 @@ def discard(owner_id: str, version_ids: Sequence[str]) -> int:
     size = 0
     for batch in tree.batches(version_ids):
         chosen = Version.version_id.in_(batch)
-        size += int(Version.select(fn.COALESCE(fn.SUM(Version.size_bytes), 0)).where(chosen).scalar())
-        Version.update(entry=purged_entry.entry_id).where(chosen).execute()
+        size += int(Version.select(fn.SUM(Version.size_bytes)).where(chosen & ~Version.is_extra).scalar() or 0)
+        Version.update(entry=purged_entry.entry_id, is_extra=False).where(chosen).execute()
     quota.release(owner_id, size)
     return size
 
@@ -266,6 +314,31 @@ def prune_overfull(found: Sequence[tuple[str, str]], keep: int) -> int:
     return pruned
 
 
+def short_of_storage() -> list[str]:
+    """Return the accounts whose extra versions do not fit into the free part of their quota."""
+    return _SHORT.column()
+
+
+def drop_extra(owner_id: str, limit: int) -> int:
+    """Delete up to `limit` of a drive's oldest extra versions, until the others fit its quota. Return their number."""
+    tree.lock([owner_id])
+    found = _EXTRA.all(owner_id=owner_id)
+    account = Account.get_by_id(owner_id)
+    excess = account.used_bytes + sum(size for _, _, size in found) - account.quota_bytes
+    dropped = 0
+    for version_id, file_id, size in found:
+        if excess <= 0 or dropped == limit:
+            break
+        excess -= size
+        if not tree.is_kept(file_id):  # its rows belong to the sweep
+            continue
+        discard(owner_id, [version_id])
+        dropped += 1
+        message = f"older versions of {tree.visible_path(file_id)} were deleted because the storage is full: 1"
+        events.record("versions.ended", message, account_id=owner_id, file_id=file_id, versions=1, bytes=0, by="")
+    return dropped
+
+
 def _reach_to_change(person: Person, file_id: str) -> Reached:
     """Lock the drive that contains a file, and return the file's present state. Raises: Missing, also for a folder."""
     file = reach_to_change(person, file_id)
@@ -292,6 +365,24 @@ def _version(file: Reached, number: int) -> Version:
     return version
 
 
+_SHORT = Prepared(
+    lambda: (
+        Version.select(Account.account_id)
+        .join(Entry, JOIN.CROSS)  # makes SQLite begin with the index of extra versions
+        .join(Account, JOIN.CROSS)
+        .where(Version.is_extra, Version.entry == Entry.entry_id, Entry.account == Account.account_id)
+        .group_by(Account.account_id)
+        .having(fn.SUM(Version.size_bytes) > Account.quota_bytes - Account.used_bytes)
+    )
+)
+_EXTRA = Prepared(
+    lambda: (
+        Version.select(Version.version_id, Version.entry, Version.size_bytes)
+        .join(Entry, JOIN.CROSS)
+        .where(Version.is_extra, Version.entry == Entry.entry_id, Entry.account == blank("owner_id"))
+        .order_by(Version.created_at, Version.number)
+    )
+)
 _SHARE_CHUNKS = Prepared(
     lambda: Extent.insert_from(
         Extent.select(blank("version_id"), Extent.position, Extent.chunk, Extent.length).where(

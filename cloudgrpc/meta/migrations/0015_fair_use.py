@@ -26,6 +26,9 @@ STATEMENTS: list[str] = [
         'unknown')
     WHERE size_bytes > 8388608 AND wrapped_key <> '' AND made_by <> ''""",
     "CREATE INDEX version_claimed ON version (version_id) WHERE claimed_by <> ''",
+    "ALTER TABLE access_key ADD COLUMN is_for_backups BOOLEAN NOT NULL DEFAULT FALSE",
+    "ALTER TABLE version ADD COLUMN is_extra BOOLEAN NOT NULL DEFAULT FALSE",
+    "CREATE INDEX version_extra ON version (entry_id) WHERE is_extra",
 ]
 
 

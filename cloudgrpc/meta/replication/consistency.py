@@ -263,11 +263,11 @@ def _opens(owners_key: str, wrapped_key: str, digest: str) -> bool:
 
 
 def _used(account_ids: Sequence[str]) -> dict[str, int]:
-    """Recount the bytes of all versions for each account, including the trash."""
+    """Recount the bytes of the counted versions for each account, including the trash."""
     kept = below(Entry.account.in_(account_ids) & Entry.parent.is_null() & Entry.purged_at.is_null())
     query = (
         entries_of(kept, Entry.account, fn.SUM(Version.size_bytes))
-        .join(Version, on=(Version.entry == Entry.entry_id))
+        .join(Version, on=(Version.entry == Entry.entry_id) & ~Version.is_extra)
         .group_by(Entry.account)
     )
     return {account_id: int(total) for account_id, total in rows(query)}

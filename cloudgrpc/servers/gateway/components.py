@@ -259,6 +259,7 @@ def build_components(
         own_account.tidy,
         trash.end_old,
         versions.end_old,
+        versions.drop_extra,
         trash.sweep,
         sharing.end_expired,
         Notices(database, external.notify, mails, page, config.links.digest_s).round,

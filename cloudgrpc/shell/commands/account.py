@@ -93,6 +93,8 @@ class AccountCommands:
         until = f" until {render.local_time(me.session_expires_at)}" if me.session_expires_at else ""
         key = f"with the {'read-only ' if me.key_read_only else ''}access key {render.printable(me.key_name)}"
         print(f"{key if me.key_name else 'signed in'}{until}")
+        if me.key_for_backups:
+            print("for backups: what this key deletes or replaces is gone at once")
         if me.closes_at:
             print(f"closed: the files are deleted on {render.local_time(me.closes_at)}; to keep them: account reopen")
 

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 from cloudgrpc.console.completion_hints import REMOTE, REMOTE_FOLDER, TRASH
 from cloudgrpc.console.parser import Command, Parser, add_if_version, version_number
 from cloudgrpc.console.subcommands import Actions, run_action
+from cloudgrpc.errors import UsageWrong
 from cloudgrpc.shell.commands.change import add_yes
 from cloudgrpc.shell.files.restoring import RestoreOptions, Restoring
 from cloudgrpc.shell.files.trash import Trash
@@ -36,9 +37,12 @@ def _restore_parser() -> Parser:
         restore 3f9c2a17                   by an ID from the list of trash
         restore cat.jpg --to /animals --as tom.jpg
         restore cat.jpg --anyway           as "cat (2).jpg" if cat.jpg exists
+        restore --since 2h                 all that was deleted in the last two hours
         """,
     )
-    TRASH.on(parser.add_argument("names", metavar="NAME", nargs="+", help=FROM_TRASH))
+    TRASH.on(parser.add_argument("names", metavar="NAME", nargs="*", help=FROM_TRASH))
+    words = "instead of names: all that was deleted since 30m, yesterday, '2026-12-31 18:00'; as with --anyway"
+    parser.add_argument("--since", metavar="DATE", help=words)
     REMOTE_FOLDER.on(parser.add_argument("--to", metavar="FOLDER", help="restore to this folder, which must exist"))
     parser.add_argument("--as", metavar="NAME", dest="name", default="", help="restore under this name")
     parser.add_argument(
@@ -107,17 +111,20 @@ class HistoryCommands:
             """
             List the versions of a file, newest first. Every upload to an existing name adds
             one. Older versions count towards your quota, and are deleted automatically when
-            there are too many.
+            there are too many. The last one of recent days and weeks stays while there is
+            free storage.
             """,
             """
             versions plan.odt              the same as: versions list plan.odt
             versions restore plan.odt 3    add a copy of version 3 as the newest
             versions rm plan.odt 1 2       delete two versions permanently
+            versions rm / --older          delete the older versions of all files
             versions ./rm                  a file with the name rm
             """,
         )
         parser.usage = (
             "versions PATH [--json]\n       versions restore PATH N [--if-version N]\n       versions rm PATH N [N ...]"
+            "\n       versions rm PATH --older [--yes]"
         )
         parser.add_argument("--json", action="store_true", help="print as JSON")
         actions = Actions(parser, self._versions)
@@ -135,10 +142,15 @@ class HistoryCommands:
         restore.add_argument("number", metavar="N", type=version_number, help="number of the version")
         add_if_version(restore, "only if this is the newest version of the file")
         remove = actions.add(
-            "rm", self._remove_versions, "Permanently delete older versions.", "versions rm plan.odt 1 2"
+            "rm",
+            self._remove_versions,
+            "Permanently delete older versions.",
+            "versions rm plan.odt 1 2\nversions rm / --older",
         )
-        REMOTE.on(remove.add_argument("path", metavar="PATH", help="a file"))
-        remove.add_argument("numbers", metavar="N", nargs="+", type=version_number, help="numbers of the versions")
+        REMOTE.on(remove.add_argument("path", metavar="PATH", help="a file, or with --older also a folder"))
+        remove.add_argument("numbers", metavar="N", nargs="*", type=version_number, help="numbers of the versions")
+        remove.add_argument("--older", action="store_true", help="instead of numbers: all but the newest of each file")
+        add_yes(remove)
         return parser
 
     def _trash(self, args: argparse.Namespace) -> None:
@@ -155,7 +167,14 @@ class HistoryCommands:
         Trash(self._session(), self._places()).remove(args.names, args.yes)
 
     def _restore(self, args: argparse.Namespace) -> None:
+        if bool(args.names) == (args.since is not None):
+            raise UsageWrong(reason="give either NAME or --since DATE")
+        if args.since is not None and (args.to is not None or args.name):
+            raise UsageWrong(reason="--since restores to the former places, so it takes neither --to nor --as")
         places = self._places()
+        if args.since is not None:
+            Restoring(self._session(), places).restore_since(args.since)
+            return
         folder = None if args.to is None else places.folder(args.to)
         Restoring(self._session(), places).restore(args.names, RestoreOptions(folder, args.name, args.anyway))
 
@@ -170,4 +189,10 @@ class HistoryCommands:
         Versions(self._session(), self._places()).restore(args.path, args.number, args.if_version)
 
     def _remove_versions(self, args: argparse.Namespace) -> None:
-        Versions(self._session(), self._places()).remove(args.path, args.numbers)
+        if bool(args.numbers) == args.older:
+            raise UsageWrong(reason="give either the numbers of versions or --older")
+        versions = Versions(self._session(), self._places())
+        if args.older:
+            versions.remove_older(args.path, args.yes)
+        else:
+            versions.remove(args.path, args.numbers)

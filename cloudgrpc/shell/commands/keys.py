@@ -27,6 +27,7 @@ class KeyCommands:
             """
             keys
             keys add nightly --folder /backup
+            keys add restic --folder /restic --for-backups
             keys end nightly
             """,
         )

@@ -43,13 +43,12 @@ class Removal:
         if manner.is_permanent and not manner.is_sure and not agreed_to_delete([words_of(place) for place in found]):
             print("Nothing was deleted.")
             return
-        gone = []
+        trashed = []
         for place in found:
             with attempts.one():
-                self._remove(place, manner)
-                gone.append(place)
-        if not manner.is_permanent:
-            self._hint(gone)
+                if self._remove(place, manner):
+                    trashed.append(place)
+        self._hint(trashed)
         attempts.finish("deleted")
 
     def delete(self, word: str, is_permanent: bool) -> None:
@@ -58,7 +57,7 @@ class Removal:
         Do not look up an ID first, because an item in the trash has an ID but no path.
         """
         place = RemotePlace(word.lower(), word, word) if ID.fullmatch(word) else self._places.find(word)
-        changes.delete(self._session, changes.changeable(place), is_permanent=is_permanent)
+        is_permanent = changes.delete(self._session, changes.changeable(place), is_permanent=is_permanent)
         # The user may have typed the ID of a folder. Only the gateway knows whether it is one.
         words = words_of(place) if place.folder else render.printable(place.path)
         if is_permanent:
@@ -67,19 +66,21 @@ class Removal:
             print(f"Moved {words} to the trash, ID {place.entry_id}")
             self._hint([place])
 
-    def _remove(self, place: RemotePlace, manner: Manner) -> None:
-        changes.remove(
+    def _remove(self, place: RemotePlace, manner: Manner) -> bool:
+        """Delete one file or folder, and return whether it is in the trash."""
+        is_permanent = changes.remove(
             self._session,
             place,
             is_recursive=manner.is_recursive,
             is_permanent=manner.is_permanent,
             if_version=manner.if_version,
         )
-        if manner.is_permanent:
+        if is_permanent:
             print(f"Permanently deleted {words_of(place)}.")
         else:
             whose = "the" if place.permission == "own" else "its owner's"
             print(f"Moved {words_of(place)} to {whose} trash")
+        return not is_permanent
 
     def _hint(self, gone: Sequence[RemotePlace]) -> None:
         """Print how to restore the deleted items, and until when.

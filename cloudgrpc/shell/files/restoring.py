@@ -9,10 +9,10 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client import history
-from cloudgrpc.console import render, terminal
-from cloudgrpc.errors import NameTaken, PlaceGone, UsageWrong
+from cloudgrpc.console import dates, render, terminal
+from cloudgrpc.errors import NameTaken, PathTooLong, PlaceGone, UsageWrong
 from cloudgrpc.shell.files.attempts import Attempts
-from cloudgrpc.shell.files.trash import Trash, words_of
+from cloudgrpc.shell.files.trash import Trash, counted_items, words_of
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -46,6 +46,19 @@ class Restoring:
             with attempts.one():
                 self._restore(entry, options)
         attempts.finish("restored")
+
+    def restore_since(self, word: str) -> None:
+        """Restore everything that was deleted since the typed moment. Raises: UsageWrong, PathTooLong."""
+        since = dates.start(word, self._session.now())
+        done = history.restore_since(self._session, since)
+        if not done.restored and not done.failed:
+            print(f"The trash has nothing that was deleted since {render.local_time(since)}.")
+            return
+        print(f"Restored {counted_items(done.restored)}, deleted since {render.local_time(since)}.")
+        if done.displaced:
+            print(f"{done.displaced:,} got a number in the name or went to the root folder. To see which: history")
+        if done.failed:
+            raise PathTooLong.told(f"Left {counted_items(done.failed)} in the trash: the path would be too long.")
 
     def _restore(self, entry: pb.TrashEntry, options: RestoreOptions) -> None:
         """Restore one item. If that fails, ask the user for another target, until it succeeds or the user gives up.

@@ -54,12 +54,14 @@ class Trash:
     def empty(self, is_sure: bool) -> None:
         if not is_sure and terminal.can_ask():
             number = sum(1 for _ in self.entries())
-            if number and not terminal.confirm(f"Permanently delete {_items(number)} ({format_size(self._bytes())})?"):
+            if number and not terminal.confirm(
+                f"Permanently delete {counted_items(number)} ({format_size(self._bytes())})?"
+            ):
                 print("Nothing was deleted.")
                 return
         emptied = history.empty_trash(self._session)
         if emptied.entries:
-            print(f"Permanently deleted {_items(emptied.entries)} and freed {format_size(emptied.bytes)}.")
+            print(f"Permanently deleted {counted_items(emptied.entries)} and freed {format_size(emptied.bytes)}.")
         else:
             print("The trash is empty.")
 
@@ -174,5 +176,5 @@ def _short_id(entry: pb.TrashEntry) -> str:
     return render.printable(entry.file_id[:SHOWN_ID])
 
 
-def _items(number: int) -> str:
+def counted_items(number: int) -> str:
     return "1 file or folder" if number == 1 else f"{number:,} files and folders"

@@ -53,6 +53,21 @@ class Versions:
                 print(f"Permanently deleted version {number} of {render.printable(file.path)}.")
         attempts.finish("deleted")
 
+    def remove_older(self, word: str, is_sure: bool) -> None:
+        """Permanently delete the older versions of a file, or of all files below a folder."""
+        place = self._places.find(word)
+        what = f"{'in' if place.is_folder else 'of'} {render.printable(place.path)}"
+        question = f"Permanently delete all older versions {what}? This cannot be undone."
+        if not is_sure and terminal.can_ask() and not terminal.confirm(question):
+            print("Nothing was deleted.")
+            return
+        deleted = history.delete_older_versions(self._session, place)
+        if deleted.versions:
+            count = render.count(deleted.versions, "older version")
+            print(f"Permanently deleted {count} {what} and freed {format_size(deleted.bytes)}.")
+        else:
+            print(f"There are no older versions {what}.")
+
     def _file(self, word: str) -> RemotePlace:
         found = self._places.find(word)
         if found.is_folder:
@@ -70,6 +85,7 @@ def _facts(version: pb.VersionEntry) -> dict[str, object]:
     made_at
     made_by     e-mail address of the user who uploaded it; null if that account no longer exists
     is_newest
+    is_extra    kept beyond the version limit while there is free storage
     """
     return {
         "version": version.version,
@@ -79,10 +95,11 @@ def _facts(version: pb.VersionEntry) -> dict[str, object]:
         "made_at": version.created_at,
         "made_by": version.made_by_email or None,
         "is_newest": version.is_newest,
+        "is_extra": version.is_extra,
     }
 
 
 def _row(version: pb.VersionEntry) -> tuple[str, str, str, str]:
-    mark = "  (the newest)" if version.is_newest else ""
+    mark = "  (the newest)" if version.is_newest else "  (kept while there is free storage)" if version.is_extra else ""
     made = render.local_time(version.created_at)
     return str(version.version), format_size(version.file_size), made, render.printable(version.made_by_email) + mark

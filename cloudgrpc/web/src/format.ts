@@ -39,6 +39,11 @@ export function day(date: Date | string): string {
   return written(new Date(date), { day: "numeric", month: "long", year: "numeric" });
 }
 
+/** Return a moment as the value of an input of the type datetime-local. */
+export function localInput(ms: number): string {
+  return new Date(ms - new Date(ms).getTimezoneOffset() * 60_000).toISOString().slice(0, 16);
+}
+
 /** 14:20 */
 export function time(date: Date): string {
   return written(date, { hour: "2-digit", minute: "2-digit" });

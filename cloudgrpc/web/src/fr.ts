@@ -124,6 +124,7 @@ export const french = {
   "Continue": "Continuer",
   "Move here": "Déplacer ici",
   // Preview
+  "kept while storage is free": "gardée tant qu’il reste de l’espace",
   "current": "actuelle",
   "View": "Voir",
   "Restore": "Restaurer",

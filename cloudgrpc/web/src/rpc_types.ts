@@ -68,6 +68,7 @@ export interface WhoAmIResponse {
   askedAt?: string;
   keyName?: string;
   keyReadOnly?: boolean;
+  keyForBackups?: boolean;
 }
 
 export type ListSessionsRequest = object;
@@ -146,6 +147,7 @@ export interface AccessKeyOptions {
   folder?: string;
   readOnly?: boolean;
   until?: string;
+  forBackups?: boolean;
 }
 
 export interface AddAccessKeyResponse {
@@ -166,6 +168,7 @@ export interface AccessKeyInfo {
   peer?: string;
   client?: string;
   byOperator?: boolean;
+  forBackups?: boolean;
 }
 
 export type ListAccessKeysRequest = object;
@@ -245,6 +248,7 @@ export interface DeleteFileRequest {
 export interface DeleteFileResponse {
   success?: boolean;
   message?: string;
+  permanent?: boolean;
 }
 
 export interface FileMetadataRequest {
@@ -373,6 +377,7 @@ export interface DeleteFolderRequest {
 export interface DeleteFolderResponse {
   success?: boolean;
   message?: string;
+  permanent?: boolean;
 }
 
 export interface SearchFilesRequest {
@@ -506,6 +511,17 @@ export interface RestoreFileResponse {
   path?: string;
 }
 
+export interface RestoreSinceRequest {
+  since?: string;
+}
+
+export interface RestoreSinceResponse {
+  success?: boolean;
+  restored?: number;
+  displaced?: number;
+  failed?: number;
+}
+
 export type EmptyTrashRequest = object;
 
 export interface EmptyTrashResponse {
@@ -535,6 +551,7 @@ export interface VersionEntry {
   createdAt?: string;
   madeByEmail?: string;
   isNewest?: boolean;
+  isExtra?: boolean;
   attributes?: FileAttributes;
 }
 
@@ -558,6 +575,16 @@ export interface DeleteVersionRequest {
 export interface DeleteVersionResponse {
   success?: boolean;
   message?: string;
+}
+
+export interface DeleteOlderVersionsRequest {
+  fileId?: string;
+}
+
+export interface DeleteOlderVersionsResponse {
+  success?: boolean;
+  versions?: number;
+  bytes?: string;
 }
 
 export interface ListHistoryRequest {
@@ -1656,10 +1683,12 @@ export interface Requests {
   "FileService/SetAttributes": SetAttributesRequest;
   "HistoryService/ListTrash": ListTrashRequest;
   "HistoryService/RestoreFile": RestoreFileRequest;
+  "HistoryService/RestoreSince": RestoreSinceRequest;
   "HistoryService/EmptyTrash": EmptyTrashRequest;
   "HistoryService/ListVersions": ListVersionsRequest;
   "HistoryService/RestoreVersion": RestoreVersionRequest;
   "HistoryService/DeleteVersion": DeleteVersionRequest;
+  "HistoryService/DeleteOlderVersions": DeleteOlderVersionsRequest;
   "HistoryService/ListHistory": ListHistoryRequest;
   "SharingService/ListShares": ListSharesRequest;
   "SharingService/UnshareFile": UnshareFileRequest;
@@ -1715,10 +1744,12 @@ export interface Answers {
   "FileService/SetAttributes": SetAttributesResponse;
   "HistoryService/ListTrash": ListTrashResponse;
   "HistoryService/RestoreFile": RestoreFileResponse;
+  "HistoryService/RestoreSince": RestoreSinceResponse;
   "HistoryService/EmptyTrash": EmptyTrashResponse;
   "HistoryService/ListVersions": ListVersionsResponse;
   "HistoryService/RestoreVersion": RestoreVersionResponse;
   "HistoryService/DeleteVersion": DeleteVersionResponse;
+  "HistoryService/DeleteOlderVersions": DeleteOlderVersionsResponse;
   "HistoryService/ListHistory": ListHistoryResponse;
   "SharingService/ListShares": ListSharesResponse;
   "SharingService/UnshareFile": UnshareFileResponse;

@@ -8,6 +8,7 @@ import { useWork } from "./forms.ts";
 import { kindOf } from "./kinds.ts";
 import { FileName, Icon, KindIcon } from "./parts.tsx";
 import { refreshStorage, serverNow } from "./session.ts";
+import { RestoreSince } from "./trash_since.tsx";
 import { errorText, t } from "./words.ts";
 
 type Trashed = NonNullable<Answers["HistoryService/ListTrash"]["entries"]>[number];
@@ -60,7 +61,12 @@ export function TrashPage(): JSX.Element {
     <>
       <div class="head">
         <h1 class="title">{t("Trash")}</h1>
-        {entries.length > 0 && <button type="button" class="button bad" onClick={empty}>{t("Empty the trash")}</button>}
+        {entries.length > 0 && (
+          <div class="buttons">
+            <RestoreSince lastAt={entries[0].deletedAt ?? ""} change={change} />
+            <button type="button" class="button bad" onClick={empty}>{t("Empty the trash")}</button>
+          </div>
+        )}
       </div>
       <Shown of={trash}>
         {({ bytes, next }) =>

@@ -35,6 +35,11 @@ const SENTENCES: Record<string, [english: string, french: string, paths?: RegExp
   "trash.emptied": ["Trash emptied", "Corbeille vidée"],
   "version.restored": ["Version {1} of {2} restored", "Version {1} de {2} restaurée", /^version (\d+) of (.+) was/s],
   "version.deleted": ["Version {1} of {2} deleted", "Version {1} de {2} supprimée", /^version (\d+) of (.+) was/s],
+  "versions.deleted": [
+    "Older versions in {1} deleted",
+    "Anciennes versions supprimées dans {1}",
+    /^older versions in (.+) were/s,
+  ],
   "versions.ended": [
     "Oldest versions of {1} deleted",
     "Anciennes versions de {1} supprimées",

@@ -12,6 +12,7 @@ import { t } from "../payments/words.ts";
 import { Link } from "../router.tsx";
 import { isSelling, refreshStorage, storage } from "../session.ts";
 import type { Sentence } from "../words.ts";
+import { DeleteOlder } from "./freeing.tsx";
 
 type Usage = Answers["StorageService/GetStorageUsage"];
 
@@ -34,7 +35,7 @@ export function StoragePage(): JSX.Element {
     <div class="column">
       <section>
         <h1 class="title">{t("Storage")}</h1>
-        <Shown of={usage}>{(data) => <Used usage={data} />}</Shown>
+        <Shown of={usage}>{(data) => <Used usage={data} reload={usage.reload} />}</Shown>
       </section>
       <Prices />
       <History />
@@ -42,7 +43,7 @@ export function StoragePage(): JSX.Element {
   );
 }
 
-function Used({ usage }: { usage: Usage }): JSX.Element | null {
+function Used({ usage, reload }: { usage: Usage; reload: () => unknown }): JSX.Element | null {
   if (!storage.value) return null;
   const { usedBytes, quotaBytes } = storage.value;
   const kinds = byKind(usage);
@@ -85,6 +86,7 @@ function Used({ usage }: { usage: Usage }): JSX.Element | null {
           </li>
         )}
       </ul>
+      {Number(usage.versionBytes ?? 0) > 0 && <DeleteOlder reload={reload} />}
     </>
   );
 }

@@ -12,6 +12,10 @@ export const french = {
   "The key can": "La clé peut",
   "read and write": "lire et écrire",
   "only read": "seulement lire",
+  "For a backup program": "Pour un programme de sauvegarde",
+  "What it deletes or replaces is gone at once, and does not fill your storage. Only for programs that keep their own history, such as restic.":
+    "Ce qu’il supprime ou remplace disparaît aussitôt et n’occupe plus votre espace. Seulement pour les programmes qui gardent leur propre historique, comme restic.",
+  "deletes permanently": "supprime définitivement",
   "Create the key": "Créer la clé",
   "Your new key": "Votre nouvelle clé",
   "Copy it now. It is shown only once.": "Copiez-la maintenant. Elle n’est affichée qu’une fois.",

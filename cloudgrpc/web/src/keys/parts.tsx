@@ -33,10 +33,11 @@ export function KeyList(
   );
 }
 
-function termsOf({ folder, readOnly, until, state, byOperator }: AccessKeyInfo): string {
+function termsOf({ folder, readOnly, forBackups, until, state, byOperator }: AccessKeyInfo): string {
   return [
     folder === "/" ? t("All files") : folder ? withoutMarks(folder) : t("Its folder was deleted"),
     t(readOnly ? "only read" : "read and write"),
+    forBackups && t("deletes permanently"),
     until && t(state === "expired" ? "expired on {day}" : "ends on {day}", { day: day(until) }),
     byOperator && t("made by an operator"),
   ].filter(Boolean).join(" · ");
@@ -45,6 +46,7 @@ function termsOf({ folder, readOnly, until, state, byOperator }: AccessKeyInfo):
 /** The fields that `optionsOf` reads. `folders`: paths to suggest. */
 export function KeyFields({ folders = [] }: { folders?: string[] }): JSX.Element {
   const [until, setUntil] = useState("");
+  const [access, setAccess] = useState("write");
   return (
     <>
       <div class="field">
@@ -76,7 +78,12 @@ export function KeyFields({ folders = [] }: { folders?: string[] }): JSX.Element
       <div class="options">
         <Option label={t("The key can")}>
           {(id) => (
-            <select class="input" id={id} name="access">
+            <select
+              class="input"
+              id={id}
+              name="access"
+              onChange={(event) => setAccess(event.currentTarget.value)}
+            >
               <option value="write">{t("read and write")}</option>
               <option value="read">{t("only read")}</option>
             </select>
@@ -85,12 +92,25 @@ export function KeyFields({ folders = [] }: { folders?: string[] }): JSX.Element
         <End until="" choose={setUntil} />
         <input type="hidden" name="until" value={until} />
       </div>
+      {access === "write" && (
+        <div>
+          <label class="check">
+            <input type="checkbox" name="backups" aria-describedby="key-backups-hint" />
+            {t("For a backup program")}
+          </label>
+          <p class="hint" id="key-backups-hint">
+            {t(
+              "What it deletes or replaces is gone at once, and does not fill your storage. Only for programs that keep their own history, such as restic.",
+            )}
+          </p>
+        </div>
+      )}
     </>
   );
 }
 
-export function optionsOf({ name, folder, access, until }: Record<string, string>): AccessKeyOptions {
-  return { name, folder: folder.trim(), readOnly: access === "read", until };
+export function optionsOf({ name, folder, access, backups, until }: Record<string, string>): AccessKeyOptions {
+  return { name, folder: folder.trim(), readOnly: access === "read", forBackups: !!backups, until };
 }
 
 export function showKey(key = "", below?: ComponentChildren): void {

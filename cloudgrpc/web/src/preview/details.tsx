@@ -82,11 +82,15 @@ function Versions({ entry, viewed, back, changed }: Props): JSX.Element {
     <Shown of={loaded}>
       {({ versions = [] }) => (
         <ul class="items">
-          {versions.map(({ version: n = 0, createdAt, fileSize, isNewest }) => (
+          {versions.map(({ version: n = 0, createdAt, fileSize, isNewest, isExtra }) => (
             <li key={n} aria-current={n === viewed || undefined}>
               <div>
                 <b>{moment(new Date(createdAt ?? 0))}</b>
-                <small>{t("Version {n}", { n })} · {size(fileSize)}{isNewest && ` · ${t("current")}`}</small>
+                <small>
+                  {t("Version {n}", { n })} · {size(fileSize)}
+                  {isNewest && ` · ${t("current")}`}
+                  {isExtra && ` · ${t("kept while storage is free")}`}
+                </small>
               </div>
               <span class="buttons">
                 {n !== viewed && (

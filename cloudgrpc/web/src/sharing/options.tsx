@@ -1,6 +1,7 @@
 /** Rows with a name and a field, for links and for people. */
 import type { JSX } from "preact";
 import { useId, useState } from "preact/hooks";
+import { localInput } from "../format.ts";
 import { t } from "../words.ts";
 
 const DAY_MS = 86_400_000;
@@ -19,12 +20,12 @@ export function Option({ label, children }: { label: string; children: (id: stri
 export function End(
   { until, maxDays = 0, choose }: { until: string; maxDays?: number; choose: (until: string) => void },
 ): JSX.Element {
-  const [chosen, setChosen] = useState(until && local(Date.parse(until)));
+  const [chosen, setChosen] = useState(until && localInput(Date.parse(until)));
   const set = (value: string) => {
     setChosen(value);
     choose(value && new Date(value).toISOString());
   };
-  const suggested = () => local(Date.now() + Math.min(7, maxDays || 7) * DAY_MS);
+  const suggested = () => localInput(Date.now() + Math.min(7, maxDays || 7) * DAY_MS);
   return (
     <>
       <Option label={t("Ends")}>
@@ -49,8 +50,8 @@ export function End(
               type="datetime-local"
               required
               defaultValue={chosen}
-              min={local(Date.now())}
-              max={local(Date.now() + (maxDays || 36_500) * DAY_MS)}
+              min={localInput(Date.now())}
+              max={localInput(Date.now() + (maxDays || 36_500) * DAY_MS)}
               onChange={({ currentTarget }) => currentTarget.checkValidity() && set(currentTarget.value)}
               onBlur={({ currentTarget }) => currentTarget.value = chosen}
             />
@@ -59,8 +60,4 @@ export function End(
       )}
     </>
   );
-}
-
-function local(ms: number): string {
-  return new Date(ms - new Date(ms).getTimezoneOffset() * 60_000).toISOString().slice(0, 16);
 }

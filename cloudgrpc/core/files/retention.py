@@ -1,0 +1,58 @@
+"""Decide which versions of a file are kept.
+
+The newest few versions count in the quota. Beyond them, the last version of each of some days and weeks is kept as an
+extra version, so that a burst of saves does not erase yesterday. Extra versions do not count in the quota, and are
+deleted when their drive needs the storage.
+
+The rule never asks for the present time, and orders versions by their numbers. A wrong clock can therefore cost one day
+or week for each jump, but cannot make the history expire.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from itertools import groupby, islice
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+KEPT_DAYS = 7  # the last ones on which the file was saved, in UTC
+KEPT_WEEKS = 4
+DAY_US = 86_400_000_000
+MONDAY_US = 4 * DAY_US  # the first Monday of 1970
+
+
+@dataclass(frozen=True)
+class StoredVersion:
+    version_id: str
+    size_bytes: int
+    created_at: int
+    is_by_owner: bool
+    is_extra: bool
+
+
+def beyond_limit(newest_first: Sequence[StoredVersion], keep: int) -> list[StoredVersion]:
+    """Return the versions that count in the quota and must stop doing so, because there are more than `keep`.
+
+    The newest version by the owner stays. Otherwise, people with write access could remove the owner's work by adding
+    many versions.
+    """
+    counted = [one for one in newest_first if not one.is_extra]
+    own = next((one for one in counted if one.is_by_owner), None)
+    return [one for one in counted[keep:] if one is not own]
+
+
+def thin(newest_first: Sequence[StoredVersion], keep: int) -> tuple[list[StoredVersion], list[StoredVersion]]:
+    """Return the versions that become extra versions, and those to delete. With `keep` 1 there are no extra ones."""
+    history = set()
+    if keep > 1:
+        history = _last_of_each(newest_first, DAY_US, KEPT_DAYS) | _last_of_each(newest_first, 7 * DAY_US, KEPT_WEEKS)
+    beyond = beyond_limit(newest_first, keep)
+    extra = [one for one in newest_first if one.is_extra]
+    return [one for one in beyond if one in history], [one for one in (*beyond, *extra) if one not in history]
+
+
+def _last_of_each(newest_first: Sequence[StoredVersion], period_us: int, count: int) -> set[StoredVersion]:
+    periods = groupby(newest_first, lambda one: (one.created_at - MONDAY_US) // period_us)
+    return {next(versions) for _, versions in islice(periods, count)}
