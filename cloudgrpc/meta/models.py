@@ -483,7 +483,7 @@ class Upload(Table):
     digest = TextField(default="")  # encrypted in the same way as Version.digest
     version = IntegerField(default=0)
     wrapped_key = TextField(default="")  # the wrapped data key; the commit copies it to Version.wrapped_key
-    # The size of the old versions that its commit is expected to delete. If it is not 0, entry_id is their file.
+    # The size of the old versions that its commit is expected to delete. While it counts, entry_id is their file.
     credit_bytes = BigIntegerField(default=0)
     link_id = TextField(default="")  # of the public link through which a visitor sends it; the actor is then the owner
     key_id = TextField(default="")  # of the access key with which it was begun

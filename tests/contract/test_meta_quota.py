@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc.errors import QuotaExceeded
-from cloudgrpc.meta.files import copying, versions
+from cloudgrpc.meta.files import changes, copying, versions
 from cloudgrpc.meta.transfers import uploads
 from contract.meta_fixture import KEEP, LIMITS, Meta
 
@@ -45,12 +45,11 @@ def test_an_old_version_pays_for_one_upload_and_outlives_its_failure(database: M
     database.put(alice, "a", SIZE)
 
 
-def test_storage_that_was_spent_meanwhile_is_not_spent_again(database: Meta) -> None:
+def test_an_upload_that_no_longer_pushes_out_its_version_is_refused(database: Meta) -> None:
     alice, (file_id,) = at_the_limit(database, "a")
     upload_id = database.begin(alice, "a", SIZE)
     database.send(upload_id, 0, SIZE)
-    database.run(versions.delete, alice, file_id, 1)
-    database.put(alice, "other", SIZE)
+    database.run(changes.move, alice, file_id, changes.Move(None, "renamed"), LIMITS)
     with pytest.raises(QuotaExceeded):
         database.commit(upload_id)
     database.check_books(alice)
@@ -62,3 +61,43 @@ def test_a_version_is_restored_and_a_file_copied_over_another_at_the_limit(datab
     assert database.run(versions.restore, alice, file_id, 1, None, KEEP) == KEEP + 1
     database.run(copying.copy, alice, file_id, copying.CopyTo("", "b", replace=True), LIMITS, KEEP)
     assert database.used(alice.account_id) == (2 * KEEP * SIZE, 0)
+
+
+@pytest.mark.parametrize("loss", ["version", "file", "folder", "overwrite"])
+def test_a_credit_ends_with_the_version_that_gave_it(database: Meta, loss: str) -> None:
+    alice = database.enroll(quota=SIZE)
+    folder = database.mkdir(alice, "folder")
+    file_id = database.put(alice, "a", SIZE, parent_id=folder)
+    for _ in range(KEEP - 1):
+        database.put(alice, "a", parent_id=folder)
+    database.begin(alice, "a", SIZE, parent_id=folder)
+    if loss == "version":
+        database.run(versions.delete, alice, file_id, 1)
+    elif loss == "overwrite":
+        database.put(alice, "a", parent_id=folder)
+    else:
+        database.run(changes.purge, alice, file_id if loss == "file" else folder)
+    assert database.used(alice.account_id) == (0, SIZE)
+    with pytest.raises(QuotaExceeded, match="only 0 B"):
+        database.begin(alice, "other", 1)
+
+
+def test_an_upload_whose_credit_has_ended_is_committed_into_the_storage_that_became_free(database: Meta) -> None:
+    alice, (file_id,) = at_the_limit(database, "a")
+    upload_id = database.begin(alice, "a", SIZE)
+    database.send(upload_id, 0, SIZE)
+    database.run(versions.delete, alice, file_id, 1)
+    database.commit(upload_id)
+    assert database.used(alice.account_id) == (KEEP * SIZE, 0)
+
+
+def test_one_version_does_not_pay_for_upload_after_upload(database: Meta) -> None:
+    alice = database.enroll(quota=SIZE)
+    empty, file_id = database.put(alice, "empty"), database.put(alice, "a", SIZE)
+    for _ in range(KEEP - 1):
+        database.put(alice, "a")
+    database.begin(alice, "a", SIZE)
+    database.run(versions.delete, alice, file_id, KEEP - 1)
+    database.run(copying.copy, alice, empty, copying.CopyTo("", "a", replace=True), LIMITS, KEEP)
+    with pytest.raises(QuotaExceeded):
+        database.begin(alice, "a", SIZE)

@@ -2,7 +2,7 @@
 
 Every version of every file counts with its size, also in the trash. A change counts by what it adds, less the old
 versions that it pushes out. An unfinished upload reserves its whole size, and has a credit for the versions that its
-commit will push out.
+commit will push out. The credit ends as soon as the file loses a version in another way.
 """
 
 from __future__ import annotations
@@ -29,8 +29,18 @@ class Balance:
         return size_bytes <= max(0, self.left_bytes)
 
     def may_reserve(self, size_bytes: int, credit_bytes: int) -> bool:
-        """Return whether an upload of this size and credit may begin."""
-        return self.fits(size_bytes - credit_bytes) if credit_bytes else size_bytes <= self.left_bytes
+        """Return whether an upload of this size and credit may begin.
+
+        Unfinished uploads never hold more than the drive could, however their credits came and went.
+        """
+        if not credit_bytes:
+            return size_bytes <= self.left_bytes
+        is_bounded = self.reserved_bytes + size_bytes <= max(self.quota_bytes, self.used_bytes)
+        return is_bounded and self.fits(size_bytes - credit_bytes)
+
+    def may_commit(self, counted_bytes: int, freed_bytes: int) -> bool:
+        """Return whether an upload fits that frees less than expected. `counted_bytes`: its share of `credit_bytes`."""
+        return self.left_bytes - counted_bytes + freed_bytes >= 0
 
     def reserving(self, size_bytes: int, credit_bytes: int) -> Balance:
         return Balance(

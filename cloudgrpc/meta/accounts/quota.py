@@ -13,6 +13,7 @@ from peewee import fn
 from cloudgrpc.core.accounts.quota import Balance, credit_for
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import CloudError, Missing, QuotaExceeded
+from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.models import Account, Upload
 from cloudgrpc.meta.prepared import Prepared, Records, blank
 
@@ -42,6 +43,26 @@ def credit(owner_id: str, file_id: str, size_bytes: int, freed_bytes: int) -> in
     """Return the credit of a new version that will push `freed_bytes` out of the file."""
     promised_bytes = _PROMISED.column(owner_id=owner_id, file_id=file_id)[0] if freed_bytes else 0
     return credit_for(size_bytes, freed_bytes, promised_bytes)
+
+
+def check_credit(owner_id: str, name: str, credit_bytes: int, freed_bytes: int, *, is_ended: bool) -> None:
+    """Check the quota again if an upload's commit frees less than its credit. Raises: QuotaExceeded."""
+    if freed_bytes < credit_bytes:
+        balance = balance_of(owner_id)
+        if not balance.may_commit(0 if is_ended else credit_bytes, freed_bytes):
+            raise _exceeded(balance, name, credit_bytes - freed_bytes)
+
+
+def end_credits(owner_id: str, file_id: str) -> None:
+    """End the credits of unfinished uploads to a file that loses a version."""
+    _END_CREDITS.run(owner_id=owner_id, file_id=file_id)
+
+
+def end_purged_credits(owner_id: str) -> None:
+    """End the credits of unfinished uploads to files that were permanently deleted."""
+    for file_id in _CREDITED.column(owner_id=owner_id):
+        if not tree.is_kept(file_id):
+            end_credits(owner_id, file_id)
 
 
 def reserve(claims: Sequence[Claim]) -> list[CloudError | None]:
@@ -107,9 +128,14 @@ def _add(owner_id: str, *, used_bytes: int = 0, reserved_bytes: int = 0) -> None
 
 def _credits(which: Any) -> Any:
     total = fn.COALESCE(fn.SUM(Upload.credit_bytes), 0).cast("BIGINT")
-    return Upload.select(total).where(Upload.account == blank("owner_id"), Upload.state == "open", which)
+    return Upload.select(total).where(_IS_UNFINISHED, which)
 
 
+_IS_UNFINISHED = (Upload.account == blank("owner_id")) & (Upload.state == "open")
+_CREDITED = Prepared(
+    lambda: Upload.select(Upload.entry_id).distinct().where(_IS_UNFINISHED, Upload.entry_id.is_null(False))
+)
+_END_CREDITS = Prepared(lambda: Upload.update(entry_id=None).where(_IS_UNFINISHED, Upload.entry_id == blank("file_id")))
 _PROMISED = Prepared(lambda: _credits(Upload.entry_id == blank("file_id")))
 _BALANCE = Records(
     Balance,

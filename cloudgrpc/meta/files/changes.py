@@ -170,6 +170,7 @@ def take_out(account_id: str, entry_ids: Sequence[str]) -> dict[str, int]:
         sizes |= dict.fromkeys(batch, 0) | tree.bytes_below(tops)
         Entry.update(parent=None, trashed_at=None, trashed_from_id=None, purged_at=now()).where(tops).execute()
     quota.release(account_id, sum(sizes.values()))
+    quota.end_purged_credits(account_id)
     return sizes
 
 

@@ -267,6 +267,7 @@ def discard(owner_id: str, version_ids: Sequence[str]) -> int:
     The versions are moved to a new entry that is marked as permanently deleted. The module `purging` then deletes their
     rows in small steps. The caller must have locked the drive.
     """
+    quota.end_credits(owner_id, Version.get_by_id(version_ids[0]).entry_id)
     moment = now()
     purged_entry = Entry.create(
         entry_id=new_id(),

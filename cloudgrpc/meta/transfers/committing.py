@@ -63,6 +63,7 @@ class OpenUpload:
     size_bytes: int
     expected_version: int | None
     credit_bytes: int
+    credited_id: str | None  # None if the credit has ended
     link_id: str
     key_id: str
     modified_ns: int | None
@@ -201,8 +202,8 @@ def _check(upload: OpenUpload, sent: Sent, chunks: Sequence[Stored] | None, targ
     except Missing as error:
         raise UploadEnded from error
     target.check_version(upload.expected_version if sent.expected_version is None else sent.expected_version)
-    if upload.credit_bytes and (gone := upload.credit_bytes - target.freed_bytes(upload.email, keep)) > 0:
-        quota.check(upload.owner_id, upload.name, gone)
+    freed_bytes = target.freed_bytes(upload.email, keep) if upload.credit_bytes else 0
+    quota.check_credit(upload.owner_id, upload.name, upload.credit_bytes, freed_bytes, is_ended=not upload.credited_id)
     # The caller has stored all chunks. So if one is missing, the upload was changed in the meantime.
     if chunks is None or sum(chunk.length for chunk in chunks) != upload.size_bytes:
         raise UploadEnded
@@ -328,6 +329,7 @@ def _open_uploads() -> Any:
             Upload.size_bytes,
             Upload.expected_version,
             Upload.credit_bytes,
+            Upload.entry_id.alias("credited_id"),
             Upload.link_id,
             Upload.key_id,
             Upload.modified_ns,
