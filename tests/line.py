@@ -22,6 +22,7 @@ class Line:
         """`port`: the port of the gateway."""
         self.up = _Way()
         self.down = _Way()
+        self.is_down = False  # new connections are closed at once
         self._port = port
         self._sockets: list[socket.socket] = []
         self._pumps: list[threading.Thread] = []
@@ -56,6 +57,11 @@ class Line:
         for way in (self.up, self.down):
             way.release()
 
+    def drop(self) -> None:
+        """End all connections, and allow no new ones until `is_down` is cleared."""
+        self.is_down = True
+        self.cut()
+
     def wait_idle(self) -> None:
         """Wait until all connections have ended and all their bytes were forwarded."""
         for pump in self._pumps:
@@ -67,6 +73,8 @@ class Line:
             while True:
                 client, _ = self._listener.accept()
                 try:
+                    if self.is_down:
+                        raise ConnectionResetError
                     gateway = socket.create_connection((HOST, self._port))
                 except OSError:  # the gateway is offline
                     client.close()

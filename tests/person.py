@@ -34,7 +34,9 @@ else:
 class Person:
     """A user with their own working folder and home folder."""
 
-    def __init__(self, cluster: Cluster, folder: Path) -> None:
+    def __init__(self, cluster: Cluster, folder: Path, gateway: str = "") -> None:
+        """`gateway`: the address that commands use in place of the cluster's own."""
+        self._gateway = gateway
         self.cluster = cluster
         self.folder = folder
         home = folder / "home"
@@ -130,7 +132,7 @@ class Person:
         return re.findall(rf"OTP code for {email}: (\d{{6}}) ", self.cluster.gateway.out.read_text())
 
     def _command(self, *words: str) -> list[str]:
-        return [sys.executable, "-m", "cloudgrpc", "shell", "--gateway", self.cluster.address, *words]
+        return [sys.executable, "-m", "cloudgrpc", "shell", "--gateway", self._gateway or self.cluster.address, *words]
 
 
 class Terminal(Spawn):

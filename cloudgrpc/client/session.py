@@ -29,6 +29,7 @@ from cloudgrpc.pb import cloud_storage_pb2_grpc as stubs
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
 
+    from cloudgrpc.client.outages import Outages
     from cloudgrpc.errors import CloudError
     from cloudgrpc.network.failover_channel import FailoverChannel
 
@@ -76,6 +77,7 @@ class Gateway:
         way_out: str = "",
     ) -> None:
         self.address = address
+        self.answers = 0  # grows with the calls that the gateway has answered
         self._tls = tls
         self._on_met: Callable[[], object] | None = on_met
         self._way_out = way_out
@@ -145,7 +147,7 @@ class Gateway:
             reply = method(request, timeout=timeout_s, metadata=self._introduction)
         except grpc.RpcError as failure:
             raise self.error_of(failure) from failure
-        self._report_first_answer()
+        self._note_answer()
         return reply
 
     def begin(self, method: grpc.UnaryUnaryMultiCallable[Request, Reply], request: Request) -> Callable[[], Reply]:
@@ -201,14 +203,15 @@ class Gateway:
         if isinstance(error, GatewayUnreachable):
             return self._diagnose(call.details() or "") or error
         if not isinstance(error, CallTooSlow):
-            self._report_first_answer()
+            self._note_answer()
         return error
 
     def _list_nodes(self, token: str) -> pb.ListDirectNodesResponse:
         return self.call(self.direct.ListDirectNodes, pb.ListDirectNodesRequest(session_token=token))
 
-    def _report_first_answer(self) -> None:
+    def _note_answer(self) -> None:
         """Call `on_met` after the gateway's first answer. With TLS, the gateway has proved its identity by then."""
+        self.answers += 1
         on_met, self._on_met = self._on_met, None
         if on_met:
             on_met()
@@ -249,6 +252,8 @@ def _failover_channel(listed: str, tls: rpc.Tls | None) -> FailoverChannel:
 class Session:
     """A gateway, and the session token of the person who is signed in there."""
 
+    outages: Outages | None = None  # without it, transfers wait only as long as a gateway takes to restart
+
     def __init__(self, gateway: Gateway, token: str) -> None:
         self.gateway = gateway
         self.token = token
@@ -258,8 +263,13 @@ class Session:
         method: grpc.UnaryUnaryMultiCallable[Request, Reply],
         request: Request,
         timeout_s: float = CALL_TIMEOUT_S,
+        *,
+        is_repeatable: bool = False,  # noqa: ARG002 - for PatientSession
     ) -> Reply:
-        """Call a method as `Gateway.call` does. The caller must put the session token into the request."""
+        """Call a method as `Gateway.call` does. The caller must put the session token into the request.
+
+        `is_repeatable`: the caller copes if the gateway gets this change twice.
+        """
         return self.gateway.call(method, request, timeout_s)
 
     def now(self) -> datetime:

@@ -64,7 +64,7 @@ FAMILIAR = {
 PREFIX = "CLOUDGRPC_"
 OUTSIDE_SECTIONS = frozenset({"CLOUDGRPC_CONFIG"})  # variables with this prefix that are no settings; cli.py reads them
 KEY_VARIABLES = frozenset({"CLOUDGRPC_KEY", "CLOUDGRPC_KEY_FILE"})  # client/access_key.py reads them
-DIRECT_VARIABLE = "CLOUDGRPC_DIRECT"  # client/node_reach.py reads it
+CLIENT_VARIABLES = frozenset({"CLOUDGRPC_DIRECT", "CLOUDGRPC_RETRY_S"})  # client/node_reach.py, client/outages.py
 
 Key = tuple[str, str]
 Raw = dict[Key, tuple[str, object]]  # (section, key) -> (source, value)
@@ -187,7 +187,7 @@ def _from_environment(variables: Mapping[str, str | None], source: str, faults: 
         elif name in KEY_VARIABLES:
             if source == ".env":  # ignoring it would run a command with the rights of a session
                 faults.append(f"{source}: {name}: is read only from the environment; export it, or use --key-file")
-        elif name == DIRECT_VARIABLE:
+        elif name in CLIENT_VARIABLES:
             if source == ".env":
                 faults.append(f"{source}: {name}: is read only from the environment; export it")
         elif name.startswith(PREFIX) and name not in OUTSIDE_SECTIONS:

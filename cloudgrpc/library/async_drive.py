@@ -6,10 +6,12 @@ import asyncio
 import contextvars
 import functools
 import itertools
+import threading
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Concatenate, ParamSpec, Self, TypeVar
 
+from cloudgrpc.client.transfers.retries import STOP
 from cloudgrpc.library.drive import Drive
 from cloudgrpc.library.operation import CANCELLED
 
@@ -60,9 +62,12 @@ class AsyncDrive:
         tls: bool = False,
         limit_bytes_s: int | None = None,
         flush: bool = False,
+        retry_s: float | None = None,
     ) -> None:
         """Prepare a connection as Drive does."""
-        self._drive = Drive(gateway, key=key, ca_file=ca_file, tls=tls, limit_bytes_s=limit_bytes_s, flush=flush)
+        self._drive = Drive(
+            gateway, key=key, ca_file=ca_file, tls=tls, limit_bytes_s=limit_bytes_s, flush=flush, retry_s=retry_s
+        )
         self._threads = ThreadPoolExecutor(THREADS, "cloudgrpc")
 
     async def close(self) -> None:
@@ -78,12 +83,15 @@ class AsyncDrive:
 
     async def _run(self, work: Callable[[], T], cancelled: Future[BaseException] | None = None) -> T:
         cancelled, context = cancelled or Future(), contextvars.copy_context()
+        stop = threading.Event()
         context.run(CANCELLED.set, cancelled)
+        context.run(STOP.set, stop)
         running = self._threads.submit(context.run, work)
         try:
             return await asyncio.wrap_future(running)
         except asyncio.CancelledError:
             cancelled.set_result(RuntimeError("the task was cancelled"))
+            stop.set()
             if not running.cancel():
                 with suppress(Exception):  # wait, so that nothing is written after the task has ended
                     await asyncio.wrap_future(running)

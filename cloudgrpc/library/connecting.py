@@ -2,39 +2,32 @@
 
 from __future__ import annotations
 
+import logging
 import os
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from cloudgrpc import config
 from cloudgrpc.client.access_key import given_key
-from cloudgrpc.client.session import CALL_TIMEOUT_S, Reply, Request, Session, SessionStore, config_folder
-from cloudgrpc.client.transfers.retries import Calls
+from cloudgrpc.client.outages import Outages, chosen_retry_s
+from cloudgrpc.client.patient_session import PatientSession
+from cloudgrpc.client.session import Session, SessionStore, config_folder
 from cloudgrpc.console.gateway_choice import gateway_address, usual_address
 from cloudgrpc.console.trusted_gateways import connect
 from cloudgrpc.errors import InvalidField
 
-if TYPE_CHECKING:
-    import grpc
+log = logging.getLogger("cloudgrpc")
 
 # Other variables, such as DB_HOST, belong to the program that uses the library.
 VARIABLES = (config.PREFIX, "GRPC_SERVER_")
 
 
-class PacedSession(Session):
-    """Waits at the gateway's rate limit, which a plain loop in a program can reach. A refused call had no effect."""
-
-    def call(
-        self, method: grpc.UnaryUnaryMultiCallable[Request, Reply], request: Request, timeout_s: float = CALL_TIMEOUT_S
-    ) -> Reply:
-        return Calls().persistently(lambda: self.gateway.call(method, request, timeout_s), faults=())
-
-
-def open_session(gateway: str | None, key: str | None, ca_file: str | os.PathLike[str] | None, tls: bool) -> Session:
+def open_session(
+    gateway: str | None, key: str | None, ca_file: str | os.PathLike[str] | None, tls: bool, retry_s: float | None
+) -> Session:
     """Prepare a connection; this sends nothing yet. Raises: SessionEnded without a key or sign-in; SettingsWrong."""
     if key is not None and not key.strip():
         raise InvalidField(field="key", reason="must not be empty")  # it must not mean the whole drive of a sign-in
-    key = key.strip() if key else given_key()
+    key, retry_s = key.strip() if key else given_key(), chosen_retry_s(retry_s)
     given: set[config.Key] = set()
     file = os.environ.get("CLOUDGRPC_CONFIG")
     settings = config.load(
@@ -49,4 +42,5 @@ def open_session(gateway: str | None, key: str | None, ca_file: str | os.PathLik
     if gateway is None and not key and not given & {("gateway", "host"), ("gateway", "port")}:
         address = usual_address(store, address, is_terminal=False)
     token = key or store.signed_in(address).session_token
-    return PacedSession(connect(settings, address, wants_system=tls and not ca_file), token)
+    connection = connect(settings, address, wants_system=tls and not ca_file)
+    return PatientSession(connection, token, Outages(connection, retry_s, log.warning))

@@ -66,18 +66,19 @@ class Drive:
         tls: bool = False,
         limit_bytes_s: int | None = None,
         flush: bool = False,
+        retry_s: float | None = None,
     ) -> None:
         """Prepare a connection; the first call opens it.
 
         `gateway`: HOST:PORT. `key`: an access key. Both default to the environment, and then to the shell's sign-in.
         `ca_file`: trust this authority. `tls`: trust the system's authorities. `limit_bytes_s`: for each transfer.
-        `flush`: wait until large downloads are on the disk, too.
+        `flush`: wait until large downloads are on the disk, too. `retry_s`: how long to wait for a dropped line.
         """
         if limit_bytes_s is not None and limit_bytes_s < 1:
             raise InvalidField(field="limit_bytes_s", reason="must be at least 1")
         self._flush = flush
         self._limit_bytes_s = limit_bytes_s and int(limit_bytes_s)
-        self._session = open_session(gateway, key, ca_file, tls)
+        self._session = open_session(gateway, key, ca_file, tls, retry_s)
 
     def close(self) -> None:
         """Close the connection. Calls that are still running fail."""

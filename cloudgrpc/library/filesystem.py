@@ -66,10 +66,13 @@ class DriveFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has n
         tls: bool = False,
         limit_bytes_s: int | None = None,
         flush: bool = False,
+        retry_s: float | None = None,
         **options: Any,
     ) -> None:
         super().__init__(**options)
-        self.drive = Drive(gateway, key=key, ca_file=ca_file, tls=tls, limit_bytes_s=limit_bytes_s, flush=flush)
+        self.drive = Drive(
+            gateway, key=key, ca_file=ca_file, tls=tls, limit_bytes_s=limit_bytes_s, flush=flush, retry_s=retry_s
+        )
 
     @classmethod
     def _strip_protocol(cls, path: Any) -> Any:

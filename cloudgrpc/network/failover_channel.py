@@ -108,12 +108,14 @@ class _UnaryMethod(_Method):
             except grpc.RpcError as error:
                 failure = cast("grpc.Call", error)
                 self._owner.note(failure)
-                if not self._may_repeat(failure) or (address := self._owner.choose()) not in untried:
+                if not may_repeat(failure, self._name) or (address := self._owner.choose()) not in untried:
                     raise
 
-    def _may_repeat(self, failure: grpc.Call) -> bool:
-        is_unsent = (failure.details() or "").startswith(tls_diagnosis.NEVER_CONNECTED)
-        return rpc.status_seen(failure) in AWAY and (is_unsent or self._name.startswith(READING))
+
+def may_repeat(failure: grpc.Call, rpc_name: str) -> bool:
+    """Return whether a call failed for lack of an answer, and only reads or was never sent."""
+    is_unsent = (failure.details() or "").startswith(tls_diagnosis.NEVER_CONNECTED)
+    return rpc.status_seen(failure) in AWAY and (is_unsent or rpc_name.startswith(READING))
 
 
 def _probe(channel: grpc.Channel) -> State:

@@ -6,6 +6,7 @@ Every command runs through `Shell._reporting`, the only place that reports failu
 from __future__ import annotations
 
 import logging
+import math
 import os
 import signal
 import sys
@@ -15,13 +16,15 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc import text_files
 from cloudgrpc.client.access_key import given_key
+from cloudgrpc.client.outages import DEFAULT_RETRY_S, Outages, chosen_retry_s
+from cloudgrpc.client.patient_session import PatientSession
 from cloudgrpc.client.session import Gateway, Session, SessionStore, SignIn, config_folder
 from cloudgrpc.console import render
 from cloudgrpc.console.completion_hints import COMMAND
 from cloudgrpc.console.gateway_choice import gateway_address, usual_address
 from cloudgrpc.console.parser import Command, Parser
 from cloudgrpc.console.sign_in import SignInFlow
-from cloudgrpc.console.terminal import AtStdin
+from cloudgrpc.console.terminal import AtStdin, can_ask
 from cloudgrpc.console.trusted_gateways import connect
 from cloudgrpc.errors import (
     CallTooSlow,
@@ -96,6 +99,7 @@ class Shell:
         self._store = store
         self._key = SignIn(KEY_HOLDER, key) if key else None
         self._user = AtStdin()
+        self._outages = Outages(gateway, chosen_retry_s(), self._user.tell, math.inf if can_ask() else DEFAULT_RETRY_S)
         self._sign_in = SignInFlow(gateway, store, self._user)
         self._folders: dict[str, WorkingFolder] = {}  # current folder of each user, by e-mail address
         self.commands = CommandTable(self._parts())
@@ -112,15 +116,16 @@ class Shell:
         path = self._working(known.email).path if known else ""
         return render.printable(path if len(path) <= PROMPT_LETTERS else f"...{path[-PROMPT_LETTERS:]}")
 
-    def places(self) -> Places:
+    def places(self, *, is_patient: bool = True) -> Places:
         """Return the signed-in user's drive, in which relative paths start at the current folder.
 
-        Raises: SessionEnded.
+        `is_patient`: its calls wait for a dropped line. Raises: SessionEnded.
         """
         from cloudgrpc.client.places import Places
 
         sign_in = self._signed_in()
-        return Places(Session(self.gateway, sign_in.session_token), self._working(sign_in.email))
+        session = self._session() if is_patient else Session(self.gateway, sign_in.session_token)
+        return Places(session, self._working(sign_in.email))
 
     def _working(self, email: str) -> WorkingFolder:
         from cloudgrpc.client.places import WorkingFolder
@@ -257,7 +262,7 @@ class Shell:
 
     def _session(self) -> Session:
         """Return the current session. Raises: SessionEnded if nobody is signed in."""
-        return Session(self.gateway, self._signed_in().session_token)
+        return PatientSession(self.gateway, self._signed_in().session_token, self._outages)
 
     def _parts(self) -> list[CommandGroup]:
         return [

@@ -22,6 +22,7 @@ ENVIRONMENT = {
     "CLOUDGRPC_CONFIG": "Path of the settings file, as with --config.",
     "CLOUDGRPC_KEY": "An access key, which the shell uses in place of a sign-in.",
     "CLOUDGRPC_DIRECT": "0 sends all transfers through the gateway.",
+    "CLOUDGRPC_RETRY_S": "Seconds to wait for a dropped line (default: 300; at a terminal, no limit).",
     "CLOUDGRPC_KEY_FILE": "Path of a file with an access key, as with --key-file.",
     f"{PREFIX}SECTION_KEY": "One setting, such as CLOUDGRPC_GATEWAY_PORT=50052, which overrides the settings"
     " file. To read a secret from a file, add _FILE to the name and set it to the path.",

@@ -100,14 +100,14 @@ def update_in_drive(session: Session, entry: pb.FileEntry | pb.FolderEntry, want
         expected_version=entry.version if isinstance(entry, pb.FileEntry) else None,
     )
     with suppress(NotOffered):
-        session.call(session.gateway.files.SetAttributes, request)
+        session.call(session.gateway.files.SetAttributes, request, is_repeatable=True)
 
 
 def keeps_attributes(session: Session) -> bool:
     """Ask whether the gateway keeps attributes. An older one would store a link as a text file."""
     request = pb.SetAttributesRequest(session_token=session.token)  # names no file, so it changes nothing
     try:
-        session.call(session.gateway.files.SetAttributes, request)
+        session.call(session.gateway.files.SetAttributes, request, is_repeatable=True)
     except CloudError as error:
         if isinstance(error, AWAY_OR_SLOW):
             raise

@@ -96,7 +96,7 @@ class TreeUpload:
             attributes=message_of(folder.attributes),
         )
         try:
-            made = self._session.call(self._session.gateway.files.CreateFolder, request).folder_id
+            made = self._session.call(self._session.gateway.files.CreateFolder, request, is_repeatable=True).folder_id
         except NameTaken:
             return self._existing_folder(folder, parent_id)
         self._existing_files[folder] = {}

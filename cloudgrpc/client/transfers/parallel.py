@@ -99,7 +99,7 @@ class WorkerPool:
         works = [partial(self._transfer_separately, [large, small], one)] * LARGE_WORKERS
         works += [partial(self._transfer_separately, [small], one)] * (WORKERS - LARGE_WORKERS)
         together = [partial(self._transfer_batches, batches, many, small)] * BATCHES if many else []
-        pool = ThreadPoolExecutor(WORKERS + BATCHES)
+        pool = ThreadPoolExecutor(WORKERS + BATCHES, initializer=self._transfers.adopt_thread)
         try:
             while (batches or small or large) and not self.is_stopped:  # repeated, as `many` may leave items to `one`
                 for worker in [pool.submit(work) for work in (*together, *(works if small or large else ()))]:

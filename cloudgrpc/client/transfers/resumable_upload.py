@@ -135,7 +135,7 @@ class ResumableUpload:
         """Cancel the upload. If the gateway does not answer now, the upload expires by its own deadline."""
         request = pb.CancelUploadRequest(session_token=self._session.token, upload_id=self._status.upload_id)
         with suppress(CloudError):
-            self._session.call(self._uploads.CancelUpload, request, ASK_TIMEOUT_S)
+            self._session.gateway.call(self._uploads.CancelUpload, request, ASK_TIMEOUT_S)
 
     def _begin_with_retries(self) -> pb.UploadStatus:
         self._is_begun = True  # assumed until the gateway answers
@@ -148,11 +148,11 @@ class ResumableUpload:
             raise
 
     def _begin(self, timeout_s: float = CALL_TIMEOUT_S) -> pb.UploadStatus:
-        return self._session.call(self._uploads.BeginUpload, self._request, timeout_s).upload
+        return self._session.gateway.call(self._uploads.BeginUpload, self._request, timeout_s).upload
 
     def _get_status(self, timeout_s: float = CALL_TIMEOUT_S) -> pb.UploadStatus:
         request = pb.GetUploadRequest(session_token=self._session.token, upload_id=self._status.upload_id)
-        return self._session.call(self._uploads.GetUpload, request, timeout_s).upload
+        return self._session.gateway.call(self._uploads.GetUpload, request, timeout_s).upload
 
     def _resume(self) -> Uploaded:
         if self._is_stale:

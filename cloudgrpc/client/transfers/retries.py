@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import threading
 from contextlib import contextmanager
+from contextvars import ContextVar
 from typing import TYPE_CHECKING, Protocol, TypeVar
 
 from cloudgrpc.client.transfers.rate_limit import RateLimit
@@ -12,6 +13,7 @@ from cloudgrpc.errors import (
     AccessKeyReadOnly,
     CallTooSlow,
     CloudError,
+    GatewayStopping,
     GatewayUnreachable,
     NodesTooFew,
     NotSignedIn,
@@ -23,6 +25,8 @@ from cloudgrpc.errors import (
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
+    from cloudgrpc.client.outages import Outages
+
 T = TypeVar("T")
 
 RETRY_PAUSES_S = (0.2, 0.5, 1.0, 2.0, 4.0)  # in total, longer than a gateway takes to restart
@@ -32,6 +36,9 @@ AWAY: tuple[type[CloudError], ...] = (Unavailable,)
 AWAY_OR_SLOW: tuple[type[CloudError], ...] = (Unavailable, PeerSilent, CallTooSlow)
 # After these errors every further file would fail in the same way, each after its own long wait.
 HOPELESS = (GatewayUnreachable, NodesTooFew, NotSignedIn, AccessKeyReadOnly, AccessKeyFolderGone)
+LINE_FAULTS = (GatewayUnreachable, GatewayStopping, PeerSilent, CallTooSlow)  # what a dropped line looks like
+
+STOP: ContextVar[threading.Event] = ContextVar("stop")  # ends the waiting of this thread's calls
 
 
 class Live(Protocol):
@@ -47,11 +54,19 @@ class Stopped(Exception):
 class Calls:
     """The running calls of all transfers. Safe to use from several threads."""
 
-    def __init__(self, limit_bytes_s: int | None = None, *, is_flushing: bool = False) -> None:
+    def __init__(
+        self,
+        limit_bytes_s: int | None = None,
+        *,
+        is_flushing: bool = False,
+        outages: Outages | None = None,
+        stop: threading.Event | None = None,
+    ) -> None:
+        self._outages = outages
         self.is_flushing = is_flushing  # whether large downloads wait for the disk, too
         self._live: set[Live] = set()
         self._lock = threading.Lock()
-        self._is_stopped = threading.Event()
+        self._is_stopped = stop or threading.Event()
         self.limit = RateLimit(limit_bytes_s, self._is_stopped.wait) if limit_bytes_s else None
 
     def stop(self) -> None:
@@ -61,6 +76,10 @@ class Calls:
             live = list(self._live)
         for call in live:
             call.cancel()
+
+    def adopt_thread(self) -> None:
+        """Let `stop` also end the waiting of all other calls that this thread makes."""
+        STOP.set(self._is_stopped)
 
     @contextmanager
     def under_way(self, call: Live) -> Iterator[None]:
@@ -82,22 +101,30 @@ class Calls:
         once: Callable[[], T],
         faults: tuple[type[CloudError], ...],
         progress: Callable[[], int] = lambda: 0,
+        may_repeat: Callable[[CloudError], bool] = lambda _: True,
     ) -> T:
-        """Call `once`, and repeat it after the errors in `faults` and at the rate limit. Raise others at once.
+        """Call `once`, and repeat it after the errors in `faults`, at the rate limit, and after a dropped line.
 
-        The attempts last about as long as a gateway takes to restart. They start over whenever `progress()` has grown.
-        Raises: the last of these errors; Stopped.
+        The attempts last about as long as a gateway takes to restart, not counting an outage of the line. They start
+        over whenever `progress()` has grown. `may_repeat` decides about the errors of a dropped line.
+        Raises: the last of these errors, and others at once; Stopped.
         """
         faults += (TooManyCalls,)
-        seen, pauses = progress(), iter(RETRY_PAUSES_S)
+        seen, attempts, waited_s = progress(), 0, 0.0
         while True:
             try:
                 return once()
-            except faults:
+            except CloudError as error:
                 if progress() > seen:
-                    seen, pauses = progress(), iter(RETRY_PAUSES_S)
-                pause_s = next(pauses, None)
-                if pause_s is None:
+                    seen, attempts, waited_s = progress(), 0, 0.0
+                outages, is_repeated = self._outages, isinstance(error, faults)
+                if outages and outages.is_waiting and isinstance(error, LINE_FAULTS) and may_repeat(error):
+                    if outage_s := outages.wait(waited_s, self._is_stopped):
+                        attempts, waited_s = 0, waited_s + outage_s
+                    # The line may have returned a moment ago, so even a gateway that answers gets a second attempt.
+                    is_repeated |= not attempts
+                if not is_repeated or attempts == len(RETRY_PAUSES_S):
                     raise
-            if self._is_stopped.wait(pause_s):
+            if self._is_stopped.wait(RETRY_PAUSES_S[attempts]):
                 raise Stopped
+            attempts += 1

@@ -61,7 +61,7 @@ class Reuse:
             new_name=file.path.name,
             expected_version=origin.version,
         )
-        self._session.call(self._session.gateway.files.MoveFile, request)
+        self._session.call(self._session.gateway.files.MoveFile, request, is_repeatable=True)
 
     def _copy(self, origin: pb.FileEntry, file: LocalEntry, old: Item) -> pb.FileEntry:
         """Copy a file, and return the copy. It has the newest content, which need not be the one that was listed."""
@@ -72,7 +72,7 @@ class Reuse:
             new_name=file.path.name,
         )
         try:
-            self._session.call(self._session.gateway.files.CopyFile, request)
+            self._session.call(self._session.gateway.files.CopyFile, request, is_repeatable=True)
         except QuotaExceeded as error:
             if old.key in self._local.files:
                 raise

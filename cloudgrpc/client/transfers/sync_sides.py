@@ -189,8 +189,10 @@ class DriveSide:
             file_id=place.entry_id,
             expected_version=place.file.version or None if place.file else None,
         )
-        if self._session.call(self._session.gateway.files.DeleteFile, request, TREE_TIMEOUT_S).permanent:
-            self.has_purged = True
+        with suppress(Missing):  # gone already, perhaps by an attempt whose answer was lost
+            method = self._session.gateway.files.DeleteFile
+            if self._session.call(method, request, TREE_TIMEOUT_S, is_repeatable=True).permanent:
+                self.has_purged = True
 
     def _items(self) -> Iterator[Item]:
         for folder in self._tree.folders:

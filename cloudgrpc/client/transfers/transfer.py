@@ -64,7 +64,8 @@ class Transfers:
         if owns_process:
             rpc.tune_allocator()
         self._session = session
-        self._calls = Calls(limit_bytes_s, is_flushing=flush)
+        self._calls = Calls(limit_bytes_s, is_flushing=flush, outages=session.outages)
+        self.adopt_thread = self._calls.adopt_thread
         self._batch_downloads = BatchDownloads(session, self._calls)
         self.limit_bytes_s = limit_bytes_s
         self._on_grown = on_grown

@@ -82,7 +82,7 @@ class Prompt(cmd2.Cmd):
         self._past = past
         self.sigint_handler = once(self.sigint_handler)  # type: ignore[method-assign]
         self.termination_signal_handler = once(self.termination_signal_handler)  # type: ignore[method-assign]
-        self._completer = Completer(shell.commands, shell.places)
+        self._completer = Completer(shell.commands, lambda: shell.places(is_patient=False))
         self.statement_parser = WordParser()
         self._show_where()
         self._replace_commands()

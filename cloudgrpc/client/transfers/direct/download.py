@@ -128,4 +128,4 @@ class DirectDownload:
             length=length,
             doubted_node_id=doubted_node_id,
         )
-        return self._session.call(self._session.gateway.direct.GetDownloadTickets, request)
+        return self._session.gateway.call(self._session.gateway.direct.GetDownloadTickets, request)

@@ -103,7 +103,7 @@ class DirectUpload:
                     count=min(PAGE_CHUNKS if self._at_once > 1 else CHUNKS_AT_ONCE, positions.stop - position),
                     avoided_node_ids=self._session.gateway.node_reach.avoided,
                 )
-                reply = self._session.call(self._session.gateway.direct.GetUploadTickets, request)
+                reply = self._session.gateway.call(self._session.gateway.direct.GetUploadTickets, request)
                 page, seal = deque(reply.chunks), Seal(reply.data_key)
             if not page or page[0].position != position:
                 return

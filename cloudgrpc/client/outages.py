@@ -1,0 +1,99 @@
+"""Wait for a gateway that has stopped answering, because people's lines drop for minutes."""
+
+from __future__ import annotations
+
+import math
+import os
+import threading
+import time
+from typing import TYPE_CHECKING
+
+from cloudgrpc.errors import CallTooSlow, CloudError, GatewayUnreachable, InvalidField
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from cloudgrpc.client.session import Gateway
+
+VARIABLE = "CLOUDGRPC_RETRY_S"
+DEFAULT_RETRY_S = 300.0
+PROBE_TIMEOUT_S = 5.0
+PROBE_PAUSE_S = 0.5
+
+
+def chosen_retry_s(given: float | None = None) -> float | None:
+    """Return `given`, or else the time in the environment, or None. Raises: InvalidField."""
+    text = os.environ.get(VARIABLE, "").strip()
+    if given is None and not text:
+        return None
+    try:
+        seconds = float(text.replace(",", ".") if given is None else given)
+    except ValueError:
+        seconds = math.nan
+    if not seconds >= 0:
+        raise InvalidField(field=VARIABLE if given is None else "retry_s", reason="must be 0 or more seconds")
+    return seconds
+
+
+class Outages:
+    """Waits until one gateway answers again. Safe to use from several threads.
+
+    `retry_s`: the longest wait without progress. With None it is `default_s`, and only a gateway that has answered
+    before is waited for, so that a wrong address fails at once. `report` gets a sentence at the start and at the end.
+    """
+
+    def __init__(
+        self,
+        gateway: Gateway,
+        retry_s: float | None,
+        report: Callable[[str], object],
+        default_s: float = DEFAULT_RETRY_S,
+    ) -> None:
+        self._gateway = gateway
+        self._retry_s = default_s if retry_s is None else retry_s
+        self._report = report
+        # The gateway's count of answers must exceed this. After a vain wait, further calls thus fail at once.
+        self._answers = 0 if retry_s is None else -1
+        self._is_reported = False
+        self._lock = threading.Lock()
+
+    def wait(self, waited_s: float, stop: threading.Event) -> float:
+        """Wait until the gateway answers or `stop` is set. Return the seconds waited, or 0 if it answered at once.
+
+        `waited_s`: how long the caller has waited already without progress. Raises: GatewayUnreachable.
+        """
+        began_s = time.monotonic()
+        if self._is_answering():
+            return 0
+        while waited_s + time.monotonic() - began_s < self._retry_s and self.is_waiting:
+            self._note(is_away=True)
+            if stop.wait(PROBE_PAUSE_S):
+                self._is_reported = False
+            elif self._is_answering():
+                self._note(is_away=False)
+            else:
+                continue
+            return time.monotonic() - began_s
+        self._answers, self._is_reported = self._gateway.answers, False
+        raise GatewayUnreachable(address=self._gateway.address)
+
+    @property
+    def is_waiting(self) -> bool:
+        """Whether an outage would be waited out now."""
+        return self._retry_s > 0 and self._gateway.answers > self._answers
+
+    def _is_answering(self) -> bool:
+        try:
+            self._gateway.is_serving(PROBE_TIMEOUT_S)
+        except CloudError as error:
+            return not isinstance(error, GatewayUnreachable | CallTooSlow)
+        return True
+
+    def _note(self, *, is_away: bool) -> None:
+        with self._lock:
+            if self._is_reported == is_away:
+                return
+            self._is_reported = is_away
+            limit = "; Ctrl-C stops" if math.isinf(self._retry_s) else f" for up to {self._retry_s:g} s"
+            waiting = f"No connection to {self._gateway.address}. Waiting for it{limit}."
+            self._report(waiting if is_away else "The connection is back.")

@@ -1,0 +1,46 @@
+"""A session whose calls wait at the gateway's rate limit and outlast a dropped line."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, cast
+
+from cloudgrpc.client.session import CALL_TIMEOUT_S, Reply, Request, Session
+from cloudgrpc.client.transfers.retries import STOP, Calls
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+
+if TYPE_CHECKING:
+    import grpc
+
+    from cloudgrpc.client.outages import Outages
+    from cloudgrpc.client.session import Gateway
+    from cloudgrpc.errors import CloudError
+
+
+class PatientSession(Session):
+    """Repeats a call only if that cannot make a change twice."""
+
+    def __init__(self, gateway: Gateway, token: str, outages: Outages) -> None:
+        super().__init__(gateway, token)
+        self.outages = outages
+
+    def call(
+        self,
+        method: grpc.UnaryUnaryMultiCallable[Request, Reply],
+        request: Request,
+        timeout_s: float = CALL_TIMEOUT_S,
+        *,
+        is_repeatable: bool = False,
+    ) -> Reply:
+        return Calls(outages=self.outages, stop=STOP.get(None)).persistently(
+            lambda: self.gateway.call(method, request, timeout_s),
+            faults=(),
+            may_repeat=lambda error: is_repeatable or _had_no_effect(request, error),
+        )
+
+
+def _had_no_effect(request: object, error: CloudError) -> bool:
+    from cloudgrpc.network.failover_channel import may_repeat  # only now, because it is slow to import
+
+    rpcs = (rpc for service in pb.DESCRIPTOR.services_by_name.values() for rpc in service.methods)
+    name = next(rpc.name for rpc in rpcs if rpc.input_type.name == type(request).__name__)
+    return may_repeat(cast("grpc.Call", error.__cause__), name)
