@@ -89,6 +89,7 @@ class Line:
 class _Way:
     def __init__(self) -> None:
         self.count = 0  # forwarded bytes
+        self.reads = 0  # forwarded pieces; at least one for each round trip
         self._limit: int | None = None
         self._is_held = threading.Event()
         self._goes_on = threading.Event()
@@ -114,6 +115,7 @@ class _Way:
                     self._goes_on.wait()
                 target.sendall(data)
                 self.count += len(data)
+                self.reads += 1
         for end in (source, target):
             with suppress(OSError):
                 end.shutdown(socket.SHUT_RDWR)

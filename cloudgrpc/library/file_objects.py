@@ -15,9 +15,11 @@ if TYPE_CHECKING:
 class FileReader(io.BufferedReader):
     """A file that is open for reading. `size` is its length in bytes."""
 
+    fs: object = None  # the fsspec file system that opened it
+
     def __init__(self, raw: RemoteFile) -> None:
         super().__init__(raw)
-        self.size = raw.size
+        self.path, self.size = raw.name, raw.size
 
 
 class FileWriter(io.BufferedWriter):
@@ -27,19 +29,20 @@ class FileWriter(io.BufferedWriter):
     """
 
     mode = "wb"
+    fs: object = None  # the fsspec file system that opened it
 
     def __init__(self, path: str, store: Callable[[int], object]) -> None:
         """`store` uploads the content of a file descriptor."""
         import tempfile
 
         super().__init__(tempfile.TemporaryFile(buffering=0))  # noqa: SIM115 - closed with this object
-        self._path = path
+        self.path = path
         self._store = store
         self.is_deferred = False  # `close` leaves the file open, for `commit` or `discard`
 
     @property
     def name(self) -> str:
-        return self._path
+        return self.path
 
     def close(self) -> None:
         if not self.is_deferred:

@@ -5,21 +5,29 @@ from __future__ import annotations
 import errno
 import os
 import re
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from pathlib import Path
-from typing import IO, TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, cast
 
 from fsspec import AbstractFileSystem
 from fsspec.callbacks import DEFAULT_CALLBACK, Callback
+from fsspec.compression import compr
+from fsspec.core import get_compression
+from fsspec.implementations.local import LocalFileSystem
 from fsspec.utils import isfilelike, stringify_path
 
 from cloudgrpc import errors
-from cloudgrpc.client.address import address_of, is_pattern
-from cloudgrpc.library.drive import Drive
-from cloudgrpc.library.file_objects import FileWriter
+from cloudgrpc.client.address import address_of
+from cloudgrpc.client.transfers.parallel import WORKERS
+from cloudgrpc.library.batch_drive import BatchDrive, FilePair
+from cloudgrpc.library.file_objects import FileReader, FileWriter
+from cloudgrpc.library.fsspec_files import CachedReader, CompressingWriter
+from cloudgrpc.library.patterns import Pair, expand, pair_up, pattern_of
+from cloudgrpc.network.rpc import SMALL_FILE_BYTES
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterator
 
     from cloudgrpc.library.operation import Progress
     from cloudgrpc.library.paths import StrPath
@@ -70,7 +78,7 @@ class DriveFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has n
         **options: Any,
     ) -> None:
         super().__init__(**options)
-        self.drive = Drive(
+        self.drive = BatchDrive(
             gateway, key=key, ca_file=ca_file, tls=tls, limit_bytes_s=limit_bytes_s, flush=flush, retry_s=retry_s
         )
 
@@ -110,6 +118,63 @@ class DriveFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has n
         self, path: str, maxdepth: int | None = None, topdown: bool = True, on_error: Any = None, **options: Any
     ) -> Any:
         return super().walk(path, maxdepth, topdown, on_error or _raise_unless_missing, **options)
+
+    # In the next five, a name that exists comes before a pattern.
+
+    def glob(self, path: str, maxdepth: int | None = None, **options: Any) -> Any:
+        plain = self._strip_protocol(path)
+        pattern = pattern_of(self, plain)
+        if pattern is None:
+            found = {plain: self.info(plain)} if self.exists(plain) else {}
+            return found if options.get("detail") else list(found)
+        return super().glob(pattern + "/" * str(path).endswith("/"), maxdepth, **options)
+
+    def expand_path(self, path: Any, recursive: bool = False, maxdepth: int | None = None, **_: Any) -> list[str]:
+        paths = [path] if isinstance(path, str | os.PathLike) else path
+        return list(expand(self, [self._strip_protocol(each) for each in paths], recursive, maxdepth))
+
+    def copy(
+        self, path1: Any, path2: Any, recursive: bool = False, maxdepth: int | None = None, **options: Any
+    ) -> None:
+        pairs = pair_up(self, path1, self, path2, recursive=recursive, maxdepth=maxdepth)
+        super().copy([pair.source for pair in pairs], [pair.target for pair in pairs], recursive, **options)
+
+    @_os_errors()
+    def put(
+        self,
+        lpath: Any,
+        rpath: Any,
+        recursive: bool = False,
+        callback: Callback = DEFAULT_CALLBACK,
+        maxdepth: int | None = None,
+        **options: Any,
+    ) -> None:
+        pairs = pair_up(LocalFileSystem(), lpath, self, rpath, recursive=recursive, maxdepth=maxdepth)
+        files = [] if options or self._intrans else [pair for pair in pairs if Path(pair.source).is_file()]
+        sized = {
+            pair.target: FilePair(Path(pair.source), pair.target, Path(pair.source).stat().st_size) for pair in files
+        }
+        _transfer(pairs, sized, self.drive.upload_pairs, self.put_file, callback, **options)
+
+    @_os_errors()
+    def get(
+        self,
+        rpath: Any,
+        lpath: Any,
+        recursive: bool = False,
+        callback: Callback = DEFAULT_CALLBACK,
+        maxdepth: int | None = None,
+        **options: Any,
+    ) -> None:
+        pairs = pair_up(self, rpath, LocalFileSystem(), lpath, recursive=recursive, maxdepth=maxdepth)
+        with ThreadPoolExecutor(WORKERS) as pool:
+            infos = [] if options else list(pool.map(lambda pair: pair.info or self.info(pair.source), pairs))
+        sized = {
+            pair.target: FilePair(Path(pair.target), pair.source, info["size"], info["id"])
+            for pair, info in zip(pairs, infos, strict=False)
+            if info["type"] == "file"
+        }
+        _transfer(pairs, sized, self.drive.download_pairs, self.get_file, callback, **options)
 
     def created(self, path: str) -> Any:
         return self.info(path)["created"]
@@ -166,7 +231,7 @@ class DriveFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has n
                 self._move(self._strip_protocol(source), self._strip_protocol(target))
             return
         target = self._strip_protocol(path2)
-        is_many = isinstance(path1, list) or (is_pattern(str(path1)) and not self.exists(path1))
+        is_many = isinstance(path1, list) or pattern_of(self, self._strip_protocol(path1)) is not None
         is_into = is_many or str(path2).endswith("/") or self.isdir(target)
         moved: set[Path] = set()
         for source in self.expand_path(path1) if is_many else [self._strip_protocol(path1)]:
@@ -210,16 +275,33 @@ class DriveFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has n
                 self._strip_protocol(rpath), lpath, version=options.get("version", 0), progress=_progress(callback)
             )
 
+    def open(
+        self,
+        path: str,
+        mode: str = "rb",
+        block_size: int | None = None,
+        cache_options: Any = None,
+        compression: str | None = None,
+        **options: Any,
+    ) -> Any:
+        if "r" in mode or "b" not in mode or not (codec := get_compression(stringify_path(path), compression)):
+            return super().open(path, mode, block_size, cache_options, compression, **options)
+        writer = super().open(path, mode, **options)
+        return CompressingWriter(compr[codec](writer, mode="w"), writer)
+
     @_os_errors()
-    def _open(self, path: str, mode: str = "rb", *, autocommit: bool = True, version: int = 0, **_: Any) -> IO[bytes]:
+    def _open(self, path: str, mode: str = "rb", *, autocommit: bool = True, version: int = 0, **options: Any) -> Any:
         try:
-            file = self.drive.open(path, mode, version=version)
+            file = cast("FileReader | FileWriter", self.drive.open(path, mode, version=version))
         except errors.InvalidField as error:
             if self.isdir(path):
                 raise IsADirectoryError(errno.EISDIR, os.strerror(errno.EISDIR), path) from error
             raise
+        file.fs = self
         if isinstance(file, FileWriter):
             file.is_deferred = not autocommit
+        elif "cache_type" in options:
+            return CachedReader(self, path, file, **options)
         return file
 
     def _type(self, path: str) -> str | None:
@@ -239,9 +321,31 @@ class DriveFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has n
             self.drive.remove(source, if_version=entry.version)
 
 
+def _transfer(
+    pairs: list[Pair],
+    files: dict[str, FilePair],
+    many: Callable[[list[FilePair]], None],
+    one: Callable[..., None],
+    callback: Callback,
+    **options: Any,
+) -> None:
+    """Transfer the small ones of `files` by `many`, and the other pairs by `one`. `files`: by their targets."""
+    small = {target: file for target, file in files.items() if file.size <= SMALL_FILE_BYTES}
+    # The batches create the folders above their files.
+    done = {*small, *(str(folder) for target in small for folder in Path(target).parents)}
+    rest = [pair for pair in pairs if pair.target not in done]
+    callback.set_size(len(pairs))
+    many(list(small.values()))
+    callback.relative_update(len(pairs) - len(rest))
+    for source, target, _ in callback.wrap(rest):
+        with callback.branched(source, target) as child:
+            one(source, target, callback=child, **options)
+
+
 def _info(entry: Entry) -> dict[str, Any]:
     return {
         "name": entry.path,
+        "id": entry.id,
         "type": "directory" if entry.is_folder else "file",
         "size": entry.size_bytes,
         "created": entry.created_at,

@@ -18,6 +18,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from cloudgrpc.client.address import Address
+    from cloudgrpc.errors import CloudError
     from cloudgrpc.library.operation import Operation
     from cloudgrpc.library.paths import Paths
 
@@ -53,15 +54,20 @@ def sync_folder(
         local.digests.save()
 
 
+def raise_first(failures: Sequence[CloudError]) -> None:
+    """Raise the first failure, if there is one, with the others as notes."""
+    if failures:
+        first, *others = failures
+        for other in others:
+            first.add_note(str(other))
+        raise first
+
+
 def _run(way: sync.Up | sync.Down, operation: Operation, delete: bool) -> Synced:
     comparison = sync.compared(way, UNWATCHED, sync.doubts(way, is_trusting_times=True), is_deleting=delete)
     operation.check()
     done = sync.carry_out(way, comparison, lambda _title, size, _files: operation.begin(size))
-    if done.failures:
-        first, *others = done.failures
-        for other in others:
-            first.add_note(str(other))
-        raise first
+    raise_first(done.failures)
     if comparison.clashes:
         raise SyncClash(count=f"{comparison.clashes:,}")
     skipped = tuple(way.source.left_out_words(step.item) for step in comparison.steps if step.act is Act.LEAVE)

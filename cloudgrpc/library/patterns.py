@@ -1,0 +1,96 @@
+"""Expand the paths of fsspec's calls. Unlike in fsspec, a name that exists is never a pattern."""
+
+from __future__ import annotations
+
+import glob
+import posixpath
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from fsspec import AbstractFileSystem
+from fsspec.utils import check_contained, other_paths, stringify_path
+
+from cloudgrpc.client.address import is_pattern
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+Info = dict[str, Any]  # as `info` returns it; empty where no listing has provided it
+
+
+class Pair(NamedTuple):
+    source: str
+    target: str
+    info: Info
+
+
+def pattern_of(fs: AbstractFileSystem, path: str) -> str | None:
+    """Return `path` with the wildcards in its existing beginning escaped, or None if no other wildcard is left."""
+    start = path
+    while is_pattern(start) and not fs.exists(start):
+        start = posixpath.dirname(start)
+    rest = path.removeprefix(start)
+    return glob.escape(start) + rest if is_pattern(rest) else None
+
+
+def expand(fs: AbstractFileSystem, paths: list[str], recursive: bool, maxdepth: int | None) -> dict[str, Info]:
+    """Return what the paths name, sorted. Raises: FileNotFoundError if that is nothing."""
+    if maxdepth is not None and maxdepth < 1:
+        raise ValueError("maxdepth must be at least 1")
+    found: dict[str, Info] = {}
+    for path in paths:
+        if pattern := pattern_of(fs, path):
+            matches = AbstractFileSystem.glob(fs, pattern, maxdepth, detail=True)
+            found |= matches
+            folders, depth = [name for name, info in matches.items() if _is_folder(info)], maxdepth and maxdepth - 1
+        else:
+            found |= {} if recursive else {path: {}}
+            folders, depth = [path], maxdepth
+        for folder in folders if recursive and depth != 0 else ():
+            found |= fs.find(folder, depth, withdirs=True, detail=True)
+    if not found:
+        raise FileNotFoundError(paths)
+    return dict(sorted(found.items()))
+
+
+def pair_up(
+    source_fs: AbstractFileSystem,
+    source: Any,
+    target_fs: AbstractFileSystem,
+    target: Any,
+    *,
+    recursive: bool,
+    maxdepth: int | None,
+) -> list[Pair]:
+    """Return where each file and folder of a copy goes, by fsspec's rules, which are those of `cp`."""
+    plain: Callable[[Any], Any] = source_fs._strip_protocol  # noqa: SLF001 - part of fsspec's interface
+    plain_target: Callable[[Any], Any] = target_fs._strip_protocol  # noqa: SLF001
+    if isinstance(source, list) and isinstance(target, list):
+        return [Pair(plain(one), plain_target(other), {}) for one, other in zip(source, target, strict=True)]
+    is_list = isinstance(source, list | tuple | set)
+    found = expand(source_fs, [plain(one) for one in (source if is_list else [source])], recursive, maxdepth)
+    if not is_list and (not recursive or maxdepth is not None):
+        found = {
+            name: info for name, info in found.items() if not (_is_folder(info) if info else source_fs.isdir(name))
+        }
+    if not found:
+        return []
+    if isinstance(target, list):
+        targets = [plain_target(one) for one in target]
+    else:
+        if is_list:
+            keeps_name = False
+        elif pattern_of(source_fs, plain(source)):
+            keeps_name = len(found) == 1
+        else:
+            keeps_name = not _ends_in_slash(source) and (_ends_in_slash(target) or target_fs.isdir(target))
+        targets = other_paths(list(found), plain_target(target), exists=keeps_name, flatten=is_list)
+        check_contained(plain_target(target), targets)
+    return [Pair(name, there, found[name]) for name, there in zip(found, targets, strict=True)]
+
+
+def _is_folder(info: Info) -> bool:
+    return bool(info["type"] == "directory")
+
+
+def _ends_in_slash(path: Any) -> bool:
+    return str(stringify_path(path)).endswith("/")
