@@ -385,6 +385,40 @@ class QuotaExceeded(Limit):
     )
 
 
+class TooManyItems(Limit):
+    """The drive holds as many things of one kind as its quota allows."""
+
+
+class TooManyEntries(TooManyItems):
+    code = "too_many_entries"
+    words = "The drive's quota allows {most} files and folders, including the trash."
+    hint = "Empty the trash, pack small files into an archive, or buy more storage with: cloudgrpc pay buy"
+
+
+class TooManyVersions(TooManyItems):
+    code = "too_many_versions"
+    words = "The drive's quota allows {most} older versions."
+    hint = "Delete older versions, or buy more storage with: cloudgrpc pay buy"
+
+
+class TooManyUploads(TooManyItems):
+    code = "too_many_uploads"
+    words = "The drive's quota allows {most} unfinished uploads."
+    hint = "Finish or drop some. They are listed by: cloudgrpc shell uploads"
+
+
+class TooManyShares(TooManyItems):
+    code = "too_many_shares"
+    words = "The drive's quota allows {most} shares, and twice as many within a year."
+    hint = "Share a folder instead of its files, or buy more storage with: cloudgrpc pay buy"
+
+
+class PropertiesFull(TooManyItems):
+    code = "properties_full"
+    words = "The drive's quota allows {most} of WebDAV properties, including the trash."
+    hint = "Empty the trash, or buy more storage with: cloudgrpc pay buy"
+
+
 class CopyTooLarge(Limit):
     code = "copy_too_large"
     words = "{name} contains more than {most} files and folders, the limit for one copy."

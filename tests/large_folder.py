@@ -43,4 +43,7 @@ def fill(cluster: Cluster, user: User, folder: str, count: int) -> None:
                 cursor.executemany(f"{into} ({', '.join('?' * len(columns.split()))})", rows[table])
         if cluster.database:
             cursor.execute("ANALYZE")  # PostgreSQL would do this itself after a while
-        cursor.execute(f"UPDATE account SET used_bytes = {count * FILE_BYTES} WHERE account_id = '{user.user_id}'")
+        counters = f"entry_count = entry_count + {count}, version_count = version_count + {count}"
+        cursor.execute(
+            f"UPDATE account SET used_bytes = {count * FILE_BYTES}, {counters} WHERE account_id = '{user.user_id}'"
+        )

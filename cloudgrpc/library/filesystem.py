@@ -42,6 +42,7 @@ ERRNOS = {
     errors.NotAllowed: errno.EACCES,
     errors.NotSignedIn: errno.EACCES,
     errors.QuotaExceeded: errno.EDQUOT,
+    errors.TooManyItems: errno.EDQUOT,
     errors.BadInput: errno.EINVAL,
     errors.UsageWrong: errno.EINVAL,
     errors.TooSlow: errno.ETIMEDOUT,

@@ -113,6 +113,10 @@ class Account(Table):
     # The total size of all file versions but the extra ones, including the trash. Copies on several nodes count once.
     used_bytes = BigIntegerField(default=0, constraints=[Check("used_bytes >= 0")])
     reserved_bytes = BigIntegerField(default=0, constraints=[Check("reserved_bytes >= 0")])  # for open uploads
+    # What `core.accounts.items` limits. The trash counts, and the root folder does not.
+    entry_count = BigIntegerField(default=0)
+    version_count = BigIntegerField(default=0)
+    property_bytes = BigIntegerField(default=0)
     root_id = TextField()  # entry_id of the root folder; "" if the account was removed and its rows are being deleted
     created_at = BigIntegerField()
     last_login_at = BigIntegerField(null=True)

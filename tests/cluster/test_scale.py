@@ -201,7 +201,8 @@ def fill(cluster: Cluster, alice: User) -> None:
                     into, _, selected = told.partition("SELECT")
                     cursor.execute(f"{into} {SERIES.format(count=count)} SELECT{selected}")
             used = FILES * CHUNKS_OF_A_FILE * CHUNK_BYTES
-            cursor.execute(f"UPDATE account SET used_bytes = {used} WHERE account_id = '{alice.user_id}'")
+            counters = f"used_bytes = {used}, entry_count = {FILES + FOLDERS}, version_count = {FILES}"
+            cursor.execute(f"UPDATE account SET {counters} WHERE account_id = '{alice.user_id}'")
             cursor.execute("UPDATE node SET inventory_at = 9000000000000000, scrubbed_at = 9000000000000000")
         connection.commit()
         if cluster.database:

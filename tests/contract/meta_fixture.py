@@ -22,7 +22,7 @@ from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.files import changes, purging, tree
 from cloudgrpc.meta.models import Account, Chunk, Copy, Entry, Event, Extent, Upload, Version, new_id
 from cloudgrpc.meta.nodes import nodes
-from cloudgrpc.meta.replication import copies, orphans, spread
+from cloudgrpc.meta.replication import consistency, copies, orphans, spread
 from cloudgrpc.meta.transfers import beginning, committing, uploads
 from cloudgrpc.meta.transfers.uploads import Planned, Stored, UploadRequest
 
@@ -178,6 +178,7 @@ class Meta:
         """
         for person in people:
             assert self.used(person.account_id) == self.counted(person.account_id)
+        assert not self.run(consistency.accounts, "").faults
         self.sweep()
         named = {chunk_id for (chunk_id,) in self.rows("SELECT chunk_id FROM extent")}
         assert named == {

@@ -15,7 +15,7 @@ from cloudgrpc.core.files import paths
 from cloudgrpc.core.files.link_secrets import token_digest
 from cloudgrpc.core.files.link_terms import dropped_name
 from cloudgrpc.core.nodes.peers import VISITOR
-from cloudgrpc.errors import LinkEnded, LinkFull, LinkLocked, LinkUsedUp, Missing, QuotaExceeded
+from cloudgrpc.errors import LinkEnded, LinkFull, LinkLocked, LinkUsedUp, Missing, QuotaExceeded, TooManyItems
 from cloudgrpc.meta.files import files
 from cloudgrpc.meta.files.files import Folder
 from cloudgrpc.meta.links import visits
@@ -145,7 +145,7 @@ class Visits:
         )
         try:
             await self._uploads.upload(request, read)
-        except QuotaExceeded as error:
+        except (QuotaExceeded, TooManyItems) as error:
             raise LinkFull from error
 
     def _proof(self, link: OpenLink, age_days: int) -> str:

@@ -52,6 +52,7 @@ STATUS: dict[type, int] = {
 PRECONDITIONS: dict[type, str] = {
     errors.LockUnknown: "<D:lock-token-matches-request-uri/>",
     errors.QuotaExceeded: "<D:quota-not-exceeded/>",
+    errors.TooManyItems: "<D:quota-not-exceeded/>",
     errors.DepthInfinite: "<D:propfind-finite-depth/>",
 }
 _PHRASES = {status.value: status.phrase for status in HTTPStatus}

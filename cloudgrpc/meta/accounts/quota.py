@@ -1,6 +1,6 @@
 """Keep the ledger of each drive. No other module writes an account's counters.
 
-`core.accounts.quota` has the rules. The caller must have locked the drive.
+`core.accounts.quota` and `core.accounts.items` have the rules. The caller must have locked the drive.
 """
 
 from __future__ import annotations
@@ -10,10 +10,21 @@ from typing import TYPE_CHECKING, Any
 
 from peewee import fn
 
+from cloudgrpc.core.accounts import items
+from cloudgrpc.core.accounts.items import ItemLimit, Items
 from cloudgrpc.core.accounts.quota import Balance, credit_for
 from cloudgrpc.core.units import format_size
-from cloudgrpc.errors import CloudError, Missing, QuotaExceeded
-from cloudgrpc.meta.files import tree
+from cloudgrpc.errors import (
+    CloudError,
+    Missing,
+    PropertiesFull,
+    QuotaExceeded,
+    TooManyEntries,
+    TooManyUploads,
+    TooManyVersions,
+)
+from cloudgrpc.meta.db import rows
+from cloudgrpc.meta.files import item_counts, tree
 from cloudgrpc.meta.models import Account, Upload
 from cloudgrpc.meta.prepared import Prepared, Records, blank
 
@@ -29,6 +40,15 @@ class Claim:
     name: str
     size_bytes: int
     credit_bytes: int
+
+
+@dataclass(frozen=True)
+class Addition:
+    """The items that a change adds to a drive. `pushes_out`: its new version takes the place of an old one."""
+
+    owner_id: str
+    items: Items
+    pushes_out: bool = False
 
 
 def balance_of(owner_id: str) -> Balance:
@@ -107,6 +127,7 @@ def release(owner_id: str, size: int) -> None:
 def clear(owner_id: str) -> None:
     """Release all used storage of an account that is being removed."""
     release(owner_id, balance_of(owner_id).used_bytes)
+    count(owner_id, -_held(owner_id)[1])
 
 
 def check(owner_id: str, name: str, size: int) -> None:
@@ -114,6 +135,61 @@ def check(owner_id: str, name: str, size: int) -> None:
     balance = balance_of(owner_id)
     if not balance.fits(size):
         raise _exceeded(balance, name, size)
+
+
+def admit(additions: Sequence[Addition]) -> list[CloudError | None]:
+    """Return None for each addition that the limits on items still allow, in order, and the error for the others."""
+    drives = {owner_id: _held(owner_id) for owner_id in {one.owner_id for one in additions}}
+    refusals = list[CloudError | None]()
+    for one in additions:
+        quota_bytes, held = drives[one.owner_id]
+        if excess := items.exceeded(held, one.items, quota_bytes, pushes_out=one.pushes_out):
+            refusals.append(_too_many(*excess))
+        else:
+            drives[one.owner_id] = quota_bytes, held + one.items
+            refusals.append(None)
+    return refusals
+
+
+def add(owner_id: str, added: Items, *, pushes_out: bool = False) -> None:
+    """Admit and count the items of one change. Raises: TooManyEntries, TooManyVersions, PropertiesFull."""
+    (refusal,) = admit([Addition(owner_id, added, pushes_out)])
+    if refusal:
+        raise refusal
+    count(owner_id, added)
+
+
+def count(owner_id: str, change: Items) -> None:
+    """Count items that were admitted, or with negative numbers those that are gone. Uploads have no counter."""
+    if change != items.NO_ITEMS:
+        _COUNT.run(owner_id=owner_id, **vars(change))
+
+
+def recount_items() -> None:
+    """Fill the counters of items for all accounts, after a migration or the restore of an older backup."""
+    account_ids = [account_id for (account_id,) in rows(Account.select(Account.account_id))]
+    Account.update(entry_count=0, version_count=0, property_bytes=0).execute()
+    for account_id, held in item_counts.of_drives(account_ids).items():
+        count(account_id, held)
+
+
+def limit_of(owner_id: str, limit: ItemLimit) -> int:
+    """Return a limit on something that has no counter, for this account's quota."""
+    return limit.of(_held(owner_id)[0])
+
+
+def _held(owner_id: str) -> tuple[int, Items]:
+    """Return the account's quota, and the items of its drive. Raises: Missing."""
+    row = _HELD.named(owner_id=owner_id)
+    if row is None:
+        raise Missing(what=f"Account {owner_id}")
+    return row.pop("quota_bytes"), Items(**row)
+
+
+def _too_many(field: str, limit: int) -> CloudError:
+    if field == "property_bytes":
+        return PropertiesFull(most=format_size(limit))
+    return {"entries": TooManyEntries, "versions": TooManyVersions, "uploads": TooManyUploads}[field](most=limit)
 
 
 def _exceeded(balance: Balance, name: str, needed_bytes: int) -> QuotaExceeded:
@@ -150,5 +226,21 @@ _ADD = Prepared(
     lambda: Account.update(
         used_bytes=Account.used_bytes + blank("used_bytes"),
         reserved_bytes=Account.reserved_bytes + blank("reserved_bytes"),
+    ).where(Account.account_id == blank("owner_id"))
+)
+_HELD = Prepared(
+    lambda: Account.select(
+        Account.quota_bytes,
+        Account.entry_count.alias("entries"),
+        Account.version_count.alias("versions"),
+        Account.property_bytes,
+        Upload.select(fn.COUNT(Upload.account)).where(_IS_UNFINISHED).alias("uploads"),
+    ).where(Account.account_id == blank("owner_id"))
+)
+_COUNT = Prepared(
+    lambda: Account.update(
+        entry_count=Account.entry_count + blank("entries"),
+        version_count=Account.version_count + blank("versions"),
+        property_bytes=Account.property_bytes + blank("property_bytes"),
     ).where(Account.account_id == blank("owner_id"))
 )

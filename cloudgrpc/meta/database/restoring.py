@@ -13,6 +13,7 @@ from cloudgrpc.core.database.backup_format import SEAL_BYTES, Header, TableRows,
 from cloudgrpc.core.payments.payment_states import State
 from cloudgrpc.errors import BackupUnreadable, GatewayNotEmpty
 from cloudgrpc.meta import bulk, schema
+from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.database import restore_mode
 from cloudgrpc.meta.database.backup import KEPT, columns_of, name_of
 from cloudgrpc.meta.db import is_postgres, lift_timeouts, now, rows
@@ -82,6 +83,7 @@ def restore(file: BinaryIO, operator: str) -> Restored:
     sealing.check_master_keys()
     _update_sequence_and_statistics()
     share_names.name_older_shares()
+    quota.recount_items()
     cluster_id = _begin_anew(header, own_keys)
     events.record(
         "cluster.restored",

@@ -5,13 +5,14 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
+from cloudgrpc.core.accounts import items
 from cloudgrpc.core.files import paths
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, Attributes
 from cloudgrpc.errors import FolderCycle, FolderNotEmpty, Missing, NameTaken, OtherDrive, VersionMoved
 from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import tree
+from cloudgrpc.meta.files import item_counts, tree
 from cloudgrpc.meta.files.files import Folder
 from cloudgrpc.meta.models import Entry, Version, new_id
 
@@ -49,12 +50,13 @@ ANY = Removal()
 def make_folder(
     person: Person, parent_id: str, name: str, limits: Limits, attributes: Attributes = NO_ATTRIBUTES
 ) -> Folder:
-    """Create a folder. Raises: Missing (the parent), ReadOnlyShare, NameTaken, TooDeep, PathTooLong."""
+    """Create a folder. Raises: Missing (the parent), ReadOnlyShare, NameTaken, TooDeep, PathTooLong, TooManyEntries."""
     parent = reach_to_change(person, parent_id, "Folder").check_writable()
     if not parent.is_folder:
         raise Missing(what=f"Folder {parent_id}")
     tree.check_free(parent, name)
     tree.check_place(parent, name, limits)
+    quota.add(parent.owner_id, items.NEW_FOLDER)
     moment = now()
     entry = Entry.create(
         entry_id=new_id(),
@@ -165,6 +167,7 @@ def take_out(account_id: str, entry_ids: Sequence[str]) -> dict[str, int]:
     The entries must belong to this account, and the caller must have locked its drive. No entry may be inside another.
     """
     sizes: dict[str, int] = {}
+    quota.count(account_id, -item_counts.within(entry_ids))
     for batch in tree.batches(entry_ids):
         tops = Entry.entry_id.in_(batch)
         sizes |= dict.fromkeys(batch, 0) | tree.bytes_below(tops)

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 from peewee import JOIN, Value, ValuesList, fn
 
+from cloudgrpc.core.accounts import items
 from cloudgrpc.core.files import paths
 from cloudgrpc.errors import CopyTooLarge, FolderCycle, InvalidField, NameTaken, VersionMoved
 from cloudgrpc.meta.accounts import quota
@@ -98,7 +99,7 @@ def copy(person: Person, entry_id: str, to: CopyTo, limits: Limits, keep: int) -
     If the copy replaces an existing file, `keep` is the number of versions that this file may have.
 
     Raises: Missing, ReadOnlyShare (the target folder), NameTaken, VersionMoved, FolderCycle, CopyTooLarge,
-    QuotaExceeded, TooDeep, PathTooLong, InvalidField.
+    QuotaExceeded, TooDeep, PathTooLong, InvalidField, TooManyEntries, TooManyVersions.
     """
     tree.lock([tree.reach(person, entry_id).owner_id, tree.reach_folder(person, to.folder_id).owner_id])
     source = tree.reach(person, entry_id)
@@ -149,6 +150,7 @@ def _check_existing(source: Reached, existing: Child | None, to: CopyTo, name: s
 def _replace(person: Person, source: Reached, existing: Child, target: Reached, keep: int) -> Copied:
     version = Version.get_by_id(source.version_id)
     freed = versions.freed_by_next(target.owner_id, existing.entry_id, person.email, keep)
+    quota.add(target.owner_id, items.NEW_VERSION, pushes_out=freed > 0)
     quota.charge(target.owner_id, existing.name, version.size_bytes, freed)
     wrapped_key = _Rewrapping(source.owner_id, target.owner_id).key(version.wrapped_key)
     number = versions.add(existing.entry_id, version.version_id, person.email, wrapped_key)
@@ -168,6 +170,7 @@ def _keep_mode(earlier: Version, number: int) -> None:
 
 def _copy_file(person: Person, source: Reached, target: Reached, name: str) -> Copied:
     version = Version.get_by_id(source.version_id)
+    quota.add(target.owner_id, items.NEW_FILE)
     quota.charge(target.owner_id, name, version.size_bytes)
     entry_id = _make_top(source, target, name)
     wrapped_key = _Rewrapping(source.owner_id, target.owner_id).key(version.wrapped_key)
@@ -178,11 +181,12 @@ def _copy_file(person: Person, source: Reached, target: Reached, name: str) -> C
 def _copy_folder(person: Person, source: Reached, target: Reached, name: str) -> Copied:
     descendants = _descendants(source)
     size = sum(one.size_bytes for one in descendants)
+    files = sum(one.version_id is not None for one in descendants)
+    quota.add(target.owner_id, items.Items(entries=len(descendants) + 1, versions=files))
     quota.charge(target.owner_id, name, size)
     top_id = _make_top(source, target, name)
     twins = _twins(source.entry_id, top_id, descendants, _Rewrapping(source.owner_id, target.owner_id))
     _insert(twins, target.owner_id, person.email)
-    files = sum(twin.version_id is not None for twin in twins)
     return Copied(top_id, files, len(twins) - files + 1, size)
 
 

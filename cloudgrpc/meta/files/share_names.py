@@ -46,6 +46,11 @@ def reserve(email: str, owner_email: str, entry_id: str, wanted: str) -> str:
     return name
 
 
+def count(owner_email: str) -> int:
+    """Return how many names the shares of one owner reserve, also those that have ended."""
+    return int(ShareName.select().where(ShareName.owner == owner_folder(owner_email)).count())
+
+
 def folder_name(email: str) -> str:
     """Return the name of the folder with a person's shares, or "" if nothing was shared with them lately."""
     row = _NAME.one(email=email, owner="", entry_id="")

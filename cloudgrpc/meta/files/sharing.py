@@ -7,13 +7,14 @@ from typing import TYPE_CHECKING, Any
 
 from peewee import JOIN
 
+from cloudgrpc.core.accounts import items
 from cloudgrpc.core.accounts.notices import SHARED
 from cloudgrpc.core.accounts.rate_limit import RateLimit
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.paging import how_many_fit
 from cloudgrpc.core.units import minute, rfc3339
-from cloudgrpc.errors import InvalidField, ShareUnknown
-from cloudgrpc.meta.accounts import notices, rate_limits
+from cloudgrpc.errors import InvalidField, ShareUnknown, TooManyShares
+from cloudgrpc.meta.accounts import notices, quota, rate_limits
 from cloudgrpc.meta.clock.confirmed import confirmed_now
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.events import events
@@ -24,7 +25,7 @@ from cloudgrpc.meta.models import Account, Entry, Share, Version, new_id
 from cloudgrpc.meta.prepared import blank, prepared
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.files.tree import Person
+    from cloudgrpc.meta.files.tree import Person, Reached
 
 Place = tuple[int, str]  # creation time and ID of the last share on a page, after which the next page begins
 
@@ -73,7 +74,7 @@ def share(person: Person, entry_id: str, email: str, terms: Terms, *, notify: bo
 
     `notify`: tell them about a new share by mail.
 
-    Raises: Missing, OwnerOnly, InvalidField for the root folder and for an end in the past.
+    Raises: Missing, OwnerOnly, InvalidField for the root folder and for an end in the past, TooManyShares.
     """
     entry = reach_to_change(person, entry_id).check_own()
     if entry.is_top:
@@ -86,6 +87,7 @@ def share(person: Person, entry_id: str, email: str, terms: Terms, *, notify: bo
     existing = Share.get_or_none(is_it)
     share_id: str = existing.share_id if existing else new_id()
     if existing is None:
+        _check_count(entry)
         Share.create(
             share_id=share_id,
             entry=entry.entry_id,
@@ -276,6 +278,14 @@ def _end(person: Person, which: Any) -> bool:
         email=email,
     )
     return True
+
+
+def _check_count(entry: Reached) -> None:
+    """Check that the owner may give one more share. Raises: TooManyShares, also after very many that have ended."""
+    limit = quota.limit_of(entry.owner_id, items.SHARES)
+    is_full = Share.select().where(Share.account == entry.owner_id).count() >= limit
+    if is_full or share_names.count(entry.owner_email) >= 2 * limit:
+        raise TooManyShares(most=limit)
 
 
 def _expire(share_id: str, owner_id: str, entry_id: str, email: str, *_: str) -> bool:

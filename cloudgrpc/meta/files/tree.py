@@ -416,7 +416,7 @@ def count_below(folder_ids: Sequence[str], most: int) -> int:
 def extent_below(entry_id: str) -> tuple[int, int]:
     """Return the number of levels below an entry, and the bytes of the longest path below it."""
     folders = _folders_below(Entry.entry_id == entry_id)
-    length = folders.c.length + _name_bytes(Entry.name) + 1
+    length = folders.c.length + text_bytes(Entry.name) + 1
     query = entries_of(folders, fn.MAX(folders.c.step + 1), fn.MAX(length), by=Entry.parent)
     ((height, longest),) = rows(query)
     return int(height or 0), int(longest or 0)
@@ -447,7 +447,7 @@ def _folders_below(tops: Any) -> Any:
     first = Entry.select(Entry.entry_id, Entry.entry_id, Value(0), Value(0)).where(tops & (Entry.kind == "folder"))
     found = first.cte("folders", recursive=True, columns=("entry_id", "top_id", "step", "length"))
     inner = Entry.alias()
-    length = found.c.length + _name_bytes(inner.name) + 1
+    length = found.c.length + text_bytes(inner.name) + 1
     following = (
         inner.select(inner.entry_id, found.c.top_id, found.c.step + 1, length)
         .join(found, on=(inner.parent == found.c.entry_id))
@@ -456,9 +456,9 @@ def _folders_below(tops: Any) -> Any:
     return found.union_all(following)
 
 
-def _name_bytes(name: Any) -> Any:
-    """Return the SQL for the length of a name in bytes of UTF-8, not characters."""
-    return fn.OCTET_LENGTH(name) if is_postgres() else fn.LENGTH(name.cast("BLOB"))
+def text_bytes(text: Any) -> Any:
+    """Return the SQL for the length of a text in bytes of UTF-8, not characters."""
+    return fn.OCTET_LENGTH(text) if is_postgres() else fn.LENGTH(text.cast("BLOB"))
 
 
 def is_within(entry_id: str, folder_id: str) -> bool:

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from peewee import JOIN, fn
 
+from cloudgrpc.core.accounts import items
 from cloudgrpc.core.files import retention
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, Attributes
 from cloudgrpc.core.files.retention import StoredVersion
@@ -123,6 +124,7 @@ def restore(person: Person, file_id: str, number: int, expected_version: int | N
     if _has_same_content(newest, wanted, sealing.wrapped_of(file.owner_id), person):
         return int(newest.number)
     freed = freed_by_next(file.owner_id, file.entry_id, person.email, keep)
+    quota.add(file.owner_id, items.NEW_VERSION, pushes_out=freed > 0)
     quota.charge(file.owner_id, file.name, wanted.size_bytes, freed)
     added = add(file.entry_id, wanted.version_id, person.email, wanted.wrapped_key)
     record(
@@ -223,6 +225,7 @@ def prune(owner_id: str, file_id: str, path: str, newest: int, keep: int) -> int
         return 0
     extra, old = retention.thin(_newest_first(owner_id, file_id), keep)
     if extra:
+        quota.end_credits(owner_id, file_id)
         Version.update(is_extra=True).where(Version.version_id.in_([one.version_id for one in extra])).execute()
         quota.release(owner_id, sum(one.size_bytes for one in extra))
     if old:
@@ -285,6 +288,7 @@ def discard(owner_id: str, version_ids: Sequence[str]) -> int:
         size += int(Version.select(fn.SUM(Version.size_bytes)).where(chosen & ~Version.is_extra).scalar() or 0)
         Version.update(entry=purged_entry.entry_id, is_extra=False).where(chosen).execute()
     quota.release(owner_id, size)
+    quota.count(owner_id, items.Items(versions=-len(version_ids)))
     return size
 
 

@@ -16,7 +16,7 @@ from cloudgrpc.meta.link_models import Link
 from cloudgrpc.meta.links import visits
 from cloudgrpc.meta.models import Upload
 
-FILES_MOST = 10_000  # through one link, because empty files count in no other limit
+FILES_MOST = 10_000  # through one link, so that empty files cannot use up the owner's entries
 
 
 def admit(link_id: str, upload_id: str, folder_id: str, name: str, size_bytes: int) -> str:

@@ -5,11 +5,12 @@ from __future__ import annotations
 from dataclasses import asdict, dataclass, fields, replace
 from typing import TYPE_CHECKING, Any
 
+from cloudgrpc.core.accounts import items
 from cloudgrpc.core.files.link_terms import ACCESS, LinkTerms
 from cloudgrpc.core.paging import how_many_fit
 from cloudgrpc.core.units import minute, rfc3339
 from cloudgrpc.errors import InvalidField, LinkUnknown, TooManyLinks
-from cloudgrpc.meta.accounts import users
+from cloudgrpc.meta.accounts import quota, users
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import tree
@@ -27,8 +28,6 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import Person
 
     Chosen = Mapping[str, Any]  # some fields of LinkTerms
-
-LINKS_MOST = 5000  # of one account
 
 
 @dataclass(frozen=True)
@@ -69,8 +68,9 @@ def create(
     if entry.is_top:
         raise InvalidField(field="file_id", reason="is the root folder; share the files and folders in it")
     terms = _checked(policy.defaults(now()), chosen, policy, is_folder=entry.is_folder)
-    if Link.select().where(Link.account == person.account_id).count() >= LINKS_MOST:
-        raise TooManyLinks(most=LINKS_MOST)
+    limit = quota.limit_of(person.account_id, items.LINKS)
+    if Link.select().where(Link.account == person.account_id).count() >= limit:
+        raise TooManyLinks(most=limit)
     link = Link.create(
         link_id=new_id(),
         entry=entry.entry_id,

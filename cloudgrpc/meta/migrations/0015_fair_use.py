@@ -3,15 +3,20 @@
 from peewee import Database
 from playhouse.migrate import SchemaMigrator
 
+from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.files import share_names
 
 STATEMENTS: list[str] = [
+    "ALTER TABLE account ADD COLUMN entry_count BIGINT NOT NULL DEFAULT 0",
+    "ALTER TABLE account ADD COLUMN version_count BIGINT NOT NULL DEFAULT 0",
+    "ALTER TABLE account ADD COLUMN property_bytes BIGINT NOT NULL DEFAULT 0",
     "CREATE INDEX upload_credit ON upload (account_id, entry_id) WHERE state = 'open'",
     "ALTER TABLE share ADD COLUMN name TEXT NOT NULL DEFAULT ''",
     """CREATE TABLE share_name (
         email TEXT NOT NULL, owner TEXT NOT NULL, entry_id TEXT NOT NULL, name TEXT NOT NULL, loose_key TEXT NOT NULL,
         check_at BIGINT NOT NULL, is_unused BOOLEAN NOT NULL, PRIMARY KEY (email, owner, entry_id))""",
     "CREATE INDEX share_name_key ON share_name (email, owner, loose_key)",
+    "CREATE INDEX share_name_owner ON share_name (owner)",
     "CREATE INDEX share_name_check ON share_name (check_at)",
     "ALTER TABLE version ADD COLUMN claimed_by TEXT NOT NULL DEFAULT ''",
     "ALTER TABLE version ADD COLUMN checksums TEXT NOT NULL DEFAULT ''",
@@ -36,3 +41,4 @@ def up(_migrator: SchemaMigrator, db: Database) -> None:
     for statement in STATEMENTS:
         db.execute_sql(statement)  # type: ignore[no-untyped-call]
     share_names.name_older_shares()
+    quota.recount_items()

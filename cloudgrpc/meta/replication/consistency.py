@@ -10,12 +10,14 @@ from typing import TYPE_CHECKING, Any
 
 from peewee import JOIN, SQL, Case, fn
 
+from cloudgrpc.core.accounts.items import NO_ITEMS, Items
 from cloudgrpc.core.encryption.sealing import TAG_BYTES
 from cloudgrpc.core.replication.consistency import IdRange, Known
 from cloudgrpc.core.replication.placement import wanted_copies
 from cloudgrpc.errors import KeyDamaged, Missing
 from cloudgrpc.meta.db import rows
 from cloudgrpc.meta.encryption import sealing
+from cloudgrpc.meta.files import item_counts
 from cloudgrpc.meta.files.ancestry import Ancestry
 from cloudgrpc.meta.files.tree import batches, below, entries_of, visible_path
 from cloudgrpc.meta.models import (
@@ -77,7 +79,7 @@ def accounts(after: str, limit: int = PAGE) -> Page:
     ids = [account_id for account_id, *_ in page]
     used, reserved = _used(ids), _reserved(ids)
     detached = _detached(ids)
-    faults = []
+    faults = _miscounted(ids)
     for account_id, email, its_used, its_reserved, root_id in page:
         if its_used != used.get(account_id, 0):
             faults.append(Fault(email, f"uses {used.get(account_id, 0)} bytes, but its account says {its_used}"))
@@ -271,6 +273,20 @@ def _used(account_ids: Sequence[str]) -> dict[str, int]:
         .group_by(Entry.account)
     )
     return {account_id: int(total) for account_id, total in rows(query)}
+
+
+def _miscounted(account_ids: Sequence[str]) -> list[Fault]:
+    counted, faults = item_counts.of_drives(account_ids), []
+    for account in Account.select().where(Account.account_id.in_(account_ids)):
+        held = counted.get(account.account_id, NO_ITEMS)
+        stated = Items(account.entry_count, account.version_count, account.property_bytes)
+        if held != stated:
+            faults.append(Fault(account.email, f"holds {_in_words(held)}, but its account says {_in_words(stated)}"))
+    return faults
+
+
+def _in_words(held: Items) -> str:
+    return f"{held.entries} files and folders, {held.versions} versions and {held.property_bytes} bytes of properties"
 
 
 def _reserved(account_ids: Sequence[str]) -> dict[str, int]:

@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from functools import cache
 from typing import TYPE_CHECKING
 
+from cloudgrpc.core.accounts.items import NEW_UPLOAD
 from cloudgrpc.errors import CloudError, RequestIdReused
 from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.db import locked, now
@@ -68,7 +69,7 @@ def begin_all(wanted: Sequence[PlannedUpload], lease_us: int, limits: Limits) ->
     attempt whose connection broke, and the new upload replaces it.
 
     Errors: Missing (the folder), ReadOnlyShare, NameTaken (by a folder), TooDeep, PathTooLong, VersionMoved,
-    QuotaExceeded, RequestIdReused, MasterKeyMissing, LinkEnded, LinkFull.
+    QuotaExceeded, RequestIdReused, MasterKeyMissing, LinkEnded, LinkFull, TooManyItems.
     """
     refusals = lock_drives([one.request for one in wanted])
     reachable = [one for one, refusal in zip(wanted, refusals, strict=True) if refusal is None]
@@ -133,6 +134,15 @@ def _begin_round(
             admitted.append(outcome)
         else:
             outcomes[one.upload_id] = outcome
+    additions = [
+        quota.Addition(one.claim.owner_id, one.target.items + NEW_UPLOAD, one.claim.credit_bytes > 0)
+        for one in admitted
+    ]
+    refused = {
+        one.upload.upload_id: error for one, error in zip(admitted, quota.admit(additions), strict=True) if error
+    }
+    outcomes |= refused
+    admitted = [one for one in admitted if one.upload.upload_id not in refused]
     refusals, moment = quota.reserve([one.claim for one in admitted]), now()
     with inserted_together(queries.OPEN, queries.PLAN):
         for its, refusal in zip(admitted, refusals, strict=True):

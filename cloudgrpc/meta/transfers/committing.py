@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any
 
 from peewee import JOIN
 
+from cloudgrpc.core.accounts.items import NO_ITEMS
 from cloudgrpc.core.encryption.sealing import TAG_BYTES
 from cloudgrpc.core.files import paths
 from cloudgrpc.core.files.attributes import Attributes
@@ -98,7 +99,7 @@ class _ChunkRow:
 
 @dataclass(frozen=True)
 class _Checked:
-    """An upload that nothing can refuse any more."""
+    """An upload that only the limits on items can still refuse."""
 
     upload: OpenUpload
     target: Target
@@ -113,7 +114,8 @@ def commit_all(sent: Sequence[Sent], keep: int) -> list[Answer | CloudError]:
     `keep` is the number of versions that a file may have, including the new one. An upload that fails stays as it was.
 
     Errors: UploadEnded (the lease expired, another attempt replaced the upload, or its folder was deleted),
-    ReadOnlyShare, NameTaken (a folder took the name), VersionMoved, AccountDisabled, QuotaExceeded, InvalidField.
+    ReadOnlyShare, NameTaken (a folder took the name), VersionMoved, AccountDisabled, QuotaExceeded, InvalidField,
+    TooManyItems.
     """
     by_id = {one.upload_id: one for one in sent}
     uploads.lock_drives(list(by_id))
@@ -136,7 +138,8 @@ def commit_all(sent: Sequence[Sent], keep: int) -> list[Answer | CloudError]:
                 outcomes[upload.upload_id] = result
             else:
                 checked.append(result)
-        outcomes |= _write(checked, keep)
+        outcomes |= _count(checked)
+        outcomes |= _write([one for one in checked if one.upload.upload_id not in outcomes], keep)
     return [outcomes[one.upload_id] for one in sent]
 
 
@@ -211,6 +214,20 @@ def _check(upload: OpenUpload, sent: Sent, chunks: Sequence[Stored] | None, targ
         raise UploadEnded
     seal = sealing.seal_of(upload.owners_key, upload.wrapped_key)
     return _Checked(upload, target, chunks, sent.digest, seal.close_digest(sent.digest) if seal else sent.digest)
+
+
+def _count(checked: Sequence[_Checked]) -> dict[str, CloudError]:
+    """Count the new files and versions that fit, and return the errors of the other uploads by their IDs."""
+    additions = [quota.Addition(one.upload.owner_id, one.target.items, bool(one.upload.credited_id)) for one in checked]
+    added, refused = dict.fromkeys((one.owner_id for one in additions), NO_ITEMS), {}
+    for one, addition, refusal in zip(checked, additions, quota.admit(additions), strict=True):
+        if refusal:
+            refused[one.upload.upload_id] = refusal
+        else:
+            added[addition.owner_id] += addition.items
+    for owner_id, items in added.items():
+        quota.count(owner_id, items)
+    return refused
 
 
 def _write(checked: Sequence[_Checked], keep: int) -> dict[str, Answer]:

@@ -7,6 +7,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Protocol
 
+from cloudgrpc.core.accounts.items import NEW_FILE, NEW_VERSION, Items
 from cloudgrpc.core.files.paths import name_key
 from cloudgrpc.errors import Missing, NameTaken, VersionMoved
 from cloudgrpc.meta.files import tree, versions
@@ -56,6 +57,11 @@ class Target:
     @property
     def folder_id(self) -> str:
         return self.folder.entry_id if self.folder else ""
+
+    @property
+    def items(self) -> Items:
+        """Return what a commit adds to the drive."""
+        return NEW_VERSION if self.existing_id else NEW_FILE
 
     def check_version(self, expected: int | None) -> None:
         """Check that the file's newest version has the number `expected`. Raises: VersionMoved.

@@ -7,8 +7,10 @@ from typing import TYPE_CHECKING, Any
 
 from peewee import fn
 
+from cloudgrpc.core.accounts import items
 from cloudgrpc.core.webdav.locks import Lock, LockTerms
 from cloudgrpc.errors import PathLocked, TooManyLocks
+from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.lookups import shared
 from cloudgrpc.meta.prepared import Prepared, blank
@@ -17,7 +19,6 @@ from cloudgrpc.meta.webdav_models import DavLock
 if TYPE_CHECKING:
     from cloudgrpc.meta.webdav.places import Place
 
-LOCKS_MOST = 10_000  # of one account in one drive; davfs2 holds one for each file that waits for its upload
 OVERLAPPING_MOST = 100  # shared locks on one path, because a list repeats them for every entry
 
 
@@ -42,8 +43,10 @@ def add(place: Place, holder_id: str, terms: LockTerms) -> Lock:
         raise TooManyLocks(most=OVERLAPPING_MOST)
     in_drive = DavLock.account == place.drive_id
     DavLock.delete().where(in_drive & (DavLock.until_at <= now())).execute()
-    if DavLock.select().where(in_drive & (DavLock.holder_id == holder_id)).count() >= LOCKS_MOST:
-        raise TooManyLocks(most=LOCKS_MOST)
+    # All guests together count apart from the owner, so that they cannot use up the owner's locks.
+    is_alike = DavLock.holder_id == holder_id if holder_id == place.drive_id else DavLock.holder_id != place.drive_id
+    if DavLock.select().where(in_drive & is_alike).count() >= (limit := quota.limit_of(place.drive_id, items.LOCKS)):
+        raise TooManyLocks(most=limit)
     DavLock.create(
         token=lock.token,
         account=place.drive_id,

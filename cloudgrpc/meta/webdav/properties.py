@@ -5,7 +5,9 @@ from __future__ import annotations
 import json
 from typing import TYPE_CHECKING
 
+from cloudgrpc.core.accounts.items import Items
 from cloudgrpc.errors import PropertiesTooLarge
+from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.db import rows
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.files.ancestry import Ancestry
@@ -16,7 +18,7 @@ from cloudgrpc.meta.webdav_models import DavProperties
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-MOST_BYTES = 8 << 10  # for one entry; they count in no quota
+MOST_BYTES = 8 << 10  # for one entry
 
 
 def of(entry_id: str) -> dict[str, str]:
@@ -30,26 +32,35 @@ def of_each(entry_ids: Sequence[str]) -> dict[str, dict[str, str]]:
 
 
 def change(entry_id: str, changes: Mapping[str, str | None]) -> None:
-    """Set properties, or remove those whose value is None. Raises: PropertiesTooLarge."""
+    """Set properties, or remove those whose value is None. Raises: PropertiesTooLarge, PropertiesFull."""
     kept = {name: value for name, value in {**of(entry_id), **changes}.items() if value is not None}
     content = json.dumps(kept, ensure_ascii=False)
     if len(content.encode()) > MOST_BYTES:
         raise PropertiesTooLarge(most=f"{MOST_BYTES >> 10} KiB")
-    _REMOVE.run(entry_id=entry_id)
+    _replace(entry_id, len(content.encode()) if kept else 0)
     if kept:
         _ADD.run(entry_id=entry_id, content=content)
 
 
 def copy(source_id: str, copy_id: str) -> None:
-    """Give a new copy and its contents the properties of their originals."""
-    _REMOVE.run(entry_id=copy_id)
+    """Give a new copy and its contents the properties of their originals. Raises: PropertiesFull."""
     below = tree.entries_of(tree.below(Entry.entry_id == source_id), Entry.entry_id, DavProperties.content)
     found = dict(rows(below.join(DavProperties, on=(DavProperties.entry == Entry.entry_id))))
     ancestry = Ancestry()
     ancestry.learn(found)
-    for entry_id, content in found.items():
-        if twin_id := _descend(copy_id, ancestry.names_below(entry_id, source_id) or []):
-            _ADD.run(entry_id=twin_id, content=content)
+    twins = {_descend(copy_id, ancestry.names_below(one, source_id) or []): content for one, content in found.items()}
+    twins.pop(None, None)
+    _replace(copy_id, sum(len(content.encode()) for content in twins.values()))
+    for twin_id, content in twins.items():
+        _ADD.run(entry_id=twin_id, content=content)
+
+
+def _replace(entry_id: str, new_bytes: int) -> None:
+    """Remove an entry's properties, and count `new_bytes` in their place. Raises: PropertiesFull."""
+    old_bytes = sum(len(content.encode()) for content in _ONE.column(entry_id=entry_id))
+    if new_bytes != old_bytes:
+        quota.add(Entry.get_by_id(entry_id).account_id, Items(property_bytes=new_bytes - old_bytes))
+    _REMOVE.run(entry_id=entry_id)
 
 
 def _descend(entry_id: str, names: Sequence[str]) -> str | None:

@@ -68,6 +68,10 @@ export const frenchErrors: Record<string, string> = {
   upload_differs: "{name} a été altéré en route vers le serveur. Envoyez-le à nouveau.",
   content_differs: "{name} est arrivé endommagé et n’a pas été gardé. Téléchargez-le à nouveau.",
   quota_exceeded: "{name} demande {needed}, mais il ne reste que {left} sur {quota}.",
+  too_many_entries: "Le quota permet {most} fichiers et dossiers, corbeille comprise.",
+  too_many_versions: "Le quota permet {most} anciennes versions.",
+  too_many_uploads: "Le quota permet {most} envois inachevés.",
+  too_many_shares: "Le quota permet {most} partages, et deux fois plus en un an.",
   peer_silent: "Le transfert a été arrêté : rien n’est arrivé pendant {seconds} secondes.",
   too_many_slow: "Trop d’envois lents sont en cours.",
 

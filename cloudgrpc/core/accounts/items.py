@@ -1,0 +1,76 @@
+"""Limit the things that take space in the database but few bytes of the quota, or none.
+
+Each limit has a base and grows with the quota. An account above a limit keeps everything, and can do whatever adds
+nothing of that kind.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+KIB = 1 << 10
+
+
+@dataclass(frozen=True)
+class ItemLimit:
+    base: int
+    quota_bytes_each: int  # each time this much of the quota allows one more
+
+    def of(self, quota_bytes: int) -> int:
+        return self.base + quota_bytes // self.quota_bytes_each
+
+
+ENTRIES = ItemLimit(10_000, 2 * KIB)  # ext4 provides for one in 16 KiB
+OLDER_VERSIONS = ENTRIES
+RECORDS = ENTRIES  # of ended uploads, and events about files; the oldest ones are deleted
+PROPERTY_BYTES = ItemLimit(4 << 20, 4)  # Windows stores about 400 bytes for each file
+UPLOADS = ItemLimit(2_000, 256 * KIB)  # unfinished; a client's batches hold up to 1,024
+SHARES = ItemLimit(2_000, 128 * KIB)
+LINKS = ItemLimit(5_000, 256 * KIB)
+LOCKS = ItemLimit(2_000, 128 * KIB)  # davfs2 holds one for each file that waits for its upload
+
+
+@dataclass(frozen=True)
+class Items:
+    """How many things a drive holds or a change adds. The trash counts, and the root folder does not."""
+
+    entries: int = 0
+    versions: int = 0
+    property_bytes: int = 0
+    uploads: int = 0
+
+    def __add__(self, other: Items) -> Items:
+        return Items(
+            self.entries + other.entries,
+            self.versions + other.versions,
+            self.property_bytes + other.property_bytes,
+            self.uploads + other.uploads,
+        )
+
+    def __neg__(self) -> Items:
+        return Items(-self.entries, -self.versions, -self.property_bytes, -self.uploads)
+
+
+NO_ITEMS = Items()
+NEW_FOLDER, NEW_FILE, NEW_VERSION = Items(entries=1), Items(entries=1, versions=1), Items(versions=1)
+NEW_UPLOAD = Items(uploads=1)
+
+
+def exceeded(held: Items, added: Items, quota_bytes: int, *, pushes_out: bool = False) -> tuple[str, int] | None:
+    """Return the field of `Items` that a change would take above its limit, and the limit. None if the change fits.
+
+    `pushes_out`: the new version takes the place of an old one.
+    """
+    if added.entries > 0 and held.entries + added.entries > (limit := ENTRIES.of(quota_bytes)):
+        return "entries", limit
+    # Each entry may have one version that does not count, so a drive with too many files can still replace them.
+    older = 0 if pushes_out else added.versions - added.entries
+    if older > 0 and held.versions - held.entries + older > (limit := OLDER_VERSIONS.of(quota_bytes)):
+        return "versions", limit
+    if added.property_bytes > 0 and held.property_bytes + added.property_bytes > (
+        limit := PROPERTY_BYTES.of(quota_bytes)
+    ):
+        return "property_bytes", limit
+    if added.uploads > 0 and held.uploads + added.uploads > (limit := UPLOADS.of(quota_bytes)):
+        return "uploads", limit
+    return None
