@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import asyncio
 import random
+from pathlib import Path
+from tempfile import gettempdir
 from typing import TYPE_CHECKING, Any
 
 from blake3 import blake3
@@ -106,7 +108,7 @@ class Gateway:
             lambda node: stores[node.node_id],
         )
         self.budget = Budget()
-        parts = Parts(reached or database.database, self.nodes, self.budget, silence_s=20, meters=Meters(), slow_s=0.05)
+        parts = Parts(reached or database.database, self.nodes, self.budget, 20, Meters(), Path(gettempdir()), 0.05)
         self.downloads = Downloads(parts)
         self.uploads = Uploads(parts, config.Drive())
         self.small_uploads = SmallUploads(parts, config.Drive(), lambda _: None)

@@ -4,25 +4,30 @@ A transfer takes a slot for a chunk before it reads any byte of it. Without this
 gateway grow by 400-600 MiB.
 
 No transfer can starve the others. Uploads leave some slots to downloads, because a client may stop sending. Reading
-ahead uses at most half of the slots. A chunk that arrives slowly gives its slot back and continues without one. Many
-such slow chunks are allowed, but only a few for each account.
+ahead uses at most half of the slots. A chunk that arrives slowly gives its slot back and waits on the disk. Many such
+slow chunks are allowed, but only a few for each sender.
 """
 
 from __future__ import annotations
 
 import asyncio
 from collections import Counter
-from typing import Literal
+from contextlib import contextmanager
+from typing import TYPE_CHECKING, Literal
 from weakref import WeakValueDictionary
 
 from cloudgrpc.errors import TooManySlow
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
 
 CHUNKS_IN_FLIGHT = 8
 CHUNKS_OF_UPLOADS = 6
 CHUNKS_OF_ONE = 5  # for all uploads of one account, so that one slot is left for other accounts
 CHUNKS_AHEAD = 4
-SLOW_CHUNKS = 48  # on average, half of each has arrived and takes memory
-SLOW_OF_ONE = 12  # for all uploads of one account
+SLOW_CHUNKS = 2000  # each takes an open file, and on average 2 MiB of the disk
+SLOW_OF_GUESTS = 1000  # for the visitors of all links of one account
+SLOW_OF_ONE = 12  # for all uploads of one account, or of one visitor's browser
 
 
 class Slot:
@@ -98,17 +103,26 @@ class Budget:
         await self._all.acquire()
         return Slot(self._all, self._ahead)
 
-    def make_way(self, slot: Slot, account_id: str) -> None:
-        """Release the slot of a chunk that arrives slowly. The caller must call `end_slow` later.
+    @contextmanager
+    def slow(self, account_id: str, guest: str | None) -> Iterator[None]:
+        """Count a chunk that waits on the disk. Raises: TooManySlow.
 
-        Raises: TooManySlow.
+        `guest`: the device of a link's visitor, "" if it is unknown, or None if the account itself sends.
         """
-        if self._slow.total() >= SLOW_CHUNKS or self._slow[account_id] >= SLOW_OF_ONE:
+        limits = {"all": SLOW_CHUNKS}
+        if guest is None:
+            limits[account_id] = SLOW_OF_ONE
+        else:
+            limits[f"guests of {account_id}"] = SLOW_OF_GUESTS
+        if guest:
+            limits[f"device {guest}"] = SLOW_OF_ONE
+        if any(self._slow[name] >= limit for name, limit in limits.items()):
             raise TooManySlow
-        self._slow[account_id] += 1
-        slot.release()
-
-    def end_slow(self, account_id: str) -> None:
-        self._slow[account_id] -= 1
-        if not self._slow[account_id]:
-            del self._slow[account_id]
+        self._slow.update(limits.keys())
+        try:
+            yield
+        finally:
+            for name in limits:
+                self._slow[name] -= 1
+                if not self._slow[name]:
+                    del self._slow[name]

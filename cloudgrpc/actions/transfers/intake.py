@@ -14,18 +14,21 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
+from cloudgrpc.actions.transfers.arriving_chunk import ArrivingChunk
 from cloudgrpc.actions.transfers.storing import store
 from cloudgrpc.chunks.base import Chunk
 from cloudgrpc.chunks.sealed import INLINE_BYTES, closed
 from cloudgrpc.core.encryption.sealing import TAG_BYTES
+from cloudgrpc.core.nodes.peers import VISITOR
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
-from cloudgrpc.errors import PeerSilent, TooManySlow
+from cloudgrpc.errors import PeerSilent
 from cloudgrpc.meta.transfers import uploads
 from cloudgrpc.meta.transfers.uploads import Planned, Stored
 from cloudgrpc.shielding import shielded
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable, Coroutine
+    from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine
+    from pathlib import Path
 
     from cloudgrpc.actions.nodes.nodes import Nodes
     from cloudgrpc.actions.transfers.budget import Budget, Slot
@@ -56,6 +59,7 @@ class Parts:
     budget: Budget
     silence_s: float
     meters: Meters
+    spool_folder: Path  # where slow chunks wait
     slow_s: float = SLOW_S
 
 
@@ -70,6 +74,7 @@ class ChunkRange:
     lease_us: int
     is_kept: bool  # whether chunks that arrived are kept after a lost connection
     wrong_size: type[BadInput]
+    is_guest: bool = False  # a visitor of a link of that account sends it
 
     @property
     def length(self) -> int:
@@ -104,7 +109,10 @@ class ByteReader:
 
     async def take(self, length: int) -> list[memoryview]:
         """Return exactly `length` bytes, in the parts in which they arrived. Raises: `wrong_size`, PeerSilent."""
-        parts = []
+        return [part async for part in self.parts(length)]
+
+    async def parts(self, length: int) -> AsyncIterator[memoryview]:
+        """Yield what `take` returns, as it arrives."""
         while length:
             if not self._left:
                 self._left = await self._next()
@@ -114,8 +122,7 @@ class ByteReader:
             # Even an empty view would keep its whole message in memory.
             self._left = self._left[length:] if len(self._left) > length else EMPTY
             length -= len(part)
-            parts.append(part)
-        return parts
+            yield part
 
     async def expect_end(self) -> None:
         """Check that the client sends no more than it announced. Raises: `wrong_size`."""
@@ -154,7 +161,7 @@ class Intake:
     ) -> None:
         self._db, self._nodes, self._budget = parts.db, parts.nodes, parts.budget
         self._range = chunk_range
-        self._slow_s = parts.slow_s
+        self._slow_s, self._spool_folder = parts.slow_s, parts.spool_folder
         self._reader = ByteReader(
             read,
             chunk_range.length,
@@ -205,10 +212,9 @@ class Intake:
             if self._planned.empty():
                 self._write_now.set()
             planned = await self._planned.get()
-            slot = await self._budget.take_to_receive(self._range.account_id)
+            length = min(CHUNK_BYTES, self._range.size_bytes - position * CHUNK_BYTES)
+            parts, slot = await self._receive(length)
             try:
-                length = min(CHUNK_BYTES, self._range.size_bytes - position * CHUNK_BYTES)
-                parts, slot = await self._receive(length, slot)
                 chunk = await self._prepare(planned, length, parts)
             except BaseException:
                 slot.release()
@@ -219,35 +225,11 @@ class Intake:
         self._has_all = True
         self._write_now.set()
 
-    async def _receive(self, length: int, slot: Slot) -> tuple[list[memoryview], Slot]:
-        """Return the bytes of the next chunk and its slot. A slow chunk has no slot until all of it has arrived.
-
-        Raises: `wrong_size`, PeerSilent, TooManySlow.
-        """
-        loop, account_id, made_way = asyncio.get_running_loop(), self._range.account_id, False
-        limit = asyncio.timeout(None)
-
-        def make_way() -> None:
-            nonlocal made_way
-            try:
-                self._budget.make_way(slot, account_id)
-                made_way = True
-            except TooManySlow:
-                limit.reschedule(loop.time())
-
-        slow = loop.call_later(self._slow_s, make_way)
-        try:
-            async with limit:
-                parts = await self._reader.take(length)
-            if made_way:  # the chunk counts as slow until it has a slot again
-                slot = await self._budget.take_to_receive(account_id)
-        except TimeoutError as error:
-            raise TooManySlow from error
-        finally:
-            slow.cancel()
-            if made_way:
-                self._budget.end_slow(account_id)
-        return parts, slot
+    async def _receive(self, length: int) -> tuple[list[memoryview], Slot]:
+        """Return the bytes of the next chunk and its slot. Raises: `wrong_size`, PeerSilent, TooManySlow."""
+        guest = VISITOR.get().device if self._range.is_guest else None
+        chunk = ArrivingChunk(self._budget, self._range.account_id, guest, self._spool_folder)
+        return await chunk.receive(self._reader.parts(length), self._slow_s)
 
     async def _prepare(self, planned: Planned, length: int, parts: list[memoryview]) -> Chunk:
         if length < INLINE_BYTES:

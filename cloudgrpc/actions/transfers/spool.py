@@ -1,4 +1,4 @@
-"""Hold a file of unknown size on the gateway's disk until it is complete, because an upload begins with its size.
+"""Hold bytes on the gateway's disk until they are complete: a file of unknown size, or a chunk that arrives slowly.
 
 The temporary file has no name, and its key is only in memory. So a crash leaves nothing behind.
 """
@@ -23,29 +23,32 @@ if TYPE_CHECKING:
 
 PIECE_BYTES = 1 << 20
 RESERVE_BYTES = 1 << 30  # stays free on the disk, which may also hold the database
+MEMORY_BYTES = 32 << 10  # less gets no file
 
 
 class Spool:
     """A file that is written once and then read once."""
 
-    def __init__(self, file: IO[bytes], folder: Path) -> None:
+    def __init__(self, file: IO[bytes], folder: Path, reserve_bytes: int) -> None:
         self.size_bytes = 0
         self._file = file
         self._folder = folder
+        self._reserve_bytes = reserve_bytes
         self._read_bytes = 0
         cipher = Cipher(algorithms.AES(secrets.token_bytes(32)), modes.CTR(bytes(16)))
         self._encryptor, self._decryptor = cipher.encryptor(), cipher.decryptor()
 
     async def write(self, data: bytes | bytearray | memoryview) -> None:
         """Append bytes. Raises: BodyTooLarge if the disk is nearly full."""
-        await asyncio.to_thread(self._write, data)
+        await asyncio.to_thread(self.write_now, data)
 
     async def read(self) -> memoryview:
         """Return the next bytes, or none at the end."""
         return memoryview(await asyncio.to_thread(self._read))
 
-    def _write(self, data: bytes | bytearray | memoryview) -> None:
-        if self.size_bytes >= PIECE_BYTES and shutil.disk_usage(self._folder).free < RESERVE_BYTES:
+    def write_now(self, data: bytes | bytearray | memoryview) -> None:
+        """Do as `write` in this thread."""
+        if self.size_bytes >= PIECE_BYTES and shutil.disk_usage(self._folder).free < self._reserve_bytes:
             raise BodyTooLarge(most=format_size(self.size_bytes))
         self.size_bytes += self._file.write(self._encryptor.update(data))
 
@@ -57,7 +60,7 @@ class Spool:
 
 
 @contextlib.contextmanager
-def spooled(folder: Path) -> Iterator[Spool]:
+def spooled(folder: Path, reserve_bytes: int = RESERVE_BYTES) -> Iterator[Spool]:
     folder.mkdir(mode=0o700, parents=True, exist_ok=True)
-    with tempfile.TemporaryFile(dir=folder) as file:
-        yield Spool(file, folder)
+    with tempfile.SpooledTemporaryFile(MEMORY_BYTES, dir=str(folder)) as file:
+        yield Spool(file, folder, reserve_bytes)

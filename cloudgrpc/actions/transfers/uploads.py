@@ -54,6 +54,7 @@ class Uploads:
             self._lease_us,
             is_kept=False,
             wrong_size=UploadSizeWrong,
+            is_guest=bool(request.link_id),
         )
         planned, content = chunk_range.plan(), Content()
         try:

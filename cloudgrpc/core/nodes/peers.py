@@ -1,7 +1,8 @@
-"""Identify the caller of a request by its address and program."""
+"""Identify the caller of a request by its address, device and program."""
 
 from __future__ import annotations
 
+import hashlib
 import ipaddress
 from contextvars import ContextVar
 from dataclasses import dataclass
@@ -16,12 +17,27 @@ class Visitor:
     """The caller of a request.
 
     `connection` is its address and port, "" behind a proxy. `host` is the address that rate limits count, "" if
-    unknown. `client` is the name that the program reports about itself.
+    unknown. `client` is the name that the program reports about itself. `device` is the ID in its device
+    token, and `email_marks` stand for the e-mail addresses that were verified there.
     """
 
     connection: str = ""
     host: str = ""
     client: str = ""
+    device: str = ""
+    email_marks: tuple[str, ...] = ()
+
+    @property
+    def party(self) -> str:
+        """Return what tells this caller from others at its address, or "" if nothing does."""
+        return self.device or self.connection
+
+    def has_verified(self, email: str) -> bool:
+        return email_mark(self.device, email) in self.email_marks
+
+
+def email_mark(device: str, email: str) -> str:
+    return hashlib.sha256(f"{device} {email}".encode()).hexdigest()[:16]
 
 
 # The caller of the current request. Each request sets it before anything else happens.

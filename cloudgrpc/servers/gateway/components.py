@@ -232,7 +232,7 @@ def build_components(
     own_account = OwnAccount(database, config.upkeep.closed_account_s)
     meters = Meters()
     budget = Budget()
-    parts = Parts(database, nodes, budget, config.drive.silence_s, meters)
+    parts = Parts(database, nodes, budget, config.drive.silence_s, meters, config.data_folder)
     downloads = Downloads(parts)
     direct_nodes = DirectNodes(nodes)
     replication = build_replication(config, database, nodes, budget, meters)
