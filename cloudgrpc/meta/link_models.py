@@ -40,8 +40,11 @@ class LinkDownload(Table):
     """A counted download, by which its visitor is recognized when they resume it."""
 
     link = ForeignKeyField(Link, on_delete="CASCADE")
-    visitor = TextField()  # keyed digest of the cookie, or of address and content for a program without cookies
+    visitor = TextField()  # keyed digest of a browser's cookie, or of the content with a cookie or an address
     began_at = BigIntegerField(index=True)
+    content = TextField(default="")  # ID of the version, or of the folder of an archive; "" in the row of a browser
+    downloads = BigIntegerField(default=1)  # people without cookies share the row of their address
+    sent_bytes = BigIntegerField(default=0)  # counted only while the link has a limit
 
     class Meta:
         table_name = "link_download"

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+import html
 import http.client
 import io
 import json
 import re
 import zipfile
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, closing
+from contextlib import ExitStack, closing, suppress
 from datetime import UTC, datetime, timedelta
 from urllib.parse import urlsplit
 
@@ -224,7 +225,53 @@ def test_a_browser_keeps_its_download_and_nobody_beside_it_gets_a_part_or_a_prev
     for (visitor,) in owner.cluster.rows(f"SELECT visitor FROM link_download WHERE link_id = '{link.link_id}'"):
         owner.cluster.change(f"UPDATE link_download SET began_at = began_at - 90000000000 WHERE visitor = '{visitor}'")
     assert browser.get(f"{link.url}/a.bin?download=1").status_code == 410
-    assert browser.get(f"{link.url}/a.bin?download=1", headers={"Range": "bytes=9-"}).content == DATA[9:]
+    assert browser.get(f"{link.url}/a.bin?download=1", headers={"Range": "bytes=99-"}).content == DATA[99:]
+
+
+def test_a_made_up_cookie_or_a_range_gives_no_further_download(owner, file):
+    for headers in ({"Cookie": "visitor=abc"}, {"Cookie": f"visitor={'a' * 64}"}, {"Range": "bytes=1-"}):
+        url = owner.link(file, max_downloads=1).url
+        assert [fetch(url, **headers).ok for _ in range(3)] == [True, False, False]
+
+
+def test_one_download_sends_its_content_at_most_three_times_however_it_is_asked_for(owner, folder, browser):
+    url = owner.link(folder, max_downloads=1).url
+    cookie = f"visitor={browser.get(url).cookies['visitor']}"
+    assert at_once(6, lambda: fetch(f"{url}/a.bin", Cookie=cookie)) == [200] * 2 + [410] * 4
+    assert at_once(6, lambda: fetch(f"{url}/a.bin", Cookie=cookie, Range="bytes=100-")) == [206] + [410] * 5
+    assert at_once(6, lambda: fetch(url, Cookie=cookie)) == [200] * 3 + [410] * 3
+    other = owner.link(folder, max_downloads=1).url
+    assert [fetch(f"{other}/a.bin", Cookie=cookie).ok for _ in range(2)] == [True, False]
+
+
+def test_downloads_that_run_side_by_side_share_what_one_download_may_send(calm, browser):
+    owner, size = someone(calm), 24 << 20
+    url = owner.link(owner.upload("big", bytes(size)).file_id, max_downloads=1).url
+    browser.get(url)
+    received = 0
+    for answer in [browser.get(f"{url}?download=1", headers={"Range": "bytes=99-"}, stream=True) for _ in range(5)]:
+        with answer, suppress(requests.RequestException):
+            for piece in answer.iter_content(1 << 20):
+                received += len(piece)
+    assert size <= received <= 3 * size
+
+
+def test_a_download_manager_without_cookies_takes_over_and_resumes_again_and_again(calm, browser):
+    owner, data = someone(calm), content(24 << 20)
+    url = owner.link(owner.upload("big", data).file_id, max_downloads=1).url
+    assert "ETag" not in requests.head(f"{url}?download=1").headers
+    button = url + html.unescape(re.findall(r'href="[^"?]+(\?download=1[^"]*)"', browser.get(url).text)[0])
+    browser.get(button, stream=True).close()
+    with requests.get(button, stream=True) as answer:
+        received, tag = answer.raw.read(4 << 20), answer.headers["ETag"]
+    assert fetch(url, Range=f"bytes={len(received)}-").status_code == 410  # a neighbour
+    while len(received) < len(data):
+        headers = {"Range": f"bytes={len(received)}-", "If-Match": tag}
+        with requests.get(f"{url}?download=1", headers=headers, stream=True) as answer:
+            assert answer.status_code == 206
+            received += answer.raw.read(7 << 20)
+    assert received == data
+    assert owner.links()[0].downloads == 1
 
 
 def test_a_password_guards_every_route_until_it_is_changed(owner, folder, browser):

@@ -6,6 +6,7 @@ Visitors name files by their path below the link, never by ID, and act as a `Gue
 from __future__ import annotations
 
 import hmac
+import secrets
 import time
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
@@ -28,6 +29,7 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.links.passwords import Passwords
     from cloudgrpc.actions.transfers.intake import Read
     from cloudgrpc.actions.transfers.uploads import Uploads
+    from cloudgrpc.core.files.link_downloads import Portion
     from cloudgrpc.core.files.link_secrets import LinkKey
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.files.files import File
@@ -35,11 +37,14 @@ if TYPE_CHECKING:
 
 UNLOCKED_DAYS = 7
 RECHECK_S = 1.0
+BROWSER_LETTERS = 32  # of the random part of a visitor's cookie, and of its signature
+# Bytes are counted in steps before they are sent, so a crash or a dead connection costs a download one step.
+STEPS, MIN_STEP_BYTES = 64, 1 << 20
 
 
 @dataclass(frozen=True)
 class Visit:
-    """A request that was let in. `browser`: the visitor's cookie, "" without one."""
+    """A request that was let in. `browser`: the visitor's cookie, "" unless the link gave it out."""
 
     link: OpenLink
     names: list[str]  # of the path below the link
@@ -89,31 +94,50 @@ class Visits:
         if names and not link.terms.may_read:
             raise Missing(what=path)
         located = await self._db.read(files.resolve, link.guest, "", names)
-        return Visit(link, names, located.entry, browser)
+        is_ours = hmac.compare_digest(browser.encode(), self._signed(link, browser[:BROWSER_LETTERS]).encode())
+        return Visit(link, names, located.entry, browser if is_ours else "")
+
+    def new_browser(self, link: OpenLink) -> str:
+        """Return the cookie for a new visitor."""
+        return self._signed(link, secrets.token_hex(BROWSER_LETTERS // 2))
 
     async def count_visit(self, visit: Visit) -> None:
         await self._db.run(visits.count_visit, visit.link.link_id, VISITOR.get().host)
 
-    async def check_not_used_up(self, visit: Visit, *, is_resuming: bool = False) -> None:
-        """Check that a download is left, or that one was this visitor's. Raises: LinkUsedUp."""
-        link, who = visit.link, self._downloader(visit, is_resuming=is_resuming)
-        if link.is_used_up and not await self._db.read(visits.has_download, link.link_id, who):
+    async def check_not_used_up(self, visit: Visit) -> None:
+        """Check that a download is left, or that one was this browser's. Raises: LinkUsedUp."""
+        link = visit.link
+        if link.is_used_up and not await self._db.read(visits.has_begun, link.link_id, self._downloader(visit)):
+            raise LinkUsedUp(most=link.terms.max_downloads)
+
+    async def check_may_download(self, visit: Visit, *, has_tag: bool) -> None:
+        """Check that a download is left, or that the visitor may resume one. Raises: LinkUsedUp."""
+        link, who = visit.link, self._downloader(visit, has_tag=has_tag)
+        if link.is_used_up and not await self._db.read(visits.may_continue, link.link_id, who):
             raise LinkUsedUp(most=link.terms.max_downloads)
 
     async def begin_download(
-        self, visit: Visit, *, is_resuming: bool, is_preview: bool
-    ) -> Callable[[], Awaitable[None]]:
-        """Count a download, and return a check to call before each piece, which raises LinkEnded.
+        self, visit: Visit, portion: Portion, *, has_tag: bool, is_preview: bool
+    ) -> Callable[[int], Awaitable[None]]:
+        """Count a download, and return a check to call with the length of each piece before it is sent.
 
-        A preview counts only if downloads are limited. Raises: LinkEnded, LinkUsedUp.
+        A preview counts only if downloads are limited. Both this and the check raise: LinkEnded, LinkUsedUp.
         """
         link, checked_at = visit.link, time.monotonic()
+        step = max(MIN_STEP_BYTES, portion.length // STEPS)
+        limited_bytes = portion.length if link.terms.max_downloads else 0
+        name, sent_bytes, counted_bytes = "", 0, min(step, limited_bytes)
         if link.terms.max_downloads or not is_preview:
-            who = self._downloader(visit, is_resuming=is_resuming)
-            await self._db.run(visits.count_download, link.link_id, who, VISITOR.get().host)
+            who, host = self._downloader(visit, has_tag=has_tag), VISITOR.get().host
+            name = await self._db.run(visits.count_download, link.link_id, who, portion, host, counted_bytes)
 
-        async def check() -> None:
-            nonlocal checked_at
+        async def check(piece_bytes: int) -> None:
+            nonlocal checked_at, sent_bytes, counted_bytes
+            sent_bytes += piece_bytes
+            if counted_bytes < min(sent_bytes, limited_bytes):
+                more_bytes = min(max(sent_bytes, counted_bytes + step), limited_bytes) - counted_bytes
+                await self._db.run(visits.count_sent, link.link_id, name, more_bytes, portion.size_bytes)
+                counted_bytes += more_bytes
             if time.monotonic() - checked_at >= RECHECK_S:
                 terms = (await self._db.read(visits.find_by_id, link.link_id)).terms
                 if not terms.may_read or terms.password_hash not in {"", link.terms.password_hash}:
@@ -132,6 +156,8 @@ class Visits:
     async def drop(self, visit: Visit, file: DroppedFile, read: Read) -> None:
         """Store a visitor's file. Raises: LinkEnded, LinkFull, and see `Uploads.upload`."""
         link = visit.link
+        # Many people may share an address, and choose the same request_id.
+        sender = [visit.browser] if visit.browser else [VISITOR.get().host, file.sender, file.name]
         request = UploadRequest(
             person=link.guest,
             parent_id=(await self.upload_folder(visit)).folder_id,
@@ -139,8 +165,7 @@ class Visits:
             size_bytes=file.size_bytes,
             mime_type=file.mime_type,
             # Signed, so that it cannot name an upload of the owner or of another visitor.
-            request_id=file.request_id
-            and self._key.sign("upload", link.link_id, visit.browser or VISITOR.get().host, file.request_id),
+            request_id=file.request_id and self._key.sign("upload", link.link_id, *sender, file.request_id),
             link_id=link.link_id,
         )
         try:
@@ -152,7 +177,10 @@ class Visits:
         day = link.asked_at // DAY_US - age_days
         return self._key.sign("unlocked", link.link_id, link.terms.password_hash, str(day))
 
-    def _downloader(self, visit: Visit, *, is_resuming: bool) -> Downloader:
-        content = "" if isinstance(visit.entry, Folder) else visit.entry.version_id
+    def _signed(self, link: OpenLink, browser_id: str) -> str:
+        return browser_id + self._key.sign("visitor", link.link_id, browser_id)[:BROWSER_LETTERS]
+
+    def _downloader(self, visit: Visit, *, has_tag: bool = False) -> Downloader:
+        content = visit.entry.folder_id if isinstance(visit.entry, Folder) else visit.entry.version_id
         who = ("browser", visit.browser) if visit.browser else ("address", VISITOR.get().host)
-        return Downloader(visit.browser and self._key.sign(*who), self._key.sign(*who, content), is_resuming)
+        return Downloader(visit.browser and self._key.sign(*who), self._key.sign(*who, content), content, has_tag)

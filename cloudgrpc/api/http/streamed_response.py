@@ -29,12 +29,12 @@ class StreamedResponse(Response):
         self.background = None
         self.init_headers(headers)
         self._write_body = write_body
-        self.check: Callable[[], Awaitable[None]] | None = None  # runs before each piece, and raises to end the body
+        self.check: Callable[[int], Awaitable[None]] | None = None  # gets each length, and raises to end the body
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         async def write(data: Buffer) -> None:
             if self.check:
-                await self.check()
+                await self.check(len(data))
             await send({"type": "http.response.body", "body": data, "more_body": True})
 
         await send({"type": "http.response.start", "status": self.status_code, "headers": self.raw_headers})

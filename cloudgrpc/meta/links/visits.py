@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.core.accounts.rate_limit import per_hour
 from cloudgrpc.core.clock import DAY_US
+from cloudgrpc.core.files.link_downloads import Sent, is_continued
 from cloudgrpc.errors import LinkEnded, LinkUsedUp
 from cloudgrpc.meta.accounts import rate_limits
 from cloudgrpc.meta.clock.confirmed import confirmed_now
@@ -17,11 +18,12 @@ from cloudgrpc.meta.link_models import Link, LinkDownload
 from cloudgrpc.meta.links.links import state_of, terms_of, with_owners
 
 if TYPE_CHECKING:
+    from cloudgrpc.core.files.link_downloads import Portion
     from cloudgrpc.core.files.link_terms import LinkTerms
 
-SAME_US = DAY_US  # for this long, all that a browser fetches is one download
+SAME_US = DAY_US  # for this long, all files that a browser fetches are one download
 RESUME_US = 7 * DAY_US
-COUNTED_PER_HOUR = 100  # uses by one address that count without need, so that nobody can fill the database
+COUNTED_PER_HOUR = 1000  # visits or unlimited downloads of one address, so that nobody can fill the database
 
 
 @dataclass(frozen=True)
@@ -55,7 +57,8 @@ class Downloader:
 
     browser: str  # of their cookie; "" without one
     resumer: str  # of the content together with their cookie, or else with their address
-    is_resuming: bool
+    content: str  # not a digest: the ID of the version or folder
+    has_tag: bool = False  # they name the ETag of the content, which only a download has told
 
 
 def find(digest: str) -> OpenLink:
@@ -70,34 +73,58 @@ def find_by_id(link_id: str) -> OpenLink:
 
 def count_visit(link_id: str, host: str) -> None:
     _lock(link_id)
-    if _is_worth_counting(link_id, host):
+    if _is_worth_counting(link_id, "visits", host):
         Link.update(visits=Link.visits + 1, last_used_at=now()).where(Link.link_id == link_id).execute()
 
 
-def has_download(link_id: str, who: Downloader) -> bool:
-    """Return whether this request belongs to a download that was counted."""
-    return _began_within(link_id, who.browser, SAME_US) or (
-        who.is_resuming and _began_within(link_id, who.resumer, RESUME_US)
-    )
+def has_begun(link_id: str, who: Downloader) -> bool:
+    """Return whether a download of this browser was counted within a day."""
+    is_theirs = (LinkDownload.visitor == who.browser) & (LinkDownload.began_at > now() - SAME_US)
+    return bool(who.browser and LinkDownload.select().where((LinkDownload.link == link_id) & is_theirs).exists())
 
 
-def count_download(link_id: str, who: Downloader, host: str) -> None:
-    """Count a download, unless it is part of an earlier one. Raises: LinkEnded, LinkUsedUp."""
+def may_continue(link_id: str, who: Downloader) -> bool:
+    """Return whether a counted download may be this visitor's, whatever is left of it."""
+    return has_begun(link_id, who) or bool(_earlier(link_id, who))
+
+
+def count_download(link_id: str, who: Downloader, portion: Portion, host: str, first_bytes: int) -> str:
+    """Count a download, unless the portion continues one. Count `first_bytes` as sent.
+
+    Return the name under which `count_sent` counts more bytes. Raises: LinkEnded, LinkUsedUp.
+    """
     _lock(link_id)
-    link = find_by_id(link_id)
-    if has_download(link_id, who):
-        if not who.is_resuming:
-            _remember(link_id, who.resumer)
-        return
-    most = link.terms.max_downloads
+    link, is_same_day = find_by_id(link_id), has_begun(link_id, who)
+    most, earlier = link.terms.max_downloads, _earlier(link_id, who)
+    if not most and (is_same_day or portion.start or not _is_worth_counting(link_id, "downloads", host)):
+        return who.resumer
+    for name, sent in earlier.items():
+        if most and is_continued(sent, portion, may_restart=is_same_day and name == who.resumer):
+            count_sent(link_id, name, first_bytes, portion.size_bytes)
+            return name
+    if not is_same_day or who.resumer in earlier:  # otherwise it is another file of a browser's download
+        _count_new(link, who)
+    _remember(link_id, who.resumer, who.content, first_bytes)
+    return who.resumer
+
+
+def count_sent(link_id: str, name: str, more_bytes: int, size_bytes: int) -> None:
+    """Count bytes that a download is about to send. Raises: LinkUsedUp if it has sent too many, LinkEnded."""
+    is_theirs = (LinkDownload.link == link_id) & (LinkDownload.visitor == name)
+    row = locked(LinkDownload.select().where(is_theirs)).first()
+    if row is None or not Sent(row.downloads, row.sent_bytes).has_left(more_bytes, size_bytes):
+        raise LinkUsedUp(most=find_by_id(link_id).terms.max_downloads)
+    LinkDownload.update(sent_bytes=LinkDownload.sent_bytes + more_bytes).where(is_theirs).execute()
+
+
+def _count_new(link: OpenLink, who: Downloader) -> None:
+    link_id, most = link.link_id, link.terms.max_downloads
     if link.is_used_up:
         raise LinkUsedUp(most=most)
-    if not most and (who.is_resuming or not _is_worth_counting(link_id, host)):
-        return
     is_old = LinkDownload.began_at < confirmed_now() - RESUME_US
     LinkDownload.delete().where((LinkDownload.link == link_id) & is_old).execute()
-    for visitor in filter(None, [who.browser, who.resumer]):
-        _remember(link_id, visitor)
+    if who.browser:
+        _remember(link_id, who.browser, "", 0)
     Link.update(downloads=Link.downloads + 1, last_used_at=now()).where(Link.link_id == link_id).execute()
     if most and find_by_id(link_id).is_used_up:
         message = f"the downloads of a public link to {tree.visible_path(link.guest.root_id)} are used up"
@@ -126,16 +153,27 @@ def _lock(link_id: str) -> None:
     locked(Link.select(Link.link_id).where(Link.link_id == link_id)).first()
 
 
-def _is_worth_counting(link_id: str, host: str) -> bool:
-    return not rate_limits.take([per_hour(f"link {link_id} used by {host}", COUNTED_PER_HOUR)])
+def _is_worth_counting(link_id: str, what: str, host: str) -> bool:
+    return not rate_limits.take([per_hour(f"link {link_id} {what} by {host}", COUNTED_PER_HOUR)])
 
 
-def _began_within(link_id: str, visitor: str, span_us: int) -> bool:
-    is_theirs = (LinkDownload.link == link_id) & (LinkDownload.visitor == visitor)
-    return bool(visitor and LinkDownload.select().where(is_theirs & (LinkDownload.began_at > now() - span_us)).exists())
+def _earlier(link_id: str, who: Downloader) -> dict[str, Sent]:
+    """Return the visitor's own download of the content, by name. For a stranger with its ETag, the least advanced."""
+    recent = LinkDownload.select().where((LinkDownload.link == link_id) & (LinkDownload.began_at > now() - RESUME_US))
+    row = recent.where(LinkDownload.visitor == who.resumer).first()
+    if row is None and who.has_tag:  # a download manager has no cookie, and a phone changes its address
+        advance = LinkDownload.sent_bytes / LinkDownload.downloads
+        row = recent.where(LinkDownload.content == who.content).order_by(advance).first()
+    return {row.visitor: Sent(row.downloads, row.sent_bytes)} if row else {}
 
 
-def _remember(link_id: str, visitor: str) -> None:
-    LinkDownload.insert(link=link_id, visitor=visitor, began_at=now()).on_conflict(
-        conflict_target=[LinkDownload.link, LinkDownload.visitor], preserve=[LinkDownload.began_at]
+def _remember(link_id: str, visitor: str, content: str, sent_bytes: int) -> None:
+    more = {
+        LinkDownload.downloads: LinkDownload.downloads + 1,
+        LinkDownload.sent_bytes: LinkDownload.sent_bytes + sent_bytes,
+    }
+    LinkDownload.insert(
+        link=link_id, visitor=visitor, began_at=now(), content=content, sent_bytes=sent_bytes
+    ).on_conflict(
+        conflict_target=[LinkDownload.link, LinkDownload.visitor], preserve=[LinkDownload.began_at], update=more
     ).execute()

@@ -34,6 +34,9 @@ STATEMENTS: list[str] = [
     "ALTER TABLE access_key ADD COLUMN is_for_backups BOOLEAN NOT NULL DEFAULT FALSE",
     "ALTER TABLE version ADD COLUMN is_extra BOOLEAN NOT NULL DEFAULT FALSE",
     "CREATE INDEX version_extra ON version (entry_id) WHERE is_extra",
+    "ALTER TABLE link_download ADD COLUMN content TEXT NOT NULL DEFAULT ''",
+    "ALTER TABLE link_download ADD COLUMN downloads BIGINT NOT NULL DEFAULT 1",
+    "ALTER TABLE link_download ADD COLUMN sent_bytes BIGINT NOT NULL DEFAULT 0",
 ]
 
 

@@ -7,12 +7,13 @@ POST                the password, or a form with files
 PUT ?name=NAME      one file
 
 The session cookie plays no part here. A link has cookies of its own, which browsers send to no other address.
+The page's buttons repeat the visitor's cookie as ?visitor=, because a download manager may get only the address.
 """
 
 from __future__ import annotations
 
 import base64
-import secrets
+from dataclasses import replace
 from typing import TYPE_CHECKING
 from urllib.parse import parse_qs
 
@@ -26,7 +27,9 @@ from cloudgrpc.api.http.http_calls import body_of
 from cloudgrpc.api.http.links.pages import address_of
 from cloudgrpc.api.http.links.words import LANGUAGES
 from cloudgrpc.api.http.streamed_response import StreamedResponse
+from cloudgrpc.core.files.link_downloads import ARCHIVE, Portion
 from cloudgrpc.core.files.link_secrets import PATH
+from cloudgrpc.core.transfers.preconditions import file_etags
 from cloudgrpc.errors import InvalidField, LinkLocked, Missing
 from cloudgrpc.meta.files.files import Folder
 
@@ -92,10 +95,12 @@ class LinkDoor:
     async def _page(self, request: Request) -> Response:
         visit = await self._enter(request)
         await self._visits.check_not_used_up(visit)
-        response = await self._pages.show(request, visit, parameters.number(request, "sent") or 0)
+        browser = visit.browser or self._visits.new_browser(visit.link)
+        sent = parameters.number(request, "sent") or 0
+        response = await self._pages.show(request, replace(visit, browser=browser), sent)
         if not visit.browser and request.method == "GET":
             await self._visits.count_visit(visit)
-        self._remember(request, response, BROWSER, visit.browser or secrets.token_hex(16))
+        self._remember(request, response, BROWSER, browser)
         if (language := request.query_params.get("lang", "")) in LANGUAGES:
             self._remember(request, response, "lang", language)
         return response
@@ -105,18 +110,21 @@ class LinkDoor:
         guest, entry = visit.link.guest, visit.entry
         if not visit.link.terms.may_read:
             raise Missing(what="The file")
-        await self._visits.check_not_used_up(visit, is_resuming=True)  # before anything about the file is told
+        tags = {request.headers.get(name) for name in ("if-range", "if-match")}
+        has_tag = not isinstance(entry, Folder) and not tags.isdisjoint(file_etags(entry.digest, entry.version_id))
+        await self._visits.check_may_download(visit, has_tag=has_tag)  # before anything about the file is told
         if isinstance(entry, Folder):
             response = conditional.generated(request, await self._archives.archive(guest, [entry.folder_id]))
         else:
             response = await self._files.content(request, guest, entry.file_id, entry.version)
         if request.method == "GET" and response.status_code in {200, 206}:
-            # By the response, because a Range that is ignored gives the whole file.
-            is_resuming = not response.headers.get("content-range", "bytes 0-").startswith("bytes 0-")
+            portion = ARCHIVE if isinstance(entry, Folder) else _portion(response, entry.size_bytes)
             is_preview = not parameters.is_set(request, "download")
-            check = await self._visits.begin_download(visit, is_resuming=is_resuming, is_preview=is_preview)
+            check = await self._visits.begin_download(visit, portion, has_tag=has_tag, is_preview=is_preview)
             if isinstance(response, StreamedResponse):
                 response.check = check
+        elif visit.link.terms.max_downloads:
+            del response.headers["ETag"]  # it lets a visitor resume the download of another
         return response
 
     async def _unlock(self, request: Request) -> Response:
@@ -151,8 +159,7 @@ class LinkDoor:
 
     async def _enter(self, request: Request) -> Visit:
         link, path = await self._find(request), request.path_params.get("path", "")
-        browser = request.cookies.get(BROWSER, "")
-        browser = browser if browser.isascii() and browser.isalnum() else ""
+        browser = request.query_params.get(BROWSER) or request.cookies.get(BROWSER, "")
         try:
             return await self._visits.enter(link, path, request.cookies.get(PROOF, ""), browser)
         except LinkLocked:
@@ -163,6 +170,12 @@ class LinkDoor:
     def _remember(self, request: Request, response: Response, name: str, value: str) -> None:
         path, is_secure = address_of(request), self._calls.cookie.is_secure
         response.set_cookie(name, value, UNLOCKED_DAYS * 86400, path=path, secure=is_secure, httponly=True)
+
+
+def _portion(response: Response, size_bytes: int) -> Portion:
+    """Return what a response sends of a file. The request cannot tell, because its Range may have been ignored."""
+    start = response.headers.get("content-range", "bytes 0-").removeprefix("bytes ").partition("-")[0]
+    return Portion(int(start), int(response.headers["content-length"]), size_bytes)
 
 
 def _basic_password(request: Request) -> str:

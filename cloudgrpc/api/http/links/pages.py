@@ -59,7 +59,8 @@ class LinkPages:
     async def show(self, request: Request, visit: Visit, sent: int) -> Response:
         """Return the page of a file, a folder or a drop box. `sent`: how many files the visitor has just sent."""
         link, entry = visit.link, visit.entry
-        facts = {"link": link, "entry": entry, "names": visit.names, "sent": sent}
+        download = f"?download=1&visitor={visit.browser}" if link.terms.max_downloads else "?download=1"
+        facts = {"link": link, "entry": entry, "names": visit.names, "sent": sent, "download": download}
         if not link.terms.may_read:
             return self._render(request, "drop", **facts)
         if isinstance(entry, Folder):
