@@ -16,7 +16,7 @@ from cloudgrpc.errors import CloudError, Internal, NotOffered
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable
 
-    from cloudgrpc.actions.accounts.rate_limiter import RateLimiter
+    from cloudgrpc.actions.accounts.rate_limiter import PeerLimiter
     from cloudgrpc.actions.database.restore_mode import RestoreMode
     from cloudgrpc.meters import Meters
 
@@ -66,14 +66,14 @@ OFFERED = frozenset(
 OFFERED_SERVICES = frozenset({"AdminService", "NodeService", "JoinService"})
 
 
-def admit(limiter: RateLimiter, method: str, visitor: Visitor) -> None:
+def admit(limiter: PeerLimiter, method: str, visitor: Visitor) -> None:
     """Record who makes this call, and count it for the caller's address. Calls to NodeService are not counted.
 
     Raises: TooManyCalls.
     """
     VISITOR.set(visitor)
     if visitor.host and not method.startswith(NODE_SERVICE):
-        limiter.take(visitor.host)
+        limiter.take(visitor)
 
 
 def is_change(method: str) -> bool:
@@ -109,7 +109,7 @@ class Calls:
     `limiter`: the one that counts gRPC calls, too.
     """
 
-    def __init__(self, meters: Meters, limiter: RateLimiter, restore_mode: RestoreMode, on_error: OnError) -> None:
+    def __init__(self, meters: Meters, limiter: PeerLimiter, restore_mode: RestoreMode, on_error: OnError) -> None:
         self._meters = meters
         self._limiter = limiter
         self._restore_mode = restore_mode

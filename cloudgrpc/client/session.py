@@ -2,6 +2,7 @@
 
 <config folder>/cloudgrpc/          0700; $XDG_CONFIG_HOME or ~/.config
     sessions.json                   0600; gateway address -> e-mail address and session token
+    devices.json                    gateway address -> the token by which it recognizes this device
     last-gateway                    the address of the last sign-in
     sessions.lock                   locked while the file is changed, so that two shells do not overwrite each other
 """
@@ -10,7 +11,7 @@ from __future__ import annotations
 
 import fcntl
 import os
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from datetime import UTC, datetime
 from functools import cached_property
 from pathlib import Path
@@ -288,6 +289,7 @@ class SessionStore:
         self.folder = folder
         self._file = folder / "sessions.json"
         self._last = folder / "last-gateway"
+        self._devices = folder / "devices.json"
 
     def signed_in(self, address: str) -> SignIn:
         """Return who is signed in at a gateway. Raises: SessionEnded if nobody is; LocalFile."""
@@ -328,6 +330,21 @@ class SessionStore:
         """Save the gateway of the last sign-in. Raises: LocalFile."""
         with self._changing():
             write_private(self._last, [f"{_key(address)}\n".encode()])
+
+    def device_token(self, address: str) -> str:
+        """Return what a gateway recognizes this device by, or "". It outlives a sign-out."""
+        return self._device_tokens().get(_key(address), "")
+
+    def remember_device(self, address: str, token: str) -> None:
+        """Save the device token of a gateway if that is possible. A sign-in works without it, too."""
+        with suppress(LocalFile), self._changing():
+            write_private(self._devices, [msgspec.json.encode(self._device_tokens() | {_key(address): token})])
+
+    def _device_tokens(self) -> dict[str, str]:
+        try:
+            return msgspec.json.decode(self._devices.read_bytes(), type=dict[str, str])
+        except (OSError, msgspec.MsgspecError, UnicodeDecodeError, RecursionError):
+            return {}
 
     def forget_gateway(self, address: str) -> None:
         """Do as `forget`, and also forget that the last sign-in was there. Raises: LocalFile."""

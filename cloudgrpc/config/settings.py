@@ -272,11 +272,11 @@ class Limits(Struct, frozen=True, forbid_unknown_fields=True):
 
     resend_s: Seconds = 30
     codes_per_hour: Rate = 10
-    peer_codes_per_hour: Rate = 60
+    peer_codes_per_hour: Rate = 3000
     codes_per_day: Rate = 450
     code_reserve_percent: Annotated[int, Meta(ge=0, le=100)] = 50
     tries_per_hour: Rate = 30
-    peer_tries_per_hour: Rate = 300
+    peer_tries_per_hour: Rate = 3000
     calls_per_second: Rate = 500
     peer_calls_per_second: Rate = 2000
     admin_tries_per_hour: Rate = 20

@@ -114,9 +114,9 @@ class SignInFlow:
             if code == NEW_CODE:
                 self._send_code(email, "Until then the newest code still works.")
                 continue
-            request = pb.VerifyOTPRequest(email=email, otp=code)
+            request = pb.VerifyOTPRequest(email=email, otp=code, device_token=self._device_token())
             try:
-                return self._gateway.call(self._gateway.auth.VerifyOTP, request).verification_token
+                reply = self._gateway.call(self._gateway.auth.VerifyOTP, request)
             except CodeWrong as error:
                 self._user.tell(str(error))
             except CodeSpent as error:
@@ -126,10 +126,16 @@ class SignInFlow:
                 if not self._user.is_there:
                     raise
                 self._user.tell(f"{error} Wait, or press Ctrl-D to cancel.")
+            else:
+                self._store.remember_device(self._gateway.address, reply.device_token)
+                return reply.verification_token
+
+    def _device_token(self) -> str:
+        return self._store.device_token(self._gateway.address)
 
     def _send_code(self, email: str, meanwhile: str) -> None:
         """Send a code. `meanwhile`: what to tell the user if the gateway refuses to send another code so soon."""
-        request = pb.SendOTPRequest(email=email, accept_recent=True)
+        request = pb.SendOTPRequest(email=email, accept_recent=True, device_token=self._device_token())
         try:
             reply = self._gateway.call(self._gateway.auth.SendOTP, request, MAIL_TIMEOUT_S)
         except TooManyCodes as error:
@@ -139,6 +145,8 @@ class SignInFlow:
             how = "printed in the gateway's terminal or log" if reply.is_printed else f"sent to {email}"
             self._user.tell(f"A code was {how} a moment ago.")
             self._user.tell(f"The next one can be sent in {reply.wait_s} s. {meanwhile}")
+        elif reply.accounts_only:
+            self._user.tell(reply.message)
         elif reply.is_printed:
             self._user.tell(f"This gateway sends no mail. The {CODE_DIGITS}-digit code is in its terminal or log.")
             self._user.tell("Look there, or ask its operator. Press Enter to get a new one.")

@@ -134,7 +134,7 @@ class Account(Table):
 class OtpChallenge(Table):
     """The newest sign-in code that was sent to an e-mail address. A new code replaces the older one."""
 
-    email = TextField(primary_key=True)
+    email = TextField(primary_key=True)  # or the name of its known devices: see core.accounts.parties.subject
     digest = TextField()  # keyed digest of the code, which itself is not stored
     expires_at = BigIntegerField()
     attempts = IntegerField(default=0)  # wrong entries so far; after otp.MAX_ATTEMPTS the code is invalid
@@ -350,6 +350,16 @@ class AdminKey(Table):
 
     class Meta:
         table_name = "admin_key"
+
+
+class ConsoleSignOut(Table):
+    """A session of the console that has ended. A sign-in writes nothing, so that operators get in with a full disk."""
+
+    session_id = TextField(primary_key=True)
+    ended_at = BigIntegerField(index=True)
+
+    class Meta:
+        table_name = "console_sign_out"
 
 
 class Invite(Table):

@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: e13d620daf1a31da46f083eae901cc0bf7bbee3fc7e1e49569898c0e410c0c63
+# sha256 of the proto: f67566824186d337ac2e617dfdd19cf77cfca6417d064687eec3a3070652d137

@@ -33,18 +33,22 @@ class SendOTPRequest(_message.Message):
 
     EMAIL_FIELD_NUMBER: _builtins.int
     ACCEPT_RECENT_FIELD_NUMBER: _builtins.int
+    DEVICE_TOKEN_FIELD_NUMBER: _builtins.int
     email: _builtins.str
     accept_recent: _builtins.bool
     """if it is too early for another code but the last one is still valid, succeed without one"""
+    device_token: _builtins.str
+    """from the last VerifyOTPResponse, if there was one"""
     def __init__(
         self,
         *,
         email: _builtins.str = ...,
         accept_recent: _builtins.bool = ...,
+        device_token: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["accept_recent", b"accept_recent", "email", b"email"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["accept_recent", b"accept_recent", "device_token", b"device_token", "email", b"email"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -58,12 +62,15 @@ class SendOTPResponse(_message.Message):
     MESSAGE_FIELD_NUMBER: _builtins.int
     IS_PRINTED_FIELD_NUMBER: _builtins.int
     WAIT_S_FIELD_NUMBER: _builtins.int
+    ACCOUNTS_ONLY_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     message: _builtins.str
     is_printed: _builtins.bool
     """the gateway sends no mail, and has printed the code in its own output"""
     wait_s: _builtins.int
     """above 0 if the last code counts: the seconds until another one can be sent"""
+    accounts_only: _builtins.bool
+    """few mails are left today, so the code was sent only if the address has an account"""
     def __init__(
         self,
         *,
@@ -71,10 +78,11 @@ class SendOTPResponse(_message.Message):
         message: _builtins.str = ...,
         is_printed: _builtins.bool = ...,
         wait_s: _builtins.int = ...,
+        accounts_only: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["is_printed", b"is_printed", "message", b"message", "success", b"success", "wait_s", b"wait_s"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["accounts_only", b"accounts_only", "is_printed", b"is_printed", "message", b"message", "success", b"success", "wait_s", b"wait_s"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -86,17 +94,21 @@ class VerifyOTPRequest(_message.Message):
 
     EMAIL_FIELD_NUMBER: _builtins.int
     OTP_FIELD_NUMBER: _builtins.int
+    DEVICE_TOKEN_FIELD_NUMBER: _builtins.int
     email: _builtins.str
     otp: _builtins.str
+    device_token: _builtins.str
+    """the same as in SendOTPRequest"""
     def __init__(
         self,
         *,
         email: _builtins.str = ...,
         otp: _builtins.str = ...,
+        device_token: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["email", b"email", "otp", b"otp"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["device_token", b"device_token", "email", b"email", "otp", b"otp"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -109,20 +121,24 @@ class VerifyOTPResponse(_message.Message):
     SUCCESS_FIELD_NUMBER: _builtins.int
     MESSAGE_FIELD_NUMBER: _builtins.int
     VERIFICATION_TOKEN_FIELD_NUMBER: _builtins.int
+    DEVICE_TOKEN_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     message: _builtins.str
     verification_token: _builtins.str
     """for Enroll, Login, CloseAccount or ChangeEmail; valid once, for 10 minutes"""
+    device_token: _builtins.str
+    """keep it: strangers cannot use up the codes of a device that presents it"""
     def __init__(
         self,
         *,
         success: _builtins.bool = ...,
         message: _builtins.str = ...,
         verification_token: _builtins.str = ...,
+        device_token: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["message", b"message", "success", b"success", "verification_token", b"verification_token"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["device_token", b"device_token", "message", b"message", "success", b"success", "verification_token", b"verification_token"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

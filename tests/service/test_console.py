@@ -6,6 +6,7 @@ import json
 import secrets
 
 import pytest
+import requests
 
 from cloudgrpc.api.http.console.door import SERVICE
 from cluster_harness import CALM, Cluster
@@ -57,6 +58,27 @@ def test_the_cookie_hides_the_key_and_serves_only_the_console(calm, owner):
     assert owner.error("Nothing")[0] == 501
     owner.call("SignOut")
     assert owner.error("GetSystemStatus")[0] == 401
+
+
+def test_a_copy_of_the_cookie_and_its_stream_end_at_sign_out_and_other_sessions_go_on(calm_on_either):
+    owner, other = (Console(calm_on_either, admin_key(calm_on_either)) for _ in range(2))
+    copy = Console(calm_on_either)
+    copy.session.cookies = owner.session.cookies.copy()
+    with copy.post("StreamSystemEvents", json={"types": ["admin_key."]}, stream=True) as events:
+        assert events.ok
+        owner.call("SignOut")
+        assert other.call("WhoAmI")["role"] == "own"
+        with pytest.raises(requests.exceptions.ChunkedEncodingError):
+            list(events.iter_lines())
+    assert copy.error("GetSystemStatus")[0] == 401
+
+
+def test_a_sign_out_holds_at_another_gateway_process(gateway):
+    owner, copy = Console(gateway, admin_key(gateway)), Console(gateway)
+    copy.session.cookies = owner.session.cookies.copy()
+    owner.call("SignOut")
+    gateway.restart()
+    assert copy.error("WhoAmI")[0] == 401
 
 
 def test_a_key_that_only_views_changes_nothing_and_ends_when_it_is_revoked(calm, owner):

@@ -449,9 +449,15 @@ def test_a_person_enrolls_by_the_code_in_the_mail(make_cluster: Callable[..., Cl
     )
     assert User(mailing, ALICE, enrolled.user_id, enrolled.session_token).names() == []
     assert "only existing accounts get more" in admin(mailing, "--status")
-    with refused("RESOURCE_EXHAUSTED", "mail_budget_spent"):
-        mailing.auth.SendOTP(pb.SendOTPRequest(email="stranger@example.org"), timeout=CALL_S)
-    mailing.auth.SendOTP(pb.SendOTPRequest(email=ALICE), timeout=CALL_S)
+    stranger, alice = (
+        mailing.auth.SendOTP(pb.SendOTPRequest(email=email), timeout=CALL_S) for email in ("x@example.org", ALICE)
+    )
+    assert stranger.accounts_only
+    assert str(stranger).replace("x@example.org", ALICE) == str(alice)
+    mailing.wait(lambda: len(server.received) == 2)
+    for email in ("x@example.org", ALICE):
+        with refused("RESOURCE_EXHAUSTED", "mail_budget_spent"):
+            mailing.auth.SendOTP(pb.SendOTPRequest(email=email), timeout=CALL_S)
     said = mailing.gateway.out.read_text()
     assert f"  mail        {HOST}:{server.port} as {USER}\n" in said
     for told in (said, mailing.gateway.err.read_text()):

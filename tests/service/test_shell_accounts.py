@@ -121,6 +121,17 @@ def test_a_code_that_was_asked_for_elsewhere_is_enough_to_enter(waiting: Person)
     assert waiting.cluster.login("elsewhere@example.org")  # a used code delays no other
 
 
+def test_a_shell_that_has_signed_in_before_gets_its_own_code_and_takes_one_from_elsewhere(waiting: Person) -> None:
+    email, cluster = "regular@example.org", waiting.cluster
+    waiting.shell("enroll", email, "Regular", said=f"{cluster.send_code(email)}\n")
+    waiting.shell("logout")
+    elsewhere = cluster.send_code(email)  # a stranger's request would now delay the next code by 30 s
+    told = waiting.shell("login", email, said=f"{elsewhere}\n")
+    assert f"You are signed in as {email}" in told
+    assert "a moment ago" not in told
+    assert len(waiting.codes(email)) == 3
+
+
 def test_the_address_changes_after_a_code_to_both_and_the_shell_remembers_it(person: Person, alice: User) -> None:
     person.here("account", "email", alice.email.upper(), exit_code=Exit.BAD_INPUT)
     terminal = person.terminal("account", "email", "Moved@example.org")

@@ -96,6 +96,7 @@ def test_only_a_cookie_that_stays_outlives_the_browser_and_each_visit_renews_it(
     (cookie,) = staying.session.cookies
     assert cookie.expires
     assert "Max-Age" in staying.get("/").headers["Set-Cookie"]
+    usual.get("/")  # gets the device cookie
     assert "Set-Cookie" not in usual.get("/").headers
 
 

@@ -6,7 +6,6 @@ import asyncio
 import hashlib
 import hmac
 import logging
-import math
 import re
 import secrets
 import time
@@ -16,9 +15,11 @@ from typing import TYPE_CHECKING
 import pyotp
 
 from cloudgrpc.actions.accounts.rate_limiter import RateLimiter
+from cloudgrpc.core.accounts import parties
 from cloudgrpc.core.accounts.access_keys import is_access_key
+from cloudgrpc.core.accounts.devices import DeviceKey
 from cloudgrpc.core.accounts.otp import Verdict, check_email
-from cloudgrpc.core.accounts.rate_limit import RateLimit, in_seconds, per_hour
+from cloudgrpc.core.accounts.rate_limit import RateLimit, in_seconds
 from cloudgrpc.core.nodes.peers import VISITOR
 from cloudgrpc.core.units import day
 from cloudgrpc.errors import (
@@ -28,19 +29,20 @@ from cloudgrpc.errors import (
     CodeSpent,
     CodeWrong,
     InvalidField,
-    MailBudgetSpent,
     ProofMissing,
     SessionEnded,
     SessionNeeded,
 )
 from cloudgrpc.letters import is_one_line
 from cloudgrpc.meta.accounts import accounts, addresses, key_holders, mail_budget, rate_limits, sessions
+from cloudgrpc.meta.accounts.mail_budget import Grant
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable
+    from collections.abc import Awaitable, Callable, Coroutine
 
     from cloudgrpc.config import Limits
     from cloudgrpc.core.accounts.site import SiteSettings
+    from cloudgrpc.core.nodes.peers import Visitor
     from cloudgrpc.meta.accounts.accounts import Caller
     from cloudgrpc.meta.accounts.mail_budget import MailBudget
     from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
@@ -76,64 +78,81 @@ class Accounts:
         site: SiteSettings,
         budget: MailBudget | None = None,
     ) -> None:
+        self.devices = DeviceKey(digest_key)
         self._db = database
         self._key = digest_key.encode()
         self._deliver = deliver
         self._promise = promise
         self._limits = limits
+        self._codes = parties.SignInLimit("codes", limits.codes_per_hour, limits.peer_codes_per_hour)
+        self._tries = parties.SignInLimit("tries", limits.tries_per_hour, limits.peer_tries_per_hour)
         self._budget = budget
         self._site = site
         self._rate_limiter = RateLimiter(limits.calls_per_second)
         self._touched: dict[str, float] = {}  # session, or key and address -> when its last use was recorded
         self._touching: set[asyncio.Task[None]] = set()
+        self._mailing: set[asyncio.Task[None]] = set()
 
     @property
     def mails_codes(self) -> bool:
         return self._budget is not None
 
-    async def send_code(self, email: str) -> str:
-        """Create a code, store its digest and deliver the code. Return the address in its stored form.
+    def recognize(self, device_token: str) -> None:
+        """Count the rest of this call against the device of a token, if it is valid."""
+        VISITOR.set(self.devices.identify(VISITOR.get(), device_token))
 
-        Addresses that may not join get a code too. A refusal would tell anybody who has an account or an invitation.
+    async def send_code(self, email: str) -> tuple[str, bool]:
+        """Create a code and deliver it. Return the address in its stored form, and whether only accounts get a mail.
+
+        Neither the result nor its timing tells who has an account or an invitation. So addresses that may not join
+        get a code too, and a mail from the reserve is not waited for.
 
         Raises: InvalidField, TooManyCodes, MailBudgetSpent, MailBusy, MailFailed.
         """
         address, visitor = check_email(email), VISITOR.get()
         code = pyotp.HOTP(pyotp.random_base32()).at(secrets.randbelow(1 << 31))
-        waiting = self._resend_limit(address)
-        rules = [waiting, per_hour(f"codes {address}", self._limits.codes_per_hour)]
-        if visitor.host:
-            rules.append(per_hour(f"codes by {visitor.host}", self._limits.peer_codes_per_hour))
+        waiting = self._resend_limit(parties.subject(address, visitor))
+        rules = [waiting, self._codes.for_all(address, visitor), *self._unused_codes(address, visitor)]
         digest = self._digest("code", f"{address}:{code}")
         mail_id = secrets.token_hex(16)
-        spend = partial(mail_budget.take, self._budget, mail_id, address) if self._budget else None
-        if wait_us := await self._db.run(accounts.remember_code, address, digest, rules, visitor, spend):
-            await self._db.run(rate_limits.give_back, waiting.name)  # its error would claim that a code was sent
-            raise MailBudgetSpent(seconds=in_seconds(wait_us), hours=math.ceil(in_seconds(wait_us) / 3600))
+        spend = partial(mail_budget.take, self._budget, mail_id, address, visitor) if self._budget else None
+        grant = await self._db.run(accounts.remember_code, address, digest, rules, visitor, spend)
+        if grant is Grant.RESERVE:
+            _start(self._mail(address, code, mail_id), self._mailing, "a sign-in code was not delivered")
+        elif grant is Grant.MAIL:
+            try:
+                await self._mail(address, code, mail_id)
+            except (CloudError, asyncio.CancelledError):
+                await self._db.run(accounts.forget_code, address, waiting.name, visitor)
+                raise
+        return address, grant is not Grant.MAIL
+
+    async def _mail(self, address: str, code: str, mail_id: str) -> None:
         try:
             await self._deliver(address, code)
-        except (CloudError, asyncio.CancelledError) as error:
-            await self._db.run(accounts.forget_code, address, waiting.name, visitor)
-            if isinstance(error, CloudError):  # if the caller left instead, the mail may have been sent
-                await self._db.run(mail_budget.give_back, mail_id)
+        except CloudError:  # if the caller left instead, the mail may have been sent
+            await self._db.run(mail_budget.give_back, mail_id)
             raise
-        return address
+
+    def _unused_codes(self, address: str, visitor: Visitor) -> list[RateLimit]:
+        mails = parties.unused_mails(address, visitor, self._budget.for_anybody) if self._budget else []
+        return [*self._codes.for_failures(address, visitor), *mails]
 
     async def wait_with_valid_code(self, email: str) -> int:
         """Return the seconds until another code can be sent if the last one is still valid, otherwise 0."""
-        address = check_email(email)
-        wait_us = await self._db.read(accounts.wait_with_valid_code, address, self._resend_limit(address))
+        subject = parties.subject(check_email(email), VISITOR.get())
+        wait_us = await self._db.read(accounts.wait_with_valid_code, subject, self._resend_limit(subject))
         return in_seconds(wait_us) if wait_us else 0
 
-    def _resend_limit(self, address: str) -> RateLimit:
-        return RateLimit(accounts.resend_limit(address), int(self._limits.resend_s * 1_000_000), 1)
+    def _resend_limit(self, subject: str) -> RateLimit:
+        return RateLimit(accounts.resend_limit(subject), int(self._limits.resend_s * 1_000_000), 1)
 
     async def warnings(self) -> list[str]:
         line = await self._db.read(mail_budget.warning, self._budget) if self._budget else ""
         return [line] if line else []
 
-    async def verify_code(self, email: str, code: str) -> str:
-        """Check a code, and return a token that proves once that the caller owns the address.
+    async def verify_code(self, email: str, code: str) -> tuple[str, str]:
+        """Check a code. Return a token that proves once that the caller owns the address, and its new device token.
 
         Raises: InvalidField, CodeWrong, CodeSpent, TooManyTries.
         """
@@ -141,22 +160,21 @@ class Accounts:
         if not CODE.match(typed):
             raise InvalidField(field="otp", reason="must be 6 digits")
         token = secrets.token_urlsafe(TOKEN_BYTES)
-        rules = [per_hour(f"tries {address}", self._limits.tries_per_hour)]
-        if visitor.host:
-            rules.append(per_hour(f"tries by {visitor.host}", self._limits.peer_tries_per_hour))
+        failures = self._tries.for_failures(address, visitor)
         verdict, left = await self._db.run(
             accounts.judge_code,
             address,
             self._digest("code", f"{address}:{typed}"),
             self._digest("proof", token),
-            rules,
+            [self._tries.for_all(address, visitor), *failures],
             visitor,
         )
         if verdict is Verdict.WRONG:
             raise CodeWrong(left=left)
         if verdict is Verdict.SPENT:
             raise CodeSpent(email=address)
-        return token
+        await self._db.run(rate_limits.refund, [*failures, *self._unused_codes(address, visitor)])
+        return token, self.devices.token_with(visitor, address, secrets.token_hex(16))
 
     async def enroll(self, email: str, full_name: str, token: str, *, stays: bool = False) -> tuple[str, Caller]:
         """Create an account, and return the token of its first session and its owner.
@@ -233,7 +251,9 @@ class Accounts:
         return caller
 
     async def close(self) -> None:
-        await asyncio.gather(*self._touching, return_exceptions=True)
+        for task in self._mailing:
+            task.cancel()
+        await asyncio.gather(*self._touching, *self._mailing, return_exceptions=True)
 
     def _touch(self, used: str, record: Callable[..., None], *arguments: object) -> None:
         """Record the use of a session or key at most once a minute, because each write costs as much as the call."""
@@ -243,14 +263,7 @@ class Accounts:
         if len(self._touched) >= MOST_TOUCHED:
             self._touched.clear()
         self._touched[used] = moment
-        task = asyncio.create_task(self._db.run(record, *arguments))
-        self._touching.add(task)
-        task.add_done_callback(self._touched_done)
-
-    def _touched_done(self, task: asyncio.Task[None]) -> None:
-        self._touching.discard(task)
-        if not task.cancelled() and task.exception():
-            log.warning("the last use of a session was not recorded: %s", task.exception())
+        _start(self._db.run(record, *arguments), self._touching, "the last use of a session was not recorded")
 
     def _new_session(self, *, stays: bool) -> tuple[str, accounts.NewSession]:
         token = secrets.token_urlsafe(TOKEN_BYTES)
@@ -272,6 +285,19 @@ class Accounts:
 
     def _digest(self, purpose: str, secret: str) -> str:
         return hmac.new(self._key, f"{purpose}:{secret}".encode(errors="surrogatepass"), hashlib.sha256).hexdigest()
+
+
+def _start(work: Coroutine[object, None, None], running: set[asyncio.Task[None]], failure: str) -> None:
+    """Run work that no caller waits for, and log `failure` if it fails."""
+
+    def done(task: asyncio.Task[None]) -> None:
+        running.discard(task)
+        if not task.cancelled() and task.exception():
+            log.warning("%s: %s", failure, task.exception())
+
+    task = asyncio.create_task(work)
+    running.add(task)
+    task.add_done_callback(done)
 
 
 def check_full_name(full_name: str) -> str:

@@ -1,4 +1,4 @@
-"""Create, check and revoke the admin keys of operators, and limit how many wrong keys a host may try."""
+"""Create, check and revoke the admin keys of operators, and limit how many wrong keys a caller may try."""
 
 from __future__ import annotations
 
@@ -8,11 +8,13 @@ import hmac
 import logging
 import secrets
 from contextlib import contextmanager
+from contextvars import ContextVar
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.accounts.operators import OWN_KEY, Operator, Role, check_name, role_of
-from cloudgrpc.core.accounts.rate_limit import in_seconds, per_hour
+from cloudgrpc.core.accounts.parties import wrong_guesses
+from cloudgrpc.core.accounts.rate_limit import in_seconds
 from cloudgrpc.core.nodes.peers import VISITOR
 from cloudgrpc.errors import AdminKeyUnknown, AdminKeyWrong, AdminRoleTooLow, CloudError, TooManyTries
 from cloudgrpc.meta.accounts import admin_keys, rate_limits
@@ -27,6 +29,8 @@ if TYPE_CHECKING:
 log = logging.getLogger(__name__)
 
 NAME_LETTERS = 100  # longest key name that is looked up
+# The ID of the console's session that makes the current call, "" for other callers.
+CONSOLE_SESSION: ContextVar[str] = ContextVar("console_session", default="")
 
 
 @dataclass
@@ -50,7 +54,7 @@ class AdminKeys:
         self._guesses: dict[str, _KeyChecks] = {}
 
     async def check(self, key: str, needs: Role = Role.OPERATE) -> Operator:
-        """Return the operator whose key this is. A host that tried too often does not learn whether the key is right.
+        """Return the operator whose key this is. A caller that tried too often does not learn whether the key is right.
 
         Raises: AdminKeyWrong, TooManyTries, AdminRoleTooLow.
         """
@@ -60,9 +64,14 @@ class AdminKeys:
         return operator
 
     async def check_still(self, operator: Operator) -> None:
-        """Check that the operator's key has not been revoked meanwhile. Raises: AdminKeyWrong."""
+        """Check that the operator's key and console session have not ended meanwhile. Raises: AdminKeyWrong."""
+        await self._check_session()
         if operator.role is not Role.OWN and not await self._db.read(admin_keys.is_live, operator.name):
             raise AdminKeyWrong
+
+    async def sign_out(self, session_id: str) -> None:
+        """End a session of the console at all gateways."""
+        await self._db.run(admin_keys.end_session, session_id)
 
     async def add(self, operator: Operator, name: str, role: str) -> str:
         """Create a key and return it. Only its digest is stored, so it cannot be shown again.
@@ -82,11 +91,17 @@ class AdminKeys:
             raise AdminKeyUnknown(name=name[:NAME_LETTERS])
         return await self._db.run(admin_keys.revoke, name, operator.name)
 
+    async def _check_session(self) -> None:
+        if session_id := CONSOLE_SESSION.get():
+            await self._db.read(admin_keys.check_session, session_id)
+
     async def _operator_of(self, key: str) -> Operator:
-        """Find the operator of a key, and count a wrong key against its host. Raises: AdminKeyWrong, TooManyTries."""
-        host = VISITOR.get().host
-        rules = [per_hour(f"admin tries by {host}", self._tries_per_hour)]
-        with self._checks_of(host) as checks:
+        """Find the operator of a key, and count a wrong key against its caller. Raises: AdminKeyWrong, TooManyTries."""
+        await self._check_session()
+        visitor = VISITOR.get()
+        # The key of a console session was right once, so it is no guess.
+        rules = [] if CONSOLE_SESSION.get() else wrong_guesses("admin tries", visitor, self._tries_per_hour)
+        with self._checks_of(visitor.host) as checks:
             wrong_before = checks.wrong
             wait, operator = await self._find(key, rules)
             if not wait and (operator is None or checks.wrong != wrong_before):

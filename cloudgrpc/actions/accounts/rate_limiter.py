@@ -3,11 +3,16 @@
 from __future__ import annotations
 
 import time
+from typing import TYPE_CHECKING
 
 from cloudgrpc.core.accounts.rate_limit import RateLimit, in_seconds, take_turn
 from cloudgrpc.errors import TooManyCalls
 
+if TYPE_CHECKING:
+    from cloudgrpc.core.nodes.peers import Visitor
+
 BURST_S = 10
+MIN_OF_PARTY = 1000  # calls a second
 MOST_NAMES = 100_000
 
 
@@ -24,3 +29,17 @@ class RateLimiter:
             raise TooManyCalls(seconds=in_seconds(wait))
         if len(self._due) > MOST_NAMES:
             self._due = {name: due for name, due in self._due.items() if due > moment}
+
+
+class PeerLimiter:
+    """Limits the calls of each address. One party gets half of them, so that it cannot stop its neighbours."""
+
+    def __init__(self, per_second: int) -> None:
+        self._addresses = RateLimiter(per_second)
+        self._parties = RateLimiter(max(MIN_OF_PARTY, per_second // 2))
+
+    def take(self, visitor: Visitor) -> None:
+        """Count one call. Raises: TooManyCalls."""
+        if party := visitor.party:
+            self._parties.take(party)
+        self._addresses.take(visitor.host)

@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import asyncio
+import hmac
 import secrets
 from typing import TYPE_CHECKING
+from weakref import WeakValueDictionary
 
+from cloudgrpc.core.accounts.parties import wrong_guesses
 from cloudgrpc.core.accounts.rate_limit import in_seconds, per_hour
-from cloudgrpc.core.files.link_secrets import hash_password, is_password
+from cloudgrpc.core.files.link_secrets import hash_password, is_password, normalized
 from cloudgrpc.core.nodes.peers import VISITOR
 from cloudgrpc.errors import InvalidField, LinkPasswordWrong, TooManyTries
 from cloudgrpc.meta.accounts import rate_limits
@@ -19,17 +22,23 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.db import Database
 
 LETTERS_MOST = 200
-ADDRESSES = 100  # that must guess at full speed to lock everybody out of a link
-HASHES_PER_HOUR = 600  # for one address or account, right passwords included: two minutes of a core
+GUESSERS = 100  # parties that must guess at full speed to lock everybody out of a link
+HASHES_PER_HOUR = 600  # for one account: two minutes of a core
+CHECKS_PER_HOUR = 120  # for one party, of passwords that need a hash
+MAX_REMEMBERED = 10_000
 
 
 class Passwords:
-    """`tries_per_hour`: wrong passwords for one link from one address."""
+    """`tries_per_hour`: wrong passwords for one link from one party."""
 
     def __init__(self, database: Database, tries_per_hour: int) -> None:
         self._db = database
         self._tries = tries_per_hour
         self._turn = asyncio.Lock()
+        self._link_turns: WeakValueDictionary[str, asyncio.Lock] = WeakValueDictionary()
+        # Stored form -> keyed digest of the right password. A link for 500 people then costs one hash, not 500.
+        self._remembered: dict[str, bytes] = {}
+        self._key = secrets.token_bytes(32)
 
     async def hash(self, account_id: str, password: str) -> str:
         """Return the stored form of a password, "" for none. Raises: InvalidField, TooManyTries."""
@@ -43,17 +52,27 @@ class Passwords:
 
     async def check(self, link_id: str, password: str, stored: str) -> None:
         """Check what a visitor typed. Raises: LinkPasswordWrong, TooManyTries."""
-        host = VISITOR.get().host
-        guesses = [
-            per_hour(f"link {link_id} tries by {host}", self._tries),
-            per_hour(f"link {link_id} tries", self._tries * ADDRESSES),
-        ]
-        # Counted before the check, so that parallel guesses count, too.
-        await self._take([*guesses, per_hour(f"link passwords by {host}", HASHES_PER_HOUR)])
+        what = f"link {link_id} tries"
+        guesses = [*wrong_guesses(what, VISITOR.get(), self._tries), per_hour(what, self._tries * GUESSERS)]
+        async with self._link_turns.setdefault(link_id, asyncio.Lock()):  # or parallel guesses would pass the limit
+            if wait_us := await self._db.read(rate_limits.wait, guesses):
+                raise TooManyTries(seconds=in_seconds(wait_us))
+            if not await self._is_right(password, stored):
+                await self._take(guesses)
+                raise LinkPasswordWrong
+
+    async def _is_right(self, password: str, stored: str) -> bool:
+        digest = hmac.digest(self._key, normalized(password), "sha256")
+        if stored in self._remembered:
+            return hmac.compare_digest(digest, self._remembered[stored])
+        await self._take(wrong_guesses("link passwords", VISITOR.get(), CHECKS_PER_HOUR))
         async with self._turn:
             if not await asyncio.to_thread(is_password, password, stored):
-                raise LinkPasswordWrong
-        await self._db.run(rate_limits.refund, guesses)
+                return False
+        if len(self._remembered) >= MAX_REMEMBERED:
+            self._remembered.clear()
+        self._remembered[stored] = digest
+        return True
 
     async def _take(self, rules: Sequence[RateLimit]) -> None:
         if wait_us := await self._db.run(rate_limits.take, rules):

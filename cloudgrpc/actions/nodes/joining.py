@@ -12,7 +12,8 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.cached import Cached
-from cloudgrpc.core.accounts.rate_limit import RateLimit, in_seconds, per_hour
+from cloudgrpc.core.accounts.parties import wrong_guesses
+from cloudgrpc.core.accounts.rate_limit import RateLimit, in_seconds
 from cloudgrpc.core.nodes import join_code
 from cloudgrpc.core.nodes.join_code import JoinCode
 from cloudgrpc.core.nodes.node_registration import HOST, NODE_ID
@@ -162,7 +163,7 @@ class Joining:
             raise AuthorityMissing
         _check_node_id(node_id)
         key_digest = await _key_digest(request)
-        rules = [per_hour(f"join tries by {VISITOR.get().host}", self._tries_per_hour)]
+        rules = wrong_guesses("join tries", VISITOR.get(), self._tries_per_hour)
         if wait := await self._db.read(rate_limits.wait, rules):
             raise TooManyTries(seconds=in_seconds(wait))
         digest = _digest(secret)

@@ -21,7 +21,7 @@ from cloudgrpc.network import rpc
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Callable
 
-    from cloudgrpc.actions.accounts.rate_limiter import RateLimiter
+    from cloudgrpc.actions.accounts.rate_limiter import PeerLimiter
     from cloudgrpc.core.encryption.rotation import AnySecret
     from cloudgrpc.meters import Meters
 
@@ -145,7 +145,7 @@ class Visitors(grpc.aio.ServerInterceptor):
     Must come after ErrorsToStatuses, which turns the errors of this interceptor into statuses.
     """
 
-    def __init__(self, limiter: RateLimiter, *, behind_proxy: bool) -> None:
+    def __init__(self, limiter: PeerLimiter, *, behind_proxy: bool) -> None:
         self._limiter = limiter
         self._behind_proxy = behind_proxy
 

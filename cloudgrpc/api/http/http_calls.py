@@ -25,6 +25,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.actions.accounts.accounts import Accounts
     from cloudgrpc.api.calls import Calls
+    from cloudgrpc.api.http.device_cookie import DeviceCookie
     from cloudgrpc.api.http.session_cookie import SessionCookie
     from cloudgrpc.meta.accounts.accounts import Caller
 
@@ -56,8 +57,11 @@ HEADER_LETTERS = 500
 class HttpCalls:
     """What the routes share. `behind_proxy`: as in [gateway]."""
 
-    def __init__(self, calls: Calls, accounts: Accounts, cookie: SessionCookie, *, behind_proxy: bool) -> None:
+    def __init__(
+        self, calls: Calls, accounts: Accounts, cookie: SessionCookie, devices: DeviceCookie, *, behind_proxy: bool
+    ) -> None:
         self.cookie = cookie
+        self.devices = devices
         self._calls = calls
         self._accounts = accounts
         self._behind_proxy = behind_proxy
@@ -112,7 +116,8 @@ class HttpCalls:
         host, _ = request.scope.get("client") or ("", 0)
         forwarded = ",".join(request.headers.getlist("x-forwarded-for"))  # a proxy may add a line of its own
         agent = request.headers.get("user-agent", "")
-        return _visitor(host, forwarded[-HEADER_LETTERS:], agent[:HEADER_LETTERS], behind_proxy=self._behind_proxy)
+        visitor = _visitor(host, forwarded[-HEADER_LETTERS:], agent[:HEADER_LETTERS], behind_proxy=self._behind_proxy)
+        return self.devices.identify(request, visitor)
 
 
 @lru_cache(1024)  # a client sends the same with every request

@@ -82,6 +82,8 @@ class JsonCall:
             self._calls.cookie.set(response, token, stays=getattr(message, "stay_signed_in", False))
         elif self._name == LOGOUT:
             self._calls.cookie.clear(response)
+        elif isinstance(answer, pb.VerifyOTPResponse):
+            self._calls.devices.set(response, answer.device_token)
         return response
 
     async def _answered(self, message: Message) -> Any:

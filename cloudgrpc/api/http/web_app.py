@@ -7,6 +7,7 @@ from urllib.parse import urlsplit
 
 from starlette.applications import Starlette
 from starlette.datastructures import Headers, MutableHeaders
+from starlette.requests import HTTPConnection
 from starlette.routing import Route
 
 from cloudgrpc import __version__
@@ -25,6 +26,7 @@ if TYPE_CHECKING:
     from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
     from cloudgrpc.actions.accounts.site import SiteAdmin
+    from cloudgrpc.api.http.device_cookie import DeviceCookie
     from cloudgrpc.api.http.http_calls import HttpCalls
 
 PAGE_POLICY = (
@@ -99,14 +101,15 @@ def build_app(
         ]
     )
     app.router.redirect_slashes = False
-    return Guard(app, urlsplit(public_url).netloc, has_tls=has_tls)
+    return Guard(app, calls.devices, urlsplit(public_url).netloc, has_tls=has_tls)
 
 
 class Guard:
-    """Refuse changes that another site requests, and add the headers that every response needs."""
+    """Refuse changes that another site requests, and add the headers that every response or page needs."""
 
-    def __init__(self, app: ASGIApp, public_host: str, *, has_tls: bool) -> None:
+    def __init__(self, app: ASGIApp, devices: DeviceCookie, public_host: str, *, has_tls: bool) -> None:
         self._app = app
+        self._devices = devices
         self._public_host = public_host
         self._headers = {**HEADERS, **({"Strict-Transport-Security": HSTS} if has_tls else {})}
 
@@ -120,6 +123,9 @@ class Guard:
                     headers.setdefault(name, value)
                 if is_link:
                     headers.update(LINK_HEADERS)
+                is_page = headers.get("content-type", "").startswith("text/html")
+                if is_page and (cookie := self._devices.first_header(HTTPConnection(scope))):
+                    headers.append("Set-Cookie", cookie)
             await send(message)
 
         # Links use no session that another site could borrow, and their forms name no origin.

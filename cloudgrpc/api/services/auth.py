@@ -29,18 +29,25 @@ class AuthService(AccessKeyCalls):
         self._own_account = own_account
 
     async def SendOTP(self, request: pb.SendOTPRequest, _context: Context) -> pb.SendOTPResponse:
+        self._accounts.recognize(request.device_token)
         if request.accept_recent and (wait_s := await self._accounts.wait_with_valid_code(request.email)):
             message, is_printed = "The code from a moment ago is still valid.", not self._accounts.mails_codes
             return pb.SendOTPResponse(success=True, message=message, is_printed=is_printed, wait_s=wait_s)
-        email = await self._accounts.send_code(request.email)
+        email, accounts_only = await self._accounts.send_code(request.email)
+        if accounts_only:
+            message = f"A code was sent to {email} if it has an account. New accounts get none for some hours."
+            return pb.SendOTPResponse(success=True, message=message, accounts_only=True)
         if not self._accounts.mails_codes:
             message = f"The code for {email} is printed in the gateway's output; it is valid for 5 minutes."
             return pb.SendOTPResponse(success=True, message=message, is_printed=True)
         return pb.SendOTPResponse(success=True, message=f"A code was sent to {email}; it is valid for 5 minutes.")
 
     async def VerifyOTP(self, request: pb.VerifyOTPRequest, _context: Context) -> pb.VerifyOTPResponse:
-        token = await self._accounts.verify_code(request.email, request.otp)
-        return pb.VerifyOTPResponse(success=True, message="The code is correct.", verification_token=token)
+        self._accounts.recognize(request.device_token)
+        token, device = await self._accounts.verify_code(request.email, request.otp)
+        return pb.VerifyOTPResponse(
+            success=True, message="The code is correct.", verification_token=token, device_token=device
+        )
 
     async def Enroll(self, request: pb.EnrollRequest, _context: Context) -> pb.EnrollResponse:
         token, caller = await self._accounts.enroll(

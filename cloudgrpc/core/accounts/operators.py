@@ -8,6 +8,7 @@ from enum import StrEnum
 
 from cloudgrpc.errors import InvalidField
 
+CONSOLE_SESSION_S = 12 * 3600  # the longest life of a sign-in to the console
 OWN_KEY = "the gateway's own key"
 NAME = re.compile(r"[a-z0-9][a-z0-9._-]{0,62}")
 

@@ -27,6 +27,10 @@ def per_hour(name: str, count: int) -> RateLimit:
     return RateLimit(name, 3_600_000_000 // count, count)
 
 
+def per_day(name: str, count: int) -> RateLimit:
+    return RateLimit(name, 86_400_000_000 // count, count)
+
+
 def take_turn(rule: RateLimit, due_at: int, now: int) -> tuple[int, int]:
     """Return the new `due_at` and 0 if the call is allowed, otherwise the old `due_at` and the microseconds to wait."""
     # No call can move `due_at` further ahead than one burst. A later one comes from a clock that was ahead.

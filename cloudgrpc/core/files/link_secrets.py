@@ -45,9 +45,13 @@ def token_in(address: str) -> str:
     return address.strip().partition(PATH)[2].partition("/")[0].partition("?")[0]
 
 
+def normalized(password: str) -> bytes:
+    return unicodedata.normalize("NFKC", password).strip().encode()  # keyboards of phones add spaces
+
+
 def hash_password(password: str, salt: bytes) -> str:
     """Return the stored form of a password. This takes 0.2 s and 16 MiB."""
-    typed = unicodedata.normalize("NFKC", password).strip().encode()  # keyboards of phones add spaces
+    typed = normalized(password)
     return f"scrypt:{salt.hex()}:{hashlib.scrypt(typed, salt=salt, n=1 << 14, r=8, p=5, dklen=32).hex()}"
 
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.accounts import otp
+from cloudgrpc.core.accounts import otp, parties
 from cloudgrpc.core.accounts.otp import SentCode, Verdict
 from cloudgrpc.core.accounts.rate_limit import in_seconds
 from cloudgrpc.core.accounts.site import DEFAULTS, SiteSettings
@@ -23,6 +23,7 @@ from cloudgrpc.errors import (
     TooManyTries,
 )
 from cloudgrpc.meta.accounts import invitations, overcommit, rate_limits
+from cloudgrpc.meta.accounts.mail_budget import Grant
 from cloudgrpc.meta.clock.confirmed import confirmed_now
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.events import events
@@ -92,20 +93,18 @@ class NewSession:
 
 
 def remember_code(
-    email: str, digest: str, rules: Sequence[RateLimit], visitor: Visitor, spend: Callable[[], int] | None = None
-) -> int:
+    email: str, digest: str, rules: Sequence[RateLimit], visitor: Visitor, spend: Callable[[], Grant] | None = None
+) -> Grant:
     """Store a new sign-in code for an e-mail address. An older code for the address becomes invalid.
 
     `rules` are the rate limits for requesting codes. Raises: TooManyCodes if one of them is exceeded.
 
-    `spend` takes the mail from a budget. If it returns a wait, no code is stored and this wait is returned. The request
-    still counts against the rules, because its refusal shows that the address has no account.
+    `spend` takes the mail from a budget, and its result is returned. Raises: MailBudgetSpent.
     """
     wait = rate_limits.take(rules)
     if wait:
         raise TooManyCodes(seconds=in_seconds(wait))
-    if spend and (wait := spend()):
-        return wait
+    grant = spend() if spend else Grant.MAIL
     prepared(
         lambda: OtpChallenge.insert(
             email=blank("email"), digest=blank("digest"), expires_at=blank("until"), attempts=0
@@ -113,29 +112,29 @@ def remember_code(
             conflict_target=[OtpChallenge.email],
             preserve=[OtpChallenge.digest, OtpChallenge.expires_at, OtpChallenge.attempts],
         )
-    ).run(email=email, digest=digest, until=now() + otp.VALID_US)
+    ).run(email=parties.subject(email, visitor), digest=digest, until=now() + otp.VALID_US)
     events.record("code.made", f"a sign-in code for {email} was created", visitor=visitor)
-    return 0
+    return grant
 
 
-def resend_limit(email: str) -> str:
+def resend_limit(subject: str) -> str:
     """Return the name of the rate limit that keeps two codes to one address apart."""
-    return f"code {email}"
+    return f"code {subject}"
 
 
-def wait_with_valid_code(email: str, rule: RateLimit) -> int:
+def wait_with_valid_code(subject: str, rule: RateLimit) -> int:
     """Return the microseconds for which `rule` delays another code, or 0 if the last one can no longer be used."""
     is_valid = (OtpChallenge.expires_at > now()) & (OtpChallenge.attempts < otp.MAX_ATTEMPTS)
     return (
         rate_limits.wait([rule])
-        if OtpChallenge.select().where((OtpChallenge.email == email) & is_valid).exists()
+        if OtpChallenge.select().where((OtpChallenge.email == subject) & is_valid).exists()
         else 0
     )
 
 
 def forget_code(email: str, rule: str, visitor: Visitor) -> None:
     """Delete a code that could not be delivered. Reset the rate limit `rule`, so that a new code can be requested."""
-    _FORGET_CODE.run(email=email)
+    _FORGET_CODE.run(email=parties.subject(email, visitor))
     rate_limits.give_back(rule)
     events.record("code.undelivered", f"the sign-in code for {email} could not be delivered", visitor=visitor)
 
@@ -153,18 +152,21 @@ def judge_code(
     wait = rate_limits.take(rules)
     if wait:
         raise TooManyTries(seconds=in_seconds(wait))
-    moment = now()
-    row = _CODE.named(email=email)
-    sent = SentCode(row["digest"], row["expires_at"], row["attempts"]) if row else None
+    moment, subject = now(), parties.subject(email, visitor)
+    sent = _sent_code(subject)
     verdict = otp.check_code(sent, digest, moment)
-    if verdict is Verdict.WRONG:
-        OtpChallenge.update(attempts=OtpChallenge.attempts + 1).where(OtpChallenge.email == email).execute()
-        left = otp.MAX_ATTEMPTS - row["attempts"] - 1
+    if subject != email and (sent is None or verdict is Verdict.WRONG):  # it may have been requested elsewhere
+        other = _sent_code(email)
+        if sent is None or otp.check_code(other, digest, moment) is Verdict.OK:
+            subject, sent, verdict = email, other, otp.check_code(other, digest, moment)
+    if sent and verdict is Verdict.WRONG:
+        OtpChallenge.update(attempts=OtpChallenge.attempts + 1).where(OtpChallenge.email == subject).execute()
+        left = otp.MAX_ATTEMPTS - sent.attempts - 1
         events.record("code.wrong", f"a wrong sign-in code was entered for {email}", visitor=visitor, left=left)
         return verdict, left
     if verdict is Verdict.OK:
-        _FORGET_CODE.run(email=email)
-        rate_limits.give_back(resend_limit(email))  # its owner may need the next one at once, as for a second device
+        _FORGET_CODE.run(email=subject)
+        rate_limits.give_back(resend_limit(subject))  # its owner may need the next one at once, for a second device
         insert_row(
             Proof,
             digest=proof_digest,
@@ -175,6 +177,11 @@ def judge_code(
         )
         events.record("code.verified", f"{email} was verified", visitor=visitor)
     return verdict, 0
+
+
+def _sent_code(subject: str) -> SentCode | None:
+    row = _CODE.named(email=subject)
+    return SentCode(row["digest"], row["expires_at"], row["attempts"]) if row else None
 
 
 def enroll(

@@ -1,16 +1,20 @@
-"""Store the digests of operators' admin keys. A key's name is never reused, because events refer to it."""
+"""Store the digests of operators' admin keys, and the console's sign-outs.
+
+A key's name is never reused, because events refer to it.
+"""
 
 from __future__ import annotations
 
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.accounts.operators import Operator, Role
-from cloudgrpc.errors import AdminKeyTaken, AdminKeyUnknown
+from cloudgrpc.core.accounts.operators import CONSOLE_SESSION_S, Operator, Role
+from cloudgrpc.errors import AdminKeyTaken, AdminKeyUnknown, AdminKeyWrong
 from cloudgrpc.meta.accounts import rate_limits
+from cloudgrpc.meta.clock.confirmed import confirmed_now
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.models import AdminKey
+from cloudgrpc.meta.models import AdminKey, ConsoleSignOut
 from cloudgrpc.meta.prepared import Prepared, blank
 
 if TYPE_CHECKING:
@@ -47,6 +51,19 @@ def look(digest: str, rules: Sequence[RateLimit]) -> KeyLookup:
 
 def is_live(name: str) -> bool:
     return bool(AdminKey.select().where((AdminKey.name == name) & AdminKey.revoked_at.is_null()).exists())
+
+
+def end_session(session_id: str) -> None:
+    """Record a sign-out from the console, and forget those whose cookies have expired."""
+    is_old = ConsoleSignOut.ended_at < confirmed_now() - 2 * CONSOLE_SESSION_S * 1_000_000  # gateways' clocks differ
+    ConsoleSignOut.delete().where(is_old).execute()
+    ConsoleSignOut.insert(session_id=session_id, ended_at=now()).on_conflict_ignore().execute()
+
+
+def check_session(session_id: str) -> None:
+    """Check that nobody has signed out of this session of the console. Raises: AdminKeyWrong."""
+    if ConsoleSignOut.select().where(ConsoleSignOut.session_id == session_id).exists():
+        raise AdminKeyWrong
 
 
 def note_use(name: str) -> None:

@@ -5,18 +5,36 @@ Each mail has a row, because a rate limit with bursts would let twice the budget
 
 from __future__ import annotations
 
+import math
 from dataclasses import dataclass
-from typing import Any
+from enum import Enum
+from typing import TYPE_CHECKING, Any
 
-from cloudgrpc.core.accounts.rate_limit import per_hour
+from cloudgrpc.core.accounts import parties
+from cloudgrpc.core.accounts.rate_limit import RateLimit, in_seconds, per_day, per_hour
 from cloudgrpc.core.clock import DAY_US
+from cloudgrpc.errors import MailBudgetSpent
 from cloudgrpc.meta.accounts import rate_limits
 from cloudgrpc.meta.clock.confirmed import earliest_now
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.models import Account, MailedCode
 
-RESERVE_EACH = 5  # otherwise anybody who knows one address could use up the reserve
+if TYPE_CHECKING:
+    from cloudgrpc.core.nodes.peers import Visitor
+
+# Without these limits, anybody who knows one address could use up the reserve.
+RESERVE_OF_PARTY = 5  # a day, for one e-mail address
+RESERVE_AT_ONCE = 8  # for one e-mail address
+RESERVE_EVERY_US = DAY_US // 12
+
+
+class Grant(Enum):
+    """What the budget allows for a code."""
+
+    MAIL = "mail"
+    RESERVE = "reserve"  # a mail, because the address has an account
+    NO_MAIL = "no mail"  # only the reserve is left, and the address has no account
 
 
 @dataclass(frozen=True)
@@ -28,23 +46,30 @@ class MailBudget:
     def for_anybody(self) -> int:
         return self.per_day - self.per_day * self.reserve_percent // 100
 
+    @property
+    def for_new_devices(self) -> int:
+        """Return the number of mails after which the last quarter of the reserve is left to known devices."""
+        return self.per_day - (self.per_day - self.for_anybody) // 4
 
-def take(budget: MailBudget, mail_id: str, email: str) -> int:
-    """Count a mail and return 0, or return the microseconds until one can be sent to this address."""
+
+def take(budget: MailBudget, mail_id: str, email: str, visitor: Visitor) -> Grant:
+    """Count the mail with a code. Raises: MailBudgetSpent, never depending on whether the address has an account."""
     rate_limits.lock("mail budget")
     MailedCode.delete().where(MailedCode.sent_at <= earliest_now() - DAY_US).execute()
     account_id = ""
     if wait_us := _wait_us(budget.for_anybody):
+        if reserve_us := _take_reserve(budget, email, visitor):
+            seconds = in_seconds(min(wait_us, reserve_us))
+            raise MailBudgetSpent(seconds=seconds, hours=math.ceil(seconds / 3600))
         account_id = Account.select(Account.account_id).where(Account.email == email).scalar()
         if not account_id:
-            return wait_us
-        if reserve_us := max(_wait_us(budget.per_day), _wait_us(RESERVE_EACH, MailedCode.reserve_for == account_id)):
-            return min(wait_us, reserve_us)
+            return Grant.NO_MAIL
     MailedCode.create(mail_id=mail_id, sent_at=now(), reserve_for=account_id)
     sent = _recent().count()
-    if sent in (budget.for_anybody, budget.per_day) and not rate_limits.take([per_hour(f"mail warning {sent}", 1)]):
+    steps = (budget.for_anybody, budget.for_new_devices, budget.per_day)
+    if sent in steps and not rate_limits.take([per_hour(f"mail warning {sent}", 1)]):
         events.record("mail.limited", warning(budget), sent=sent)
-    return 0
+    return Grant.RESERVE if account_id else Grant.MAIL
 
 
 def take_spare(budget: MailBudget, mail_id: str) -> int:
@@ -64,17 +89,30 @@ def warning(budget: MailBudget) -> str:
     sent = _recent().count()
     if sent < max(1, budget.for_anybody):
         return ""
-    effect = "nobody can sign in" if sent >= budget.per_day else "only existing accounts get more"
+    effect = "only existing accounts get more"
+    if sent >= budget.for_new_devices:
+        effect = "nobody can sign in" if sent >= budget.per_day else "only devices that were used before get more"
     return f"{sent} of {budget.per_day} codes were mailed in 24 hours, so {effect}. See [limits] codes_per_day."
+
+
+def _take_reserve(budget: MailBudget, email: str, visitor: Visitor) -> int:
+    """Count a request for a code from the reserve and return 0, or return the microseconds to wait."""
+    name = f"reserve {parties.subject(email, visitor)}"
+    rules = [
+        RateLimit(name, RESERVE_EVERY_US, RESERVE_AT_ONCE),
+        per_day(f"{name} by {visitor.party or visitor.host}", RESERVE_OF_PARTY),
+    ]
+    most = budget.per_day if visitor.has_verified(email) else budget.for_new_devices
+    return _wait_us(most) or rate_limits.take(rules)
 
 
 def _recent() -> Any:
     return MailedCode.select(MailedCode.sent_at).where(MailedCode.sent_at > now() - DAY_US)
 
 
-def _wait_us(most: int, mails: Any = True) -> int:
-    """Return how long it takes until fewer than `most` of these mails are younger than a day."""
+def _wait_us(most: int) -> int:
+    """Return how long it takes until fewer than `most` mails are younger than a day."""
     if not most:
         return DAY_US
-    sent_at = _recent().where(mails).order_by(MailedCode.sent_at.desc()).limit(1).offset(most - 1).scalar()
+    sent_at = _recent().order_by(MailedCode.sent_at.desc()).limit(1).offset(most - 1).scalar()
     return 0 if sent_at is None else max(1, min(DAY_US, int(sent_at) + DAY_US - now()))

@@ -26,6 +26,7 @@ from cloudgrpc.meta.models import (
     AdminKey,
     Chunk,
     Cluster,
+    ConsoleSignOut,
     Copy,
     Event,
     Node,
@@ -47,7 +48,7 @@ PIECE_BYTES = 1 << 20
 NUMBERS_PASSED_OVER = 1_000_000
 UNFIT = (peewee.IntegrityError, peewee.DataError, peewee.ProgrammingError, OverflowError, ValueError)
 # Their rows from before the restore stay.
-KEEPS_EXISTING: frozenset[type[Table]] = frozenset({AdminKey, RemovedNode, SiteSetting, Invitation})
+KEEPS_EXISTING: frozenset[type[Table]] = frozenset({ConsoleSignOut, AdminKey, RemovedNode, SiteSetting, Invitation})
 
 
 @dataclass(frozen=True)

@@ -13,7 +13,7 @@ from cloudgrpc.actions.accounts.accounts import Accounts
 from cloudgrpc.actions.accounts.admin_keys import AdminKeys
 from cloudgrpc.actions.accounts.notices import Notices
 from cloudgrpc.actions.accounts.own_account import OwnAccount
-from cloudgrpc.actions.accounts.rate_limiter import RateLimiter
+from cloudgrpc.actions.accounts.rate_limiter import PeerLimiter
 from cloudgrpc.actions.accounts.site import SiteAdmin
 from cloudgrpc.actions.accounts.user_admin import UserAdmin
 from cloudgrpc.actions.clock_watch import ClockWatch
@@ -135,7 +135,7 @@ class ExternalServices:
 
 @dataclass(frozen=True)
 class GatewayComponents:
-    limiter: RateLimiter  # of calls by address
+    limiter: PeerLimiter  # of calls by address
     accounts: Accounts
     admins: AdminKeys
     care: OwnAccount
@@ -280,7 +280,7 @@ def build_components(
         warners=[clock.warnings, accounts.warnings],
     )
     return GatewayComponents(
-        limiter=RateLimiter(config.limits.peer_calls_per_second),
+        limiter=PeerLimiter(config.limits.peer_calls_per_second),
         accounts=accounts,
         admins=AdminKeys(database, shared_secret(config, ADMIN), config.limits.admin_tries_per_hour),
         care=own_account,

@@ -107,6 +107,7 @@ def _page_listener(
     if tls is None:
         rpc.check_listen(config.web_host, config.cluster.allow_plaintext)
     from cloudgrpc.api.http import account_export, downloads, thumbnails, tus, uploads, zip_downloads
+    from cloudgrpc.api.http.device_cookie import DeviceCookie
     from cloudgrpc.api.http.http_calls import HttpCalls
     from cloudgrpc.api.http.links.door import LinkDoor
     from cloudgrpc.api.http.links.forms import Receiver
@@ -122,6 +123,7 @@ def _page_listener(
         build_calls(components),
         components.accounts,
         SessionCookie(secure=is_secure, port=config.web.port),
+        DeviceCookie(components.accounts.devices, secure=is_secure, port=config.web.port),
         behind_proxy=config.gateway.behind_proxy,
     )
     abuse_email = config.links.abuse_email or config.mail.sender or config.mail.user

@@ -120,6 +120,8 @@ export const french = {
   "Your storage is full": "Votre espace est plein",
   "{n} files are waiting. You need {size} more.": "{n} fichiers attendent. Il manque {size}.",
   "Sign in again to continue": "Reconnectez-vous pour continuer",
+  "Code sent to {mail} if it has an account. New accounts get none for some hours.":
+    "Code envoyé à {mail} si cette adresse a un compte. Pas de nouveau compte pendant quelques heures.",
   "Code sent to {mail}": "Code envoyé à {mail}",
   "Continue": "Continuer",
   "Move here": "Déplacer ici",

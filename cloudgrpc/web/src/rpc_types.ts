@@ -3,6 +3,7 @@
 export interface SendOTPRequest {
   email?: string;
   acceptRecent?: boolean;
+  deviceToken?: string;
 }
 
 export interface SendOTPResponse {
@@ -10,17 +11,20 @@ export interface SendOTPResponse {
   message?: string;
   isPrinted?: boolean;
   waitS?: number;
+  accountsOnly?: boolean;
 }
 
 export interface VerifyOTPRequest {
   email?: string;
   otp?: string;
+  deviceToken?: string;
 }
 
 export interface VerifyOTPResponse {
   success?: boolean;
   message?: string;
   verificationToken?: string;
+  deviceToken?: string;
 }
 
 export interface EnrollRequest {

@@ -4,35 +4,46 @@ from __future__ import annotations
 
 import base64
 import hmac
+import secrets
+from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from cryptography.fernet import Fernet, InvalidToken
+
+from cloudgrpc.core.accounts.operators import CONSOLE_SESSION_S
 
 if TYPE_CHECKING:
     from starlette.requests import Request
     from starlette.responses import Response
 
 PATH = "/admin"
-LIFE_S = 12 * 3600
+
+
+@dataclass(frozen=True)
+class ConsoleSession:
+    session_id: str
+    key: str
 
 
 class AdminCookie:
     """The cookie of one cluster. `secure`: browsers reach it by HTTPS. `port`: of [web]."""
 
     def __init__(self, digest_key: str, *, secure: bool, port: int) -> None:
-        self._seal = Fernet(base64.urlsafe_b64encode(hmac.digest(digest_key.encode(), b"admin cookie", "sha256")))
+        self._seal = Fernet(base64.urlsafe_b64encode(hmac.digest(digest_key.encode(), b"admin session", "sha256")))
         self._is_secure = secure
         self._name = "__Secure-cloudgrpc-admin" if secure else f"cloudgrpc-admin-{port}"
 
-    def key_in(self, request: Request) -> str:
-        """Return the admin key, or "" if the cookie is missing, expired or not ours."""
+    def session_in(self, request: Request) -> ConsoleSession | None:
+        """Return the session, or None if the cookie is missing, expired or not ours."""
         try:
-            return self._seal.decrypt(request.cookies.get(self._name, "").encode(), LIFE_S).decode()
+            text = self._seal.decrypt(request.cookies.get(self._name, "").encode(), CONSOLE_SESSION_S).decode()
         except InvalidToken:
-            return ""
+            return None
+        return ConsoleSession(*text.split(" ", 1))
 
     def set(self, response: Response, key: str) -> None:
-        self._set(response, self._seal.encrypt(key.encode()).decode(), None)
+        """Begin a session."""
+        self._set(response, self._seal.encrypt(f"{secrets.token_hex(16)} {key}".encode()).decode(), None)
 
     def clear(self, response: Response) -> None:
         self._set(response, "", 0)

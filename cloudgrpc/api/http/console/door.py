@@ -14,6 +14,7 @@ from starlette.requests import Request
 from starlette.responses import JSONResponse, PlainTextResponse
 from starlette.routing import Route
 
+from cloudgrpc.actions.accounts.admin_keys import CONSOLE_SESSION
 from cloudgrpc.api.http import json_calls
 from cloudgrpc.api.http.console.cookie import PATH
 from cloudgrpc.api.http.console.streams import AnswerStream
@@ -77,21 +78,27 @@ class ConsoleDoor:
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         request = Request(scope, receive, send)
         name = request.path_params["method"]
-        if name in self._endpoints:
-            await self._calls.run(request, f"{SERVICE.name}/{name}", self._endpoints[name], send, self._report)
-        else:
+        if name not in self._endpoints:
             await error_response(NotOffered(method=name[:100]))(scope, receive, send)
+            return
+        # SignIn checks the key in its body, which may be a guess.
+        session = request.state.session = None if name == "SignIn" else self._cookie.session_in(request)
+        before = CONSOLE_SESSION.set(session.session_id if session else "")
+        try:
+            await self._calls.run(request, f"{SERVICE.name}/{name}", self._endpoints[name], send, self._report)
+        finally:
+            CONSOLE_SESSION.reset(before)
 
     def _report(self, error: CloudError) -> Response:
         response = error_response(error)
         if isinstance(error, AdminKeyWrong):
-            self._cookie.clear(response)  # a revoked key would use up the tries of its address
+            self._cookie.clear(response)
         return response
 
     def _key_in(self, request: Request) -> str:
         """Raises: AdminKeyWrong, without counting a try."""
-        if key := self._cookie.key_in(request):
-            return key
+        if session := request.state.session:
+            return str(session.key)
         raise AdminKeyWrong
 
     async def _sign_in(self, request: Request) -> Response:
@@ -100,14 +107,16 @@ class ConsoleDoor:
         self._cookie.set(response, message.admin_key)
         return response
 
-    async def _sign_out(self, _request: Request) -> Response:
+    async def _sign_out(self, request: Request) -> Response:
+        if session := request.state.session:
+            await self._admins.sign_out(session.session_id)
         response = JSONResponse({})
         self._cookie.clear(response)
         return response
 
     async def _who_am_i(self, request: Request) -> Response:
-        key = self._cookie.key_in(request)
-        return await self._operator(key) if key else JSONResponse({})
+        session = request.state.session
+        return await self._operator(session.key) if session else JSONResponse({})
 
     async def _operator(self, key: str) -> Response:
         operator = await self._admins.check(key, Role.VIEW)

@@ -13,7 +13,13 @@ const RESEND_S = 30;
 /** Whether the gateway sends no mail, and prints codes in its own output. */
 export const isCodePrinted = signal(false);
 
+/** Whether few mails are left today, so that only existing accounts get one. */
+const isForAccountsOnly = signal(false);
+
 export function codeLabel(mail: string): string {
+  if (isForAccountsOnly.value) {
+    return t("Code sent to {mail} if it has an account. New accounts get none for some hours.", { mail });
+  }
   return isCodePrinted.value
     ? t("This server sends no mail. The code for {mail} is in its terminal or log.", { mail })
     : t("Code sent to {mail}", { mail });
@@ -21,9 +27,10 @@ export function codeLabel(mail: string): string {
 
 /** Send a code, and return when the next one can be sent. A code that was sent just now still counts. */
 export async function sendCode(email: string): Promise<number> {
-  const { isPrinted = false, waitS = RESEND_S } = await call("AuthService/SendOTP", { email, acceptRecent: true });
-  isCodePrinted.value = isPrinted;
-  return Date.now() + waitS * 1000;
+  const sent = await call("AuthService/SendOTP", { email, acceptRecent: true });
+  isCodePrinted.value = !!sent.isPrinted;
+  if (!sent.waitS) isForAccountsOnly.value = !!sent.accountsOnly;
+  return Date.now() + (sent.waitS ?? RESEND_S) * 1000;
 }
 
 /** Return the proof that the person owns this address. */

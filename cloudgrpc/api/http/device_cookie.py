@@ -1,0 +1,40 @@
+"""Keep the device token of a browser in a cookie."""
+
+from __future__ import annotations
+
+import secrets
+from typing import TYPE_CHECKING
+
+from starlette.responses import Response
+
+from cloudgrpc.api.http.session_cookie import LONGEST_S
+from cloudgrpc.core.nodes.peers import Visitor
+
+if TYPE_CHECKING:
+    from starlette.requests import HTTPConnection
+
+    from cloudgrpc.core.accounts.devices import DeviceKey
+
+
+class DeviceCookie:
+    """The cookie of one cluster. `secure`: browsers reach it by HTTPS. `port`: of [web]."""
+
+    def __init__(self, key: DeviceKey, *, secure: bool, port: int) -> None:
+        self._key = key
+        self._is_secure = secure
+        self._name = "__Host-cloudgrpc-device" if secure else f"cloudgrpc-device-{port}"
+
+    def identify(self, request: HTTPConnection, visitor: Visitor) -> Visitor:
+        """Return the visitor with its device, if the request has the cookie."""
+        return self._key.identify(visitor, request.cookies.get(self._name, ""))
+
+    def first_header(self, request: HTTPConnection) -> str:
+        """Return the Set-Cookie header for a browser without the cookie, otherwise "". It ends with the browser."""
+        if self.identify(request, Visitor()).device:
+            return ""
+        response = Response()
+        self.set(response, self._key.token(secrets.token_hex(16)), None)
+        return response.headers["Set-Cookie"]
+
+    def set(self, response: Response, token: str, max_age: int | None = LONGEST_S) -> None:
+        response.set_cookie(self._name, token, max_age, secure=self._is_secure, httponly=True)

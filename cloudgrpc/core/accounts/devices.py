@@ -1,0 +1,41 @@
+"""Sign and read device tokens, which tell callers apart and name the e-mail addresses that were verified there.
+
+A token opens nothing. It only decides which rate limits a request counts against.
+"""
+
+from __future__ import annotations
+
+import hmac
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from cloudgrpc.core.nodes.peers import email_mark
+
+if TYPE_CHECKING:
+    from cloudgrpc.core.nodes.peers import Visitor
+
+MAX_MARKS = 8  # a family may share a phone
+
+
+class DeviceKey:
+    def __init__(self, digest_key: str) -> None:
+        self._key = hmac.digest(digest_key.encode(), b"device tokens", "sha256")
+
+    def token(self, device: str, *marks: str) -> str:
+        text = ".".join([device, *marks])
+        return f"{text}.{hmac.digest(self._key, text.encode(), 'sha256')[:12].hex()}"
+
+    def token_with(self, visitor: Visitor, email: str, fresh: str) -> str:
+        """Return the token for a visitor who has verified this address. `fresh`: the ID if the device has none."""
+        device = visitor.device or fresh
+        return self.token(device, *list(dict.fromkeys([email_mark(device, email), *visitor.email_marks]))[:MAX_MARKS])
+
+    def identify(self, visitor: Visitor, token: str) -> Visitor:
+        """Return the visitor with the device of a token. A token that this cluster did not sign changes nothing."""
+        if not token or not token.isascii():
+            return visitor
+        text = token.rpartition(".")[0]
+        if not hmac.compare_digest(token, self.token(text)):
+            return visitor
+        device, *marks = text.split(".")
+        return replace(visitor, device=device, email_marks=tuple(marks))

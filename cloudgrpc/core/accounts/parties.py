@@ -1,0 +1,75 @@
+"""Choose the rate limits of callers without a session, so that one of them cannot use up those of a whole address.
+
+A mobile carrier puts thousands of people behind one address. So failures count first against a party: a device token,
+or else a gRPC connection. Anybody can get a new one of these, so the address has a limit too, which is far higher.
+Its callers with and without a token count separately.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from cloudgrpc.core.accounts.rate_limit import RateLimit, per_day, per_hour
+
+if TYPE_CHECKING:
+    from cloudgrpc.core.nodes.peers import Visitor
+
+GUESSERS = 25  # parties that must guess at full speed to lock their address out
+REQUESTERS = 50  # the same for sign-in codes, which honest people often leave unused
+MIN_PER_HOUR = 60  # for a party, however low the limit of its address is
+MIN_MAILS_PER_DAY = 100  # for an address, however small the mail budget is
+MIN_DIVIDED = 10  # half of a lower limit would stop honest people
+
+
+def wrong_guesses(what: str, visitor: Visitor, count: int) -> list[RateLimit]:
+    """Return the limits for `count` wrong secrets an hour. Callers that nothing tells apart are one party."""
+    return [
+        per_hour(f"{what} by {visitor.party or visitor.host}", count),
+        per_hour(f"{what} by {_neighbours(visitor)}", count * GUESSERS),
+    ]
+
+
+def subject(email: str, visitor: Visitor) -> str:
+    """Return the name under which the code and the limits of an e-mail address are kept.
+
+    Devices that have verified the address before have their own, which strangers can neither use up nor spoil.
+    """
+    return f"{email} on known devices" if visitor.has_verified(email) else email
+
+
+@dataclass(frozen=True)
+class SignInLimit:
+    """The hourly limits of one step of a sign-in, such as "codes" or "tries"."""
+
+    what: str
+    per_email: int
+    per_address: int
+
+    def for_all(self, email: str, visitor: Visitor) -> RateLimit:
+        """Return the limit that every call counts against."""
+        return per_hour(f"{self.what} {subject(email, visitor)}", self.per_email)
+
+    def for_failures(self, email: str, visitor: Visitor) -> list[RateLimit]:
+        """Return the limits that a call counts against until its code turns out right."""
+        if visitor.has_verified(email) or not visitor.host:
+            return []
+        rules = [per_hour(f"{self.what} by {_neighbours(visitor)}", self.per_address)]
+        if party := visitor.party:
+            rules.append(per_hour(f"{self.what} by {party}", max(MIN_PER_HOUR, self.per_address // REQUESTERS)))
+            if self.per_email >= MIN_DIVIDED:  # one stranger leaves half to the owner
+                rules.append(per_hour(f"{self.what} {email} by {party}", self.per_email // 2))
+        return rules
+
+
+def unused_mails(email: str, visitor: Visitor, budget: int) -> list[RateLimit]:
+    """Return the limits that keep one caller from wasting a daily budget of mails."""
+    if visitor.has_verified(email) or not visitor.host:
+        return []
+    count = max(MIN_MAILS_PER_DAY, budget // 2)
+    rules = [per_day(f"mails by {_neighbours(visitor)}", count)]
+    return [*rules, per_day(f"mails by {visitor.party}", count // 4)] if visitor.party else rules
+
+
+def _neighbours(visitor: Visitor) -> str:
+    return f"{'devices' if visitor.device else 'others'} at {visitor.host}"
