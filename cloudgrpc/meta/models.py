@@ -223,6 +223,7 @@ class Entry(Table):
     purged_at = BigIntegerField(null=True)  # when it was permanently deleted; not set for its contents
     modified_ns = BigIntegerField(null=True)  # this and mode are as in Version, but set only for folders
     mode = IntegerField(null=True)
+    is_foreign = BooleanField(default=False)  # as in Version
 
     class Meta:
         table_name = "entry"
@@ -248,6 +249,7 @@ class Version(Table):
     modified_ns = BigIntegerField(null=True)  # the time of change by the client's clock; null if it sent none
     mode = IntegerField(null=True)  # permission bits, at most 0o777; null if unknown
     link_target = TextField(default="")  # equals the content of a symbolic link; "" for other files
+    is_foreign = BooleanField(default=False)  # somebody else than the owner chose `mode` or `link_target`
     # The account or access key that reported the digest of a direct upload. "" if the gateway has computed the digest.
     claimed_by = TextField(default="")
     checksums = TextField(default="")  # "SHA1:<hex> MD5:<hex>", encrypted as the digest is; "" until they are computed

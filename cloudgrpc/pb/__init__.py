@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: f67566824186d337ac2e617dfdd19cf77cfca6417d064687eec3a3070652d137
+# sha256 of the proto: 0fa066cb7c6ed6cfc161ee2538855cd186c5d39ec743370c25ca9a381445b78e

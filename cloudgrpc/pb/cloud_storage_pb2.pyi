@@ -966,6 +966,7 @@ class FileAttributes(_message.Message):
     MODIFIED_NS_FIELD_NUMBER: _builtins.int
     MODE_FIELD_NUMBER: _builtins.int
     LINK_TARGET_FIELD_NUMBER: _builtins.int
+    IS_FOREIGN_FIELD_NUMBER: _builtins.int
     modified_ns: _builtins.int
     """the time of change, in nanoseconds since 1970; negative before"""
     mode: _builtins.int
@@ -974,16 +975,21 @@ class FileAttributes(_message.Message):
     """Makes the file a symbolic link. Its content must be the same text, of at most 1,024 bytes. The gateway never
     follows a link. A client must check where the target leads before it creates one.
     """
+    is_foreign: _builtins.bool
+    """Only in answers: somebody else chose the mode or the link. A client should then apply its umask, and let the link
+    lead only to what it downloads with it.
+    """
     def __init__(
         self,
         *,
         modified_ns: _builtins.int | None = ...,
         mode: _builtins.int | None = ...,
         link_target: _builtins.str = ...,
+        is_foreign: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_mode", b"_mode", "_modified_ns", b"_modified_ns", "mode", b"mode", "modified_ns", b"modified_ns"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_mode", b"_mode", "_modified_ns", b"_modified_ns", "link_target", b"link_target", "mode", b"mode", "modified_ns", b"modified_ns"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_mode", b"_mode", "_modified_ns", b"_modified_ns", "is_foreign", b"is_foreign", "link_target", b"link_target", "mode", b"mode", "modified_ns", b"modified_ns"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__mode: _TypeAlias = _typing.Literal["mode"]  # noqa: Y015
     _WhichOneofArgType__mode: _TypeAlias = _typing.Literal["_mode", b"_mode"]  # noqa: Y015

@@ -45,7 +45,8 @@ ALL = "files"  # the name of an archive with several entries
 ENDING = ".zip"
 PACKET_BYTES = 64 << 10  # less is collected before it is sent
 FILE_MODE, FOLDER_MODE = 0o644, 0o755  # if none is stored
-WINDOWS_FOLDER = 0x10
+WINDOWS = 0  # as the system that made an entry
+WINDOWS_FILE, WINDOWS_FOLDER = 0x20, 0x10
 FIRST_DATE, LAST_DATE = (1980, 1, 1, 0, 0, 0), (2107, 12, 31, 23, 59, 58)  # that a zip archive can hold
 # The date of change in UTC: type, length, which dates follow, seconds since 1970. The usual date of a zip archive is in
 # the time of an unknown zone.
@@ -161,7 +162,11 @@ def _info(path: str, entry: File | Folder) -> ZipInfo:
     info = ZipInfo(path, min(max(time.gmtime(seconds)[:6], FIRST_DATE), LAST_DATE))
     if seconds in DATE_RANGE_S:
         info.extra = DATE.pack(DATE_TYPE, DATE.size - 4, MODIFIED, seconds % (1 << 32))
-    info.external_attr = _mode(path, entry) << 16 | (0 if isinstance(entry, File) else WINDOWS_FOLDER)
+    if entry.attributes.is_foreign:
+        info.create_system = WINDOWS  # has neither modes nor links, so unzip applies the umask
+        info.external_attr = WINDOWS_FILE if isinstance(entry, File) else WINDOWS_FOLDER
+    else:
+        info.external_attr = _mode(path, entry) << 16 | (0 if isinstance(entry, File) else WINDOWS_FOLDER)
     info.CRC = 0  # mkdir expects it
     return info
 

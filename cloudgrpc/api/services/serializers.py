@@ -59,7 +59,12 @@ def attributes(request: Any) -> Attributes:
 def file_attributes(kept: Attributes) -> pb.FileAttributes | None:
     if kept == NO_ATTRIBUTES:
         return None
-    return pb.FileAttributes(modified_ns=kept.modified_ns, mode=kept.mode, link_target=kept.link_target)
+    return pb.FileAttributes(
+        modified_ns=kept.modified_ns,
+        mode=kept.mode,
+        link_target=kept.link_target,
+        is_foreign=kept.is_foreign and (kept.mode is not None or bool(kept.link_target)),
+    )
 
 
 def file_entry(file: File) -> pb.FileEntry:
@@ -98,7 +103,7 @@ def brief_list(page: BriefPage, next_token: str, stamp: str) -> pb.ListFilesResp
     folders = map(folder_entry, page.folders)
     response = pb.ListFilesResponse(success=True, folders=folders, next_page_token=next_token, stamp=stamp)
     add = response.files.add
-    for entry_id, name, size_bytes, modified_at, modified_ns, link_target in page.files:
+    for entry_id, name, size_bytes, modified_at, modified_ns, link_target, is_foreign in page.files:
         file = add(file_id=entry_id, filename=name, file_size=size_bytes)
         if modified_ns is None:
             file.modified_at = rfc3339(modified_at)
@@ -106,6 +111,7 @@ def brief_list(page: BriefPage, next_token: str, stamp: str) -> pb.ListFilesResp
             file.attributes.modified_ns = modified_ns
         if link_target:
             file.attributes.link_target = link_target
+            file.attributes.is_foreign = bool(is_foreign)
     return response
 
 

@@ -3,9 +3,12 @@
 from __future__ import annotations
 
 import os
+import re
 import stat
+import threading
 from contextlib import suppress
 from dataclasses import replace
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.transfers.local_files import has_content
@@ -16,11 +19,12 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
     from collections.abc import Callable
-    from pathlib import Path
 
     from cloudgrpc.client.session import Session
 
 OUTSIDE = "is a link and was skipped, because only relative links within the folder are kept"
+STRAY = "is somebody else's link and was skipped, because it leads to something that was not downloaded with it"
+_UMASK_LOCK = threading.Lock()
 
 
 def local_attributes(state: os.stat_result, link_target: str = "") -> Attributes:
@@ -29,12 +33,36 @@ def local_attributes(state: os.stat_result, link_target: str = "") -> Attributes
 
 
 def drive_attributes(entry: pb.FileEntry | pb.FolderEntry | pb.FileInfo | None) -> Attributes:
+    """Return an entry's attributes for this computer. The umask applies to a mode that somebody else chose."""
+    stored = stored_attributes(entry)
+    if stored.is_foreign and stored.mode is not None:
+        return replace(stored, mode=stored.mode & ~_umask())
+    return stored
+
+
+def stored_attributes(entry: pb.FileEntry | pb.FolderEntry | pb.FileInfo | None) -> Attributes:
     given = entry.attributes if entry else pb.FileAttributes()
     return Attributes(
         given.modified_ns if given.HasField("modified_ns") else None,
         given.mode & MODE_BITS if given.HasField("mode") and not given.link_target else None,
         given.link_target,
+        given.is_foreign,
     )
+
+
+def is_in_drive(entry: pb.FileEntry | pb.FolderEntry | None, local: Attributes) -> bool:
+    """Return whether an entry has this time and mode, or would get them in a download."""
+    return any(local.over(there) == there for there in (stored_attributes(entry), drive_attributes(entry)))
+
+
+def _umask() -> int:
+    with suppress(OSError), Path("/proc/self/status").open("rb") as status:
+        if found := re.search(rb"^Umask:\s*([0-7]+)", status.read(), re.MULTILINE):
+            return int(found[1], 8)
+    # Elsewhere it can be read only by changing it. Files that other threads create meanwhile become private.
+    with _UMASK_LOCK:
+        os.umask(umask := os.umask(0o077))
+    return umask
 
 
 def attributes_for(path: Path, info: pb.FileInfo) -> Attributes:
@@ -90,8 +118,7 @@ def update_in_drive(session: Session, entry: pb.FileEntry | pb.FolderEntry, want
 
     Raises: VersionMoved, and whatever else the gateway refuses.
     """
-    there = drive_attributes(entry)
-    if wanted.over(there) == there:
+    if is_in_drive(entry, wanted):
         return
     request = pb.SetAttributesRequest(
         session_token=session.token,

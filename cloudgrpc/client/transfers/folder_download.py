@@ -11,10 +11,14 @@ import os
 import sys
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
-from typing import TYPE_CHECKING
+from functools import partial
+from itertools import groupby
+from typing import TYPE_CHECKING, Self
 
+from cloudgrpc.client.transfers import foreign_links
 from cloudgrpc.client.transfers.attributes import (
     OUTSIDE,
+    STRAY,
     drive_attributes,
     is_equal,
     is_kept_link,
@@ -64,10 +68,8 @@ class RemoteEntry:
         return self.file.attributes.link_target
 
     @property
-    def leads_out(self) -> bool:
-        """Whether this is a link that must not be created."""
-        target = self.link_target
-        return bool(target) and not is_kept_link(target, self.depth)
+    def is_foreign(self) -> bool:
+        return self.file.attributes.is_foreign or self.place.permission != "own"
 
     @property
     def size(self) -> int:
@@ -84,6 +86,19 @@ class RemoteTree:
     files: list[RemoteEntry] = field(default_factory=list)
     failures: list[CloudError] = field(default_factory=list)
     excluded: list[RemoteEntry] = field(default_factory=list)
+    listed: dict[Path, RemoteEntry] = field(default_factory=dict)  # also what needs no download; set by `index`
+
+    def index(self) -> Self:
+        self.listed = {entry.path: entry for entry in (*self.folders, *self.files)}
+        return self
+
+    def link_fault(self, entry: RemoteEntry) -> str:
+        """Return why an entry is a link that must not be created, or ""."""
+        if not entry.link_target:
+            return ""
+        if not is_kept_link(entry.link_target, entry.depth):
+            return OUTSIDE
+        return STRAY if entry.is_foreign and not foreign_links.hops(entry, self.listed) else ""
 
     @property
     def size(self) -> int:
@@ -118,7 +133,7 @@ def tree_into(places: Places, found: Sequence[RemotePlace], folder: Path, exclud
             tree.excluded.append(RemoteEntry(place, path))
         else:
             tree.files.append(RemoteEntry(place, path))
-    return tree
+    return tree.index()
 
 
 def walk(
@@ -155,6 +170,7 @@ class TreeDownload:
         self._meter = meter
         self._is_keeping_times = is_keeping_times
         self._pool = WorkerPool(transfers)
+        self._written: set[Path] = set()
         self.checksums: dict[str, str] = {}  # of the files that a sync has written, by `digest_cache.stamp_of`
 
     def run(self, found: RemoteTree) -> Outcome:
@@ -169,7 +185,10 @@ class TreeDownload:
             self._download_batch,
             is_download=True,
         )
-        self._pool.move((file for file in files if file.link_target), self._download)
+        links = [file for file in files if file.link_target]
+        hops = {link.path: foreign_links.hops(link, found.listed) for link in links}
+        for _, level in groupby(sorted(links, key=lambda link: hops[link.path]), lambda link: hops[link.path]):
+            self._pool.move(level, partial(self._make_link, found))  # each after the link that it leads to
         for folder in found.folders:
             if folder.path not in missing:
                 restore(folder.path, Attributes(folder.attributes.modified_ns))
@@ -195,15 +214,19 @@ class TreeDownload:
         """Download a file unless it is here already, and return whether it was transferred."""
         if self._keep_existing(entry):
             return False
-        if entry.leads_out:
-            raise LocalFile(path=entry.path, reason=OUTSIDE)
-        if entry.attributes.link_target:
-            place_link(entry.path, self._attributes_of(entry))
-            self._meter.moved(entry.size)
-            self._meter.file_done()
-        else:
-            done = self._transfers.download_file(entry.file.file_id, entry.path, self._meter, is_exact=True)
-            self._finish(entry, done)
+        self._finish(entry, self._transfers.download_file(entry.file.file_id, entry.path, self._meter, is_exact=True))
+        return True
+
+    def _make_link(self, found: RemoteTree, link: RemoteEntry) -> bool:
+        if self._keep_existing(link):
+            return False
+        if fault := found.link_fault(link):
+            raise LocalFile(path=link.path, reason=fault)
+        if link.is_foreign and not foreign_links.leads_to_download(link, found.listed, self._written):
+            raise LocalFile(path=link.path, reason=STRAY)
+        place_link(link.path, self._attributes_of(link))
+        self._meter.moved(link.size)
+        self._meter.file_done()
         return True
 
     def _download_batch(self, entries: Sequence[RemoteEntry]) -> list[bool | CloudError | None]:
@@ -227,6 +250,7 @@ class TreeDownload:
         return True
 
     def _finish(self, entry: RemoteEntry, done: Downloaded) -> None:
+        self._written.add(entry.path)
         if self._is_keeping_times:
             self._note_for_sync(entry, done)
         self._meter.file_done()

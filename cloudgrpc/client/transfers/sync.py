@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 from collections import Counter
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.transfers.attributes import (
     drive_attributes,
+    is_in_drive,
     restore,
     update_in_drive,
 )
@@ -118,12 +119,14 @@ class Down:
     def update_folders(self) -> None:
         """Give the folders that existed before their times and modes from the drive.
 
-        The top folder keeps its mode, because it may be a home folder or /tmp.
+        The top folder keeps its mode, because it may be a home folder or /tmp. Other people open no folder here.
         """
         for key, folder in self.local.folders.items():
             if (there := self.drive.places.get(key)) and there.is_folder:
                 attributes = drive_attributes(there.folder)
-                restore(folder.path, attributes if key else Attributes(attributes.modified_ns))
+                restore(
+                    folder.path, attributes if key and not attributes.is_foreign else Attributes(attributes.modified_ns)
+                )
 
     def bring(self, items: Sequence[Item], meter: Meter) -> Outcome:
         """Download these items, and create their folders."""
@@ -131,6 +134,9 @@ class Down:
         for item in items:
             entry = RemoteEntry(self.drive.places[item.key], self.local.path_of(item.names), len(item.names) - 1)
             (tree.folders if item.kind is Kind.FOLDER else tree.files).append(entry)
+        if any(entry.link_target for entry in tree.files):
+            local_paths = {self.local.path_of(path.parts): entry for path, entry in self.drive.listed.items()}
+            tree.listed = {path: replace(entry, path=path) for path, entry in local_paths.items()}
         download = TreeDownload(self._transfers, meter, is_keeping_times=True)
         try:
             return download.run(tree)
@@ -155,7 +161,8 @@ def compared(way: Up | Down, meter: Meter, doubts: Sequence[Item], *, is_deletin
     found = compare(way.source.items, target, differing, is_deleting=is_deleting)
     if isinstance(way, Up):
         found.steps = reusing(
-            found.steps + [Step(Act.LEAVE, item) for item in way.local.twins],
+            [step for step in found.steps if not _differs_by_umask(way, step)]
+            + [Step(Act.LEAVE, item) for item in way.local.twins],
             way.drive.items,
             {key: checksum for key, checksum in checksums.items() if key not in in_drive},
             least_copy_bytes=SMALL_FILE_BYTES,  # a batch of small files is faster than a call for each
@@ -222,6 +229,10 @@ def carry_out(
 def would_empty(way: Up | Down) -> bool:
     """Return whether a sync that deletes would leave nothing of its target, as with a disk that is not mounted."""
     return _is_empty(way.source) and not _is_empty(way.target)
+
+
+def _differs_by_umask(way: Up, step: Step) -> bool:
+    return step.act is Act.UPDATE and is_in_drive(way.drive.places[step.item.key].file, step.item.attributes)
 
 
 def _is_empty(side: LocalSide | DriveSide) -> bool:

@@ -9,9 +9,6 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.session import TREE_TIMEOUT_S
-from cloudgrpc.client.transfers.attributes import (
-    OUTSIDE,
-)
 from cloudgrpc.client.transfers.digest_cache import DigestCache, stamp_of
 from cloudgrpc.client.transfers.excludes import NOTHING, Excludes
 from cloudgrpc.client.transfers.folder_download import RemoteTree
@@ -163,6 +160,7 @@ class DriveSide:
         else:
             self.path, self.name = top.path, top.name
             walk_drive(places, top, Path(), self._tree, excludes)
+        self.listed = self._tree.index().listed  # by their paths within the folder
         self.items = list(self._items())  # each folder before its contents; empty if the folder does not exist
 
     @property
@@ -176,7 +174,7 @@ class DriveSide:
 
     def left_out_words(self, item: Item) -> str:
         """Return a message that says why an item is not transferred."""
-        return f"{self.shown(item)} {OUTSIDE}"
+        return f"{self.shown(item)} {self._tree.link_fault(self.listed[Path(*item.names)])}"
 
     def delete(self, item: Item) -> None:
         """Move an item with all that it contains to the trash. A file must still have the version that was listed.
@@ -199,7 +197,7 @@ class DriveSide:
             yield self._remember(Item(folder.path.parts, Kind.FOLDER, attributes=folder.attributes), folder.place)
         for entry in self._tree.files:
             file = entry.place.file or pb.FileEntry()
-            kind = Kind.OTHER if entry.leads_out and not self._is_target else Kind.FILE
+            kind = Kind.OTHER if not self._is_target and self._tree.link_fault(entry) else Kind.FILE
             item = Item(entry.path.parts, kind, file.file_size, entry.attributes, file.checksum)
             yield self._remember(item, entry.place)
         for entry in self._tree.excluded:

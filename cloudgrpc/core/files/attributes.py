@@ -7,7 +7,7 @@ case, and a client that knows no links gets a small text file.
 from __future__ import annotations
 
 import unicodedata
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from itertools import dropwhile
 
 from blake3 import blake3
@@ -26,6 +26,7 @@ class Attributes:
     modified_ns: int | None = None  # since 1970, by the client's clock
     mode: int | None = None
     link_target: str = ""  # "" if it is not a link
+    is_foreign: bool = field(default=False, compare=False)  # somebody else than the reader chose the mode or the link
 
     def check(self) -> Attributes:
         """Return the attributes if they are valid. Raises: InvalidField."""

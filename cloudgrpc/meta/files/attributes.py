@@ -22,6 +22,8 @@ def set_attributes(person: Person, entry_id: str, wanted: Attributes, expected_v
     if after == before:
         return
     row.modified_ns, row.mode = after.modified_ns, after.mode
+    if after.mode != before.mode and not (isinstance(row, Version) and row.link_target):
+        row.is_foreign = not entry.is_own
     row.save(only=row.dirty_fields)
     if entry.is_folder and after.mode == before.mode:
         return  # the time of a folder follows its contents, which have their own events

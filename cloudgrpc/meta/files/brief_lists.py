@@ -14,12 +14,18 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.files import Folder
     from cloudgrpc.meta.files.tree import Person
 
-BriefFile = tuple[str, str, int, int, int | None, str]  # ID, name, size, modified_at, modified_ns, link target
+BriefFile = tuple[str, str, int, int, int | None, str, bool]  # the columns of _FILES
 
 _FILES = Prepared(
     lambda: (
         Entry.select(
-            Entry.entry_id, Entry.name, Version.size_bytes, Entry.modified_at, files.MODIFIED_NS, Version.link_target
+            Entry.entry_id,
+            Entry.name,
+            Version.size_bytes,
+            Entry.modified_at,
+            files.MODIFIED_NS,
+            Version.link_target,
+            Version.is_foreign,
         )
         .join(Version, on=(Entry.version_id == Version.version_id))
         .where(Entry.parent == blank("folder_id"), Entry.kind == "file", Entry.name_key > blank("key"))

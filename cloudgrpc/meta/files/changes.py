@@ -69,6 +69,7 @@ def make_folder(
         modified_at=moment,
         modified_ns=attributes.modified_ns,
         mode=attributes.mode,
+        is_foreign=not parent.is_own,
     )
     record(
         "folder.made",

@@ -153,7 +153,9 @@ def _replace(person: Person, source: Reached, existing: Child, target: Reached, 
     quota.add(target.owner_id, items.NEW_VERSION, pushes_out=freed > 0)
     quota.charge(target.owner_id, existing.name, version.size_bytes, freed)
     wrapped_key = _Rewrapping(source.owner_id, target.owner_id).key(version.wrapped_key)
-    number = versions.add(existing.entry_id, version.version_id, person.email, wrapped_key)
+    number = versions.add(
+        existing.entry_id, version.version_id, person.email, wrapped_key, is_foreign=_is_foreign(source, target)
+    )
     if version.mode is None and not version.link_target:
         _keep_mode(Version.get_by_id(existing.version_id), number)
     path = inside(target.owner_path, existing.name)
@@ -161,11 +163,16 @@ def _replace(person: Person, source: Reached, existing: Child, target: Reached, 
     return Copied(existing.entry_id, 1, 0, version.size_bytes)
 
 
+def _is_foreign(source: Reached, target: Reached) -> bool:
+    """Return whether the modes and links of a copy are not its owner's choice."""
+    return not (source.is_own and target.is_own)
+
+
 def _keep_mode(earlier: Version, number: int) -> None:
     """Give a new version the earlier one's mode, as an upload does, so that a private file stays private."""
     if earlier.mode is not None and not earlier.link_target:
         is_new = (Version.entry == earlier.entry_id) & (Version.number == number)
-        Version.update(mode=earlier.mode).where(is_new).execute()
+        Version.update(mode=earlier.mode, is_foreign=earlier.is_foreign).where(is_new).execute()
 
 
 def _copy_file(person: Person, source: Reached, target: Reached, name: str) -> Copied:
@@ -174,7 +181,7 @@ def _copy_file(person: Person, source: Reached, target: Reached, name: str) -> C
     quota.charge(target.owner_id, name, version.size_bytes)
     entry_id = _make_top(source, target, name)
     wrapped_key = _Rewrapping(source.owner_id, target.owner_id).key(version.wrapped_key)
-    versions.add(entry_id, version.version_id, person.email, wrapped_key)
+    versions.add(entry_id, version.version_id, person.email, wrapped_key, is_foreign=_is_foreign(source, target))
     return Copied(entry_id, 1, 0, version.size_bytes)
 
 
@@ -186,7 +193,7 @@ def _copy_folder(person: Person, source: Reached, target: Reached, name: str) ->
     quota.charge(target.owner_id, name, size)
     top_id = _make_top(source, target, name)
     twins = _twins(source.entry_id, top_id, descendants, _Rewrapping(source.owner_id, target.owner_id))
-    _insert(twins, target.owner_id, person.email)
+    _insert(twins, target.owner_id, person.email, is_foreign=_is_foreign(source, target))
     return Copied(top_id, files, len(twins) - files + 1, size)
 
 
@@ -240,11 +247,12 @@ def _make_top(source: Reached, target: Reached, name: str) -> str:
         modified_at=moment,
         modified_ns=original.modified_ns,
         mode=original.mode,
+        is_foreign=original.is_foreign or _is_foreign(source, target),
     )
     return str(entry.entry_id)
 
 
-def _insert(twins: Sequence[_Twin], owner_id: str, made_by: str) -> None:
+def _insert(twins: Sequence[_Twin], owner_id: str, made_by: str, *, is_foreign: bool) -> None:
     """Insert the copies in batches. Only IDs and keys are sent to the database, which copies the other columns."""
     moment = now()
     for start in range(0, len(twins), TWINS_AT_ONCE):
@@ -253,8 +261,8 @@ def _insert(twins: Sequence[_Twin], owner_id: str, made_by: str) -> None:
             for place, twin in enumerate(twins[start : start + TWINS_AT_ONCE])
             for column in _COLUMNS
         }
-        _ENTRIES.run(owner_id=owner_id, now=moment, **ids)
-        _VERSIONS.run(made_by=made_by, now=moment, **ids)
+        _ENTRIES.run(owner_id=owner_id, now=moment, is_foreign=is_foreign, **ids)
+        _VERSIONS.run(made_by=made_by, now=moment, is_foreign=is_foreign, **ids)
         _EXTENTS.run(**ids)
 
 
@@ -272,6 +280,7 @@ def _entries() -> Any:
         blank("now"),
         Entry.modified_ns,
         Entry.mode,
+        Entry.is_foreign | blank("is_foreign"),
     )
     return Entry.insert_from(
         copies.join(twin, on=(twin.c.like_id == Entry.entry_id)).with_cte(twin),
@@ -287,6 +296,7 @@ def _entries() -> Any:
             Entry.modified_at,
             Entry.modified_ns,
             Entry.mode,
+            Entry.is_foreign,
         ],
     )
 
@@ -306,6 +316,7 @@ def _versions() -> Any:
         Version.modified_ns,
         Version.mode,
         Version.link_target,
+        Version.is_foreign | blank("is_foreign"),
         Version.claimed_by,
         Version.checksums,
     )
@@ -324,6 +335,7 @@ def _versions() -> Any:
             Version.modified_ns,
             Version.mode,
             Version.link_target,
+            Version.is_foreign,
             Version.claimed_by,
             Version.checksums,
         ],

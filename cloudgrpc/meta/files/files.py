@@ -157,7 +157,7 @@ def describe(entry: Reached, person: Person | None = None) -> File | Folder:
     """Return an entry as a list does, but without counts and whether it is shared."""
     row, is_top = _NEWEST.named(entry_id=entry.entry_id), entry.is_top
     if entry.is_folder:
-        return _folder(row, {}, set(), is_top=is_top)
+        return _folder(row, {}, set(), person, is_top=is_top)
     return _file_to_list(row, set(), person, is_top=is_top)
 
 
@@ -244,7 +244,7 @@ def views(found: Sequence[dict[str, Any]], person: Person | None, *, is_own: boo
     folder_ids = [row["entry_id"] for row in found if row["kind"] == "folder"]
     counts, shared = _child_counts(folder_ids), _shared_ids([row["entry_id"] for row in found]) if is_own else set()
     return (
-        [_folder(row, counts, shared) for row in found if row["kind"] == "folder"],
+        [_folder(row, counts, shared, person) for row in found if row["kind"] == "folder"],
         [_file_to_list(row, shared, person) for row in found if row["kind"] == "file"],
     )
 
@@ -380,7 +380,7 @@ def _locate(reached: Reached, person: Person) -> LocatedEntry:
         if reached.path == "/":
             row["name"] = ""  # the folder of an access key looks like any root folder
         counts = _child_counts([reached.entry_id])
-        return LocatedEntry(_folder(row, counts, shared, is_top=reached.is_top), reached)
+        return LocatedEntry(_folder(row, counts, shared, person, is_top=reached.is_top), reached)
     count = _chunk_count(row["version_id"])
     return LocatedEntry(_file_to_list(row, shared, person, is_top=reached.is_top, chunk_count=count), reached)
 
@@ -429,6 +429,8 @@ def _files(version: peewee.Expression, join: str = JOIN.INNER, *, with_digests: 
             MODIFIED_NS.alias("modified_ns"),
             fn.COALESCE(Version.mode, Entry.mode).alias("mode"),
             Version.link_target,
+            fn.COALESCE(Version.is_foreign, Entry.is_foreign).alias("is_foreign"),
+            Entry.account.alias("owner_id"),
             *(sealed if with_digests else ()),
         )
         .join(Version, join, on=version)
@@ -474,12 +476,17 @@ def _file_to_list(
         version_id=row["version_id"],
         chunk_count=chunk_count,
         seal=seal,
-        attributes=Attributes(row["modified_ns"], row["mode"], row["link_target"]),
+        attributes=_attributes(row, person),
     )
 
 
 def _folder(
-    row: dict[str, Any], counts: dict[tuple[str, str], int], shared: set[str], *, is_top: bool = False
+    row: dict[str, Any],
+    counts: dict[tuple[str, str], int],
+    shared: set[str],
+    person: Person | None,
+    *,
+    is_top: bool = False,
 ) -> Folder:
     return Folder(
         folder_id=row["entry_id"],
@@ -487,12 +494,18 @@ def _folder(
         name=row["name"],
         created_at=row["created_at"],
         modified_at=row["modified_at"],
-        attributes=Attributes(row["modified_ns"], row["mode"]),
+        attributes=_attributes(row, person),
         file_count=counts.get((row["entry_id"], "file"), 0),
         folder_count=counts.get((row["entry_id"], "folder"), 0),
         is_trashed=row["trashed_at"] is not None,
         is_shared=row["entry_id"] in shared,
     )
+
+
+def _attributes(row: dict[str, Any], person: Person | None) -> Attributes:
+    # The visitor of a link has the owner's ID, but no address.
+    is_owner = person is not None and person.email != "" and person.account_id == row["owner_id"]
+    return Attributes(row["modified_ns"], row["mode"], row["link_target"] or "", row["is_foreign"] or not is_owner)
 
 
 def _parent(row: dict[str, Any], *, is_top: bool) -> str:

@@ -185,7 +185,7 @@ def delete_older(person: Person, entry_id: str, file_ids: Sequence[str]) -> Dele
     return Deleted(count, size)
 
 
-def add(file_id: str, like_id: str, made_by: str, wrapped_key: str) -> int:
+def add(file_id: str, like_id: str, made_by: str, wrapped_key: str, *, is_foreign: bool = False) -> int:
     """Add a version to a file, and return its number. Its content is that of the version `like_id` of any file.
 
     The caller must have locked the drives of both files and charged the quota. `wrapped_key` is the content's data key,
@@ -206,6 +206,7 @@ def add(file_id: str, like_id: str, made_by: str, wrapped_key: str) -> int:
         modified_ns=source.modified_ns,
         mode=source.mode,
         link_target=source.link_target,
+        is_foreign=source.is_foreign or is_foreign,
         created_at=moment,
         made_by=made_by,
         wrapped_key=wrapped_key,

@@ -11,6 +11,10 @@ STATEMENTS: list[str] = [
     "ALTER TABLE account ADD COLUMN version_count BIGINT NOT NULL DEFAULT 0",
     "ALTER TABLE account ADD COLUMN property_bytes BIGINT NOT NULL DEFAULT 0",
     "CREATE INDEX upload_credit ON upload (account_id, entry_id) WHERE state = 'open'",
+    "ALTER TABLE entry ADD COLUMN is_foreign BOOLEAN NOT NULL DEFAULT FALSE",
+    "ALTER TABLE version ADD COLUMN is_foreign BOOLEAN NOT NULL DEFAULT FALSE",
+    """UPDATE version SET is_foreign = TRUE WHERE (mode IS NOT NULL OR link_target <> '') AND made_by <> (
+        SELECT email FROM account JOIN entry USING (account_id) WHERE entry.entry_id = version.entry_id)""",
     "ALTER TABLE share ADD COLUMN name TEXT NOT NULL DEFAULT ''",
     """CREATE TABLE share_name (
         email TEXT NOT NULL, owner TEXT NOT NULL, entry_id TEXT NOT NULL, name TEXT NOT NULL, loose_key TEXT NOT NULL,

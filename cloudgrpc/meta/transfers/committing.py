@@ -249,7 +249,7 @@ def _write(checked: Sequence[_Checked], keep: int) -> dict[str, Answer]:
 def _add_version(checked: _Checked, moment: int) -> Answer:
     """Write the rows of a new version. The inserts are held back, so no query here may rely on them."""
     upload, target, version_id = checked.upload, checked.target, new_id()
-    mode = _mode(upload, target)
+    mode, is_foreign = _mode(upload, target)
     entry_id, number = _make_newest(upload, target, version_id, moment)
     queries.NEW_VERSION.run(
         version_id=version_id,
@@ -262,6 +262,7 @@ def _add_version(checked: _Checked, moment: int) -> Answer:
         made_by=upload.email,
         modified_ns=upload.modified_ns,
         mode=mode,
+        is_foreign=is_foreign,
         link_target=upload.link_target,
         wrapped_key=upload.wrapped_key,
     )
@@ -297,12 +298,12 @@ def _conclude(checked: _Checked, answer: Answer, keep: int) -> None:
         versions.prune(upload.owner_id, answer.file_id, path, answer.version, keep)
 
 
-def _mode(upload: OpenUpload, target: Target) -> int | None:
-    """Return the new version's mode. A private file stays private when a client without modes replaces it."""
+def _mode(upload: OpenUpload, target: Target) -> tuple[int | None, bool]:
+    """Return the new version's `mode` and `is_foreign`. A private file stays private if the client has no modes."""
     if upload.mode is not None or upload.link_target or target.existing_id is None:
-        return upload.mode
-    mode, link_target = queries.NEWEST_MODE.one(entry_id=target.existing_id)
-    return None if link_target else mode
+        return upload.mode, upload.account_id != upload.owner_id or bool(upload.link_id)
+    mode, link_target, is_foreign = queries.NEWEST_MODE.one(entry_id=target.existing_id)
+    return None if link_target else mode, bool(is_foreign)
 
 
 def _make_newest(upload: OpenUpload, target: Target, version_id: str, moment: int) -> tuple[str, int]:

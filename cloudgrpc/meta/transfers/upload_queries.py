@@ -87,7 +87,7 @@ NEXT_NUMBER = Prepared(
 )
 NEWEST_MODE = Prepared(
     lambda: (
-        Version.select(Version.mode, Version.link_target)
+        Version.select(Version.mode, Version.link_target, Version.is_foreign)
         .join(Entry, on=(Entry.version_id == Version.version_id))
         .where(Entry.entry_id == blank("entry_id"))
     )
@@ -107,6 +107,7 @@ NEW_VERSION = Prepared(
         mime_type=blank("mime_type"),
         created_at=blank("now"),
         made_by=blank("made_by"),
+        is_foreign=blank("is_foreign"),
         modified_ns=blank("modified_ns"),
         mode=blank("mode"),
         link_target=blank("link_target"),

@@ -13,7 +13,6 @@ from typing import TYPE_CHECKING
 from msgspec import Struct
 
 from cloudgrpc.client.transfers.attributes import (
-    OUTSIDE,
     drive_attributes,
     is_equal,
     is_kept_link,
@@ -133,7 +132,8 @@ class Downloading:
         is_known = place.file and place.file.checksum and not version
         file = place.file if place.file and is_known else self._transfers.reader(place.entry_id, version).info()
         attributes = drive_attributes(file)
-        if attributes.link_target and not is_kept_link(attributes.link_target, 0):
+        is_foreign = attributes.is_foreign or place.permission != "own"
+        if attributes.link_target and (is_foreign or not is_kept_link(attributes.link_target, 0)):
             reason = f"{place.path} is a link to {attributes.link_target}; download that, or a folder with both"
             raise UsageWrong(reason=reason)
         wanted = destination(target, file.filename)
@@ -229,8 +229,8 @@ class Downloading:
         for entry in files:
             if blocked and entry.path.parent in blocked:
                 wanted.append(entry)  # the download refuses its folder, and counts it as missing
-            elif entry.leads_out:
-                tell(f"{entry.place.path} {OUTSIDE}")
+            elif fault := tree.link_fault(entry):
+                tell(f"{entry.place.path} {fault}")
             elif entry.is_different:  # in a new folder
                 wanted.append(entry)
             elif path := overwriting.path_for(entry.path, partial(is_equal, file=entry.file)):

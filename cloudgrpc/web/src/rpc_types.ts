@@ -228,6 +228,7 @@ export interface FileAttributes {
   modifiedNs?: string;
   mode?: number;
   linkTarget?: string;
+  isForeign?: boolean;
 }
 
 export interface FolderEntry {
