@@ -506,6 +506,7 @@ class Upload(Table):
     modified_ns = BigIntegerField(null=True)  # the commit copies this column and the next two to Version
     mode = IntegerField(null=True)
     link_target = TextField(default="")
+    only_if_changed = BooleanField(default=False)  # content that the file has already makes no version
 
     class Meta:
         table_name = "upload"

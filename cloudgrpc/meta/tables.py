@@ -37,6 +37,7 @@ from cloudgrpc.meta.models import (
     Version,
 )
 from cloudgrpc.meta.payment_models import Payment, StorageGrant
+from cloudgrpc.meta.save_models import ScratchFile, VacatedName
 from cloudgrpc.meta.site_models import Invitation, SiteSetting
 from cloudgrpc.meta.webdav_models import DavLock, DavProperties
 
@@ -64,6 +65,8 @@ TABLES: list[type[Table]] = [
     Notice,
     DavLock,
     DavProperties,
+    VacatedName,
+    ScratchFile,
     SiteSetting,
     Invitation,
     AdminKey,

@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 0fa066cb7c6ed6cfc161ee2538855cd186c5d39ec743370c25ca9a381445b78e
+# sha256 of the proto: b23c20617900379881fd7bd315b9220294603aa08b8fde3dcb4073ff73677599

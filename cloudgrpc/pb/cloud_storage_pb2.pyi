@@ -1212,6 +1212,7 @@ class FileMetadata(_message.Message):
     REQUEST_ID_FIELD_NUMBER: _builtins.int
     EXPECTED_VERSION_FIELD_NUMBER: _builtins.int
     ATTRIBUTES_FIELD_NUMBER: _builtins.int
+    ONLY_IF_CHANGED_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     filename: _builtins.str
     file_size: _builtins.int
@@ -1225,6 +1226,8 @@ class FileMetadata(_message.Message):
     """The version that the file must have now (0: no file has this name). Otherwise the call fails with ABORTED,
     version_moved.
     """
+    only_if_changed: _builtins.bool
+    """If the file has this content already, it gets the attributes and no new version. The reply names its present one."""
     @_builtins.property
     def attributes(self) -> Global___FileAttributes: ...
     def __init__(
@@ -1238,10 +1241,11 @@ class FileMetadata(_message.Message):
         request_id: _builtins.str = ...,
         expected_version: _builtins.int | None = ...,
         attributes: Global___FileAttributes | None = ...,
+        only_if_changed: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["_expected_version", b"_expected_version", "attributes", b"attributes", "expected_version", b"expected_version"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_expected_version", b"_expected_version", "attributes", b"attributes", "expected_version", b"expected_version", "file_size", b"file_size", "filename", b"filename", "mime_type", b"mime_type", "parent_folder_id", b"parent_folder_id", "request_id", b"request_id", "session_token", b"session_token"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_expected_version", b"_expected_version", "attributes", b"attributes", "expected_version", b"expected_version", "file_size", b"file_size", "filename", b"filename", "mime_type", b"mime_type", "only_if_changed", b"only_if_changed", "parent_folder_id", b"parent_folder_id", "request_id", b"request_id", "session_token", b"session_token"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__expected_version: _TypeAlias = _typing.Literal["expected_version"]  # noqa: Y015
     _WhichOneofArgType__expected_version: _TypeAlias = _typing.Literal["_expected_version", b"_expected_version"]  # noqa: Y015

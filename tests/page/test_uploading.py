@@ -80,6 +80,19 @@ def test_the_person_decides_about_names_that_exist(visit, user, tmp_path, choice
     assert stored(user) == {**wanted, "b.txt": (1, b"new")}
 
 
+@pytest.mark.parametrize("data", [b"tiny", content(MIB), FILM], ids=["in a batch", "alone", "in parts"])
+def test_equal_content_makes_no_version(visit, user, tmp_path, data):
+    user.upload("a.bin", data)
+    (tmp_path / "a.bin").write_bytes(data)
+    (tmp_path / "b.txt").write_text("new")
+    tab = visit(user)
+    tab.give(tmp_path / "a.bin", tmp_path / "b.txt")
+    tab.page.get_by_role("radio", name="Keep as new versions").check()
+    tab.press("Upload")
+    tab.sees("2 files uploaded")
+    assert stored(user) == {"a.bin": (1, data), "b.txt": (1, b"new")}
+
+
 def test_after_a_reload_only_the_rest_is_sent(halfway, user, line, film):
     halfway.page.goto("about:blank")
     line.cut()

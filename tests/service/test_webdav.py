@@ -172,7 +172,7 @@ def test_replacing_makes_a_version_and_deleting_uses_the_trash(dav: Dav) -> None
     dav("MKCOL", "/folder", 201)
     dav("COPY", "/report", 204, to="/folder")
     dav("DELETE", "/report", 204)
-    assert trashed(dav) == ["folder", "report", "temporary"]
+    assert trashed(dav) == ["folder", "report"]
 
 
 @pytest.mark.parametrize("size", [100, CHUNK + 5])

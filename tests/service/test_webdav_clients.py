@@ -3,19 +3,19 @@
 from __future__ import annotations
 
 import os
-import shutil
-import subprocess
-from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
 import requests
 
 from dav_client import NAMES, Dav
+from mounts import davfs2, run
 from program import HOST
 from service.files_fixture import CHUNK, content, someone, versions_of
 
 if TYPE_CHECKING:
+    from pathlib import Path
+
     from cluster_harness import Cluster
 
 THEN_S, THEN = 1_500_000_000, "Fri, 14 Jul 2017 02:40:00 GMT"
@@ -24,19 +24,6 @@ THEN_S, THEN = 1_500_000_000, "Fri, 14 Jul 2017 02:40:00 GMT"
 @pytest.fixture
 def dav(calm: Cluster) -> Dav:
     return Dav(someone(calm))
-
-
-def run(home: Path, program: str, *words: object, typed: str = "", **settings: str) -> str:
-    """Run a client without the developer's own settings and proxies, and return its output."""
-    path = f"{os.environ['PATH']}:/usr/sbin"
-    if not shutil.which(program, path=path):
-        (pytest.fail if os.environ.get("CI") else pytest.skip)(f"needs {program}; .ci/run names the packages")
-    environment = {"PATH": path, "HOME": str(home), "LC_ALL": "C.UTF-8", **settings}
-    command = [program, *map(str, words)]
-    ran = subprocess.run(command, input=typed.encode(), capture_output=True, cwd=home, env=environment, check=False)
-    output = (ran.stdout + ran.stderr).decode(errors="replace")
-    assert ran.returncode == 0, output
-    return output
 
 
 def files_in(folder: Path) -> dict[Path, tuple[bytes, int]]:
@@ -81,17 +68,10 @@ def test_cadaver_edits_a_locked_file(dav: Dav, tmp_path: Path) -> None:
     assert (tmp_path / "b").read_bytes() == dav.read("/g/é 100% &") == b"text"
 
 
-@pytest.mark.soak
 def test_davfs2_mounts_the_drive(dav: Dav, tmp_path: Path) -> None:
-    if os.geteuid() or not Path("/dev/fuse").exists():
-        pytest.skip("mounting needs root and /dev/fuse")
-    mounted, settings = tmp_path / f"drive{dav.key_name}", tmp_path / "davfs2.conf"
-    mounted.mkdir()
-    settings.write_text("delay_upload 0\nbuf_size 64\n")  # new kernels list more at once than the default holds
     for name in NAMES:
         dav.user.upload(name, name.encode())
-    run(tmp_path, "mount.davfs", dav.address, mounted, "-o", f"conf={settings},username=ada", typed=f"{dav.key}\n")
-    try:
+    with davfs2(tmp_path, dav.address, dav.key) as mounted:
         assert {one.name for one in mounted.iterdir()} == {*NAMES, "lost+found"}
         (mounted / "new").mkdir()
         for name in NAMES:
@@ -99,10 +79,6 @@ def test_davfs2_mounts_the_drive(dav: Dav, tmp_path: Path) -> None:
             (mounted / name).unlink()
         dav.user.cluster.wait(lambda: all(dav.read(f"/new/{name}") == name.encode() * 2 for name in NAMES))
         (mounted / "new").rename(mounted / "newer")
-    finally:
-        run(tmp_path, "umount", "--internal-only", mounted)
-        for cache in Path("/var/cache/davfs2").glob(f"*{mounted.name}*"):
-            shutil.rmtree(cache, ignore_errors=True)
     assert set(dav.find("/")) == {"/", "/newer/"}
 
 

@@ -9,7 +9,7 @@ from cloudgrpc.core.files import paths
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, Attributes
 from cloudgrpc.core.paging import check_page_size
 from cloudgrpc.errors import InvalidField, ListTooLong
-from cloudgrpc.meta.files import brief_lists, changes, copying, files
+from cloudgrpc.meta.files import brief_lists, changes, files, saves
 from cloudgrpc.meta.files.attributes import set_attributes
 from cloudgrpc.meta.files.tree import Limits
 
@@ -31,7 +31,6 @@ class Files:
     def __init__(self, database: Database, settings: Drive) -> None:
         self._db = database
         self._limits = limits_of(settings)
-        self._keep = settings.keep_versions
 
     async def make_folder(
         self, person: Person, parent_id: str, name: str, attributes: Attributes = NO_ATTRIBUTES
@@ -96,7 +95,7 @@ class Files:
         """Move or rename a file or folder, and return its new path. Raises: see `changes.move`."""
         if to.name or to.folder_id is None:
             paths.check_name(to.name, "new_name")
-        return await self._db.run(changes.move, person, entry_id, to, self._limits)
+        return await self._db.run(saves.move, person, entry_id, to, self._limits)
 
     async def set_attributes(
         self, person: Person, entry_id: str, attributes: Attributes, expected_version: int | None
@@ -108,12 +107,12 @@ class Files:
         """Copy a file or folder. Raises: see `copying.copy`."""
         if to.name:
             paths.check_name(to.name, "new_name")
-        return await self._db.run(copying.copy, person, entry_id, to, self._limits, self._keep)
+        return await self._db.run(saves.copy, person, entry_id, to, self._limits)
 
     async def delete(self, person: Person, entry_id: str, how: Removal, *, permanent: bool) -> bool:
         """Delete an entry, and return whether it is in the trash. Raises: see `changes.trash` and `changes.purge`."""
         if not permanent:
-            return await self._db.run(changes.trash, person, entry_id, how)
+            return await self._db.run(saves.delete, person, entry_id, how, self._limits)
         await self._db.run(changes.purge, person, entry_id, how)
         return False
 

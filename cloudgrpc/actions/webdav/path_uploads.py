@@ -8,6 +8,7 @@ from collections import Counter
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
+from cloudgrpc.actions.files.files import limits_of
 from cloudgrpc.actions.transfers.intake import ByteReader
 from cloudgrpc.actions.transfers.small_uploads import SmallFile
 from cloudgrpc.actions.transfers.spool import PIECE_BYTES, spooled
@@ -15,7 +16,7 @@ from cloudgrpc.actions.transfers.upload_groups import FILE_BYTES, UploadGroups
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import PeerSilent, QuotaExceeded, UploadSizeWrong
 from cloudgrpc.meta.transfers.uploads import UploadRequest
-from cloudgrpc.meta.webdav import checks, reading
+from cloudgrpc.meta.webdav import checks, reading, writing
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -60,6 +61,8 @@ class PathUploads:
         began = time.monotonic()
         read = self._db.look if request.is_plain else self._db.read
         target = await read(reading.upload_target, request)
+        if target is None:
+            target = await self._db.run(writing.make_way_for_upload, request, limits_of(self._settings))
         store = self._spool if file.size_bytes is None else self._store
         return await store(request, target, file, began), target.is_new
 
@@ -79,6 +82,7 @@ class PathUploads:
             request_id="",
             expected_version=target.expected_version,
             attributes=file.attributes,
+            only_if_changed=True,
         )
         if upload.size_bytes > FILE_BYTES:
             return await self._uploads.upload(upload, read)

@@ -60,8 +60,11 @@ class Resources:
             raise NameTaken(name=place.path)
         await self._db.run(writing.make_folder, request, attributes, self._limits)
 
+    async def reserve(self, request: DavRequest, mime_type: str) -> tuple[str, bool]:
+        return await self._db.run(writing.reserve, request, mime_type, self._limits)
+
     async def delete(self, request: DavRequest) -> None:
-        await self._db.run(writing.delete, request)
+        await self._db.run(writing.delete, request, self._limits)
 
     async def copy(self, request: DavRequest, to: Destination) -> bool:
         return await self._db.run(writing.copy, request, to, self._limits)

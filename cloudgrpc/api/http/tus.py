@@ -131,6 +131,7 @@ class TusUploads:
             mime_type=about.get("mime") or about.get("filetype", ""),  # most clients call it filetype
             expected_version=expected_version,
             attributes=parameters.attributes(about),
+            only_if_changed=about.get("only_if_changed") == "1",
         )
         fingerprint = valid_fingerprint(about.get("fingerprint", ""))
         session = await self._sessions.begin(upload_stream.wish(caller, metadata), fingerprint, is_resumed=True)

@@ -50,6 +50,7 @@ class FileUpload:
             request_id=request.query_params.get("request_id", ""),
             expected_version=parameters.number(request, "expected_version"),
             attributes=parameters.attributes(request.query_params),
+            only_if_changed=request.query_params.get("only_if_changed") == "1",
         )
         answer = await self._uploads.upload(upload_stream.wish(caller, metadata), RequestBody(request).read)
         return JSONResponse(

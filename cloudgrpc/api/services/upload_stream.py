@@ -106,4 +106,5 @@ def wish(caller: Caller, metadata: pb.FileMetadata) -> UploadRequest:
         request_id=metadata.request_id,
         expected_version=serializers.expected_version(metadata),
         attributes=attributes,
+        only_if_changed=metadata.only_if_changed,
     )

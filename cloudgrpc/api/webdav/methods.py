@@ -61,6 +61,10 @@ class Methods:
             raise InvalidField(field="Content-Range", reason="is not supported; send the whole file")
         attributes = headers.attributes_of(request)
         file = Incoming(headers.size_of(request), _kind(dav), attributes, RequestBody(request).read_unbroken)
+        if file.size_bytes == 0 and _is_finder(request) and not dav.conditions.tokens:
+            # Finder announces a file in this way. It holds a lock whenever it writes one, also an empty one.
+            digest, is_new = await self._resources.reserve(dav, file.mime_type)
+            return Response(status_code=201 if is_new else 204, headers={"ETag": etag_of(digest)})
         answer, is_new = await self._uploads.put(dav, file)
         accepted = {} if attributes.modified_ns is None else {"X-OC-Mtime": "accepted"}
         return Response(status_code=201 if is_new else 204, headers={"ETag": etag_of(answer.digest), **accepted})
@@ -136,6 +140,10 @@ class Methods:
 
 async def _body(request: Request) -> bytes:
     return await body_of(request, bodies.MOST_BYTES, BODY_S)
+
+
+def _is_finder(request: Request) -> bool:
+    return request.headers.get("user-agent", "").startswith("WebDAVFS/")
 
 
 def _kind(dav: DavRequest) -> str:

@@ -127,7 +127,7 @@ def trash(person: Person, entry_id: str, conditions: Removal = ANY) -> bool:
     if tree.keeps_no_past(person, entry.owner_id):
         purge(person, entry_id, conditions)
         return False
-    _check_removal(Entry.get_by_id(entry.entry_id), conditions)
+    check_removal(Entry.get_by_id(entry.entry_id), conditions)
     folder = tree.reach_folder(person, entry.parent_id or "")
     Entry.update(parent=None, trashed_at=now(), trashed_from_id=entry.parent_id, trashed_path=folder.owner_path).where(
         Entry.entry_id == entry.entry_id
@@ -156,7 +156,7 @@ def purge(person: Person, entry_id: str, conditions: Removal = ANY) -> int:
         path = tree.reach(person, entry_id, conditions.what).check_own().check_movable("file_id").owner_path
     else:
         path = tree.visible_path(entry_id)
-    _check_removal(Entry.get_by_id(entry_id), conditions)
+    check_removal(Entry.get_by_id(entry_id), conditions)
     (size,) = take_out(person.account_id, [entry_id]).values()
     record("entry.purged", f"{path} was permanently deleted", person, person.account_id, entry_id=entry_id, bytes=size)
     return size
@@ -224,7 +224,7 @@ def _check_fits(moved: Reached, target: Reached, name: str, limits: Limits) -> N
     tree.check_place(target, name, limits, height, longest)
 
 
-def _check_removal(entry: Entry, conditions: Removal) -> None:
+def check_removal(entry: Entry, conditions: Removal) -> None:
     if conditions.is_of_folder and entry.kind != "folder":
         raise Missing(what=f"{conditions.what} {entry.entry_id}")
     check_version(entry.version_id, entry.name, conditions.expected_version)

@@ -117,23 +117,38 @@ def copy(person: Person, entry_id: str, to: CopyTo, limits: Limits, keep: int) -
         height, longest = tree.extent_below(source.entry_id) if source.is_folder else (0, 0)
         tree.check_place(target, name, limits, height, longest)
         copied = (_copy_folder if source.is_folder else _copy_file)(person, source, target, name)
+    _record(person, source, target, name, copied)
+    return copied
+
+
+def copy_onto(person: Person, source: Reached, file: Reached, keep: int) -> None:
+    """Give a file the content of another, even if the person cannot reach its folder. Raises: QuotaExceeded.
+
+    The caller must have locked both drives and checked the access, and prunes the versions.
+    """
+    _, size_bytes = _add_version(person, source, file, file, keep)
+    _record(person, source, file, "", Copied(file.entry_id, 1, 0, size_bytes))
+
+
+def _record(person: Person, source: Reached, target: Reached, name: str, copied: Copied) -> None:
+    """`target` is the copy's folder, or the copy itself if `name` is ""."""
     if source.owner_id == target.owner_id:
         source_path = source.owner_path
     else:
         # The owner of the target may have no right to know the source's path.
         source_path = source.seen_path if target.is_own else source.name
+    path, seen_path = (inside(one, name) if name else one for one in (target.owner_path, target.seen_path))
     record(
         "entry.copied",
-        f"{source_path} was copied to {inside(target.owner_path, name)}",
+        f"{source_path} was copied to {path}",
         person,
         target.owner_id,
-        seen=f"{source.seen_path} was copied to {inside(target.seen_path, name)}",
+        seen=f"{source.seen_path} was copied to {seen_path}",
         entry_id=copied.entry_id,
         files=copied.files,
         folders=copied.folders,
         bytes=copied.size_bytes,
     )
-    return copied
 
 
 def _check_existing(source: Reached, existing: Child | None, to: CopyTo, name: str) -> None:
@@ -148,19 +163,24 @@ def _check_existing(source: Reached, existing: Child | None, to: CopyTo, name: s
 
 
 def _replace(person: Person, source: Reached, existing: Child, target: Reached, keep: int) -> Copied:
-    version = Version.get_by_id(source.version_id)
-    freed = versions.freed_by_next(target.owner_id, existing.entry_id, person.email, keep)
-    quota.add(target.owner_id, items.NEW_VERSION, pushes_out=freed > 0)
-    quota.charge(target.owner_id, existing.name, version.size_bytes, freed)
-    wrapped_key = _Rewrapping(source.owner_id, target.owner_id).key(version.wrapped_key)
+    number, size_bytes = _add_version(person, source, existing, target, keep)
+    versions.prune(target.owner_id, existing.entry_id, inside(target.owner_path, existing.name), number, keep)
+    return Copied(existing.entry_id, 1, 0, size_bytes)
+
+
+def _add_version(person: Person, source: Reached, file: Child | Reached, target: Reached, keep: int) -> tuple[int, int]:
+    """Give a file another's content, and return the version's number and size. `target`: the file or its folder."""
+    version, owner_id = Version.get_by_id(source.version_id), target.owner_id
+    freed = versions.freed_by_next(owner_id, file.entry_id, person.email, keep)
+    quota.add(owner_id, items.NEW_VERSION, pushes_out=freed > 0)
+    quota.charge(owner_id, file.name, version.size_bytes, freed)
+    wrapped_key = _Rewrapping(source.owner_id, owner_id).key(version.wrapped_key)
     number = versions.add(
-        existing.entry_id, version.version_id, person.email, wrapped_key, is_foreign=_is_foreign(source, target)
+        file.entry_id, version.version_id, person.email, wrapped_key, is_foreign=_is_foreign(source, target)
     )
     if version.mode is None and not version.link_target:
-        _keep_mode(Version.get_by_id(existing.version_id), number)
-    path = inside(target.owner_path, existing.name)
-    versions.prune(target.owner_id, existing.entry_id, path, number, keep)
-    return Copied(existing.entry_id, 1, 0, version.size_bytes)
+        _keep_mode(Version.get_by_id(file.version_id), number)
+    return number, version.size_bytes
 
 
 def _is_foreign(source: Reached, target: Reached) -> bool:

@@ -43,6 +43,16 @@ STATEMENTS: list[str] = [
     "ALTER TABLE link_download ADD COLUMN content TEXT NOT NULL DEFAULT ''",
     "ALTER TABLE link_download ADD COLUMN downloads BIGINT NOT NULL DEFAULT 1",
     "ALTER TABLE link_download ADD COLUMN sent_bytes BIGINT NOT NULL DEFAULT 0",
+    """CREATE TABLE vacated_name (
+        folder_id TEXT NOT NULL, name_key TEXT NOT NULL,
+        entry_id TEXT NOT NULL REFERENCES entry (entry_id) ON DELETE CASCADE, key_id TEXT NOT NULL,
+        vacated_at BIGINT NOT NULL, successor_id TEXT NOT NULL, PRIMARY KEY (folder_id, name_key))""",
+    "CREATE INDEX vacated_name_entry ON vacated_name (entry_id)",
+    "CREATE INDEX vacated_name_key ON vacated_name (key_id, vacated_at)",
+    """CREATE TABLE scratch_file (
+        entry_id TEXT PRIMARY KEY REFERENCES entry (entry_id) ON DELETE CASCADE, key_id TEXT NOT NULL,
+        placeholder_id TEXT NOT NULL)""",
+    "ALTER TABLE upload ADD COLUMN only_if_changed BOOLEAN NOT NULL DEFAULT FALSE",
 ]
 
 

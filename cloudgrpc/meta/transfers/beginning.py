@@ -203,6 +203,7 @@ def _open(admitted: _Admitted, moment: int, lease_us: int) -> Opened:
         modified_ns=request.attributes.modified_ns,
         mode=request.attributes.mode,
         link_target=request.attributes.link_target,
+        only_if_changed=request.only_if_changed,
         wrapped_key=admitted.wrapped_key,
     )
     uploads.plan(upload.upload_id, upload.planned)

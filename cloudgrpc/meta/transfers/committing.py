@@ -17,13 +17,14 @@ from cloudgrpc.core.accounts.items import NO_ITEMS
 from cloudgrpc.core.encryption.sealing import TAG_BYTES
 from cloudgrpc.core.files import paths
 from cloudgrpc.core.files.attributes import Attributes
+from cloudgrpc.core.files.temporary_names import is_temporary
 from cloudgrpc.errors import CloudError, Missing, UploadEnded
 from cloudgrpc.meta.accounts import key_holders, quota
 from cloudgrpc.meta.accounts.accounts import check_enabled
 from cloudgrpc.meta.db import is_postgres, locked, now
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import versions
+from cloudgrpc.meta.files import saves, vacated_names
 from cloudgrpc.meta.files.changes import record
 from cloudgrpc.meta.links import drops
 from cloudgrpc.meta.models import Account, Node, Receipt, Upload, UploadChunk, new_id
@@ -50,6 +51,7 @@ class Sent:
     digest: str
     quorum: int  # how many receipts each chunk needs
     expected_version: int | None = None  # replaces the value from the beginning of the upload, unless it is None
+    is_placeholder: bool = False  # see `saves.Writing`
 
 
 @dataclass(slots=True)
@@ -70,6 +72,8 @@ class OpenUpload:
     modified_ns: int | None
     mode: int | None
     link_target: str
+    only_if_changed: bool
+    created_at: int
     wrapped_key: str
     owners_key: str
     account_id: str  # of the person who uploads, like the following fields
@@ -106,6 +110,7 @@ class _Checked:
     chunks: Sequence[Stored]
     digest: str
     stored_digest: str
+    writing: saves.Writing
 
 
 def commit_all(sent: Sequence[Sent], keep: int) -> list[Answer | CloudError]:
@@ -213,7 +218,9 @@ def _check(upload: OpenUpload, sent: Sent, chunks: Sequence[Stored] | None, targ
     if any(len(chunk.node_ids) < sent.quorum for chunk in chunks):
         raise UploadEnded
     seal = sealing.seal_of(upload.owners_key, upload.wrapped_key)
-    return _Checked(upload, target, chunks, sent.digest, seal.close_digest(sent.digest) if seal else sent.digest)
+    stored_digest = seal.close_digest(sent.digest) if seal else sent.digest
+    writing = saves.Writing(upload.created_at, sent.is_placeholder, upload.only_if_changed)
+    return _Checked(upload, target, chunks, sent.digest, stored_digest, writing)
 
 
 def _count(checked: Sequence[_Checked]) -> dict[str, CloudError]:
@@ -233,21 +240,30 @@ def _count(checked: Sequence[_Checked]) -> dict[str, CloudError]:
 def _write(checked: Sequence[_Checked], keep: int) -> dict[str, Answer]:
     moment, sizes = now(), Counter[str]()
     tables = queries.NEW_FILE, queries.NEW_VERSION, queries.NEW_CHUNK, queries.NEW_COPY, queries.NEW_EXTENT
-    with inserted_together(*tables, events.RECORD):
-        answers = {one.upload.upload_id: _add_version(one, moment) for one in checked}
-    for ids in spread("ids", list(answers)):
+    with inserted_together(*tables):
+        added = {one.upload.upload_id: _add_version(one, moment) for one in checked}
+    for ids in spread("ids", list(added)):
         queries.FORGET_CHUNKS_OF_ALL.run(**ids)
     for one in checked:
         sizes[one.upload.owner_id] += one.upload.size_bytes
     for owner_id, size_bytes in sizes.items():
         quota.settle(owner_id, size_bytes)
+    began_at = min((one.upload.created_at for one in checked), default=moment)
+    has_vacated = cache(lambda key_id: vacated_names.has_any(key_id, began_at))
+    answers = {one.upload.upload_id: _settle(one, *added[one.upload.upload_id], has_vacated) for one in checked}
+    with inserted_together(events.RECORD):
+        for one in checked:
+            _report(one, answers[one.upload.upload_id])
     for one in checked:
         _conclude(one, answers[one.upload.upload_id], keep)
     return answers
 
 
-def _add_version(checked: _Checked, moment: int) -> Answer:
-    """Write the rows of a new version. The inserts are held back, so no query here may rely on them."""
+def _add_version(checked: _Checked, moment: int) -> tuple[str, int]:
+    """Write the rows of a new version, and return the file's ID and the version's number.
+
+    The inserts are held back, so no query here may rely on them.
+    """
     upload, target, version_id = checked.upload, checked.target, new_id()
     mode, is_foreign = _mode(upload, target)
     entry_id, number = _make_newest(upload, target, version_id, moment)
@@ -267,7 +283,22 @@ def _add_version(checked: _Checked, moment: int) -> Answer:
         wrapped_key=upload.wrapped_key,
     )
     _add_chunks(version_id, checked.chunks, moment, is_sealed=bool(upload.wrapped_key))
-    answer = Answer(entry_id, len(checked.chunks), checked.digest, number)
+    return entry_id, number
+
+
+def _settle(checked: _Checked, file_id: str, number: int, has_vacated: Callable[[str], bool]) -> Answer:
+    """Join the new version with the earlier steps of its save. Most new files have none, and cost no query here."""
+    upload = checked.upload
+    is_step = checked.writing.is_placeholder or (
+        upload.key_id and (is_temporary(upload.name) or has_vacated(upload.key_id))
+    )
+    if checked.target.existing_id or is_step:
+        file_id, number = saves.settle(upload, file_id, checked.writing)
+    return Answer(file_id, len(checked.chunks), checked.digest, number)
+
+
+def _report(checked: _Checked, answer: Answer) -> None:
+    upload, target, entry_id, number = checked.upload, checked.target, answer.file_id, answer.version
     queries.COMMITTED.run(
         upload_id=upload.upload_id,
         entry_id=entry_id,
@@ -286,7 +317,6 @@ def _add_version(checked: _Checked, moment: int) -> Answer:
             version=number,
             bytes=upload.size_bytes,
         )
-    return answer
 
 
 def _conclude(checked: _Checked, answer: Answer, keep: int) -> None:
@@ -295,7 +325,9 @@ def _conclude(checked: _Checked, answer: Answer, keep: int) -> None:
     if upload.link_id:
         drops.record(upload.link_id, answer.file_id, path, upload.size_bytes)
     else:
-        versions.prune(upload.owner_id, answer.file_id, path, answer.version, keep)
+        saves.prune(
+            upload, upload.owner_id, answer.file_id, path, number=answer.version, keep=keep, how=checked.writing
+        )
 
 
 def _mode(upload: OpenUpload, target: Target) -> tuple[int | None, bool]:
@@ -353,6 +385,8 @@ def _open_uploads() -> Any:
             Upload.modified_ns,
             Upload.mode,
             Upload.link_target,
+            Upload.only_if_changed,
+            Upload.created_at,
             Upload.wrapped_key,
             sealing.owners_key(Upload.account).alias("owners_key"),
             Account.account_id,

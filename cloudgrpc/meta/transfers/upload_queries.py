@@ -32,6 +32,7 @@ OPEN = Prepared(
         modified_ns=blank("modified_ns"),
         mode=blank("mode"),
         link_target=blank("link_target"),
+        only_if_changed=blank("only_if_changed"),
         entry_id=blank("entry_id"),
         wrapped_key=blank("wrapped_key"),
     )

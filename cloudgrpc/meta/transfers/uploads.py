@@ -46,6 +46,7 @@ class UploadRequest:
     expected_version: int | None = None  # required newest version, now and at the commit; 0: no file may exist
     attributes: Attributes = NO_ATTRIBUTES
     link_id: str = ""  # of the public link through which a visitor sends the file
+    only_if_changed: bool = False  # see `saves.Writing`
 
     @property
     def stored_request_id(self) -> str:

@@ -69,7 +69,7 @@ def modified_s(entry: File | Folder) -> int:
 
 def _state(request: DavRequest, place: Place, *others: Place) -> State:
     tokens = frozenset(lock.token for one in (place, *others) for lock in locks.near(one))
-    if place.entry is None:
+    if place.entry is None or place.is_hidden:
         return State(Validators(exists=place.exists), tokens)
     entry = files.describe(place.entry, request.person)
     if not isinstance(entry, File):

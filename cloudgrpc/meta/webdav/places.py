@@ -6,7 +6,7 @@ An own entry that later got the name of the first one appears as "shared (own)".
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.files.paths import free_name, name_key
@@ -17,6 +17,7 @@ from cloudgrpc.meta.db import is_postgres
 from cloudgrpc.meta.files import share_names, sharing, tree
 from cloudgrpc.meta.files.share_names import SHARED
 from cloudgrpc.meta.lookups import shared
+from cloudgrpc.meta.webdav import shared_files
 
 if TYPE_CHECKING:
     from cloudgrpc.core.webdav.conditions import Conditions, Names
@@ -50,6 +51,9 @@ class Place:
     folder: Reached | None = None  # only if there is no entry: the folder in which it could be created
     members: tuple[str, ...] | None = None  # only for a virtual folder: the names in it
     is_in_virtual: bool = False
+    # The next two are explained in `shared_files`.
+    documents: tuple[str, ...] = ()  # only for an editor's file in shared/OWNER: the IDs of the files beside it
+    is_hidden: bool = False  # the entry is there, but looks absent
 
     @property
     def path(self) -> str:
@@ -61,7 +65,17 @@ class Place:
 
     @property
     def exists(self) -> bool:
-        return self.entry is not None or self.members is not None
+        return (self.entry is not None and not self.is_hidden) or self.members is not None
+
+    @property
+    def is_lone_share(self) -> bool:
+        """Return whether it is a file that is shared without its folder."""
+        return self.entry is not None and self.entry.is_top and not self.entry.is_folder
+
+    @property
+    def lacks_folder(self) -> bool:
+        """Return whether it is an editor's file in shared/OWNER, and the folder for those does not exist yet."""
+        return bool(self.documents) and self.is_in_virtual
 
     @property
     def drive_id(self) -> str:
@@ -79,7 +93,7 @@ class Place:
         """Return the entry. Raises: Missing, DavRefused for a virtual folder."""
         if self.members is not None:
             raise DavRefused(path=self.path, reason=VIRTUAL)
-        if self.entry is None:
+        if self.entry is None or self.is_hidden:
             raise Missing(what=self.path)
         return self.entry
 
@@ -116,7 +130,8 @@ def _in_own_folder(person: Caller, names: Names) -> Place:
 def locate_to_change(person: Caller, *paths: Names) -> list[Place]:
     """Lock the drives that contain these paths, and return what is there now."""
     if is_postgres():
-        tree.lock({locate(person, names).drive_id for names in paths})
+        found = [locate(person, names) for names in paths]
+        tree.lock({person.account_id if place.documents else place.drive_id for place in found})
     return [locate(person, names) for names in paths]
 
 
@@ -154,8 +169,14 @@ def _among_shares(person: Caller, names: Names, found: dict[str, dict[str, str]]
     if len(names) == 2:
         return Place(names, members=tuple(named) or None, is_in_virtual=True)
     if top_id := named.get(name_key(names[2])):
-        return _walk(person, names, top_id, names[3:])
-    return Place(names, is_in_virtual=True)
+        place = _walk(person, names, top_id, names[3:])
+        return replace(place, is_hidden=place.is_lone_share and shared_files.is_hidden(person, top_id))
+    documents = shared_files.editable(person, named.values())
+    if not documents or not shared_files.is_for_saving(names[2], named, documents):
+        return Place(names, is_in_virtual=True)
+    folder_id = shared_files.folder_id(person, names[1])
+    place = _walk(person, names, folder_id, names[2:]) if folder_id else Place(names, is_in_virtual=True)
+    return replace(place, documents=documents)
 
 
 @shared

@@ -55,6 +55,12 @@ def copy(source_id: str, copy_id: str) -> None:
         _ADD.run(entry_id=twin_id, content=content)
 
 
+def move(source_id: str, file_id: str) -> None:
+    """Replace the properties of a file by those of another in the same drive."""
+    _replace(file_id, 0)
+    DavProperties.update(entry=file_id).where(DavProperties.entry == source_id).execute()
+
+
 def _replace(entry_id: str, new_bytes: int) -> None:
     """Remove an entry's properties, and count `new_bytes` in their place. Raises: PropertiesFull."""
     old_bytes = sum(len(content.encode()) for content in _ONE.column(entry_id=entry_id))

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.core.files.paths import name_key
 from cloudgrpc.errors import Missing, NameTaken
 from cloudgrpc.meta.files import files, tree, versions
-from cloudgrpc.meta.webdav import locks, places, properties
+from cloudgrpc.meta.webdav import locks, places, properties, shared_files
 from cloudgrpc.meta.webdav.checks import check_conditions, check_unlocked
 from cloudgrpc.meta.webdav.places import Place, locate
 
@@ -98,9 +98,14 @@ def content(request: DavRequest) -> tuple[File, list[Piece]] | None:
     return file, files.pieces(file.version_id, -1, 1, file.seal)
 
 
-def upload_target(request: DavRequest) -> UploadTarget:
-    """Return where a PUT goes. Raises: NameTaken by a folder, ConditionFailed, PathLocked, as `Place.writable`."""
+def upload_target(request: DavRequest) -> UploadTarget | None:
+    """Return where a PUT goes, or None if `writing.make_way_for_upload` must run first. Raises: as `target_at`."""
     place = locate(request.person, request.names)
+    return None if place.lacks_folder else target_at(request, place)
+
+
+def target_at(request: DavRequest, place: Place) -> UploadTarget:
+    """Return where a PUT goes. Raises: NameTaken by a folder, ConditionFailed, PathLocked, as `Place.writable`."""
     parent = place.writable()
     if place.entry and place.entry.is_folder:
         raise NameTaken(name=place.path)
@@ -145,4 +150,9 @@ def _virtual_members(person: Caller, place: Place) -> list[Resource]:
     if len(place.names) == 1:
         return [Resource((*place.names, owner)) for owner in place.members or ()]
     named = places.shares(person).get(name_key(place.name), {})
-    return [_resource(person, Place((*place.names, name), tree.reach(person, one))) for name, one in named.items()]
+    listed = {name: one for name, one in named.items() if not shared_files.is_hidden(person, one)}
+    if documents := shared_files.editable(person, named.values()):
+        for one in shared_files.temporary_files(person, place.name):
+            if one.name_key not in named and shared_files.is_for_saving(one.name, named, documents):
+                listed[one.name] = one.entry_id
+    return [_resource(person, Place((*place.names, name), tree.reach(person, one))) for name, one in listed.items()]

@@ -11,14 +11,14 @@ from typing import TYPE_CHECKING
 from cloudgrpc.core.files.attributes import Attributes
 from cloudgrpc.core.transfers.content import Content
 from cloudgrpc.errors import ConditionFailed, DavRefused, LockUnknown, NameTaken, PathLocked
-from cloudgrpc.meta.files import changes, copying, tree
+from cloudgrpc.meta.files import changes, copying, files, saves, vacated_names
 from cloudgrpc.meta.files.attributes import set_attributes
 from cloudgrpc.meta.models import Version, new_id
 from cloudgrpc.meta.transfers import beginning, committing, uploads
-from cloudgrpc.meta.webdav import locks, properties
+from cloudgrpc.meta.webdav import locks, properties, shared_files
 from cloudgrpc.meta.webdav.checks import check_conditions, check_unlocked, held
-from cloudgrpc.meta.webdav.places import locate_to_change
-from cloudgrpc.meta.webdav.reading import shown
+from cloudgrpc.meta.webdav.places import locate, locate_to_change
+from cloudgrpc.meta.webdav.reading import shown, target_at
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -27,9 +27,8 @@ if TYPE_CHECKING:
     from cloudgrpc.core.webdav.locks import LockTerms
     from cloudgrpc.meta.files.tree import Limits, Reached
     from cloudgrpc.meta.webdav.places import DavRequest, Place
-    from cloudgrpc.meta.webdav.reading import ShownLock
+    from cloudgrpc.meta.webdav.reading import ShownLock, UploadTarget
 
-UNKNOWN_TYPE = "application/octet-stream"
 EMPTY_LEASE_US = 60_000_000  # of an upload that begins and ends in one transaction
 
 
@@ -42,8 +41,8 @@ class Destination:
 
 
 def make_folder(request: DavRequest, attributes: Attributes, limits: Limits) -> None:
-    (place,) = locate_to_change(request.person, request.names)
-    if place.exists:
+    (place,) = _locate_to_create(request, limits)
+    if place.entry or place.exists:
         raise NameTaken(name=place.path)
     parent = place.writable()
     check_conditions(request, place)
@@ -51,36 +50,60 @@ def make_folder(request: DavRequest, attributes: Attributes, limits: Limits) -> 
     changes.make_folder(request.person, parent.entry_id, place.name, limits, attributes)
 
 
-def delete(request: DavRequest) -> None:
-    """Move an entry to the trash."""
+def make_way_for_upload(request: DavRequest, limits: Limits) -> UploadTarget:
+    """Do the same as `reading.upload_target`, but create the folder for an editor's file."""
+    return target_at(request, *_locate_to_create(request, limits))
+
+
+def reserve(request: DavRequest, mime_type: str, limits: Limits) -> tuple[str, bool]:
+    """Hold a name for content that comes later. Return the digest of the file there, and whether the name was free."""
+    (place,) = _locate_to_create(request, limits)
+    target_at(request, place)
+    if not place.exists:
+        _hold_name(request, place, mime_type, limits)
+    return files.readable(locate(request.person, request.names).existing(), request.person).digest, not place.exists
+
+
+def delete(request: DavRequest, limits: Limits) -> None:
+    """Move an entry to the trash. See `saves.delete` and `shared_files` for the exceptions."""
     (place,) = locate_to_change(request.person, request.names)
     place.existing()
     check_conditions(request, place)
-    changes.trash(request.person, _release(request, place).entry_id)
+    if place.is_lone_share and shared_files.is_saving(request.person, place.names[1]):
+        _hide(request, place)
+    else:
+        saves.delete(request.person, _release(request, place).entry_id, changes.ANY, limits, place.documents)
 
 
 def copy(request: DavRequest, to: Destination, limits: Limits) -> bool:
     """Copy an entry, and return whether it replaced another."""
-    source, target = locate_to_change(request.person, request.names, to.names)
-    _copy(request, source.existing(), _make_way(request, source, target, to), to, limits)
+    source, target = _locate_to_create(request, limits, to.names)
+    _make_way(request, source, target, to)
+    _copy(request, source, target, to, limits)
     return target.exists
 
 
 def move(request: DavRequest, to: Destination, limits: Limits) -> bool:
     """Move an entry, and return whether it replaced another.
 
-    Editors save by moving a temporary file over the document, which must keep its versions and shares. So that move is
-    a copy, as is one to another drive, and the original goes to the trash.
+    Editors save by moving a temporary file over the document, which must keep its versions and shares. So that move
+    only passes the content on. One to another drive is a copy, and the original goes to the trash.
     """
-    source, target = locate_to_change(request.person, request.names, to.names)
-    folder_id = _make_way(request, source, target, to)
-    entry = _release(request, source)
-    if _becomes_version(source, target) or source.drive_id != target.drive_id:
-        _copy(request, entry, folder_id, to, limits)
-        changes.trash(request.person, entry.entry_id)
+    source, target = _locate_to_create(request, limits, to.names)
+    _make_way(request, source, target, to)
+    if source.is_lone_share and source.existing().entry_id in target.documents:
+        _hide(request, source)
+        _copy(request, source, target, to, limits)
+    elif _becomes_version(source, target):
+        saves.overwrite(request.person, _release(request, source), target.writable(), limits, is_move=True)
+    elif source.drive_id != target.drive_id:
+        entry = _release(request, source)
+        _copy(request, source, target, to, limits)
+        saves.delete(request.person, entry.entry_id, changes.ANY, limits)
     else:
-        changes.move(request.person, entry.entry_id, changes.Move(folder_id, target.name), limits)
-    _fill_type(folder_id, to)
+        place = changes.Move(_folder_id(target), target.name)
+        saves.move(request.person, _release(request, source).entry_id, place, limits, only_if_changed=True)
+    _fill_type(request, to)
     return target.exists
 
 
@@ -97,18 +120,13 @@ def patch(request: DavRequest, dead: Mapping[str, str | None], modified_ns: int 
 
 
 def lock(request: DavRequest, terms: LockTerms, mime_type: str, limits: Limits) -> tuple[ShownLock, bool]:
-    """Lock a path. Return the lock, and whether an empty file was created because nothing was there."""
-    (place,) = locate_to_change(request.person, request.names)
-    nearest = place.writable()
+    """Lock a path. Return the lock, and whether a placeholder was created because nothing was there."""
+    (place,) = _locate_to_create(request, limits)
+    place.writable()
     check_conditions(request, place)
     if not place.exists:
         check_unlocked(request, place)
-        upload_id, empty = (
-            new_id(),
-            uploads.UploadRequest(request.person, nearest.entry_id, place.name, 0, mime_type, ""),
-        )
-        beginning.begin(upload_id, empty, [], EMPTY_LEASE_US, limits)
-        committing.commit(upload_id, [], Content().digest, 1, limits.keep_versions)
+        _hold_name(request, place, mime_type, limits)
     return shown(locks.add(place, request.person.account_id, terms), place), not place.exists
 
 
@@ -136,6 +154,34 @@ def unlock(request: DavRequest, token: str) -> None:
     locks.remove(token)
 
 
+def _locate_to_create(request: DavRequest, limits: Limits, *destination: Names) -> list[Place]:
+    """Do the same as `locate_to_change`, for a request that may create an entry at its last path."""
+    found = locate_to_change(request.person, request.names, *destination)
+    if not found[-1].lacks_folder:
+        return found
+    shared_files.make_folder(request.person, found[-1].names[1], limits)
+    return [locate(request.person, place.names) for place in found]
+
+
+def _hold_name(request: DavRequest, place: Place, mime_type: str, limits: Limits) -> None:
+    """Put a placeholder at a free name."""
+    nearest = place.writable()
+    if place.is_hidden:
+        vacated_names.forget(nearest.entry_id)
+        return
+    upload_id, empty = new_id(), uploads.UploadRequest(request.person, nearest.entry_id, place.name, 0, mime_type, "")
+    beginning.begin(upload_id, empty, [], EMPTY_LEASE_US, limits)
+    sent = committing.Sent(upload_id, [], Content().digest, 1, is_placeholder=True)
+    uploads.only(committing.commit_all([sent], limits.keep_versions))
+
+
+def _hide(request: DavRequest, place: Place) -> None:
+    entry = place.existing().check_writable()
+    check_unlocked(request, place)
+    locks.remove_within(place)
+    shared_files.hide(request.person, entry.entry_id)
+
+
 def _release(request: DavRequest, place: Place) -> Reached:
     """Check that an entry may leave its path, and end its locks."""
     if not place.names:
@@ -146,10 +192,10 @@ def _release(request: DavRequest, place: Place) -> Reached:
     return entry
 
 
-def _fill_type(folder_id: str, to: Destination) -> None:
+def _fill_type(request: DavRequest, to: Destination) -> None:
     """Give a file that was uploaded under a temporary name the type of its final name, which previews need."""
-    if (moved := tree.live_child(folder_id, to.names[-1])) and moved.version_id:
-        is_unknown = (Version.version_id == moved.version_id) & (Version.mime_type == UNKNOWN_TYPE)
+    if (moved := locate(request.person, to.names).entry) and moved.version_id:
+        is_unknown = (Version.version_id == moved.version_id) & (Version.mime_type == saves.UNKNOWN_TYPE)
         Version.update(mime_type=to.mime_type).where(is_unknown).execute()
 
 
@@ -157,8 +203,8 @@ def _becomes_version(source: Place, target: Place) -> bool:
     return target.entry is not None and not target.entry.is_folder and not source.existing().is_folder
 
 
-def _make_way(request: DavRequest, source: Place, target: Place, to: Destination) -> str:
-    """Check the destination of a copy or move, trash what cannot get a version, and return the folder's ID."""
+def _make_way(request: DavRequest, source: Place, target: Place, to: Destination) -> None:
+    """Check the destination of a copy or move, and trash what cannot get a version."""
     source.existing()
     nearest = target.writable()
     outer, inner = sorted((source.lock_path, target.lock_path))
@@ -168,18 +214,23 @@ def _make_way(request: DavRequest, source: Place, target: Place, to: Destination
     if target.exists and not to.may_replace:
         raise ConditionFailed(path=target.path)
     check_unlocked(request, target)
-    if not target.exists:
-        return nearest.entry_id
-    nearest.check_movable("Destination")
-    if not _becomes_version(source, target):
+    if target.entry and not _becomes_version(source, target):
+        nearest.check_movable("Destination")
         changes.trash(request.person, _release(request, target).entry_id)
-    return nearest.parent_id or ""
 
 
-def _copy(request: DavRequest, source: Reached, folder_id: str, to: Destination, limits: Limits) -> None:
-    if source.is_folder and not to.is_deep:
-        copy_id = changes.make_folder(request.person, folder_id, to.names[-1], limits).folder_id
+def _folder_id(place: Place) -> str:
+    return place.entry.parent_id or "" if place.entry else place.writable().entry_id
+
+
+def _copy(request: DavRequest, source: Place, target: Place, to: Destination, limits: Limits) -> None:
+    entry, folder_id = source.existing(), _folder_id(target)
+    if _becomes_version(source, target):
+        saves.overwrite(request.person, entry, target.writable(), limits, is_move=False)
+        return
+    if entry.is_folder and not to.is_deep:
+        copy_id = changes.make_folder(request.person, folder_id, target.name, limits).folder_id
     else:
-        target = copying.CopyTo(folder_id, to.names[-1], replace=True)
-        copy_id = copying.copy(request.person, source.entry_id, target, limits, limits.keep_versions).entry_id
-    properties.copy(source.entry_id, copy_id)
+        place = copying.CopyTo(folder_id, target.name)
+        copy_id = saves.copy(request.person, entry.entry_id, place, limits, only_if_changed=True).entry_id
+    properties.copy(entry.entry_id, copy_id)

@@ -425,6 +425,7 @@ export interface FileMetadata {
   requestId?: string;
   expectedVersion?: number;
   attributes?: FileAttributes;
+  onlyIfChanged?: boolean;
 }
 
 export interface UploadFilesResponse {

@@ -54,6 +54,7 @@ export function rememberedOf(upload: Upload): Remembered {
 async function put(upload: Upload, parent: string, transmit: Transmit): Promise<Stored> {
   const { file, name, requestId, expectedVersion } = upload;
   const query = new URLSearchParams({ parent, name, request_id: requestId, modified_ns: modifiedNsOf(file) ?? "" });
+  query.set("only_if_changed", "1");
   if (expectedVersion !== undefined) query.set("expected_version", String(expectedVersion));
   const answer = await transmit("PUT", `/files?${query}`, {
     headers: { "Content-Type": file.type || "application/octet-stream" },

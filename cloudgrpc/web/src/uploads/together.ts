@@ -63,6 +63,7 @@ async function packedOf({ batch, path, file, name, requestId, expectedVersion }:
     parentFolderId,
     requestId,
     expectedVersion,
+    onlyIfChanged: true,
     attributes: { modifiedNs: modifiedNsOf(file) },
   };
   return { metadata, content: await base64(file) };

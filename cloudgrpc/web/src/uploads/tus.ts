@@ -95,6 +95,7 @@ function begin(file: TusFile, transmit: Transmit): Promise<Response> {
     ["modified_ns", file.modifiedNs ?? ""],
     ["fingerprint", file.fingerprint],
     ["expected_version", String(file.expectedVersion ?? "")],
+    ["only_if_changed", "1"],
   ];
   const metadata = about.filter(([, value]) => value).map(([name, value]) => `${name} ${base64(value)}`);
   return transmit("POST", "/uploads", {

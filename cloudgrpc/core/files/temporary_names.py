@@ -1,0 +1,45 @@
+"""Recognize the names that programs give to the files beside a document. A name is a hint, and proves nothing."""
+
+from __future__ import annotations
+
+import re
+
+VIM_PROBES = range(4913, 10_000, 123)  # the names of the empty files with which vim tests a folder
+MAX_LOCK_BYTES = 1024  # a lock file names a user, a machine and a time
+
+_LOCK = re.compile(r"\.~lock\.(.+)#|~\$(.+)|\.#(.+)|(.+\.kdbx)\.lock")  # LibreOffice, Office, Emacs, KeePass
+_SWAP = re.compile(r"\.(.+)\.sw[a-px]")  # vim
+_BACKUP = re.compile(r"(.+?)(?:~|\.bak|\.old|\.orig|___jb_old___)")
+_TEMPORARY = re.compile(
+    r"""
+      .+\.(?i:tmp|temp|part|partial|new|vsctmp|crswap)
+    | .+___jb_tmp___                    # JetBrains
+    | .+\.\w+\.[A-Za-z0-9]{6}           # Qt, rsync
+    | .+\.sb-[0-9a-f]{8}-\w{6}          # macOS
+    | \._.+                             # macOS: the attributes of another file
+    | \.goutputstream-\w{6}             # GNOME
+    | sed[A-Za-z0-9]{6}
+    | \.?tmp[\w.-]{6,}                  # mkstemp
+    | [0-9A-F]{8}                       # Excel
+    | \#.+\#                            # Emacs
+    """,
+    re.VERBOSE,
+)
+
+
+def is_temporary(name: str) -> bool:
+    """Return whether programs use such a name for a file that they need while they edit or save another."""
+    patterns = (_TEMPORARY, _BACKUP, _LOCK, _SWAP)
+    return any(one.fullmatch(name) for one in patterns) or (name.isdecimal() and int(name) in VIM_PROBES)
+
+
+def locked_name(name: str, size_bytes: int) -> str:
+    """Return the end of the document's name for a lock or swap file, or else "". Office cuts off its beginning."""
+    found = _SWAP.fullmatch(name) or (size_bytes <= MAX_LOCK_BYTES and _LOCK.fullmatch(name))
+    return found[found.lastindex or 0] if found else ""
+
+
+def backed_up_name(name: str) -> str:
+    """Return the document's name for a backup, or else ""."""
+    found = _BACKUP.fullmatch(name)
+    return found[1] if found else ""

@@ -1,0 +1,264 @@
+"""Keep a file the same file, by whichever steps a program saves it.
+
+Programs delete or rename a document and put a new file at its name. When one access key does both within a moment, the
+new content becomes a version of the old file, which keeps its ID, links and shares. Each step leaves a valid drive, so
+a save that stops halfway loses nothing. Sessions are left alone: a person in the page or the shell means what they do.
+
+`move`, `copy` and `delete` raise the errors of the same changes in `changes` and `copying`.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING
+
+from peewee import fn
+
+from cloudgrpc.core.files.paths import name_key
+from cloudgrpc.core.files.temporary_names import is_temporary
+from cloudgrpc.errors import CloudError
+from cloudgrpc.meta.db import now
+from cloudgrpc.meta.encryption import sealing
+from cloudgrpc.meta.files import changes, copying, digests, scratch_files, tree, vacated_names, versions
+from cloudgrpc.meta.files.vacated_names import MOMENT_US
+from cloudgrpc.meta.models import DATABASE, Copy, Entry, Extent, Version
+from cloudgrpc.meta.webdav import properties
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from cloudgrpc.meta.files.tree import Limits, Person, Reached
+
+UNKNOWN_TYPE = "application/octet-stream"
+FRESH_US = 3_600_000_000  # a file that is older was not made for this save
+_UNLIMITED = tree.Limits(tree.MOST_STEPS, 1 << 30)  # for a path that existed until now
+
+
+@dataclass(frozen=True)
+class Writing:
+    """How a version came into being."""
+
+    began_at: int | None = None  # of its upload; None for now
+    is_placeholder: bool = False  # it only holds a new name
+    only_if_changed: bool = False  # it is no version of its own if the file had this content already
+
+
+def settle(person: Person, file_id: str, how: Writing) -> tuple[str, int]:
+    """Fit a file's new version into its history. Return the file's ID and the version's number, which may both change.
+
+    The caller must have locked the drive, and calls `prune` next.
+    """
+    file, filled_at = Entry.get_by_id(file_id), how.began_at or now()
+    newest, *older = _newest(file_id)
+    if older and scratch_files.is_placeholder(file_id, older[0].version_id):
+        filled_at = older[0].created_at
+        versions.discard(file.account_id, [older.pop(0).version_id])
+    if older and file.account_id != person.account_id:
+        vacated_names.forget(file_id)  # see `webdav.shared_files`
+    if not older and person.key:
+        scratch_files.mark(person, file_id, file.name, newest.version_id if how.is_placeholder else "")
+        file_id = _continue_name(person, file, filled_at, may_revive=not how.is_placeholder)
+    if how.only_if_changed:
+        _drop_repeated(person, file.account_id, file_id)
+    return file_id, versions.newest_number(file_id)
+
+
+def prune(person: Person, owner_id: str, file_id: str, path: str, *, number: int, keep: int, how: Writing) -> None:
+    """Delete the versions that the newest one has pushed out or made pointless."""
+    # This comes first, because the quota has counted on what it frees.
+    versions.prune(owner_id, file_id, path, number, versions.limit_for(person, owner_id, keep))
+    if how.only_if_changed and number > 1:
+        for earlier in _newest(file_id)[1:2]:
+            if _is_truncation(person, earlier):
+                versions.discard(owner_id, [earlier.version_id])
+
+
+def move(person: Person, entry_id: str, to: changes.Move, limits: Limits, *, only_if_changed: bool = False) -> str:
+    """Move an entry to a free name, and return its new path."""
+    moved = changes.reach_to_change(person, entry_id)
+    path = changes.move(person, entry_id, to, limits)
+    file = Entry.get_by_id(entry_id)
+    if moved.is_folder or (file.parent_id, file.name_key) == (moved.parent_id, name_key(moved.name)):
+        return path
+    is_written = not scratch_files.is_placeholder(entry_id, moved.version_id)
+    is_carrier = _only_carries_content(person, moved, file.name)
+    file_id = _continue_name(person, file, now(), may_revive=True) if is_carrier else entry_id
+    if file_id != entry_id:
+        if is_written:
+            _finish(person, file_id, limits, Writing(only_if_changed=only_if_changed))
+    elif not is_temporary(moved.name) and not tree.keeps_no_past(person, moved.owner_id):
+        if is_written:
+            scratch_files.unmark(entry_id)  # no new name makes a document a leftover
+        vacated_names.add(person, entry_id, moved.parent_id or "", moved.name)
+    return path
+
+
+def copy(
+    person: Person, entry_id: str, to: copying.CopyTo, limits: Limits, *, only_if_changed: bool = False
+) -> copying.Copied:
+    copied = copying.copy(person, entry_id, to, limits, limits.keep_versions)
+    if copied.folders:
+        return copied
+    return replace(copied, entry_id=_finish(person, copied.entry_id, limits, Writing(only_if_changed=only_if_changed)))
+
+
+def overwrite(person: Person, source: Reached, target: Reached, limits: Limits, *, is_move: bool) -> None:
+    """Give a file the content of another, unless that is a placeholder. The caller has locked and checked both."""
+    is_absorbed = is_move and source.owner_id == target.owner_id and _only_carries_content(person, source, target.name)
+    if is_written := not scratch_files.is_placeholder(source.entry_id, source.version_id):
+        if is_absorbed:
+            _absorb(person, Entry.get_by_id(target.entry_id), Entry.get_by_id(source.entry_id))
+            message, seen = (f"{a} was moved to {b}" for a, b in zip(_paths(source), _paths(target), strict=True))
+            changes.record("entry.moved", message, person, target.owner_id, seen=seen, entry_id=target.entry_id)
+        else:
+            copying.copy_onto(person, source, target, limits.keep_versions)
+            properties.copy(source.entry_id, target.entry_id)
+        _finish(person, target.entry_id, limits, Writing(only_if_changed=True))
+    if is_move and not (is_absorbed and is_written):
+        delete(person, source.entry_id, changes.ANY, limits, [target.entry_id])
+
+
+def delete(
+    person: Person, entry_id: str, conditions: changes.Removal, limits: Limits, documents: Sequence[str] = ()
+) -> bool:
+    """Delete an entry, and return whether it is in the trash. What a save has left over does not go there.
+
+    `documents`: see `scratch_files.is_leftover`.
+    """
+    entry = changes.reach_to_change(person, entry_id, conditions.what)
+    is_leftover = not entry.is_folder and person.key and scratch_files.is_leftover(person, entry, documents)
+    if is_leftover:
+        changes.check_removal(Entry.get_by_id(entry.check_movable("file_id").entry_id), conditions)
+        changes.take_out(entry.owner_id, [entry_id])
+        message, seen = (f"the temporary file {path} was permanently deleted" for path in _paths(entry))
+        changes.record("entry.purged", message, person, entry.owner_id, seen=seen, entry_id=entry_id)
+        return False
+    is_trashed = changes.trash(person, entry_id, conditions)
+    if entry.is_folder or not is_trashed:
+        return is_trashed
+    successor = Entry.get_or_none(Entry.entry_id == vacated_names.successor(person, entry_id)) if person.key else None
+    # A placeholder must look the same until it is written, or davfs2 sees a conflict. Its content continues the file.
+    is_written = successor and not scratch_files.is_placeholder(successor.entry_id, successor.version_id)
+    if successor and is_written and _continue(person, entry_id, successor):
+        _finish(person, entry_id, limits, Writing(only_if_changed=True))
+        return False
+    vacated_names.add(person, entry_id, entry.parent_id or "", entry.name)
+    return True
+
+
+def _only_carries_content(person: Person, file: Reached, new_name: str) -> bool:
+    """Return whether a file that moves was made just to bring its content there."""
+    if person.key is None or (is_temporary(new_name) and not is_temporary(file.name)):
+        return False
+    is_own_work = Version.get_by_id(file.version_id).made_by == person.email
+    return is_own_work and abs(now() - file.created_at) < FRESH_US and scratch_files.is_bare(file.entry_id)
+
+
+def _finish(person: Person, file_id: str, limits: Limits, how: Writing) -> str:
+    file_id, number = settle(person, file_id, how)
+    file = tree.reach(person, file_id)
+    prune(person, file.owner_id, file_id, file.owner_path, number=number, keep=limits.keep_versions, how=how)
+    return file_id
+
+
+def _continue_name(person: Person, new: Entry, filled_at: int, *, may_revive: bool) -> str:
+    """Let the file that has just left a new file's name continue there. Return the ID of the file at that name.
+
+    A file that was renamed in earnest goes its own way, unless the key deletes it next. `may_revive` is False for a new
+    placeholder, which may be meant as an empty file. A deleted file then stays in the trash until content arrives.
+    """
+    old_id = vacated_names.find(person, new.parent_id or "", new.name, filled_at)
+    if old_id is None or old_id == new.entry_id:
+        return str(new.entry_id)
+    old = Entry.get_by_id(old_id)
+    if (may_revive if old.trashed_at is not None else is_temporary(old.name)) and _continue(person, old_id, new):
+        return old_id
+    if may_revive:
+        vacated_names.set_successor(new.parent_id or "", new.name, new.entry_id)
+    return str(new.entry_id)
+
+
+def _continue(person: Person, old_id: str, new: Entry) -> bool:
+    """Put an old file in the place of a new one, with the new content. Return False if that is not possible.
+
+    If the old file has become a backup, a copy of it stays there.
+    """
+    old = Entry.get_by_id(old_id)
+    if old.purged_at is not None or not scratch_files.is_bare(new.entry_id):
+        return False
+    try:
+        with DATABASE.atomic():
+            tree.reach(person, new.entry_id).check_movable("file_id")
+            if old.trashed_at is None:
+                tree.reach(person, old_id).check_movable("file_id")
+            Entry.update(parent=None).where(Entry.entry_id == new.entry_id).execute()
+            place = {"parent": new.parent_id, "name": new.name, "name_key": new.name_key}
+            restored = {"trashed_at": None, "trashed_from_id": None, "trashed_path": ""}
+            Entry.update(**place, **restored).where(Entry.entry_id == old_id).execute()
+            if old.trashed_at is None:
+                backup = copying.copy(person, old_id, copying.CopyTo(old.parent_id or "", old.name), _UNLIMITED, 1)
+                scratch_files.mark(person, backup.entry_id, old.name)
+    except CloudError:
+        return False
+    _absorb(person, old, new)
+    vacated_names.forget(old_id)
+    message, seen = (f"{path} was saved again, and stays the same file" for path in _paths(tree.reach(person, old_id)))
+    changes.record("entry.restored", message, person, old.account_id, seen=seen, entry_id=old_id)
+    return True
+
+
+def _absorb(person: Person, file: Entry, new: Entry) -> None:
+    """Make the only version of `new` the newest of `file`, unless it is a placeholder, and delete `new`."""
+    if not scratch_files.is_placeholder(new.entry_id, new.version_id):
+        earlier, version = Version.get_by_id(file.version_id), Version.get_by_id(new.version_id)
+        version.entry_id, version.number = file.entry_id, earlier.number + 1
+        version.created_at, version.made_by = now(), person.email
+        if version.mode is None and not (version.link_target or earlier.link_target):
+            version.mode, version.is_foreign = earlier.mode, earlier.is_foreign  # a private file stays private
+        if version.mime_type == UNKNOWN_TYPE:
+            version.mime_type = earlier.mime_type
+        version.save(only=version.dirty_fields)
+        Entry.update(version_id=new.version_id, modified_at=now()).where(Entry.entry_id == file.entry_id).execute()
+        properties.move(new.entry_id, file.entry_id)
+    changes.take_out(file.account_id, [new.entry_id])
+
+
+def _drop_repeated(person: Person, owner_id: str, file_id: str) -> None:
+    """Go back to the version before the newest, or before a truncation, if it has the same content."""
+    found = _newest(file_id)
+    for count, earlier in enumerate(found[1:], 1):
+        if _is_repeated(person, owner_id, found[0], earlier):
+            earlier.modified_ns = found[0].modified_ns
+            if found[0].mode not in {None, earlier.mode}:
+                earlier.mode, earlier.is_foreign = found[0].mode, found[0].is_foreign
+            if count > 1:
+                earlier.number = found[0].number  # others may have seen the truncation's
+            versions.discard(owner_id, [one.version_id for one in found[:count]])
+            earlier.save(only=earlier.dirty_fields)
+            Entry.update(version_id=earlier.version_id).where(Entry.entry_id == file_id).execute()
+            return
+        if not _is_truncation(person, earlier):
+            return
+
+
+def _is_truncation(person: Person, earlier: Version) -> bool:
+    """Return whether the person has just emptied or created the file, as programs do before they write it."""
+    return not earlier.size_bytes and earlier.made_by == person.email and abs(now() - earlier.created_at) < MOMENT_US
+
+
+def _is_repeated(person: Person, owner_id: str, newest: Version, earlier: Version) -> bool:
+    if earlier.is_extra or (newest.size_bytes, newest.link_target) != (earlier.size_bytes, earlier.link_target):
+        return False
+    # People upload a file again to replace a damaged one.
+    good = Copy.select(Copy.chunk).where((Copy.chunk == Extent.chunk) & (Copy.state == "good"))
+    is_damaged = Extent.select().where((Extent.version == earlier.version_id) & ~fn.EXISTS(good)).exists()
+    return not is_damaged and digests.have_same_bytes(newest, earlier, sealing.wrapped_of(owner_id), person)
+
+
+def _newest(file_id: str) -> list[Version]:
+    return list(Version.select().where(Version.entry == file_id).order_by(Version.number.desc()).limit(3))
+
+
+def _paths(entry: Reached) -> tuple[str, str]:
+    """Return the path for the owner, and for the person."""
+    return entry.owner_path, entry.seen_path

@@ -1,0 +1,88 @@
+"""Tell the placeholders and leftovers of a save from a person's files. Leftovers need no place in the trash."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from cloudgrpc.core.files.paths import name_key
+from cloudgrpc.core.files.temporary_names import backed_up_name, is_temporary, locked_name
+from cloudgrpc.meta.db import now
+from cloudgrpc.meta.encryption import sealing
+from cloudgrpc.meta.files import digests, tree
+from cloudgrpc.meta.files.vacated_names import MOMENT_US
+from cloudgrpc.meta.link_models import Link
+from cloudgrpc.meta.models import Entry, Share, Version
+from cloudgrpc.meta.prepared import Prepared, blank
+from cloudgrpc.meta.save_models import ScratchFile
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from cloudgrpc.meta.files.tree import Person, Reached
+
+MAX_COMPARED = 100  # versions, for one deleted file
+
+
+def mark(person: Person, file_id: str, name: str, placeholder_id: str = "") -> None:
+    """Note that the person's key has created a file, if it is a placeholder or has a temporary name."""
+    if person.key and (placeholder_id or is_temporary(name)):
+        unmark(file_id)
+        _MARK.run(entry_id=file_id, key_id=person.key.key_id, placeholder_id=placeholder_id)
+
+
+def unmark(file_id: str) -> None:
+    _UNMARK.run(entry_id=file_id)
+
+
+def is_placeholder(file_id: str, version_id: str | None) -> bool:
+    """Return whether a version only holds the file's name."""
+    row = _FIND.one(entry_id=file_id)
+    return row is not None and row[1] == version_id
+
+
+def is_bare(file_id: str) -> bool:
+    """Return whether a file is nothing but its content: it has no older version, no share and no link."""
+    return Version.select().where(Version.entry == file_id).count() == 1 and not _is_shared(file_id)
+
+
+def is_leftover(person: Person, file: Reached, documents: Sequence[str] = ()) -> bool:
+    """Return whether nothing of the person's would be lost with a file.
+
+    The name alone never decides. The same key must have created the file, and it must be empty, or the lock of a
+    document beside it, or a copy of such a document's version. `documents`: IDs of more files to count as such.
+    """
+    key_id, placeholder_id = _FIND.one(entry_id=file.entry_id) or (None, None)
+    if placeholder_id and placeholder_id == file.version_id:
+        return is_bare(file.entry_id)
+    if key_id != tree.key_id_of(person) or not is_temporary(file.name) or _is_shared(file.entry_id):
+        return False
+    version = Version.get_by_id(file.version_id)
+    is_beside = Entry.parent == file.parent_id
+    if documents:
+        is_beside |= Entry.entry_id.in_(documents[: tree.IDS_PER_STATEMENT])
+    is_beside &= (Entry.kind == "file") & (Entry.entry_id != file.entry_id)
+    if end := locked_name(file.name, version.size_bytes):
+        return bool(Entry.select().where(is_beside & Entry.name_key.endswith(name_key(end))).exists())
+    if not is_bare(file.entry_id):
+        return False
+    is_original = (Entry.modified_at > now() - MOMENT_US) | (Entry.name_key == name_key(backed_up_name(file.name)))
+    alike = Version.select(Version, Entry.account).join(Entry).where(Version.size_bytes == version.size_bytes)
+    others = alike.where(is_beside & is_original).limit(MAX_COMPARED)
+    return not version.size_bytes or any(_is_copy(version, file.owner_id, one, person) for one in others)
+
+
+def _is_copy(version: Version, owner_id: str, other: Version, person: Person) -> bool:
+    first = digests.trusted_digest(version, sealing.wrapped_of(owner_id), person)
+    return first != "" and first == digests.trusted_digest(other, sealing.wrapped_of(other.entry.account_id), person)
+
+
+def _is_shared(file_id: str) -> bool:
+    return any(table.select().where(table.entry == file_id).exists() for table in (Share, Link))
+
+
+_IS_OF_FILE = ScratchFile.entry == blank("entry_id")
+_FIND = Prepared(lambda: ScratchFile.select(ScratchFile.key_id, ScratchFile.placeholder_id).where(_IS_OF_FILE))
+_UNMARK = Prepared(lambda: ScratchFile.delete().where(_IS_OF_FILE))
+_MARK = Prepared(
+    lambda: ScratchFile.insert(entry=blank("entry_id"), key_id=blank("key_id"), placeholder_id=blank("placeholder_id"))
+)

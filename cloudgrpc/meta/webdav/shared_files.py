@@ -1,0 +1,74 @@
+"""Let editors save a file that is shared without its folder.
+
+Editors create files beside a document, and rename or delete it on the way. Nothing of that reaches the owner's drive.
+Temporary files in shared/OWNER lie in the guest's own folder .editing/OWNER. A document that an editor takes away stays
+where it is, and only looks absent to that key until it is written again, or for a moment at most.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from cloudgrpc.core.files.temporary_names import is_temporary, locked_name
+from cloudgrpc.meta.db import now, rows
+from cloudgrpc.meta.files import changes, tree, vacated_names
+from cloudgrpc.meta.files.vacated_names import MOMENT_US
+from cloudgrpc.meta.models import Entry, Share
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping
+
+    from cloudgrpc.meta.files.tree import Limits, Person
+
+EDITING = ".editing"
+MAX_LISTED = 1000
+
+
+def editable(person: Person, entry_ids: Iterable[str]) -> tuple[str, ...]:
+    """Return those of the shared entries that are files which the person may write."""
+    query = Share.select(Share.entry).join(Entry).where(Share.email == person.email, Share.permission == "write")
+    files = {entry_id for (entry_id,) in rows(query.where(Entry.kind == "file"))}
+    return tuple(entry_id for entry_id in entry_ids if entry_id in files)
+
+
+def is_for_saving(name: str, shares: Mapping[str, str], documents: Iterable[str]) -> bool:
+    """Return whether a name looks like an editor's. Any other file would seem delivered to the owner, and is not."""
+    wanted = set(documents)
+    return is_temporary(name) or any(one in name for one, entry_id in shares.items() if entry_id in wanted)
+
+
+def folder_id(person: Person, owner: str) -> str | None:
+    """Return the folder for the temporary files beside an owner's documents, if it exists."""
+    top = tree.live_child(person.root_id, EDITING)
+    folder = tree.live_child(top.entry_id, owner) if top else None
+    return folder.entry_id if folder and folder.kind == "folder" else None
+
+
+def make_folder(person: Person, owner: str, limits: Limits) -> None:
+    """Create that folder. The caller must have locked the person's drive. Raises: as `changes.make_folder`."""
+    parent_id = person.root_id
+    for name in (EDITING, owner):
+        found = tree.live_child(parent_id, name)
+        is_there = found is not None and found.kind == "folder"
+        parent_id = (
+            found.entry_id if found and is_there else changes.make_folder(person, parent_id, name, limits).folder_id
+        )
+
+
+def temporary_files(person: Person, owner: str) -> list[Entry]:
+    inside = Entry.parent == (folder_id(person, owner) or "")
+    return list(Entry.select().where(inside).order_by(Entry.modified_at.desc()).limit(MAX_LISTED))
+
+
+def is_saving(person: Person, owner: str) -> bool:
+    """Return whether an editor has just written a file that may replace one of the owner's documents."""
+    recent = (one for one in temporary_files(person, owner) if one.modified_at > now() - MOMENT_US)
+    return any(not locked_name(one.name, 0) for one in recent)
+
+
+def hide(person: Person, file_id: str) -> None:
+    vacated_names.add(person, file_id, file_id, "")
+
+
+def is_hidden(person: Person, file_id: str) -> bool:
+    return vacated_names.find(person, file_id, "", now()) is not None
