@@ -5,7 +5,7 @@ All other tables are in `models`. A completed payment has one storage_grant.
 
 from __future__ import annotations
 
-from peewee import BigIntegerField, BooleanField, ForeignKeyField, IntegerField, TextField
+from peewee import BigIntegerField, BooleanField, CompositeKey, ForeignKeyField, IntegerField, TextField
 
 from cloudgrpc.meta.models import Table
 
@@ -44,6 +44,19 @@ class Payment(Table):
         table_name = "payment"
         # The unique index of open payments is in the migration, because peewee cannot define partial indexes here.
         indexes = ((("account_id", "request_id"), True), (("account_id", "created_at", "payment_id"), False))
+
+
+class JoinedRequest(Table):
+    """A request that was answered with a payment that another request had started. A retry gets the same payment."""
+
+    payment_id: str
+    account_id = TextField()
+    request_id = TextField()  # no payment of the account has it
+    payment = ForeignKeyField(Payment, on_delete="CASCADE")
+
+    class Meta:
+        table_name = "joined_request"
+        primary_key = CompositeKey("account_id", "request_id")
 
 
 class StorageGrant(Table):

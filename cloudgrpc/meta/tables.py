@@ -36,7 +36,7 @@ from cloudgrpc.meta.models import (
     UploadChunk,
     Version,
 )
-from cloudgrpc.meta.payment_models import Payment, StorageGrant
+from cloudgrpc.meta.payment_models import JoinedRequest, Payment, StorageGrant
 from cloudgrpc.meta.save_models import ScratchFile, VacatedName
 from cloudgrpc.meta.site_models import Invitation, SiteSetting
 from cloudgrpc.meta.webdav_models import DavLock, DavProperties
@@ -81,6 +81,7 @@ TABLES: list[type[Table]] = [
     UploadChunk,
     Receipt,
     Payment,
+    JoinedRequest,
     StorageGrant,
     Event,
 ]

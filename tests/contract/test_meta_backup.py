@@ -22,6 +22,7 @@ from cloudgrpc.meta.files.attributes import set_attributes
 from cloudgrpc.meta.files.copying import CopyTo
 from cloudgrpc.meta.files.sharing import Terms
 from cloudgrpc.meta.models import AdminKey, Event, RemovedNode, new_id
+from cloudgrpc.meta.payment_models import JoinedRequest
 from cloudgrpc.meta.transfers.uploads import Planned
 from contract.backup_fixture import another, back_up, faults_of, pay, restore
 from contract.meta_fixture import KEEP, LIMITS, Meta, plan
@@ -56,7 +57,8 @@ def fill(meta: Meta) -> Caller:
     meta.run(sharing.share, alice, outer, bob.email, Terms("write", None))
     meta.lose(meta.chunks_of(deep)[0], "n1")
     meta.compare("n2", new_id())  # a file on the node that the metadata does not know
-    pay(meta, alice, State.COMPLETED)
+    paid = pay(meta, alice, State.COMPLETED)
+    meta.run(lambda: JoinedRequest.create(account_id=alice.account_id, request_id="laptop", payment=paid))
     meta.run(lambda: AdminKey.create(name="grafana", role="view", digest="d", created_at=1, created_by="boss"))
     meta.run(lambda: RemovedNode.create(instance_id="gone", node_id="n0", removed_at=1))
     return alice

@@ -269,9 +269,22 @@ def test_an_open_payment_is_not_begun_again_and_a_request_id_names_one_payment(b
     buying.settle(first, "SUCCESSFUL")
     buying.look(first)
     assert buying.buy(WAITING, request_id="one").state == "completed"
+    assert buying.buy(AT_ONCE, request_id="two").payment_id == first.payment_id
+    assert buying.shop.act(buying.shop.payments.joined_requests(buying.alice)) == {first.payment_id: ["two"]}
+    with pytest.raises(RequestIdReused):
+        buying.buy(WAITING, "basic", request_id="two")
     with pytest.raises(RequestIdReused):
         buying.buy(WAITING, "basic", request_id="one")
     assert buying.buy(WAITING).payment_id != first.payment_id
+
+
+def test_a_request_that_cannot_be_remembered_joins_no_payment(buying: Buying) -> None:
+    first = buying.buy(WAITING)
+    for number in range(payments.MAX_JOINED):
+        buying.buy(WAITING, request_id=f"device {number}")
+    with pytest.raises(TooManyPayments):
+        buying.buy(WAITING, request_id="one more")
+    assert buying.buy(WAITING, request_id="device 0").payment_id == first.payment_id
 
 
 def test_two_at_once_for_one_tier_are_one_payment(buying: Buying) -> None:

@@ -1,6 +1,7 @@
 """Payments with webhooks, maintenance rounds, cancellations, operators and crashes in random order.
 
-A payment grants storage at most once, and always if Campay reports that the money came.
+A payment grants storage at most once, and always if Campay reports that the money came. A request_id
+that was answered always leads to the same payment.
 """
 
 from __future__ import annotations
@@ -35,6 +36,7 @@ PHONES = {
     "237670000094": Scenario("refuses", reply=Reply.REFUSED, is_made=False),
 }
 TIERS = st.sampled_from([TIER, "basic"])
+REQUESTS = st.sampled_from(["", "phone", "laptop", "tablet"])
 ANY = st.integers(0, 1 << 30)
 EFFECTS = st.one_of(st.none(), st.none(), st.integers(0, 11))
 
@@ -48,6 +50,7 @@ class Shopping(RuleBasedStateMachine):
         self.campay.sandbox.transactions.clear()
         self.database.sql("UPDATE payment SET look_at = NULL")  # only the payments of this run are checked
         self.alice = self.database.enroll()
+        self.answered: dict[str, dict[str, str]] = {}  # payment IDs by tier and request
         self.at_first = self.look()[0]
         self.shop = Shop(self.database.database, self.campay.settings())
 
@@ -74,6 +77,9 @@ class Shopping(RuleBasedStateMachine):
 
         return self.database.run(work)
 
+    def answered_for(self, tier: str) -> dict[str, str]:
+        return self.answered.setdefault(tier, {})
+
     def pick(self, which: int) -> Payment | None:
         _, there, _ = self.look()
         return there[which % len(there)] if there else None
@@ -93,9 +99,26 @@ class Shopping(RuleBasedStateMachine):
 
     # Steps
 
-    @rule(tier=TIERS, phone=st.sampled_from(sorted(PHONES)), crash_at=EFFECTS)
-    def buy(self, tier: str, phone: str, crash_at: int | None) -> None:
-        self.act(crash_at, self.shop.payments.buy(self.alice, tier, "mtn_momo", phone, ""))
+    @rule(tier=TIERS, phone=st.sampled_from(sorted(PHONES)), request=REQUESTS, crash_at=EFFECTS)
+    def buy(self, tier: str, phone: str, request: str, crash_at: int | None) -> None:
+        before = len(self.look()[1])
+        request_id = request and f"{request}-{tier}"
+        outcome = self.act(crash_at, self.shop.payments.buy(self.alice, tier, "mtn_momo", phone, request_id))
+        if request in self.answered_for(tier):
+            assert len(self.look()[1]) == before, "a repeated request began another payment"
+        if request and isinstance(outcome, tuple):
+            payment_id = outcome[0].payment_id
+            assert self.answered_for(tier).setdefault(request, payment_id) == payment_id
+
+    @rule(tier=TIERS)
+    def another_device_joins(self, tier: str) -> None:
+        for request in ("", f"device-{len(self.answered_for(tier))}"):
+            self.buy(tier, min(PHONES), request, None)
+
+    @rule(tier=TIERS, crash_at=EFFECTS)
+    def every_device_repeats_its_request(self, tier: str, crash_at: int | None) -> None:
+        for request in list(self.answered_for(tier)):
+            self.buy(tier, min(PHONES), request, crash_at)
 
     @rule(which=ANY, status=st.sampled_from(["SUCCESSFUL", "SUCCESSFUL", "FAILED"]))
     def money_moves_or_not(self, which: int, status: str) -> None:

@@ -162,6 +162,10 @@ class Payments:
             raise ListTooLong(most=PAGE_MOST)
         return found, write_token(*last) if last else ""
 
+    async def joined_requests(self, caller: Caller) -> dict[str, list[str]]:
+        """Return by payment the IDs of the requests that got it although another request had started it."""
+        return await self._db.read(payment_lists.joined_requests, caller.account_id)
+
     async def cancel(self, caller: Caller, payment_id: str) -> Payment:
         """Cancel a payment that has not ended. Raises: PaymentUnknown, PaymentEnded."""
         return await self._db.run(payments.cancel, caller, payment_id, VISITOR.get())

@@ -87,7 +87,10 @@ class PaymentService(PaymentServiceServicer):
     ) -> pb.GetPaymentHistoryResponse:
         caller = await self._accounts.caller(request.session_token)
         found, token = await self._payments.history(caller, request.limit, request.page_token)
-        return pb.GetPaymentHistoryResponse(success=True, payments=map(views.record, found), next_page_token=token)
+        records, joined = list(map(views.record, found)), await self._payments.joined_requests(caller)
+        for record in records:
+            record.joined_request_ids.extend(joined.get(record.payment_id, ()))
+        return pb.GetPaymentHistoryResponse(success=True, payments=records, next_page_token=token)
 
     async def CancelPayment(self, request: pb.CancelPaymentRequest, _context: Context) -> pb.CancelPaymentResponse:
         caller = await self._accounts.caller(request.session_token)

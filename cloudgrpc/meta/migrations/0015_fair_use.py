@@ -22,6 +22,11 @@ STATEMENTS: list[str] = [
     "CREATE INDEX share_name_key ON share_name (email, owner, loose_key)",
     "CREATE INDEX share_name_owner ON share_name (owner)",
     "CREATE INDEX share_name_check ON share_name (check_at)",
+    """CREATE TABLE joined_request (
+        account_id TEXT NOT NULL, request_id TEXT NOT NULL,
+        payment_id TEXT NOT NULL REFERENCES payment (payment_id) ON DELETE CASCADE,
+        PRIMARY KEY (account_id, request_id))""",
+    "CREATE INDEX joined_request_payment ON joined_request (payment_id)",
     "ALTER TABLE version ADD COLUMN claimed_by TEXT NOT NULL DEFAULT ''",
     "ALTER TABLE version ADD COLUMN checksums TEXT NOT NULL DEFAULT ''",
     # Any encrypted content above 8 MiB may have come by the direct path. Its author counts as the sender, unless

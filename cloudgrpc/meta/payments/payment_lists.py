@@ -11,7 +11,7 @@ from peewee import SQL, fn
 from cloudgrpc.core.payments.payment_states import OPEN, State
 from cloudgrpc.meta.db import rows
 from cloudgrpc.meta.models import Account
-from cloudgrpc.meta.payment_models import Payment
+from cloudgrpc.meta.payment_models import JoinedRequest, Payment
 
 DAY_US = 86_400_000_000
 Place = tuple[int, str]  # creation time and ID of the last payment on a page, after which the next one begins
@@ -121,6 +121,15 @@ def bought(account_id: str) -> tuple[dict[str, int], dict[str, str]]:
         elif state in OPEN:
             open_payments[tier_id] = payment_id
     return counts, open_payments
+
+
+def joined_requests(account_id: str) -> dict[str, list[str]]:
+    """Return by payment the IDs of the account's requests that joined it."""
+    found: dict[str, list[str]] = {}
+    query = JoinedRequest.select(JoinedRequest.payment, JoinedRequest.request_id)
+    for payment_id, request_id in rows(query.where(JoinedRequest.account_id == account_id)):
+        found.setdefault(payment_id, []).append(request_id)
+    return found
 
 
 def quota_and_use(account_id: str) -> tuple[int, int]:

@@ -22,7 +22,7 @@ from cloudgrpc.meta.clock.confirmed import confirmed_now
 from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.events.events import OPERATOR
 from cloudgrpc.meta.models import Account, new_id
-from cloudgrpc.meta.payment_models import Payment, StorageGrant
+from cloudgrpc.meta.payment_models import JoinedRequest, Payment, StorageGrant
 from cloudgrpc.meta.payments.payment_changes import change, record, thing
 from cloudgrpc.meta.prepared import blank, prepared
 
@@ -38,6 +38,8 @@ GONE = "the money arrived, but the account no longer exists: refund it"
 OVERDUE = "Campay has reported no result for 72 hours"
 UNKNOWN = "Campay does not know this transaction"
 ELSEWHERE = "it was started in {mode} mode, which this gateway no longer checks"
+MAX_JOINED = 100  # requests that are remembered for one payment besides its own
+JOINED_WAIT_S = 60
 MOST_QUOTA = 1 << 60  # largest quota in bytes, well below the limit of the column
 
 
@@ -63,8 +65,10 @@ def begin(
     Raises: RequestIdReused, TooManyPayments, SoldOut.
     """
     overcommit.take_turn()
-    known = _repeated(caller, order) or _open(caller, order)
-    if known:
+    if known := _repeated(caller, order):
+        return known, False
+    if known := _open(caller, order):
+        _join(known, order.request_id)
         return known, False
     if wait := rate_limits.take(rules):
         raise TooManyPayments(seconds=in_seconds(wait))
@@ -97,8 +101,7 @@ def begin(
 
 def accepted_offer(caller: Caller, tier_id: str, request_id: str | None) -> Offer | None:
     """Return the offer as it was when this request first bought this tier, or None if it has not."""
-    mine = (Payment.account_id == caller.account_id) & (Payment.request_id == request_id)
-    payment = Payment.get_or_none(mine) if request_id else None
+    payment = _answered(caller, request_id)
     if payment is None or payment.tier_id != tier_id:
         return None
     return Offer(tier_id, payment.tier_name, "", payment.storage_bytes, payment.price_xaf, payment.amount_xaf)
@@ -380,11 +383,26 @@ def quota_of(account_id: str) -> int:
     return int(Account.get_by_id(account_id).quota_bytes)
 
 
-def _repeated(caller: Caller, order: Order) -> Payment | None:
-    if order.request_id is None:
+def _answered(caller: Caller, request_id: str | None) -> Payment | None:
+    """Return the payment that this request started or joined."""
+    if not request_id:
         return None
-    mine = (Payment.account_id == caller.account_id) & (Payment.request_id == order.request_id)
-    payment: Payment | None = Payment.get_or_none(mine)
+    started: Payment | None = Payment.get_or_none(account_id=caller.account_id, request_id=request_id)
+    joined = None if started else JoinedRequest.get_or_none(account_id=caller.account_id, request_id=request_id)
+    return known(joined.payment_id) if joined else started
+
+
+def _join(payment: Payment, request_id: str | None) -> None:
+    """Remember that a request got this payment. Its retry after the payment's end would otherwise start another."""
+    if not request_id:
+        return
+    if JoinedRequest.select().where(JoinedRequest.payment == payment.payment_id).count() >= MAX_JOINED:
+        raise TooManyPayments(seconds=JOINED_WAIT_S)
+    JoinedRequest.create(account_id=payment.account_id, request_id=request_id, payment=payment.payment_id)
+
+
+def _repeated(caller: Caller, order: Order) -> Payment | None:
+    payment = _answered(caller, order.request_id)
     if payment and payment.tier_id != order.offer.tier_id:
         raise RequestIdReused
     return payment

@@ -9,7 +9,7 @@ import { Link, pathTo } from "../router.tsx";
 import type { PaymentRecord } from "../rpc_types.ts";
 import { isSelling, refreshStorage } from "../session.ts";
 import { callOnce, ENDED_POLL_MS, isOpen, POLL_MS, usePolling } from "./calls.ts";
-import { forget, keptOrder } from "./order.ts";
+import { answers, forget, keptOrder } from "./order.ts";
 import { more, type OfPayment, OpenNote, operatorOf, xaf } from "./parts.tsx";
 import { t } from "./words.ts";
 
@@ -54,11 +54,11 @@ export function History(): JSX.Element | null {
   const history = useLoaded(() => readHistory(count.current));
   const payments = history.data?.payments ?? [];
   const order = keptOrder();
-  const ordered = order && payments.find(({ requestId }) => requestId === order.request.requestId);
+  const ordered = order && payments.find((each) => answers(each, order.request));
   usePolling(history.reload, history.error || payments.some(isOpen) ? POLL_MS : ENDED_POLL_MS);
   useEffect(() => {
     if (payments.length) refreshStorage().catch(() => {});
-    if (ordered) forget(ordered.requestId);
+    if (ordered) forget(order.request.requestId);
   }, [payments.map(({ status }) => status).join(), !ordered]);
   const showMore = () => {
     count.current += PAGE;

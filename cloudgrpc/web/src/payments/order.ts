@@ -56,6 +56,11 @@ export async function recover(order: Order): Promise<Outcome> {
   return isUnsent && Math.abs(Date.now() - order.placedAt) < REPEAT_MS ? place(order) : { payment };
 }
 
-async function paymentOf({ requestId }: InitiatePaymentRequest): Promise<PaymentRecord | undefined> {
-  return (await recentPayments()).find((each) => each.requestId === requestId);
+/** Whether a request started this payment, or joined it after another device had started it. */
+export function answers(payment: PaymentRecord, { requestId = "" }: InitiatePaymentRequest): boolean {
+  return payment.requestId === requestId || !!payment.joinedRequestIds?.includes(requestId);
+}
+
+async function paymentOf(request: InitiatePaymentRequest): Promise<PaymentRecord | undefined> {
+  return (await recentPayments()).find((each) => answers(each, request));
 }
