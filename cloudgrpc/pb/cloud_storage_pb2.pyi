@@ -4487,6 +4487,7 @@ class PaymentRecord(_message.Message):
     LOOKS_AGAIN_AT_FIELD_NUMBER: _builtins.int
     REQUEST_ID_FIELD_NUMBER: _builtins.int
     REASON_FIELD_NUMBER: _builtins.int
+    JOINED_REQUEST_IDS_FIELD_NUMBER: _builtins.int
     payment_id: _builtins.str
     tier_name: _builtins.str
     amount_xaf: _builtins.int
@@ -4525,6 +4526,10 @@ class PaymentRecord(_message.Message):
     """of the request that started it"""
     reason: _builtins.str
     """why it failed, in English; "" in every other state"""
+    @_builtins.property
+    def joined_request_ids(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """of later requests that got it while it was open; only in the history"""
+
     def __init__(
         self,
         *,
@@ -4553,10 +4558,11 @@ class PaymentRecord(_message.Message):
         looks_again_at: _builtins.str = ...,
         request_id: _builtins.str = ...,
         reason: _builtins.str = ...,
+        joined_request_ids: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["amount_xaf", b"amount_xaf", "attention", b"attention", "completed_at", b"completed_at", "created_at", b"created_at", "email", b"email", "is_unclear", b"is_unclear", "looks_again_at", b"looks_again_at", "message", b"message", "mode", b"mode", "payment_id", b"payment_id", "phone_number", b"phone_number", "price_xaf", b"price_xaf", "provider", b"provider", "reason", b"reason", "refund_reason", b"refund_reason", "refunded_at", b"refunded_at", "request_id", b"request_id", "status", b"status", "storage_added", b"storage_added", "storage_bytes", b"storage_bytes", "tier_id", b"tier_id", "tier_name", b"tier_name", "transaction_ref", b"transaction_ref", "user_id", b"user_id", "ussd_code", b"ussd_code"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["amount_xaf", b"amount_xaf", "attention", b"attention", "completed_at", b"completed_at", "created_at", b"created_at", "email", b"email", "is_unclear", b"is_unclear", "joined_request_ids", b"joined_request_ids", "looks_again_at", b"looks_again_at", "message", b"message", "mode", b"mode", "payment_id", b"payment_id", "phone_number", b"phone_number", "price_xaf", b"price_xaf", "provider", b"provider", "reason", b"reason", "refund_reason", b"refund_reason", "refunded_at", b"refunded_at", "request_id", b"request_id", "status", b"status", "storage_added", b"storage_added", "storage_bytes", b"storage_bytes", "tier_id", b"tier_id", "tier_name", b"tier_name", "transaction_ref", b"transaction_ref", "user_id", b"user_id", "ussd_code", b"ussd_code"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

@@ -158,7 +158,7 @@ def test_no_statement_of_a_file_a_chunk_or_a_round_reads_a_whole_table(database:
         database,
         statements,
         partial(accounts.find_caller, visit.digest),
-        partial(accounts.check_still_enabled, alice.account_id),
+        partial(accounts.find_caller_again, alice),
         partial(files.find_file, alice, file_id),
         partial(files.find_with_trash, alice, file_id),
         partial(files.pieces, version_id, -1, 10),

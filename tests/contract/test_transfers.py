@@ -17,8 +17,8 @@ from cloudgrpc import config
 from cloudgrpc.actions.nodes.node_watch import NodeWatch
 from cloudgrpc.actions.nodes.nodes import Nodes
 from cloudgrpc.actions.transfers.budget import CHUNKS_IN_FLIGHT, CHUNKS_OF_ONE, CHUNKS_OF_UPLOADS, SLOW_OF_ONE
-from cloudgrpc.actions.transfers.downloads import CHUNKS_PER_LOOK
 from cloudgrpc.actions.transfers.intake import IDS_AHEAD, RECEIPTS_EVERY_S
+from cloudgrpc.actions.transfers.recheck import RECHECK_BYTES
 from cloudgrpc.actions.transfers.small_uploads import SmallFile
 from cloudgrpc.core.encryption.sealing import TAG_BYTES
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
@@ -191,7 +191,7 @@ def test_a_download_of_what_was_purged_and_is_half_swept_ends_and_leaves_nothing
 def test_a_download_ends_soon_after_its_readers_account_was_disabled(
     database: Meta, gateway: Gateway, alice: Caller
 ) -> None:
-    size = (CHUNKS_PER_LOOK + 2) * CHUNK_BYTES
+    size = RECHECK_BYTES + 2 * CHUNK_BYTES
 
     async def work() -> int:
         answer = await gateway.uploads.upload(wish_for(alice, "long", size), reader(cut(bytes(size))))
@@ -209,7 +209,7 @@ def test_a_download_ends_soon_after_its_readers_account_was_disabled(
             await gateway.downloads.send(opened, write)
         return got
 
-    assert asyncio.run(work()) < CHUNKS_PER_LOOK * CHUNK_BYTES
+    assert asyncio.run(work()) < RECHECK_BYTES
 
 
 # Parts of a file

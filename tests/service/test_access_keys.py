@@ -8,7 +8,7 @@ from dataclasses import replace
 
 import pytest
 
-from cloudgrpc.actions.transfers.downloads import CHUNKS_PER_LOOK
+from cloudgrpc.actions.transfers.recheck import RECHECK_BYTES
 from cloudgrpc.client.access_key import given_key
 from cloudgrpc.client.session import Gateway, SessionStore
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
@@ -98,7 +98,7 @@ def test_a_running_upload_does_not_follow_its_folder_out_of_the_keys(owner, prog
 
 def test_a_running_download_ends_with_its_key(calm):
     owner = someone(calm)
-    file = owner.upload("large", bytes(CHUNKS_PER_LOOK * CHUNK_BYTES)).file_id
+    file = owner.upload("large", bytes(RECHECK_BYTES + CHUNK_BYTES)).file_id
     pieces = replace(owner, token=owner.add_key().key).pieces(file)
     next(pieces)
     owner.end_key()

@@ -10,6 +10,7 @@ from cloudgrpc.actions.accounts.accounts import check_full_name
 from cloudgrpc.core.nodes.peers import VISITOR
 from cloudgrpc.errors import InvalidField, ProofMissing
 from cloudgrpc.meta.accounts import accounts, closed_accounts, exports, sessions
+from cloudgrpc.meta.transfers import access
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator
@@ -70,6 +71,7 @@ class OwnAccount:
         rows, after = await self._db.read(page, caller, None, ROWS_AT_ONCE)
         while rows or after is not None:
             if rows:
+                await self._db.look(access.check_person, caller)
                 yield rows
             rows, after = ([], None) if after is None else await self._db.read(page, caller, after, ROWS_AT_ONCE)
 

@@ -9,6 +9,7 @@ from cloudgrpc.core.files.archive_names import FolderNames
 from cloudgrpc.errors import ArchiveTooLarge, Missing
 from cloudgrpc.meta.files import files, tree
 from cloudgrpc.meta.files.files import File, Folder
+from cloudgrpc.meta.transfers import access
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Sequence
@@ -50,6 +51,13 @@ class Archiving:
         for entry in selected:
             async for member in self._with_contents(person, entry, "", "", names):
                 yield member
+
+    async def check_access(self, person: Person) -> None:
+        """Check that the session, key or link still works. Raises: as `access.check_person`.
+
+        Call this after a member was looked up. The archive then holds no name and no version from after their end.
+        """
+        await self._db.look(access.check_person, person)
 
     async def is_deleted(self, person: Person, member: Member) -> bool:
         """Return whether a missing member was deleted since it was listed. Otherwise, the person lost access to it."""

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import hmac
 import secrets
-import time
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
@@ -36,7 +35,6 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.links.visits import OpenLink
 
 UNLOCKED_DAYS = 7
-RECHECK_S = 1.0
 BROWSER_LETTERS = 32  # of the random part of a visitor's cookie, and of its signature
 # Bytes are counted in steps before they are sent, so a crash or a dead connection costs a download one step.
 STEPS, MIN_STEP_BYTES = 64, 1 << 20
@@ -123,7 +121,7 @@ class Visits:
 
         A preview counts only if downloads are limited. Both this and the check raise: LinkEnded, LinkUsedUp.
         """
-        link, checked_at = visit.link, time.monotonic()
+        link = visit.link
         step = max(MIN_STEP_BYTES, portion.length // STEPS)
         limited_bytes = portion.length if link.terms.max_downloads else 0
         name, sent_bytes, counted_bytes = "", 0, min(step, limited_bytes)
@@ -132,17 +130,12 @@ class Visits:
             name = await self._db.run(visits.count_download, link.link_id, who, portion, host, counted_bytes)
 
         async def check(piece_bytes: int) -> None:
-            nonlocal checked_at, sent_bytes, counted_bytes
+            nonlocal sent_bytes, counted_bytes
             sent_bytes += piece_bytes
             if counted_bytes < min(sent_bytes, limited_bytes):
                 more_bytes = min(max(sent_bytes, counted_bytes + step), limited_bytes) - counted_bytes
                 await self._db.run(visits.count_sent, link.link_id, name, more_bytes, portion.size_bytes)
                 counted_bytes += more_bytes
-            if time.monotonic() - checked_at >= RECHECK_S:
-                terms = (await self._db.read(visits.find_by_id, link.link_id)).terms
-                if not terms.may_read or terms.password_hash not in {"", link.terms.password_hash}:
-                    raise LinkEnded
-                checked_at = time.monotonic()
 
         return check
 

@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.transfers.read_ahead import ReadAhead
+from cloudgrpc.actions.transfers.recheck import Recheck
 from cloudgrpc.actions.transfers.small_downloads import SmallDownloads
 from cloudgrpc.chunks.base import checksum_of, expected
 from cloudgrpc.chunks.replicated import first_whole
@@ -26,9 +27,9 @@ from cloudgrpc.errors import (
     NodeUnavailable,
     PeerSilent,
 )
-from cloudgrpc.meta.accounts import key_holders
 from cloudgrpc.meta.files import dates, files
 from cloudgrpc.meta.replication import copies
+from cloudgrpc.meta.transfers import access
 from cloudgrpc.network.rpc import PIECE_BYTES
 from cloudgrpc.network.wire import lay
 
@@ -49,7 +50,6 @@ if TYPE_CHECKING:
 
 PIECES_PER_QUERY = 256  # chunks that one query finds: 1 GiB of a file
 CHUNKS_AT_ONCE = 5  # chunks that one download fetches at once, if the memory budget has slots for them
-CHUNKS_PER_LOOK = 8  # chunks sent between two checks that the caller's account is still enabled
 SLOW_PIECE_BYTES = 64 << 10
 PATIENCE_S = 0.5  # a client that takes nothing between two checks this far apart gives its slots to others
 
@@ -170,19 +170,21 @@ class Downloads:
         A client that takes nothing for a moment gives its slots of the budget to others. When it continues, the next
         chunks are fetched again. So stalled clients delay no other transfer and take no memory.
         Raises: DataLost (no good copy of a chunk exists), CopiesUnreachable, Missing (purged meanwhile), PeerSilent,
-            AccountDisabled or AccessKeyWrong (meanwhile).
+            and what `access.check_download` raises.
         """
         file = opened.file
         page = functools.partial(files.pieces, file.version_id, seal=file.seal)
         chunks = Chunks(file.name, chunk_count(opened.end), page)
         place = _ReadPosition(*divmod(opened.offset, CHUNK_BYTES), end=opened.end)
+        recheck = Recheck(self._db, functools.partial(access.check_download, opened.reader, file.file_id))
 
         async def counted(piece: Laid) -> None:
+            await recheck.admit(len(piece.data))
             await write(piece)
             self._count(len(piece.data))
 
         while not place.is_at_end:
-            stalled = await self._send_until_stalled(opened.reader, chunks, place, counted)
+            stalled = await self._send_until_stalled(chunks, place, counted)
             if stalled is not None:
                 await self._wait_for_reader(stalled)
 
@@ -202,13 +204,11 @@ class Downloads:
         return content[opened.offset : opened.end]
 
     async def _send_until_stalled(
-        self, reader: Person, chunks: Chunks, place: _ReadPosition, write: Write
+        self, chunks: Chunks, place: _ReadPosition, write: Write
     ) -> asyncio.Task[None] | None:
         """Send chunks until the client stalls. Return the unfinished write then, or None once everything was sent."""
         async with contextlib.aclosing(self.read(chunks, place.position)) as chunks_read:
-            async for piece, chunk in chunks_read:
-                if piece.position % CHUNKS_PER_LOOK == CHUNKS_PER_LOOK - 1:
-                    await self._db.read(key_holders.check_still_allowed, reader)
+            async for _, chunk in chunks_read:
                 place.hold(chunk)
                 writing = asyncio.create_task(place.write_chunk(write))
                 while not await _done_within(writing, PATIENCE_S):

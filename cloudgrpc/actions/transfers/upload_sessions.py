@@ -20,6 +20,7 @@ from cloudgrpc.actions.page_tokens import read_token, write_token
 from cloudgrpc.actions.transfers.contents import Contents
 from cloudgrpc.actions.transfers.downloads import Chunks
 from cloudgrpc.actions.transfers.intake import ChunkRange, Intake
+from cloudgrpc.actions.transfers.recheck import rechecked
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, Attributes
 from cloudgrpc.core.paging import check_page_size, how_many_fit
 from cloudgrpc.core.transfers.chunking import DIRECT_BYTES
@@ -85,6 +86,7 @@ class UploadSessions:
         """
         session = await self._find_open(person, upload_id)
         chunk_range = self._chunk_range(person, session, first, count)
+        read = rechecked(self._db, person, session.parent_id, read)
         planned = chunk_range.plan()
         await self._db.run(uploads.receive, upload_id, [], planned, self._lease_us)
         content = self._contents.take_up(upload_id, first)

@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.files.files import limits_of
 from cloudgrpc.actions.transfers.intake import ChunkRange, Intake
+from cloudgrpc.actions.transfers.recheck import rechecked
 from cloudgrpc.core.transfers.chunking import chunk_count
 from cloudgrpc.core.transfers.content import Content
 from cloudgrpc.errors import UploadSizeWrong
@@ -56,6 +57,7 @@ class Uploads:
             wrong_size=UploadSizeWrong,
             is_guest=bool(request.link_id),
         )
+        read = rechecked(self._parts.db, request.person, request.parent_id, read)
         planned, content = chunk_range.plan(), Content()
         try:
             async with self._begin_lock(request):

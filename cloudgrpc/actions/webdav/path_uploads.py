@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.files.files import limits_of
 from cloudgrpc.actions.transfers.intake import ByteReader
+from cloudgrpc.actions.transfers.recheck import rechecked
 from cloudgrpc.actions.transfers.small_uploads import SmallFile
 from cloudgrpc.actions.transfers.spool import PIECE_BYTES, spooled
 from cloudgrpc.actions.transfers.upload_groups import FILE_BYTES, UploadGroups
@@ -93,10 +94,10 @@ class PathUploads:
 
     async def _spool(self, request: DavRequest, target: UploadTarget, file: Incoming, began: float) -> Answer:
         left, quota = await self._db.read(reading.upload_limit, request.person, target, self._settings.keep_versions)
-        held_bytes = 0
+        held_bytes, read = 0, rechecked(self._db, request.person, target.parent_id, file.read)
         try:
             with spooled(self._folder) as spool:
-                while piece := await self._next_piece(file.read):
+                while piece := await self._next_piece(read):
                     held_bytes += len(piece)
                     self._spooled_bytes[target.drive_id] += len(piece)
                     others_bytes = self._spooled_bytes[target.drive_id] - held_bytes

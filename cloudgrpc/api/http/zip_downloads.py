@@ -94,6 +94,7 @@ class ZipDownload:
                 if isinstance(member.entry, File):
                     await self._add_file(caller, archive, member, output)
                 else:
+                    await self._archiving.check_access(caller)
                     archive.mkdir(_info(member.path, member.entry))
                 await output.send()
         await output.send(is_end=True)
@@ -105,6 +106,7 @@ class ZipDownload:
             if await self._archiving.is_deleted(caller, member):
                 return
             raise
+        await self._archiving.check_access(caller)
         info = _info(member.path, opened.file)
         info.file_size = opened.length  # decides whether the file needs the format for more than 2 GiB
         with archive.open(info, "w") as file:

@@ -6,7 +6,7 @@ Callers pass only keyed digests of codes and tokens, never the codes and tokens 
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.core.accounts import otp, parties
 from cloudgrpc.core.accounts.otp import SentCode, Verdict
@@ -57,29 +57,8 @@ class Caller:
 
 _CODE = Prepared(lambda: locked(OtpChallenge.select().where(OtpChallenge.email == blank("email"))))
 _FORGET_CODE = Prepared(lambda: OtpChallenge.delete().where(OtpChallenge.email == blank("email")))
-_DISABLED = Prepared(
-    lambda: Account.select(Account.disabled_at, Account.disabled_reason).where(
-        Account.account_id == blank("account_id")
-    )
-)
-_CALLER = Prepared(
-    lambda: (
-        Session.select(
-            Account.account_id,
-            Account.email,
-            Account.full_name,
-            Account.root_id,
-            Account.created_at,
-            Session.session_id,
-            Session.expires_at,
-            Account.closes_at,
-            Account.disabled_at,
-            Account.disabled_reason,
-        )
-        .join(Account)
-        .where((Session.digest == blank("digest")) & (Session.expires_at > blank("now")))
-    )
-)
+_CALLER = Prepared(lambda: _callers().where(Session.digest == blank("digest")))
+_CALLER_BY_ID = Prepared(lambda: _callers().where(Session.session_id == blank("session_id")))
 
 
 @dataclass(frozen=True)
@@ -268,6 +247,21 @@ def find_caller(digest: str) -> Caller:
     row = _CALLER.one(digest=digest, now=moment)
     if row is None:
         raise SessionEnded.told(SessionEnded.DISABLED) if _of_disabled_account(digest) else SessionEnded
+    return _caller(row, moment)
+
+
+def find_caller_again(caller: Caller) -> Caller:
+    """Check a session again during a long call. Raises: as `find_caller`."""
+    moment = now()
+    row = _CALLER_BY_ID.one(session_id=caller.session_id, now=moment)
+    if row is None:
+        if account := Account.get_or_none(Account.account_id == caller.account_id):
+            check_enabled(account.disabled_at, account.disabled_reason)
+        raise SessionEnded
+    return _caller(row, moment)
+
+
+def _caller(row: tuple[Any, ...], moment: int) -> Caller:
     *columns, disabled_at, disabled_reason = row
     check_enabled(disabled_at, disabled_reason)
     columns.append(moment)
@@ -285,11 +279,20 @@ def _of_disabled_account(digest: str) -> bool:
     return bool(query.one(digest=digest))
 
 
-def check_still_enabled(account_id: str) -> None:
-    """Check during a long call that the account was not disabled since the call began. Raises: AccountDisabled."""
-    row = _DISABLED.one(account_id=account_id)
-    if row is not None:
-        check_enabled(*row)
+def _callers() -> Any:
+    query = Session.select(
+        Account.account_id,
+        Account.email,
+        Account.full_name,
+        Account.root_id,
+        Account.created_at,
+        Session.session_id,
+        Session.expires_at,
+        Account.closes_at,
+        Account.disabled_at,
+        Account.disabled_reason,
+    )
+    return query.join(Account).where(Session.expires_at > blank("now"))
 
 
 def check_enabled(disabled_at: int | None, reason: str) -> None:

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 from cloudgrpc.core.accounts.access_keys import KeyScope
 from cloudgrpc.core.units import day, minute
 from cloudgrpc.errors import AccessKeyExpired, AccessKeyFolderGone, AccessKeyWrong, AccountClosed
-from cloudgrpc.meta.accounts.accounts import Caller, check_enabled, check_still_enabled
+from cloudgrpc.meta.accounts.accounts import Caller, check_enabled
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.key_models import AccessKey
@@ -17,7 +17,6 @@ from cloudgrpc.meta.prepared import Prepared, blank
 
 if TYPE_CHECKING:
     from cloudgrpc.core.nodes.peers import Visitor
-    from cloudgrpc.meta.files.tree import Person
 
 
 def find(digest: str) -> Caller:
@@ -31,14 +30,6 @@ def find(digest: str) -> Caller:
 def find_by_id(key_id: str) -> Caller:
     """Check a key again during a long call. Raises: as `find`."""
     return _holder(_BY_ID.one(key_id=key_id))
-
-
-def check_still_allowed(person: Person) -> None:
-    """Check during a long call that the account is enabled, and that the key works if there is one."""
-    if person.key:
-        find_by_id(person.key.key_id)
-    else:
-        check_still_enabled(person.account_id)
 
 
 def touch(digest: str, visitor: Visitor) -> None:

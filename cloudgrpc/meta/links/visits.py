@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.core.accounts.rate_limit import per_hour
@@ -32,6 +32,8 @@ class Guest:
 
     account_id: str
     root_id: str
+    link_id: str = ""
+    password_hash: str = field(default="", repr=False)  # of the link when the visitor was let in
     email: str = ""
     key: None = None
 
@@ -69,6 +71,14 @@ def find(digest: str) -> OpenLink:
 def find_by_id(link_id: str) -> OpenLink:
     """Return the present state of a link. Raises: LinkEnded."""
     return _open(Link.link_id == link_id)
+
+
+def check_still_open(guest: Guest, *, is_upload: bool) -> None:
+    """Check during a transfer that the link still allows it, with the same password or none. Raises: LinkEnded."""
+    link = find_by_id(guest.link_id)
+    is_allowed = link.terms.may_upload if is_upload else link.terms.may_read
+    if not is_allowed or link.terms.password_hash not in {"", guest.password_hash}:
+        raise LinkEnded
 
 
 def count_visit(link_id: str, host: str) -> None:
@@ -138,7 +148,7 @@ def _open(which: Any) -> OpenLink:
         raise LinkEnded
     return OpenLink(
         link_id=link.link_id,
-        guest=Guest(link.account_id, link.entry_id),
+        guest=Guest(link.account_id, link.entry_id, link.link_id, link.password_hash),
         name=link.entry.name,
         owner_name=link.account.full_name,
         terms=terms_of(link),

@@ -824,6 +824,7 @@ export interface PaymentRecord {
   looksAgainAt?: string;
   requestId?: string;
   reason?: string;
+  joinedRequestIds?: string[];
 }
 
 export interface CheckPaymentStatusRequest {

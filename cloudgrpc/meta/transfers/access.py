@@ -1,0 +1,54 @@
+"""Check that a running transfer is still allowed: by its session, access key or link, and by its share."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from cloudgrpc.errors import Missing, UploadEnded
+from cloudgrpc.meta.accounts import key_holders
+from cloudgrpc.meta.accounts.accounts import Caller, find_caller_again
+from cloudgrpc.meta.files import tree
+from cloudgrpc.meta.links import visits
+from cloudgrpc.meta.links.visits import Guest
+from cloudgrpc.meta.models import Entry
+from cloudgrpc.meta.prepared import Prepared, blank
+
+if TYPE_CHECKING:
+    from cloudgrpc.meta.files.tree import Person
+
+
+def check_person(person: Person, *, is_upload: bool = False) -> Person:
+    """Return the person as they are now.
+
+    Raises: SessionEnded, AccountDisabled, LinkEnded, and what `key_holders.find` raises.
+    """
+    if isinstance(person, Guest):
+        visits.check_still_open(person, is_upload=is_upload)
+    elif person.key:
+        return key_holders.find_by_id(person.key.key_id)
+    elif isinstance(person, Caller):
+        return find_caller_again(person)
+    return person
+
+
+def check_download(person: Person, file_id: str) -> None:
+    """Check that the person may still read a file. Raises: Missing, and as `check_person`.
+
+    An owner's download outlasts a move to the trash.
+    """
+    person = check_person(person)
+    has_whole_drive = isinstance(person, Caller) and not tree.is_confined(person)
+    if not (has_whole_drive and _OWNER.one(entry_id=file_id) == (person.account_id,)):
+        tree.reach(person, file_id)
+
+
+def check_upload(person: Person, parent_id: str) -> None:
+    """Check that the person may still write there. Raises: UploadEnded, ReadOnlyShare, as `check_person`."""
+    person = check_person(person, is_upload=True)
+    try:
+        tree.reach(person, parent_id).check_writable()
+    except Missing as error:
+        raise UploadEnded from error
+
+
+_OWNER = Prepared(lambda: Entry.select(Entry.account).where(Entry.entry_id == blank("entry_id")))
