@@ -159,7 +159,7 @@ def split_data(message: bytes) -> tuple[memoryview, bytes]:
         tag = message[at]
         if tag & 0x80 or tag & 7 not in {_VARINT, _WITH_LENGTH}:
             break
-        number, end = _read_varint(message, at + 1)
+        number, end = read_varint(message, at + 1)
         if tag & 7 == _WITH_LENGTH:
             start, end = end, end + number
         if end > len(message):
@@ -188,7 +188,7 @@ def _varint(number: int) -> bytes:
     return bytes(packed)
 
 
-def _read_varint(message: bytes, at: int) -> tuple[int, int]:
+def read_varint(message: bytes, at: int) -> tuple[int, int]:
     """Decode a number. Return it with the position after it.
 
     If the message ends within the number, the position is past the message's end.

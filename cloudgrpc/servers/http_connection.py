@@ -23,6 +23,7 @@ log = logging.getLogger(__name__)
 
 HEAD_BYTES, HEAD_LINES = 32 << 10, 200  # also for trailers
 HEADERS_S = 15.0  # for the head of the next request to arrive
+LINGER_S = 1.0  # before a connection ends with unread bytes, which would reset it and lose the response
 # h11 parses all headers or trailers in one go. So it gets small steps wherever it could find too many of them.
 SMALL_STEP_BYTES, LARGE_STEP_BYTES, STEP_LINES = 2 << 10, 128 << 10, 5000
 EVENTS_PER_TURN = 64  # then other connections run, because a body may consist of chunks of one byte
@@ -59,19 +60,14 @@ class _Exchange:
                 async with asyncio.timeout(HEADERS_S):
                     scope = self._scope(await self._request())
             await self._respond(app, scope)
-            if self._http.our_state is not h11.DONE:
-                return False
-            with self._client.idle():
-                while self._http.their_state is h11.SEND_BODY:  # many clients read nothing before they have sent all
-                    async with asyncio.timeout(HEADERS_S):
-                        await self._next_event()
+            await self._skip_body()
         except h11.RemoteProtocolError:
             self._refuse(HTTPStatus.BAD_REQUEST)
             return False
         except TimeoutError:
             return False  # the end of the last response may still wait to be sent
         self._client.unread(self._http.trailing_data[0])
-        return self._http.their_state is h11.DONE
+        return self._http.our_state is self._http.their_state is h11.DONE
 
     async def _request(self) -> Any:
         """Return the head of the request. Some clients send an empty line after the last body: RFC 9112, 2.2."""
@@ -80,6 +76,14 @@ class _Exchange:
                 self._http.receive_data(start)
                 return await self._next_event()
         raise h11.RemoteProtocolError("too many empty lines")
+
+    async def _skip_body(self) -> None:
+        """Read what the app has left, because many clients read no response before they have sent everything."""
+        with self._client.idle():
+            async with asyncio.timeout(None if self._http.our_state is h11.DONE else LINGER_S):
+                while self._http.their_state is h11.SEND_BODY:
+                    async with asyncio.timeout(HEADERS_S):
+                        await self._next_event()
 
     def _scope(self, request: h11.Request) -> Scope:
         """Describe a request for the app. Raises: RemoteProtocolError."""

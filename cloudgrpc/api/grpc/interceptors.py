@@ -2,17 +2,20 @@
 
 from __future__ import annotations
 
+import contextlib
+import functools
 import hmac
 import inspect
 import logging
 import time
 import traceback
-from typing import TYPE_CHECKING, Any, NoReturn
+from typing import TYPE_CHECKING, Any, NoReturn, cast
 
 import grpc
+from google.protobuf import descriptor_pool
 from google.protobuf.message import DecodeError
 
-from cloudgrpc.api import calls
+from cloudgrpc.api import calls, message_limits
 from cloudgrpc.api.calls import NODE_SERVICE
 from cloudgrpc.core.nodes.peers import VISITOR, visitor_of
 from cloudgrpc.errors import CloudError, ClusterSecretWrong, InvalidField
@@ -20,6 +23,8 @@ from cloudgrpc.network import rpc
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Callable
+
+    from google.protobuf.descriptor import Descriptor
 
     from cloudgrpc.actions.accounts.rate_limiter import PeerLimiter
     from cloudgrpc.core.encryption.rotation import AnySecret
@@ -29,7 +34,6 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-UNREADABLE = object()  # stands for a request that could not be parsed
 READ_METADATA = frozenset({rpc.CLIENT_KEY, "user-agent", "x-forwarded-for"})
 
 Context = grpc.aio.ServicerContext[Any, Any]
@@ -105,7 +109,7 @@ class ErrorsToStatuses(grpc.aio.ServerInterceptor):
         behaviour = getattr(handler, kind)
         # A behaviour that writes its answers to the context is guarded like one with a single answer.
         guard = self._guard_stream if inspect.isasyncgenfunction(behaviour) else self._guard_unary
-        parse = handler.request_deserializer and _tolerant(handler.request_deserializer)
+        parse = handler.request_deserializer and _guarded_parser(handler.request_deserializer, str(details.method))
         check = _readable_each if parse and handler.request_streaming else _readable
         return handler._replace(request_deserializer=parse, **{kind: guard(behaviour, str(details.method), check)})
 
@@ -227,24 +231,40 @@ def _clear_frames(error: BaseException | None) -> None:
         error = error.__cause__ or error.__context__
 
 
-def _tolerant(parse: Callable[[bytes], object]) -> Callable[[bytes], object]:
-    """Return a parser that gives UNREADABLE for an invalid message.
+def _guarded_parser(parse: Callable[[bytes], object], method: str) -> Callable[[bytes], object]:
+    """Return a parser that returns an InvalidField for a message that is invalid or beyond the limits.
 
-    gRPC itself would answer UNKNOWN and print a traceback.
+    If the parser raised it, gRPC would answer UNKNOWN and print a traceback.
     """
+    kind = _request_type(method)
 
     def parsed(packed: bytes) -> object:
         try:
+            if kind:
+                message_limits.check(packed, kind)
             return parse(packed)
+        except InvalidField as error:
+            return error.with_traceback(None)
         except DecodeError:
-            return UNREADABLE
+            return InvalidField(field="message", reason="cannot be read")
 
     return parsed
 
 
+@functools.cache
+def _request_type(method: str) -> Descriptor | None:
+    """Return None for NodeService, whose callers are machines of the cluster and may send long lists."""
+    if not method.startswith(NODE_SERVICE):
+        with contextlib.suppress(KeyError):
+            return cast(
+                "Descriptor", descriptor_pool.Default().FindMethodByName(method[1:].replace("/", ".")).input_type
+            )
+    return None
+
+
 def _readable(request: object) -> object:
-    if request is UNREADABLE:
-        raise InvalidField(field="message", reason="cannot be read")
+    if isinstance(request, InvalidField):
+        raise request
     return request
 
 

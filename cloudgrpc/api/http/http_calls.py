@@ -73,6 +73,10 @@ class HttpCalls:
         """
         return await self._accounts.caller(self.cookie.token_in(request))
 
+    async def check_session(self, request: Request) -> None:
+        """Check that somebody is signed in, even to a closed account. Raises: as `caller_of`."""
+        await self._accounts.owner(self.cookie.token_in(request))
+
     def route(self, path: str, endpoint: Endpoint, method: str, verbs: Sequence[str] = ("GET",)) -> Route:
         """Return a route whose endpoint runs as a call of an RPC, and may raise every CloudError.
 

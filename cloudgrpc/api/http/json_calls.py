@@ -15,7 +15,9 @@ from google.protobuf import json_format
 from google.protobuf.message_factory import GetMessageClass
 from starlette.responses import Response
 
+from cloudgrpc.api import message_limits
 from cloudgrpc.api.http.http_calls import body_of
+from cloudgrpc.api.http.request_body import length_of
 from cloudgrpc.core.accounts.access_keys import is_access_key
 from cloudgrpc.errors import InvalidField, SessionEnded
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -32,7 +34,9 @@ if TYPE_CHECKING:
 
 M = TypeVar("M", bound="Message")
 
-MOST_BYTES = 1 << 20
+MAX_BYTES = 1 << 20
+UNCHECKED_BYTES = 16 << 10  # a larger body is read only after its sender is checked
+MAX_SEPARATORS = 50_000  # commas and brackets, which bound the elements before parsing; texts have them too
 PATIENCE_S = 30.0  # for the body to arrive
 DEPTH = 20  # of messages within each other
 REASON_LETTERS = 300
@@ -68,7 +72,7 @@ class JsonCall:
         return self._calls.route(f"/api/{self._name}", self.respond, self._name, ["POST"])
 
     async def respond(self, request: Request) -> Response:
-        message = await message_in(request, self._request)
+        message = await message_in(request, self._request, await self._max_bytes(request))
         if getattr(message, TOKEN, "") or is_access_key(getattr(getattr(message, "metadata", None), TOKEN, "")):
             raise InvalidField(field="sessionToken", reason="is not allowed here, because the session is in a cookie")
         if self._has_token:
@@ -86,6 +90,19 @@ class JsonCall:
             self._calls.devices.set(response, answer.device_token)
         return response
 
+    async def _max_bytes(self, request: Request) -> int:
+        """Return how large a body may be, after checking the session if it may be large. Raises: SessionEnded."""
+        length = length_of(request)
+        if length is None:
+            is_large = "transfer-encoding" in request.headers and bool(self._calls.cookie.token_in(request))
+        else:
+            is_large = length > UNCHECKED_BYTES
+        if not (is_large and self._has_token):
+            return UNCHECKED_BYTES
+        if (length or 0) <= MAX_BYTES:
+            await self._calls.check_session(request)
+        return MAX_BYTES
+
     async def _answered(self, message: Message) -> Any:
         try:
             return await self._answer(message, None)  # no unary method of these services uses its context
@@ -95,20 +112,34 @@ class JsonCall:
             return pb.LogoutResponse(success=True, message="You are signed out.")  # the session had ended before
 
 
-async def message_in(request: Request, message_type: type[M]) -> M:
+async def message_in(request: Request, message_type: type[M], max_bytes: int = UNCHECKED_BYTES) -> M:
     """Return the request's message. Raises: InvalidField, BodyTooLarge, PeerSilent."""
-    body = await body_of(request, MOST_BYTES, PATIENCE_S)
+    body = await body_of(request, max_bytes, PATIENCE_S)
     kind = request.headers.get("content-type", "").partition(";")[0].strip().lower()
     if kind != "application/json":
         raise InvalidField(field="Content-Type", reason="must be application/json")
+    if sum(map(body.count, b",[{")) > MAX_SEPARATORS:
+        raise InvalidField(field="body", reason=message_limits.TOO_MANY)
     message = message_type()
     try:
         fields = msgspec.json.decode(body or b"{}", type=dict[str, Any])
+        _check_elements(fields)
         json_format.ParseDict(fields, message, max_recursion_depth=DEPTH)
     except (msgspec.DecodeError, json_format.ParseError, UnicodeDecodeError, RecursionError) as error:
         reason = str(error).partition("\n")[0].rstrip(".")
         raise InvalidField(field="body", reason=reason[:REASON_LETTERS]) from error
+    message_limits.check(message.SerializeToString(), message.DESCRIPTOR)
     return message
+
+
+def _check_elements(fields: dict[str, Any]) -> None:
+    """Count the elements before protobuf converts them, which costs a hundred times as much. Raises: InvalidField."""
+    elements = list(fields.values())
+    for element in elements:
+        if len(elements) > message_limits.MAX_ELEMENTS:
+            raise InvalidField(field="body", reason=message_limits.TOO_MANY)
+        if isinstance(element, dict | list):
+            elements += element.values() if isinstance(element, dict) else element
 
 
 async def response_to(request: Request, answer: Message) -> Response:

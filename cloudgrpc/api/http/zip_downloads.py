@@ -39,6 +39,7 @@ if TYPE_CHECKING:
     from cloudgrpc.network.wire import Laid
 
 FORM_BYTES = 1 << 20
+FORM_SLACK = 1000  # other fields, and the escapes in a name
 PATIENCE_S = 30.0  # for the form to arrive
 SELECTED_MOST = 10_000
 ALL = "files"  # the name of an archive with several entries
@@ -155,6 +156,8 @@ async def _form(request: Request) -> dict[str, list[str]]:
     text = request.url.query
     if request.method == "POST":
         text += "&" + (await body_of(request, FORM_BYTES, PATIENCE_S)).decode(errors="replace")
+    if text.count("&") + text.count("%") > SELECTED_MOST + FORM_SLACK:  # each costs the parser a step
+        raise InvalidField(field="id", reason=f"must be there 1 to {SELECTED_MOST} times")
     return parse_qs(text, keep_blank_values=True)
 
 

@@ -13,6 +13,7 @@ from cloudgrpc.errors import InvalidField
 
 MOST_BYTES = 64 << 10
 MOST_LEVELS = 32
+MAX_ELEMENTS = 2500  # with their attributes
 # A list repeats the requested names and the owners of locks for every entry.
 NAME_LETTERS, ALL_NAMES_LETTERS, OWNER_LETTERS = 512, 16 << 10, 1024
 LANGUAGE = "{http://www.w3.org/XML/1998/namespace}lang"
@@ -81,8 +82,13 @@ def serialized(element: Element) -> str:
 def _parse(body: bytes, root_name: str) -> Element:
     """Parse with expat itself, because ElementTree's parser cannot be stopped before it expands entities."""
     builder, open_names = TreeBuilder(), list[str]()
+    elements = 0
 
     def start(name: str, attributes: dict[str, str]) -> None:
+        nonlocal elements
+        elements += 1 + len(attributes)
+        if elements > MAX_ELEMENTS:
+            _refuse(f"must not have more than {MAX_ELEMENTS} elements")
         open_names.append(_qualified(name))
         if len(open_names) > MOST_LEVELS:
             _refuse(f"must not have more than {MOST_LEVELS} levels")

@@ -124,7 +124,7 @@ class ConsoleDoor:
 
     async def _call(self, method: MethodDescriptor, request: Request) -> Response:
         key = self._key_in(request)
-        message: Any = await json_calls.message_in(request, GetMessageClass(method.input_type))
+        message: Any = await json_calls.message_in(request, GetMessageClass(method.input_type), json_calls.MAX_BYTES)
         if message.admin_key:
             raise InvalidField(field="adminKey", reason="is not allowed here, because the key is in a cookie")
         message.admin_key = key
