@@ -64,7 +64,7 @@ def cost_ms(cluster: Cluster, request: Callable[[], object]) -> float:
 
 def assert_cheap(cluster: Cluster, requests: dict[str, Callable[[], object]]) -> None:
     costs = {name: round(cost_ms(cluster, request)) for name, request in requests.items()}
-    print(sorted(costs.items(), key=lambda item: -item[1])[:8])
+    print(sorted(costs.items(), key=lambda item: -item[1])[:8])  # `-rP` shows the figures
     assert {name: cost for name, cost in costs.items() if cost > MAX_MS} == {}
 
 

@@ -98,7 +98,7 @@ def test_an_error_has_a_status_a_code_and_its_facts(alice: WebClient) -> None:
         (b'{"email": "\xff"}', "utf-8"),
         (b'{"email": 5}', "email"),
         (b'{"emial": "a"}', "emial"),
-        (b'{"email": ' + b'{"a": ' * 100_000, "while deserializing"),
+        (b'{"email": ' + b'{"a":' * 3_000, "while deserializing"),
         (b'{"sessionToken": "x"}', "no field"),
     ],
 )

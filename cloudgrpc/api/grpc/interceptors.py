@@ -9,7 +9,7 @@ import inspect
 import logging
 import time
 import traceback
-from typing import TYPE_CHECKING, Any, NoReturn, cast
+from typing import TYPE_CHECKING, Any, NoReturn
 
 import grpc
 from google.protobuf import descriptor_pool
@@ -256,9 +256,7 @@ def _request_type(method: str) -> Descriptor | None:
     """Return None for NodeService, whose callers are machines of the cluster and may send long lists."""
     if not method.startswith(NODE_SERVICE):
         with contextlib.suppress(KeyError):
-            return cast(
-                "Descriptor", descriptor_pool.Default().FindMethodByName(method[1:].replace("/", ".")).input_type
-            )
+            return descriptor_pool.Default().FindMethodByName(method[1:].replace("/", ".")).input_type
     return None
 
 

@@ -7,8 +7,7 @@ the cookie, so page scripts never see it.
 from __future__ import annotations
 
 import asyncio
-import gzip
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 import msgspec
 from google.protobuf import json_format
@@ -16,6 +15,7 @@ from google.protobuf.message_factory import GetMessageClass
 from starlette.responses import Response
 
 from cloudgrpc.api import message_limits
+from cloudgrpc.api.http.compression import Compressed
 from cloudgrpc.api.http.http_calls import body_of
 from cloudgrpc.api.http.request_body import length_of
 from cloudgrpc.core.accounts.access_keys import is_access_key
@@ -25,7 +25,7 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Mapping
 
-    from google.protobuf.descriptor import MethodDescriptor
+    from google.protobuf.descriptor import Descriptor, MethodDescriptor
     from google.protobuf.message import Message
     from starlette.requests import Request
     from starlette.routing import Route
@@ -41,8 +41,6 @@ PATIENCE_S = 30.0  # for the body to arrive
 DEPTH = 20  # of messages within each other
 REASON_LETTERS = 300
 LARGE_BYTES = 32 << 10  # of an answer as protobuf; larger ones are written as JSON in a thread
-PACKET_BYTES = 1400  # less is one packet anyway
-GZIP_LEVEL = 4
 LOGOUT = "AuthService/Logout"
 TOKEN = "session_token"  # noqa: S105 - the name of a field, not a token
 
@@ -81,7 +79,7 @@ class JsonCall:
         token = getattr(answer, TOKEN, "")
         if token:
             answer.ClearField(TOKEN)
-        response = await response_to(request, answer)
+        response = await response_to(answer)
         if token:
             self._calls.cookie.set(response, token, stays=getattr(message, "stay_signed_in", False))
         elif self._name == LOGOUT:
@@ -128,7 +126,7 @@ async def message_in(request: Request, message_type: type[M], max_bytes: int = U
     except (msgspec.DecodeError, json_format.ParseError, UnicodeDecodeError, RecursionError) as error:
         reason = str(error).partition("\n")[0].rstrip(".")
         raise InvalidField(field="body", reason=reason[:REASON_LETTERS]) from error
-    message_limits.check(message.SerializeToString(), message.DESCRIPTOR)
+    message_limits.check(message.SerializeToString(), cast("Descriptor", message.DESCRIPTOR))
     return message
 
 
@@ -142,17 +140,14 @@ def _check_elements(fields: dict[str, Any]) -> None:
             elements += element.values() if isinstance(element, dict) else element
 
 
-async def response_to(request: Request, answer: Message) -> Response:
-    accepts_gzip = "gzip" in request.headers.get("accept-encoding", "")
-    if answer.ByteSize() > LARGE_BYTES:  # a long list takes 20 ms for 1,000 files
-        return await asyncio.to_thread(_response, answer, accepts_gzip=accepts_gzip)
-    return _response(answer, accepts_gzip=accepts_gzip)
+async def response_to(answer: Message) -> Response:
+    is_large = answer.ByteSize() > LARGE_BYTES  # a long list takes 20 ms for 1,000 files
+    content = await asyncio.to_thread(_encoded, answer) if is_large else _encoded(answer)
+    response = Response(content, media_type="application/json", headers={"Cache-Control": "no-store"})
+    # A link's address is a secret, and other people choose the names beside it. No other long answer holds one.
+    has_links = any(field.message_type is pb.LinkInfo.DESCRIPTOR for field in answer.DESCRIPTOR.fields)
+    return response if has_links else Compressed(response)
 
 
-def _response(answer: Message, *, accepts_gzip: bool) -> Response:
-    content = msgspec.json.encode(json_format.MessageToDict(answer))
-    headers = {"Cache-Control": "no-store"}
-    if accepts_gzip and len(content) > PACKET_BYTES:
-        content = gzip.compress(content, GZIP_LEVEL)
-        headers["Content-Encoding"] = "gzip"
-    return Response(content, media_type="application/json", headers=headers)
+def _encoded(answer: Message) -> bytes:
+    return msgspec.json.encode(json_format.MessageToDict(answer))

@@ -8,6 +8,7 @@ from starlette.responses import Response
 
 from cloudgrpc.actions.webdav.path_uploads import Incoming
 from cloudgrpc.api.http import conditional
+from cloudgrpc.api.http.compression import Compressed
 from cloudgrpc.api.http.content_headers import TEXT, kind_by_name
 from cloudgrpc.api.http.http_calls import body_of
 from cloudgrpc.api.http.request_body import RequestBody
@@ -106,7 +107,7 @@ class Methods:
                     await write("".join(properties.describe(one, wanted) for one in some).encode())
             await write(replies.CLOSING.encode())
 
-        return StreamedResponse(write_body, replies.HEADERS, 207)
+        return Compressed(StreamedResponse(write_body, replies.HEADERS, 207))
 
     async def proppatch(self, request: Request, dav: DavRequest) -> Response:
         changes = bodies.changes_in(await _body(request))

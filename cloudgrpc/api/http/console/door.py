@@ -131,12 +131,12 @@ class ConsoleDoor:
         answer = getattr(self._servicer, method.name)
         if method.server_streaming:
             return AnswerStream(answer, message)
-        return await json_calls.response_to(request, await answer(message, None))
+        return await json_calls.response_to(await answer(message, None))
 
     async def _restore(self, request: Request) -> Response:
         context: Any = None  # the method does not use it
         messages = _restoring(self._key_in(request), RequestBody(request))
-        return await json_calls.response_to(request, await self._servicer.RestoreMetadata(messages, context))
+        return await json_calls.response_to(await self._servicer.RestoreMetadata(messages, context))
 
 
 async def _restoring(key: str, body: RequestBody) -> AsyncIterator[pb.RestoreMetadataRequest]:

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import codecs
 import functools
-import gzip
 from typing import TYPE_CHECKING, Any
 from urllib.parse import quote
 
 from starlette.responses import HTMLResponse, JSONResponse
 
+from cloudgrpc.api.http.compression import Compressed
 from cloudgrpc.api.http.content_headers import SHOWN, SHOWN_AS_TEXT
 from cloudgrpc.api.http.http_calls import error_response
 from cloudgrpc.api.http.links.words import Words
@@ -108,9 +108,7 @@ class LinkPages:
             **facts,
         )
         # Only a list is long. Its addresses contain the token, but nothing that a request could add to guess it.
-        if template == "folder" and "gzip" in request.headers.get("accept-encoding", ""):
-            return HTMLResponse(gzip.compress(text.encode(), 4), headers={"Content-Encoding": "gzip"})
-        return HTMLResponse(text)
+        return Compressed(HTMLResponse(text)) if template == "folder" else HTMLResponse(text)
 
     @functools.cached_property
     def _templates(self) -> Environment:
