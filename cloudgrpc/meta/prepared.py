@@ -136,9 +136,7 @@ class Prepared:
         return row and {column[0]: value for column, value in zip(cursor.description, row, strict=True)}
 
     def all_named(self, **values: object) -> list[dict[str, Any]]:
-        cursor = self._run(values)
-        names = [column[0] for column in cursor.description]
-        return [dict(zip(names, row, strict=True)) for row in cursor.fetchall()]
+        return _by_name(self._run(values))
 
     def all(self, **values: object) -> list[Any]:
         return list(self._run(values).fetchall())
@@ -213,6 +211,16 @@ class Records(Generic[Row]):
     def among(self, ids: Sequence[str], **values: object) -> list[Row]:
         """Return the rows for any number of IDs, which fill the placeholder `some("ids")`."""
         return [row for batch in spread("ids", ids) for row in self.all(**batch, **values)]
+
+
+def records(kind: Callable[..., Row], query: Any) -> list[Row]:
+    """Run a query that is not prepared, and return its rows as `Records` does."""
+    return [kind(**row) for row in _by_name(DATABASE.execute(query))]
+
+
+def _by_name(cursor: Any) -> list[dict[str, Any]]:
+    names = [column[0] for column in cursor.description]
+    return [dict(zip(names, row, strict=True)) for row in cursor.fetchall()]
 
 
 def _padded(ids: Sequence[str]) -> list[str]:

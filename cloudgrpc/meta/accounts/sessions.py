@@ -9,10 +9,10 @@ from peewee import Case
 
 from cloudgrpc.errors import SessionUnknown
 from cloudgrpc.meta.accounts.accounts import find_caller
-from cloudgrpc.meta.db import now, rows
+from cloudgrpc.meta.db import now
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.models import Session
-from cloudgrpc.meta.prepared import Prepared, blank
+from cloudgrpc.meta.prepared import Prepared, blank, records
 
 if TYPE_CHECKING:
     from cloudgrpc.core.nodes.peers import Visitor
@@ -39,13 +39,13 @@ def list_active(account_id: str) -> list[ActiveSession]:
             Session.created_at,
             Session.last_used_at,
             Session.expires_at,
-            Session.peer,
+            Session.peer.alias("host"),
             Session.client,
         )
         .where((Session.account == account_id) & (Session.expires_at > now()))
         .order_by(Session.created_at.desc(), Session.session_id)
     )
-    return [ActiveSession(*row) for row in rows(query)]
+    return records(ActiveSession, query)
 
 
 def log_out(digest: str, visitor: Visitor) -> None:

@@ -7,16 +7,15 @@ from dataclasses import fields
 from cloudgrpc.core.clock import ClockState
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.models import Clock
-from cloudgrpc.meta.prepared import Prepared
+from cloudgrpc.meta.prepared import Records
 
 COLUMNS = [field.name for field in fields(ClockState)]
-_STATE = Prepared(lambda: Clock.select(*(getattr(Clock, name) for name in COLUMNS)))
+_STATE = Records(ClockState, lambda: Clock.select(*(getattr(Clock, name) for name in COLUMNS)))
 
 
 def state() -> ClockState:
     """Return what is known about the clock. A gateway checks it before it does anything else."""
-    row = _STATE.one()
-    return ClockState(*row) if row else ClockState(now())
+    return _STATE.one() or ClockState(now())
 
 
 def is_confirmed() -> bool:

@@ -12,12 +12,12 @@ from cloudgrpc.core.accounts import items
 from cloudgrpc.core.files import paths
 from cloudgrpc.errors import CopyTooLarge, FolderCycle, InvalidField, NameTaken, VersionMoved
 from cloudgrpc.meta.accounts import quota
-from cloudgrpc.meta.db import now, rows
+from cloudgrpc.meta.db import now
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.files import tree, versions
 from cloudgrpc.meta.files.changes import inside, record
 from cloudgrpc.meta.models import Entry, Extent, Version, new_id
-from cloudgrpc.meta.prepared import Prepared, blank
+from cloudgrpc.meta.prepared import Prepared, blank, records
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -226,15 +226,15 @@ def _descendants(source: Reached) -> list[_Descendant]:
             Entry.entry_id,
             Entry.parent,
             Entry.version_id,
-            fn.COALESCE(Version.size_bytes, 0),
-            fn.COALESCE(Version.wrapped_key, ""),
+            fn.COALESCE(Version.size_bytes, 0).alias("size_bytes"),
+            fn.COALESCE(Version.wrapped_key, "").alias("wrapped_key"),
         )
         .join(Version, JOIN.LEFT_OUTER, on=(Version.version_id == Entry.version_id))
         .where(found.c.step > 0)
         .order_by(found.c.step)
         .limit(ENTRIES_MOST + 1)
     )
-    descendants = [_Descendant(*row) for row in rows(query)]
+    descendants = records(_Descendant, query)
     if len(descendants) > ENTRIES_MOST:
         raise CopyTooLarge(name=source.name, most=ENTRIES_MOST)
     return descendants

@@ -19,7 +19,7 @@ from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.files import digests, tree
 from cloudgrpc.meta.link_models import Link
 from cloudgrpc.meta.models import Account, Chunk, Copy, Entry, Extent, Share, Version
-from cloudgrpc.meta.prepared import Prepared, blank, some, spread
+from cloudgrpc.meta.prepared import Prepared, blank, records, some, spread
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -364,10 +364,8 @@ def _lookalike(folder_id: str, name: str) -> tree.Child | None:
     key = paths.loose_key(name)
     # The database leaves out most names of a large folder: those without the same letters in the same order.
     pattern = "".join(f"%{letter}" for letter in key if letter.isalnum()) + "%"
-    query = Entry.select(Entry.entry_id, Entry.kind, Entry.name, Entry.version_id)
-    similar = (
-        tree.Child(*row) for row in rows(query.where((Entry.parent == folder_id) & Entry.name_key.ilike(pattern)))
-    )
+    query = Entry.select(*tree.CHILD_COLUMNS).where((Entry.parent == folder_id) & Entry.name_key.ilike(pattern))
+    similar = records(tree.Child, query)
     found = [child for child in similar if paths.loose_key(child.name) == key]
     if len(found) > 1:
         raise InvalidField(field="path", reason=f"{len(found)} names look like {name}; use the ID of one")

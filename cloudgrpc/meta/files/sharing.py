@@ -16,13 +16,13 @@ from cloudgrpc.core.units import minute, rfc3339
 from cloudgrpc.errors import InvalidField, ShareUnknown, TooManyShares
 from cloudgrpc.meta.accounts import notices, quota, rate_limits
 from cloudgrpc.meta.clock.confirmed import confirmed_now
-from cloudgrpc.meta.db import now, rows
+from cloudgrpc.meta.db import now
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import share_names, tree
 from cloudgrpc.meta.files.ancestry import Ancestry
 from cloudgrpc.meta.files.changes import reach_to_change, record
 from cloudgrpc.meta.models import Account, Entry, Share, Version, new_id
-from cloudgrpc.meta.prepared import blank, prepared
+from cloudgrpc.meta.prepared import Records, blank, records
 
 if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import Person, Reached
@@ -69,6 +69,25 @@ class Mine:
     created_at: int
 
 
+@dataclass(frozen=True)
+class _ShareRow:
+    """A share with its entry and its owner."""
+
+    share_id: str
+    share_name: str
+    email: str
+    permission: str
+    created_at: int
+    until_at: int | None
+    entry_id: str
+    name: str
+    kind: str
+    size_bytes: int | None
+    account_id: str
+    owner_email: str
+    root_id: str
+
+
 def share(person: Person, entry_id: str, email: str, terms: Terms, *, notify: bool = False) -> str:
     """Share an entry and everything below it with somebody, or change an existing share. Return the share's ID.
 
@@ -82,8 +101,8 @@ def share(person: Person, entry_id: str, email: str, terms: Terms, *, notify: bo
     if terms.until_at is not None and terms.until_at <= now():
         raise InvalidField(field="until", reason="must be in the future")
     is_it = (Share.entry == entry.entry_id) & (Share.email == email)
-    for expired in rows(_named().where(is_it & (Share.until_at <= now()))):
-        _expire(*expired)
+    for expired in records(_ShareRow, _shares().where(is_it & (Share.until_at <= now()))):
+        _expire(expired)
     existing = Share.get_or_none(is_it)
     share_id: str = existing.share_id if existing else new_id()
     if existing is None:
@@ -147,19 +166,19 @@ def with_me(person: Person, after: Place | None, limit: int) -> tuple[list[WithM
     """
     if tree.is_confined(person):
         return [], None
-    found = rows(_page(_with_me(person), after, limit))
+    found = records(_ShareRow, _page(_with_me(person), after, limit))
     ancestry = Ancestry()
-    ancestry.learn(row[2] for row in found)
-    live = [_view(row) for row in found[:limit] if ancestry.names_below(row[2], row[-1]) is not None]
+    ancestry.learn(row.entry_id for row in found)
+    live = [_view(row) for row in found[:limit] if ancestry.names_below(row.entry_id, row.root_id) is not None]
     return live, _next_place(found, limit, limit)
 
 
 def find_with_me(person: Person, share_id: str) -> WithMe:
     """Return a share that the person received. Raises: ShareUnknown."""
-    row = next(iter(rows(_with_me(person).where(Share.share_id == share_id))), None)
+    row = next(iter(records(_ShareRow, _with_me(person).where(Share.share_id == share_id))), None)
     ancestry = Ancestry()
-    ancestry.learn([row[2]] if row else [])
-    if row is None or tree.is_confined(person) or ancestry.names_below(row[2], row[-1]) is None:
+    ancestry.learn([row.entry_id] if row else [])
+    if row is None or tree.is_confined(person) or ancestry.names_below(row.entry_id, row.root_id) is None:
         raise ShareUnknown(what=f"Share {share_id}")
     return _view(row)
 
@@ -176,64 +195,56 @@ def mine(person: Person, entry_id: str, after: Place | None, limit: int) -> tupl
         if tree.trashed_top(person, entry_id) is None:
             tree.reach(person, entry_id).check_own()
         wanted &= Share.entry == entry_id
-    query = Share.select(
-        Share.share_id, Share.created_at, Share.entry, Entry.kind, Share.email, Share.permission, Share.until_at
-    ).join(Entry)
-    found = rows(_page(query.where(wanted), after, limit))
+    found = records(_ShareRow, _page(_shares().where(wanted), after, limit))
     ancestry = Ancestry()
-    ancestry.learn(row[2] for row in found)
+    ancestry.learn(row.entry_id for row in found)
     views = []
-    for share_id, created_at, shared_id, kind, email, permission, until_at in found[:limit]:
-        names = ancestry.names_below(shared_id, person.root_id)
-        path = "" if names is None else f"/{'/'.join(names)}"
-        views.append(Mine(share_id, shared_id, path, kind == "folder", email, Terms(permission, until_at), created_at))
+    for row in found[:limit]:
+        names = ancestry.names_below(row.entry_id, person.root_id)
+        path, terms = "" if names is None else f"/{'/'.join(names)}", Terms(row.permission, row.until_at)
+        views.append(Mine(row.share_id, row.entry_id, path, row.kind == "folder", row.email, terms, row.created_at))
     count = how_many_fit(len(view.path.encode()) for view in views)
     return [view for view in views[:count] if not ancestry.is_purged(view.entry_id)], _next_place(found, limit, count)
 
 
 def end_expired(limit: int) -> int:
     """Delete up to `limit` expired shares. Return their number."""
-    due = prepared(
-        lambda: _named().where(Share.until_at <= blank("now")).order_by(Share.until_at).limit(blank("limit"))
-    )
-    return sum(_expire(*row) for row in due.all(now=confirmed_now(), limit=limit))
+    return sum(_expire(row) for row in _DUE.all(now=confirmed_now(), limit=limit))
 
 
 def _is_active() -> Any:
     return Share.until_at.is_null() | (Share.until_at > now())
 
 
-def _named() -> Any:
-    """Return a query for shares, with the share's name and the owner's e-mail address as the last columns."""
-    query = Share.select(Share.share_id, Share.account, Share.entry, Share.email, Share.name, Account.email)
-    return query.join(Account)
-
-
-def _with_me(person: Person) -> Any:
-    """Return a query for the active shares that the person received from open, enabled accounts.
-
-    The last column is the owner's root folder.
-    """
+def _shares() -> Any:
+    """Return a query for the fields of `_ShareRow`."""
     return (
         Share.select(
             Share.share_id,
+            Share.name.alias("share_name"),
+            Share.email,
+            Share.permission,
             Share.created_at,
+            Share.until_at,
             Share.entry,
             Entry.name,
             Entry.kind,
             Version.size_bytes,
-            Account.email,
-            Share.permission,
-            Share.until_at,
-            Share.name,
+            Share.account,
+            Account.email.alias("owner_email"),
             Account.root_id,
         )
         .join(Entry)
         .join(Version, JOIN.LEFT_OUTER, on=(Version.version_id == Entry.version_id))
         .switch(Share)
         .join(Account)
-        .where(Share.email == person.email, _is_active(), Account.closes_at.is_null(), Account.disabled_at.is_null())
     )
+
+
+def _with_me(person: Person) -> Any:
+    """Return a query for the active shares that the person received from open, enabled accounts."""
+    is_open = Account.closes_at.is_null() & Account.disabled_at.is_null()
+    return _shares().where(Share.email == person.email, _is_active(), is_open)
 
 
 def _page(query: Any, after: Place | None, limit: int) -> Any:
@@ -246,36 +257,40 @@ def _page(query: Any, after: Place | None, limit: int) -> Any:
     return query.order_by(Share.created_at.desc(), Share.share_id.desc()).limit(limit + 1)
 
 
-def _next_place(found: list[Any], limit: int, count: int) -> Place | None:
+def _next_place(found: list[_ShareRow], limit: int, count: int) -> Place | None:
     """Return the `after` of the next page if this one has the first `count` rows, or None if no rows follow."""
     if len(found) <= min(limit, count):
         return None
-    share_id, made_at, *_ = found[count - 1]
-    return made_at, share_id
+    return found[count - 1].created_at, found[count - 1].share_id
 
 
-def _view(row: tuple[Any, ...]) -> WithMe:
-    share_id, created_at, entry_id, name, kind, size_bytes, owner_email, permission, until_at, share_name, _ = row
-    terms = Terms(permission, until_at)
+def _view(row: _ShareRow) -> WithMe:
     return WithMe(
-        share_id, entry_id, name, kind == "folder", size_bytes or 0, owner_email, terms, created_at, share_name
+        share_id=row.share_id,
+        entry_id=row.entry_id,
+        name=row.name,
+        is_folder=row.kind == "folder",
+        size_bytes=row.size_bytes or 0,
+        owner_email=row.owner_email,
+        terms=Terms(row.permission, row.until_at),
+        created_at=row.created_at,
+        share_name=row.share_name,
     )
 
 
 def _end(person: Person, which: Any) -> bool:
     """End the share that matches the condition `which`. Return False if there is none."""
-    row = next(iter(rows(_named().where(which & _is_active()))), None)
-    if row is None or not Share.delete().where(Share.share_id == row[0]).execute():
+    row = next(iter(records(_ShareRow, _shares().where(which & _is_active()))), None)
+    if row is None or not Share.delete().where(Share.share_id == row.share_id).execute():
         return False
-    _, owner_id, entry_id, email, name, owner_email = row
     record(
         "share.ended",
-        f"{tree.visible_path(entry_id)} is no longer shared with {email}",
+        f"{tree.visible_path(row.entry_id)} is no longer shared with {row.email}",
         person,
-        owner_id,
-        seen=f"shared:{owner_email}/{name} is no longer shared with {email}",
-        entry_id=entry_id,
-        email=email,
+        row.account_id,
+        seen=f"shared:{row.owner_email}/{row.share_name} is no longer shared with {row.email}",
+        entry_id=row.entry_id,
+        email=row.email,
     )
     return True
 
@@ -288,16 +303,21 @@ def _check_count(entry: Reached) -> None:
         raise TooManyShares(most=limit)
 
 
-def _expire(share_id: str, owner_id: str, entry_id: str, email: str, *_: str) -> bool:
+def _expire(row: _ShareRow) -> bool:
     """Delete an expired share. Return False if it was ended or extended in the meantime."""
-    if not Share.delete().where((Share.share_id == share_id) & (Share.until_at <= confirmed_now())).execute():
+    if not Share.delete().where((Share.share_id == row.share_id) & (Share.until_at <= confirmed_now())).execute():
         return False
     events.record(
         "share.ended",
-        f"{tree.visible_path(entry_id)} is no longer shared with {email}: the share expired",
-        account_id=owner_id,
-        entry_id=entry_id,
-        email=email,
+        f"{tree.visible_path(row.entry_id)} is no longer shared with {row.email}: the share expired",
+        account_id=row.account_id,
+        entry_id=row.entry_id,
+        email=row.email,
         by="",
     )
     return True
+
+
+_DUE = Records(
+    _ShareRow, lambda: _shares().where(Share.until_at <= blank("now")).order_by(Share.until_at).limit(blank("limit"))
+)

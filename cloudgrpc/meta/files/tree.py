@@ -27,7 +27,7 @@ from cloudgrpc.errors import (
 )
 from cloudgrpc.meta.db import is_postgres, locked, now, rows
 from cloudgrpc.meta.models import Account, Entry, Share, Version
-from cloudgrpc.meta.prepared import Prepared, blank
+from cloudgrpc.meta.prepared import Prepared, Records, blank
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
@@ -165,6 +165,31 @@ class Child:
     kind: str
     name: str
     version_id: str | None
+    created_at: int
+    modified_at: int
+
+
+CHILD_COLUMNS = Entry.entry_id, Entry.kind, Entry.name, Entry.version_id, Entry.created_at, Entry.modified_at
+
+
+@dataclass(slots=True)
+class _Step:
+    """An entry on the way up to its root folder, with its owner and the person's share of it."""
+
+    entry_id: str
+    kind: str
+    name: str
+    parent_id: str | None
+    version_id: str | None
+    created_at: int
+    modified_at: int
+    account_id: str
+    email: str
+    root_id: str
+    blocked_at: int | None  # when the account was closed or disabled
+    share_id: str | None
+    permission: str | None
+    share_name: str
 
 
 def entries_of(found: Any, *columns: Any, by: Any = Entry.entry_id) -> Any:
@@ -207,10 +232,10 @@ def _reach() -> Any:
             Account.account_id,
             Account.email,
             Account.root_id,
-            fn.COALESCE(Account.closes_at, Account.disabled_at),
+            fn.COALESCE(Account.closes_at, Account.disabled_at).alias("blocked_at"),
             Share.share_id,
             Share.permission,
-            Share.name,
+            Share.name.alias("share_name"),
         )
         .join(Account)
         .switch(Entry)
@@ -225,17 +250,16 @@ def _purged() -> Any:
     return entries_of(chain, Entry.purged_at).order_by(chain.c.step.desc()).limit(1)
 
 
-_REACH = Prepared(_reach)
+_REACH = Records(_Step, _reach)
 _PURGED = Prepared(_purged)
 _LOCK = Prepared(lambda: locked(Account.select(Account.account_id).where(Account.account_id == blank("account_id"))))
-_CHILD = Prepared(
-    lambda: Entry.select(
-        Entry.entry_id, Entry.kind, Entry.name, Entry.version_id, Entry.created_at, Entry.modified_at
-    ).where(
+_CHILD = Records(
+    Child,
+    lambda: Entry.select(*CHILD_COLUMNS).where(
         # The condition on trashed_at is redundant, because only entries without a parent have it set. But it makes
         # SQLite use the index of live names. Otherwise SQLite would read the whole folder.
         (Entry.parent == blank("parent_id")) & (Entry.name_key == blank("name_key")) & Entry.trashed_at.is_null()
-    )
+    ),
 )
 
 
@@ -248,31 +272,29 @@ def reach(person: Person, entry_id: str, what: str = "File") -> Reached:
     chain = _REACH.all(entry_id=sound(entry_id or person.root_id), email=person.email, now=now())
     if not chain:
         raise Missing(what=f"{what} {entry_id}")
-    kind, name, parent_id, version_id, created_at, modified_at, owner_id, owner_email, root_id, blocked_at = chain[0][
-        1:11
-    ]
-    is_live = chain[-1][0] == root_id
-    permission, share, top = _best_permission(person, owner_id, chain)
-    if not is_live or not permission or (owner_id != person.account_id and blocked_at is not None):
+    entry = chain[0]
+    is_live = chain[-1].entry_id == entry.root_id
+    permission, share, top = _best_permission(person, entry.account_id, chain)
+    if not is_live or not permission or (entry.account_id != person.account_id and entry.blocked_at is not None):
         raise Missing(what=f"{what} {entry_id}")
-    names = [row[2] for row in chain[:-1]]  # the root folder has none
+    names = [row.name for row in chain[:-1]]  # the root folder has none
     return Reached(
-        entry_id=chain[0][0],
-        kind=kind,
-        name=name,
-        owner_id=owner_id,
-        owner_email=owner_email,
-        parent_id=parent_id,
-        version_id=version_id,
-        created_at=created_at,
-        modified_at=modified_at,
+        entry_id=entry.entry_id,
+        kind=entry.kind,
+        name=entry.name,
+        owner_id=entry.account_id,
+        owner_email=entry.email,
+        parent_id=entry.parent_id,
+        version_id=entry.version_id,
+        created_at=entry.created_at,
+        modified_at=entry.modified_at,
         permission=permission,
         share_id=share,
         is_top=top == 0,
         owner_names=tuple(reversed(names)),
         hidden=len(names) - len(names[: top if is_confined(person) else top + 1]),
         is_key_read_only=person.key is not None and person.key.is_read_only,
-        share_name=chain[top][13] if share else "",
+        share_name=chain[top].share_name if share else "",
     )
 
 
@@ -282,9 +304,9 @@ def trashed_top(person: Person, entry_id: str) -> str | None:
     Return None if the entry is not in the person's trash.
     """
     chain = _REACH.all(entry_id=sound(entry_id), email="", now=0)
-    if not chain or chain[0][7] != person.account_id or is_confined(person):
+    if not chain or chain[0].account_id != person.account_id or is_confined(person):
         return None
-    top_id: str = chain[-1][0]
+    top_id = chain[-1].entry_id
     in_trash = Entry.select().where((Entry.entry_id == top_id) & Entry.trashed_at.is_null(False)).exists()
     return top_id if in_trash else None
 
@@ -295,7 +317,7 @@ def visible_path(entry_id: str) -> str:
     Only the owner may see this path. Parts that are no longer known are missing, but never the entry's name.
     """
     chain = _REACH.all(entry_id=entry_id, email="", now=0)
-    top_id, names, root_id = chain[-1][0], [row[2] for row in reversed(chain)], chain[0][9]
+    top_id, names, root_id = chain[-1].entry_id, [row.name for row in reversed(chain)], chain[0].root_id
     if top_id == root_id:
         return "/" + "/".join(names[1:])
     folder: str = Entry.get_by_id(top_id).trashed_path
@@ -330,30 +352,28 @@ def lock(account_ids: Iterable[str]) -> None:
 
 def live_child(parent_id: str, name: str) -> Child | None:
     """Return the entry of this name in a live folder, or None."""
-    row = _CHILD.one(parent_id=parent_id, name_key=paths.name_key(name))
-    return Child(*row[:4]) if row else None
+    return _CHILD.one(parent_id=parent_id, name_key=paths.name_key(name))
 
 
 def own_child(folder: Reached, name: str) -> Reached | None:
     """Return an entry of one of the person's own folders as `reach` does, without walking up the tree again."""
-    row = _CHILD.one(parent_id=folder.entry_id, name_key=paths.name_key(name))
-    if row is None:
+    child = live_child(folder.entry_id, name)
+    if child is None:
         return None
-    entry_id, kind, stored_name, version_id, created_at, modified_at = row
     return Reached(
-        entry_id=entry_id,
-        kind=kind,
-        name=stored_name,
+        entry_id=child.entry_id,
+        kind=child.kind,
+        name=child.name,
         owner_id=folder.owner_id,
         owner_email=folder.owner_email,
         parent_id=folder.entry_id,
-        version_id=version_id,
-        created_at=created_at,
-        modified_at=modified_at,
+        version_id=child.version_id,
+        created_at=child.created_at,
+        modified_at=child.modified_at,
         permission=folder.check_own().permission,
         share_id="",
         is_top=False,
-        owner_names=(*folder.owner_names, stored_name),
+        owner_names=(*folder.owner_names, child.name),
         hidden=folder.hidden,
         is_key_read_only=folder.is_key_read_only,
     )
@@ -463,7 +483,7 @@ def text_bytes(text: Any) -> Any:
 
 def is_within(entry_id: str, folder_id: str) -> bool:
     """Return whether the folder is the entry itself, or is anywhere below it."""
-    return any(row[0] == entry_id for row in _REACH.all(entry_id=folder_id, email="", now=0))
+    return any(row.entry_id == entry_id for row in _REACH.all(entry_id=folder_id, email="", now=0))
 
 
 def is_kept(entry_id: str) -> bool:
@@ -486,15 +506,17 @@ def sound(entry_id: str) -> str:
     return entry_id.replace("\0", "?")
 
 
-def _best_permission(person: Person, owner_id: str, chain: list[tuple[Any, ...]]) -> tuple[str, str, int]:
+def _best_permission(person: Person, owner_id: str, chain: Sequence[_Step]) -> tuple[str, str, int]:
     """Return the person's best permission for an entry, the share that gives it, and the level of the shared entry.
 
     The level is the number of steps from the entry up to the shared entry, or to the person's own root folder.
     """
     if owner_id == person.account_id:
         # A link's visitor and a key for one folder have that entry as their root, and reach nothing outside it.
-        return next((("own", "", step) for step, row in enumerate(chain) if row[0] == person.root_id), ("", "", 0))
-    shares = [(row[12] == "write", step, row[11]) for step, row in enumerate(chain) if row[11] is not None]
+        return next(
+            (("own", "", step) for step, row in enumerate(chain) if row.entry_id == person.root_id), ("", "", 0)
+        )
+    shares = [(row.permission == "write", step, row.share_id) for step, row in enumerate(chain) if row.share_id]
     if not shares or is_confined(person):
         return "", "", 0
     # Prefer a share that allows writing. Among equal shares, prefer the one highest in the tree, because the person

@@ -14,7 +14,7 @@ from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files.files import Holder
 from cloudgrpc.meta.models import Chunk, Copy, Node, Receipt, Stray
-from cloudgrpc.meta.prepared import prepared
+from cloudgrpc.meta.prepared import prepared, records
 from cloudgrpc.meta.replication import spread
 from cloudgrpc.meta.replication.spread import NOT_GOOD
 
@@ -160,7 +160,7 @@ def doubts(limit: int) -> list[Doubt]:
         .order_by(fn.RANDOM())
         .limit(limit)
     )
-    return [Doubt(*row) for row in rows(query)]
+    return records(Doubt, query)
 
 
 def needless_bad(factor: int, limit: int) -> list[tuple[str, str]]:

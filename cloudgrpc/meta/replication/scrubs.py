@@ -11,11 +11,12 @@ from typing import TYPE_CHECKING
 from cloudgrpc.core.replication import scrub
 from cloudgrpc.core.replication.scrub import Claim
 from cloudgrpc.errors import NodeUnknown
-from cloudgrpc.meta.db import locked, now, rows
+from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.models import Chunk, Copy, Node
 from cloudgrpc.meta.nodes.nodes import NodeState, all_nodes
+from cloudgrpc.meta.prepared import records
 from cloudgrpc.meta.replication import copies
 
 if TYPE_CHECKING:
@@ -80,7 +81,7 @@ def next_claims(node_id: str, after: str, limit: int) -> list[Claim]:
         .order_by(Copy.chunk)
         .limit(limit)
     )
-    return [Claim(*row) for row in rows(query)]
+    return records(Claim, query)
 
 
 def note(node_id: str, began_at: int, after: str, bad: Sequence[tuple[str, str]]) -> Noted:
