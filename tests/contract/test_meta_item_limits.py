@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import asyncio
 from typing import TYPE_CHECKING
 
 import pytest
 
+from cloudgrpc.actions.events.trimming import Trimming
 from cloudgrpc.core.accounts import items
 from cloudgrpc.core.webdav.conditions import NO_CONDITIONS
 from cloudgrpc.core.webdav.locks import LockTerms
@@ -180,3 +182,26 @@ def test_older_data_gets_its_counters(database: Meta, alice: Caller) -> None:
     database.run(quota.recount_items)
     counters = database.rows("SELECT entry_count, version_count, property_bytes FROM account")
     assert counters == [(3, 3, len('{"{x}p": "é"}'.encode()))]
+
+
+def test_of_very_many_records_the_oldest_go_but_none_about_access_or_of_others(database: Meta, alice: Caller) -> None:
+    bob, limit, trimming = database.enroll(), items.RECORDS.of(QUOTA), Trimming(database.database)
+    database.put(bob, "a")
+    unfinished, series = database.begin(alice, "a", 1), SERIES.format(limit + 700)
+    database.sql("UPDATE event SET number = -event_id")
+    database.sql("UPDATE upload SET lease_until_at = 0")
+    asyncio.run(trimming.round())
+    database.sql(
+        "INSERT INTO event (number, at, kind, account_id, node_id, message) "
+        f"SELECT n, n, 'entry.moved', '{alice.account_id}', '', '' FROM {series} s ORDER BY n"
+    )
+    database.sql(
+        "INSERT INTO upload (upload_id, account_id, parent_id, name, mime_type, size_bytes, state, lease_until_at, "
+        f"created_at) SELECT n, '{alice.account_id}', '', '', '', 0, 'committed', n, 0 FROM {series} s"
+    )
+    asyncio.run(trimming.round())
+    assert database.rows("SELECT COUNT(*), MIN(at) FROM event WHERE kind = 'entry.moved'") == [(limit, 701)]
+    assert database.rows("SELECT COUNT(*), MIN(lease_until_at) FROM upload WHERE created_at = 0") == [(limit, 701)]
+    assert (database.events("account.enrolled"), database.events("file.uploaded")) == (2, 1)
+    assert database.rows("SELECT COUNT(*) FROM upload WHERE created_at > 0") == [(2,)]
+    assert database.run(uploads.abandon, unfinished)

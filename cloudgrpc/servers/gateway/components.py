@@ -25,6 +25,7 @@ from cloudgrpc.actions.encryption.rewrapping import KeyRewrapping
 from cloudgrpc.actions.events.audit import Audit
 from cloudgrpc.actions.events.event_feed import EventFeed
 from cloudgrpc.actions.events.history import History
+from cloudgrpc.actions.events.trimming import Trimming
 from cloudgrpc.actions.files.archiving import Archiving
 from cloudgrpc.actions.files.files import Files, limits_of
 from cloudgrpc.actions.files.searching import Searching
@@ -261,6 +262,7 @@ def build_components(
         versions.end_old,
         versions.drop_extra,
         trash.sweep,
+        Trimming(database).round,
         sharing.end_expired,
         Notices(database, external.notify, mails, page, config.links.digest_s).round,
         KeyRewrapping(database).round,

@@ -1,0 +1,92 @@
+"""Delete the oldest records of an account that makes very many. Otherwise they would go only by age."""
+
+from __future__ import annotations
+
+import functools
+import operator
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any
+
+from peewee import fn
+
+from cloudgrpc.core.accounts import items
+from cloudgrpc.meta.db import rows
+from cloudgrpc.meta.models import Account, Event, Upload
+from cloudgrpc.meta.prepared import Records, blank, prepared
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Sequence
+
+EVENTS_AT_ONCE = 20_000
+# These are trimmed apart from the others, so that work on files pushes out no record of who got access.
+FILE_TOPICS = ("entry.", "file.", "folder.", "link.received", "trash.", "upload.", "version")
+
+
+@dataclass(frozen=True)
+class Pile:
+    """One kind of records. `of` returns the condition for those of an account."""
+
+    key: Any
+    age: Any
+    of: Callable[[str], Any]
+
+
+@dataclass(frozen=True)
+class Activity:
+    """How many events an account has lately caused."""
+
+    account_id: str
+    quota_bytes: int
+    events: int
+
+    @property
+    def limit(self) -> int:
+        return items.RECORDS.of(self.quota_bytes)
+
+
+def activity(after_id: int | None) -> tuple[list[Activity], int]:
+    """Count the next events by account. Return also the `after_id` of the next call. None begins with the newest."""
+    newest_id = prepared(lambda: Event.select(fn.MAX(Event.event_id))).column()[0] or 0
+    if after_id is None or after_id >= newest_id:
+        return [], newest_id
+    last_id = min(newest_id, after_id + EVENTS_AT_ONCE)
+    return _ACTIVITY.all(after_id=after_id, last_id=last_id), last_id
+
+
+def surplus(pile: Pile, account_id: str, limit: int) -> list[Any]:
+    """Return the keys of up to `EVENTS_AT_ONCE` records that are older than the account's newest `limit`."""
+    newest_first = pile.key.model.select(pile.key).where(pile.of(account_id)).order_by(pile.age.desc())
+    return [key for (key,) in rows(newest_first.offset(limit).limit(EVENTS_AT_ONCE))]
+
+
+def delete(pile: Pile, account_id: str, keys: Sequence[Any]) -> None:
+    pile.key.model.delete().where(pile.key.in_(keys), pile.of(account_id)).execute()
+
+
+def _events(account_id: str) -> Any:
+    # As in `events.sweep`, those without a number stay.
+    return (Event.account_id == account_id) & Event.number.is_null(False) & ~Event.kind.startswith("payment.")
+
+
+def _is_about_files() -> Any:
+    return functools.reduce(operator.or_, (Event.kind.startswith(topic) for topic in FILE_TOPICS))
+
+
+PILES = (
+    Pile(Event.event_id, Event.event_id, lambda account_id: _events(account_id) & _is_about_files()),
+    Pile(Event.event_id, Event.event_id, lambda account_id: _events(account_id) & ~_is_about_files()),
+    Pile(
+        Upload.upload_id,
+        Upload.lease_until_at,
+        lambda account_id: (Upload.account == account_id) & (Upload.state != "open"),
+    ),
+)
+_ACTIVITY = Records(
+    Activity,
+    lambda: (
+        Event.select(Account.account_id, Account.quota_bytes, fn.COUNT(Event.event_id).alias("events"))
+        .join(Account, on=(Account.account_id == Event.account_id))
+        .where(Event.event_id > blank("after_id"), Event.event_id <= blank("last_id"))
+        .group_by(Account.account_id)
+    ),
+)
