@@ -447,9 +447,15 @@ class PoolFull(Limit):
     code = "pool_full"
     words = "The storage nodes are full: only {candidates} of the {quorum} required nodes can take another chunk."
     hint = (
-        "Ask the operator to free space or add a storage node. Permanently deleted files usually make room within a"
-        " minute, but only after days if a recent backup contains them."
+        "Ask the operator to free space or add a storage node. Permanently deleted files keep their space for days if"
+        " a recent backup contains them."
     )
+
+
+class TooMuchDeleted(Limit):
+    code = "too_much_deleted"
+    words = "This drive has deleted or discarded more data than the storage nodes could free so far."
+    hint = "Try again in a few minutes."
 
 
 class DiskFull(Limit):

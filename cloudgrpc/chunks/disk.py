@@ -26,6 +26,7 @@ from cloudgrpc.chunks.base import CHUNK_ID, Chunk, check_after, check_chunk, che
 from cloudgrpc.chunks.durable import FULL_ERRNOS, NewFile, Os, in_turn, write_together
 from cloudgrpc.chunks.folder import PREFIXES, Identity, NodeFolder
 from cloudgrpc.chunks.read_only import ReadOnly
+from cloudgrpc.chunks.tombstones import Tombstones
 from cloudgrpc.errors import ChunkCorrupt, ChunkMissing, ChunkRefused, CloudError, DiskFailed, DiskFull, InvalidField
 
 if TYPE_CHECKING:
@@ -90,6 +91,7 @@ class DiskStore:
         self._read_only = ReadOnly(folder, self._disk, reserve_bytes, clock)
         if folder.trouble is not None:
             self._read_only.note_failure(folder.trouble)
+        self._tombstones = Tombstones(clock)
         self._counting = threading.Lock()
         # One writer per subfolder at a time, so that checks made before a rename still hold after it.
         self._writing = {prefix: threading.Lock() for prefix in PREFIXES}
@@ -154,7 +156,7 @@ class DiskStore:
     def put_new(self, chunk: Chunk) -> None:
         """Store a client's chunk, and block until it is on disk.
 
-        Raises: as `put`; ChunkRefused also if an intact chunk with other bytes has this ID.
+        Raises: as `put`; ChunkRefused also if an intact chunk with other bytes has this ID, or it was just deleted.
         """
         check_chunk(chunk)
         (outcome,) = self._put_each([chunk], may_replace=False)
@@ -258,7 +260,7 @@ class DiskStore:
 
         Raises: ChunkRefused, DiskFull, DiskFailed.
         """
-        if checksum_of(chunk.data) != chunk.checksum:
+        if checksum_of(chunk.data) != chunk.checksum or (not may_replace and chunk.chunk_id in self._tombstones):
             raise ChunkRefused(chunk_id=chunk.chunk_id)
         path = self._folder.of(chunk.chunk_id)
         with self._failures(writing=True):
@@ -349,6 +351,7 @@ class DiskStore:
         """
         path = self._folder.of(chunk_id)
         with self._writing[path.parent.name]:
+            self._tombstones.add(chunk_id)
             try:
                 stored_bytes = _stored_bytes(path.stat().st_size)
                 self._disk.unlink(path)

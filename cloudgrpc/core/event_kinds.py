@@ -40,7 +40,7 @@ KINDS = {
     "certificate.revoked": "an operator revoked a node's certificates",
     "certificate.unrenewed": "a certificate expires soon and was not renewed",
     "chunks.collected": "unused chunks were deleted from a node",
-    "chunks.reclaimed": "unused chunks are deleted before their grace period ends, on a full node or by an operator",
+    "chunks.reclaimed": "unused chunks are deleted early, for a full node, an account or an operator",
     "clock.confirmed": "the time was confirmed, so expired data is deleted again",
     "clock.jumped": "the clock jumped or differs from a gateway's; nothing expired is deleted until it is confirmed",
     "cluster.reconciled": "the gateway accepts writes again after a restore",

@@ -321,6 +321,7 @@ class Chunk(Table):
     created_at = BigIntegerField()
     unreferenced_at = BigIntegerField(null=True, index=True)  # since when no extent refers to it; null if one does
     is_sealed = BooleanField(default=False)  # whether it is encrypted, with the data key of its versions
+    account_id = TextField(null=True)  # the drive that used it last; set only for an unreferenced chunk
 
     class Meta:
         table_name = "chunk"
@@ -459,7 +460,10 @@ class Copy(Table):
 
 
 class Stray(Table):
-    """A file on a node that is not recorded as a copy. Its grace period before deletion starts at first_seen_at."""
+    """A file on a node that is not recorded as a copy. Its grace period before deletion starts at first_seen_at.
+
+    An inventory found it, or an upload may have left it.
+    """
 
     node = ForeignKeyField(Node, on_delete="CASCADE")
     chunk_id = TextField(index=True)  # not a foreign key, because usually no such chunk exists

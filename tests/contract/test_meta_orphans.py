@@ -156,6 +156,8 @@ def test_a_chunk_without_copies_is_remembered_until_all_nodes_were_looked_at_twi
     stray_chunk = stray(database, "node2")
     database.run(plan, seen, Planned(0, stray_chunk))
     database.run(uploads.abandon, seen)
+    for node_id in NODES:
+        database.compare(node_id, *{"node1": [with_copy], "node2": [stray_chunk]}.get(node_id, []))
     look_at(database, *NODES)
     age_orphans(database, 2 * GRACE - 60 * SECOND)
     look_at(database, *NODES)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import asdict, replace
+from typing import TYPE_CHECKING
 
 import pytest
 
@@ -13,10 +14,15 @@ from cloudgrpc.errors import DriveRestored
 from cloudgrpc.meta.database import recent_backups
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.files import changes, copying
-from cloudgrpc.meta.models import Clock
+from cloudgrpc.meta.models import Chunk, Clock, new_id
 from cloudgrpc.meta.monitoring import census
 from cloudgrpc.meta.replication import orphans, reclaiming
-from contract.meta_fixture import GB, HOUR, KEEP, LIMITS, Meta
+from cloudgrpc.meta.transfers import uploads
+from cloudgrpc.meta.transfers.uploads import Planned
+from contract.meta_fixture import GB, HOUR, KEEP, LIMITS, Meta, plan
+
+if TYPE_CHECKING:
+    from cloudgrpc.meta.accounts.accounts import Caller
 
 HOLDS = reclaiming.Holds(transfer_us=0, unsealed_us=0, backup_us=72 * HOUR)
 STORED = 1 + TAG_BYTES
@@ -89,3 +95,67 @@ def test_each_byte_on_disk_counts_in_one_part(database: Meta, unsealed: None) ->
     database.run(changes.trash, alice, folder_id)
     expected = DiskUse(live_bytes=300, history_bytes=4020, deleted_bytes=2, replica_bytes=320)
     assert database.read(census.count, 2).disk == expected
+
+
+def trimmed(database: Meta, account_id: str, allowed: int, holds: reclaiming.Holds = HOLDS) -> tuple[set[str], int]:
+    excess_bytes = database.run(reclaiming.trim, account_id, allowed, holds, 100).excess_bytes
+    return set(database.run(orphans.doomed_on, "pool", 100)), excess_bytes
+
+
+def unconfirmed(database: Meta, person: Caller) -> str:
+    """Return a chunk that an upload planned before it was abandoned."""
+    upload_id, chunk_id = database.begin(person, "never", 1), new_id()
+    database.run(plan, upload_id, Planned(0, chunk_id))
+    database.run(uploads.abandon, upload_id)
+    return chunk_id
+
+
+def test_an_account_loses_only_its_own_excess_and_first_what_never_was_a_file(database: Meta) -> None:
+    alice, bob = database.enroll(), database.enroll()
+    database.orphan(bob)
+    database.put(alice, "live", 1)
+    older, newer, attempt = database.orphan(alice), database.orphan(alice), unconfirmed(database, alice)
+    assert trimmed(database, alice.account_id, 3 * STORED) == (set(), 0)
+    assert trimmed(database, alice.account_id, 0, replace(HOLDS, transfer_us=HOUR)) == (set(), 3 * STORED)
+    assert trimmed(database, alice.account_id, 2 * STORED) == ({attempt}, 0)
+    assert trimmed(database, alice.account_id, STORED) == ({attempt, older}, 0)
+    assert trimmed(database, alice.account_id, 0) == ({attempt, older, newer}, 0)
+
+
+def test_what_a_backup_contains_stays_and_does_not_count_against_the_account(database: Meta) -> None:
+    alice = database.enroll()
+    file_id = database.put(alice, "saved", 1)
+    backup_id, made_at = database.run(recent_backups.begin), database.run(now)
+    database.run(changes.purge, alice, file_id)
+    database.sweep()
+    assert trimmed(database, alice.account_id, 0) == (set(), STORED)
+    database.run(recent_backups.finish, backup_id, made_at)
+    assert trimmed(database, alice.account_id, 0) == (set(), 0)
+    assert not database.read(reclaiming.is_freeing, HOLDS, HOUR, HOUR)
+    database.orphan(alice)
+    assert database.read(reclaiming.is_freeing, replace(HOLDS, transfer_us=HOUR), HOUR, 0)
+
+
+def test_an_account_loses_nothing_early_while_the_time_or_the_database_is_in_doubt(database: Meta) -> None:
+    alice = database.enroll()
+    database.orphan(alice)
+    unconfirmed(database, alice)
+    database.run(Clock.create, name="database", **asdict(ClockState(database.run(now), is_confirmed=False)))
+    assert trimmed(database, alice.account_id, 0) == (set(), 2 * STORED)
+    database.sql("DELETE FROM clock")
+    database.sql("UPDATE node SET is_collecting = FALSE")
+    trimmed(database, alice.account_id, 0)
+    database.sql("UPDATE node SET is_collecting = TRUE")
+    database.sql("UPDATE cluster SET restored_at = 1")
+    trimmed(database, alice.account_id, 0)
+    database.sql("UPDATE cluster SET restored_at = NULL")
+    assert not database.run(orphans.doomed_on, "pool", 100)
+
+
+def test_a_chunk_that_background_encryption_is_storing_is_never_deleted_early(database: Meta) -> None:
+    chunk_id = new_id()
+    database.add_node("pool")
+    database.run(Chunk.create, chunk_id=chunk_id, length=1, checksum="", created_at=1, unreferenced_at=1)
+    database.compare("pool", chunk_id)
+    database.run(reclaiming.reclaim, 1 << 62, "boss", 100)
+    assert not relieved(database)

@@ -120,12 +120,12 @@ def test_two_who_let_go_of_a_chunk_at_once_do_not_each_leave_it_to_the_other(dat
         file_id = database.put(alice, f"file{number}", 5, 5)
         copied = database.run(copying.copy, alice, file_id, CopyTo("", f"copy{number}"), LIMITS, KEEP)
         held = [
-            [(extent.version_id, extent.position, extent.chunk_id) for extent in found]
+            [(extent.version_id, extent.position, extent.chunk_id, alice.account_id) for extent in found]
             for found in (database.run(_extents_of, one) for one in (file_id, copied.entry_id))
         ]
         works = [partial(purging._let_go, extents, partial(purging._delete_each, extents)) for extents in held]
         database.race(works)
-        for _, _, chunk_id in held[0]:
+        for _, _, chunk_id, _ in held[0]:
             assert database.unreferenced_at(chunk_id) is not None
 
 

@@ -457,7 +457,7 @@ class Counting:
 
     def __init__(self, database: Database) -> None:
         self._database = database
-        self.read = database.read
+        self.read, self.look = database.read, database.look
         self.receipts = 0
 
     async def run(self, function: Callable[..., Any], *args: Any, **kwargs: Any) -> Any:
@@ -519,6 +519,7 @@ class SlowToTakeUp:
         self.go_on = asyncio.Event()
         self.holds = asyncio.Event()
         self._db = database
+        self.look = database.look
 
     async def read(self, function: Callable[..., Any], *words: Any) -> Any:
         return await self._db.read(function, *words)

@@ -11,12 +11,16 @@ from typing import TYPE_CHECKING, Any
 from blake3 import blake3
 
 from cloudgrpc import config
+from cloudgrpc.actions.files.trash import Trash
 from cloudgrpc.actions.nodes.node_watch import NodeWatch
 from cloudgrpc.actions.nodes.nodes import Nodes
+from cloudgrpc.actions.replication.garbage_collection import GarbageCollector
+from cloudgrpc.actions.replication.reclaiming import Reclaiming
 from cloudgrpc.actions.transfers.budget import CHUNKS_OF_ONE, CHUNKS_OF_UPLOADS, Budget
 from cloudgrpc.actions.transfers.downloads import Downloads
 from cloudgrpc.actions.transfers.intake import Parts
 from cloudgrpc.actions.transfers.small_uploads import SmallUploads
+from cloudgrpc.actions.transfers.storing import Storing
 from cloudgrpc.actions.transfers.upload_sessions import UploadSessions
 from cloudgrpc.actions.transfers.uploads import Uploads
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
@@ -108,7 +112,12 @@ class Gateway:
             lambda node: stores[node.node_id],
         )
         self.budget = Budget()
-        parts = Parts(reached or database.database, self.nodes, self.budget, 20, Meters(), Path(gettempdir()), 0.05)
+        used = reached or database.database
+        collector = GarbageCollector(used, self.nodes, config.Upkeep())
+        storing = Storing(
+            used, self.nodes, Reclaiming(used, self.nodes, collector, Trash(used, config.Drive()), config.Config())
+        )
+        parts = Parts(used, self.nodes, storing, self.budget, 20, Meters(), Path(gettempdir()), 0.05)
         self.downloads = Downloads(parts)
         self.uploads = Uploads(parts, config.Drive())
         self.small_uploads = SmallUploads(parts, config.Drive(), lambda _: None)

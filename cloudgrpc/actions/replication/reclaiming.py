@@ -1,9 +1,12 @@
-"""Free the disk space of unused chunks before their grace period ends: on full nodes, or when an operator asks."""
+"""Free the disk space of unused chunks before their grace period ends: for full nodes, accounts and operators."""
 
 from __future__ import annotations
 
+import asyncio
+import time
 from typing import TYPE_CHECKING
 
+from cloudgrpc.actions.nodes.nodes import VIEW_S
 from cloudgrpc.actions.replication.garbage_collection import DELETES, GarbageCollector
 from cloudgrpc.core.replication.pool import excess_bytes
 from cloudgrpc.meta.database import recent_backups
@@ -17,6 +20,9 @@ if TYPE_CHECKING:
     from cloudgrpc.core.accounts.operators import Operator
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.nodes.nodes import NodeState
+
+REPORT_HEARTBEATS = 2  # after this many heartbeats, every gateway knows what a node has deleted
+FRESH_S = 0.25  # uploads that wait for space share one attempt to free it for this long
 
 
 class Reclaiming:
@@ -33,6 +39,10 @@ class Reclaiming:
             backup_us=int(config.upkeep.grace_s * 1_000_000),
         )
         self._outdated: dict[str, int] = {}  # node -> its last heartbeat from before it deleted chunks
+        self._report_s = REPORT_HEARTBEATS * config.cluster.heartbeat_s + VIEW_S
+        self.longest_wait_s = config.drive.silence_s + 2 * self._report_s  # until an unused chunk's space can be used
+        self._freeing = asyncio.Lock()
+        self._is_freeing, self._fresh_until = False, 0.0
 
     async def relieve(self) -> None:
         """Delete the oldest unused chunks from nodes that are nearly full. Upkeep calls this every round."""
@@ -41,6 +51,27 @@ class Reclaiming:
             excess = excess_bytes(node.used_bytes, node.capacity_bytes, is_read_only=node.is_read_only)
             if excess and node.is_online and self._outdated.get(node.node_id) != node.last_heartbeat_at:
                 await self._relieve(node, excess)
+
+    async def free_space(self) -> bool:
+        """Relieve full nodes now, and return whether an upload that found them full has reason to wait."""
+        async with self._freeing:
+            if not self._is_freeing or time.monotonic() >= self._fresh_until:
+                await self._trash.sweep()
+                await self.relieve()
+                within_us, report_us = self._holds.transfer_us, int(self._report_s * 1_000_000)
+                self._is_freeing = await self._db.read(reclaiming.is_freeing, self._holds, within_us, report_us)
+                self._fresh_until = time.monotonic() + FRESH_S
+            return self._is_freeing
+
+    async def trim(self, account_id: str, allowed_bytes: int) -> bool:
+        """Delete an account's unused chunks beyond `allowed_bytes`. Return False if some of those must stay for now."""
+        await self._trash.sweep()
+        while True:
+            trimmed = await self._db.run(reclaiming.trim, account_id, allowed_bytes, self._holds, DELETES)
+            if trimmed.doomed_bytes:
+                await self._delete_doomed()
+            if not (trimmed.doomed_bytes and trimmed.excess_bytes):
+                return not trimmed.excess_bytes
 
     async def price(self, until_at: int | None) -> Price:
         """Return what `reclaim` would free and cost. Raises: DriveRestored."""
@@ -52,10 +83,13 @@ class Reclaiming:
         """Delete all chunks that were unused by `until_at`. Return the bytes that absent nodes will delete later."""
         while await self._db.run(reclaiming.reclaim, until_at, operator.name, DELETES):
             pass
+        await self._delete_doomed()
+        return await self._db.read(reclaiming.waiting_bytes)
+
+    async def _delete_doomed(self) -> None:
         for node in (await self._nodes.view()).values():
             while node.is_online and await self._collector.delete_doomed(node):
                 pass
-        return await self._db.read(reclaiming.waiting_bytes)
 
     async def _relieve(self, node: NodeState, excess: int) -> None:
         while excess > 0 and (

@@ -1,6 +1,6 @@
 """Let a client send the chunks of a resumable upload to nodes.
 
-tickets    record new chunk IDs (transaction), and only then sign tickets for them
+tickets    record new chunk IDs and their nodes (transactions), and only then give out tickets for them
 record     check the nodes' receipts, let nodes make the missing copies, record chunks with a quorum (transaction)
 """
 
@@ -18,7 +18,8 @@ from cloudgrpc.core.encryption.sealing import TAG_BYTES
 from cloudgrpc.core.replication import placement
 from cloudgrpc.core.transfers.chunking import DIRECT_BYTES, chunk_count
 from cloudgrpc.core.transfers.tickets import PAGE_CHUNKS, WRITE
-from cloudgrpc.errors import CloudError, InvalidField
+from cloudgrpc.errors import CloudError, InvalidField, PoolFull
+from cloudgrpc.meta.replication import unused
 from cloudgrpc.meta.transfers import direct_uploads, upload_sessions, uploads
 from cloudgrpc.meta.transfers.uploads import Stored
 
@@ -46,7 +47,7 @@ class Delivery:
 
 class DirectUploads:
     def __init__(self, parts: Parts, direct_nodes: DirectNodes, settings: Drive) -> None:
-        self._db, self._nodes = parts.db, parts.nodes
+        self._db, self._nodes, self._storing = parts.db, parts.nodes, parts.storing
         self._direct_nodes = direct_nodes
         self._lease_us = int(settings.upload_days * 86400 * 1_000_000)
         self._count = parts.meters.transferred_bytes.labels("in").inc
@@ -54,7 +55,8 @@ class DirectUploads:
     async def tickets(self, person: Person, upload_id: str, positions: range, avoided: Collection[str]) -> TicketPage:
         """Give the chunks at these positions new IDs, and return tickets for them.
 
-        Raises: Missing, UploadEnded, ReadOnlyShare, InvalidField, NodesTooFew, PoolFull.
+        The page is empty if unused chunks must be deleted first. The client then sends through the gateway, and waits.
+        Raises: Missing, UploadEnded, ReadOnlyShare, InvalidField, NodesTooFew.
         """
         size_bytes, seal = await self._db.look(upload_sessions.find_writable, person, upload_id)
         total = chunk_count(size_bytes)
@@ -63,18 +65,26 @@ class DirectUploads:
         if seal is None or size_bytes <= DIRECT_BYTES:
             return TicketPage()
         planned = [plan(position) for position in positions]
-        placings = await self._nodes.place_each(sealed_bytes(size_bytes, position) for position in positions)
+        lengths = {one.chunk_id: sealed_bytes(size_bytes, one.position) for one in planned}
+        try:
+            placings = await self._nodes.place_each(lengths.values())
+        except PoolFull:
+            return TicketPage()
+        if not await self._storing.admit_tickets(upload_id, sum(lengths.values())):
+            return TicketPage()
         await self._db.run(uploads.receive, upload_id, [], planned, self._lease_us)
         direct, chunks = await self._direct_nodes.current(), []
         for one, placing in zip(planned, placings, strict=True):
             names = [store.name for store in placing.stores]
             usable = [name for name in names if name in direct and name not in avoided][: placing.wanted + 1]
-            terms = WRITE, one.chunk_id, sealed_bytes(size_bytes, one.position), person.account_id
+            terms = WRITE, one.chunk_id, lengths[one.chunk_id], person.account_id
             tickets = [
                 NodeTicket(name, direct[name], direct[name].ticket(*terms), name not in names[: placing.wanted])
                 for name in usable
             ]
             chunks.append(ChunkTickets(one.position, one.chunk_id, tickets))
+        places = [(chunk.chunk_id, ticket.node_id) for chunk in chunks for ticket in chunk.tickets]
+        await self._db.run(unused.note_tickets, places)
         return TicketPage(seal.data_key, chunks)
 
     async def record(

@@ -15,13 +15,12 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.actions.transfers.arriving_chunk import ArrivingChunk
-from cloudgrpc.actions.transfers.storing import store
 from cloudgrpc.chunks.base import Chunk
 from cloudgrpc.chunks.sealed import INLINE_BYTES, closed
 from cloudgrpc.core.encryption.sealing import TAG_BYTES
 from cloudgrpc.core.nodes.peers import VISITOR
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
-from cloudgrpc.errors import PeerSilent
+from cloudgrpc.errors import PeerSilent, UploadEnded
 from cloudgrpc.meta.transfers import uploads
 from cloudgrpc.meta.transfers.uploads import Planned, Stored
 from cloudgrpc.shielding import shielded
@@ -32,6 +31,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.actions.nodes.nodes import Nodes
     from cloudgrpc.actions.transfers.budget import Budget, Slot
+    from cloudgrpc.actions.transfers.storing import Storing
     from cloudgrpc.core.encryption.sealing import Seal
     from cloudgrpc.core.transfers.content import Content
     from cloudgrpc.errors import BadInput
@@ -56,6 +56,7 @@ class Parts:
 
     db: Database
     nodes: Nodes
+    storing: Storing
     budget: Budget
     silence_s: float
     meters: Meters
@@ -159,7 +160,7 @@ class Intake:
         content: Content | None,
         note: Callable[[Content], None] = lambda _: None,
     ) -> None:
-        self._db, self._nodes, self._budget = parts.db, parts.nodes, parts.budget
+        self._db, self._storing, self._budget = parts.db, parts.storing, parts.budget
         self._range = chunk_range
         self._slow_s, self._spool_folder = parts.slow_s, parts.spool_folder
         self._reader = ByteReader(
@@ -188,7 +189,7 @@ class Intake:
     async def run(self) -> None:
         """Receive all chunks of the range and store them on nodes.
 
-        Raises: `wrong_size` of the range, PeerSilent, TooManySlow, NodesTooFew, PoolFull, QuorumMissed, UploadEnded.
+        Raises: `wrong_size` of the range, PeerSilent, TooManySlow, UploadEnded, and what `Storing` raises.
         """
         try:
             async with asyncio.TaskGroup() as sending:
@@ -213,7 +214,7 @@ class Intake:
                 self._write_now.set()
             planned = await self._planned.get()
             length = min(CHUNK_BYTES, self._range.size_bytes - position * CHUNK_BYTES)
-            parts, slot = await self._receive(length)
+            parts, slot = await self._receive(planned, length)
             try:
                 chunk = await self._prepare(planned, length, parts)
             except BaseException:
@@ -225,11 +226,18 @@ class Intake:
         self._has_all = True
         self._write_now.set()
 
-    async def _receive(self, length: int) -> tuple[list[memoryview], Slot]:
-        """Return the bytes of the next chunk and its slot. Raises: `wrong_size`, PeerSilent, TooManySlow."""
+    async def _receive(self, planned: Planned, length: int) -> tuple[list[memoryview], Slot]:
+        """Return the bytes of the next chunk and its slot. Raises: as `run`."""
         guest = VISITOR.get().device if self._range.is_guest else None
         chunk = ArrivingChunk(self._budget, self._range.account_id, guest, self._spool_folder)
-        return await chunk.receive(self._reader.parts(length), self._slow_s)
+        return await chunk.receive(self._admitted(planned, length), self._slow_s)
+
+    async def _admitted(self, planned: Planned, length: int) -> AsyncIterator[memoryview]:
+        """Yield a chunk's bytes, and end once it may be stored. So one that must wait counts as slow."""
+        async for part in self._reader.parts(length):
+            yield part
+        if not await self._storing.admit({planned.chunk_id: length}):
+            raise UploadEnded
 
     async def _prepare(self, planned: Planned, length: int, parts: list[memoryview]) -> Chunk:
         if length < INLINE_BYTES:
@@ -282,7 +290,7 @@ class Intake:
         return not self._has_all
 
     async def _store(self, chunk: Chunk) -> None:
-        copies = await store(self._nodes, chunk)
+        copies = await self._storing.store(chunk)
         self.quorum = min(self.quorum, copies.quorum)
         length = len(chunk.data) - (TAG_BYTES if self._seal else 0)
         self.unwritten.append(Stored(chunk.chunk_id, length, chunk.checksum, copies.node_ids))

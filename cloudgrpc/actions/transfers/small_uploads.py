@@ -17,12 +17,11 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.files.files import limits_of
-from cloudgrpc.actions.transfers.storing import place_together, store
 from cloudgrpc.chunks.base import Chunk
 from cloudgrpc.chunks.sealed import INLINE_BYTES, closed
 from cloudgrpc.core.transfers.chunking import chunk_count
 from cloudgrpc.core.transfers.content import Content
-from cloudgrpc.errors import CloudError, TooManyCalls
+from cloudgrpc.errors import CloudError, TooManyCalls, UploadEnded
 from cloudgrpc.meta.transfers import beginning, committing
 from cloudgrpc.meta.transfers.beginning import PlannedUpload
 from cloudgrpc.meta.transfers.committing import Sent
@@ -114,7 +113,8 @@ class SmallUploads:
         """Store the files, and return for each, in order, its answer or the error that `Uploads.upload` would raise.
 
         An error among the `files` is returned as it is. `account_id`: the sender's account. All files together, with
-        their encrypted copies, take no more memory than one chunk of a stream. Raises: TooManyCalls.
+        their encrypted copies, take no more memory than one chunk of a stream. Raises: TooManyCalls,
+        TooMuchDeleted.
         """
         prefix = secrets.token_hex(PREFIX_BYTES)
         uploads = [_Upload.of(file, prefix) for file in files if isinstance(file, SmallFile)]
@@ -144,6 +144,7 @@ class SmallUploads:
         try:
             async with self._begin_locks.setdefault(account_id, asyncio.Lock()):
                 await self._begin(uploads)
+            await self._admit([upload for upload in uploads if upload.outcome is None])
             # Take the slot only now, because `_begin` may wait long for a locked drive and must not block others then.
             slot = await self._parts.budget.take_to_receive(account_id)
             try:
@@ -161,10 +162,16 @@ class SmallUploads:
         for upload, one in zip(uploads, begun, strict=True):
             upload.note(one)
 
+    async def _admit(self, uploads: Sequence[_Upload]) -> None:
+        by_chunk = {one.chunk_id: upload for upload in uploads for one in upload.wanted.planned}
+        lengths = {chunk_id: len(upload.file.content) for chunk_id, upload in by_chunk.items()}
+        for chunk_id in by_chunk.keys() - await self._parts.storing.admit(lengths):
+            by_chunk[chunk_id].outcome = UploadEnded()
+
     async def _send_all(self, uploads: Sequence[_Upload]) -> None:
         await _seal(uploads)
         length = sum(len(chunk.data) for upload in uploads for chunk in upload.chunks)
-        placing = await place_together(self._parts.nodes, length)
+        placing = await self._parts.storing.place_together(length)
         async with asyncio.TaskGroup() as sending:
             for upload in uploads:
                 sending.create_task(self._send(upload, placing))
@@ -173,7 +180,7 @@ class SmallUploads:
         chunks, upload.chunks = upload.chunks, []  # free the memory before others get the slot
         try:
             for chunk in chunks:
-                copies = await store(self._parts.nodes, chunk, placing)
+                copies = await self._parts.storing.store(chunk, placing)
                 upload.quorum = copies.quorum
                 length = len(upload.file.content)
                 upload.stored.append(Stored(chunk.chunk_id, length, chunk.checksum, copies.node_ids))

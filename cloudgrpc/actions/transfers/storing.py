@@ -1,17 +1,30 @@
-"""Store one chunk on the wanted number of nodes."""
+"""Store chunks on the wanted number of nodes. If only unused chunks are in the way, wait until they are deleted."""
 
 from __future__ import annotations
 
+import asyncio
+import time
+from collections import Counter
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
+from weakref import WeakValueDictionary
 
 from cloudgrpc.chunks.replicated import ReplicatedStore
-from cloudgrpc.errors import DiskFull, NodesTooFew, PoolFull, QuorumMissed
+from cloudgrpc.core.replication.pool import unchecked_bytes, unused_limit_bytes
+from cloudgrpc.errors import DiskFull, NodesTooFew, PoolFull, QuorumMissed, TooMuchDeleted
+from cloudgrpc.meta.replication import unused
 
 if TYPE_CHECKING:
+    from collections.abc import Mapping
+
     from cloudgrpc.actions.nodes.nodes import Nodes, Placing
+    from cloudgrpc.actions.replication.reclaiming import Reclaiming
     from cloudgrpc.chunks.base import Chunk
     from cloudgrpc.errors import CloudError
+    from cloudgrpc.meta.db import Database
+    from cloudgrpc.meta.replication.unused import Owner
+
+RETRY_S = 0.5
 
 
 @dataclass(frozen=True)
@@ -22,36 +35,95 @@ class StoredCopies:
     quorum: int
 
 
-async def store(nodes: Nodes, chunk: Chunk, placing: Placing | None = None) -> StoredCopies:
-    """Choose nodes and send the chunk to all of them at once. A node that fails is replaced by another one.
+class Storing:
+    """Every chunk of an upload passes `admit` before it is stored, or `admit_tickets` before it gets tickets."""
 
-    `placing`: the nodes, if they are chosen already. Raises: NodesTooFew, PoolFull, QuorumMissed.
-    """
-    placing = placing or await nodes.place(len(chunk.data))
-    heard_at = {store.name: nodes.heard_at(store.name) for store in placing.stores}
-    troubles: list[CloudError] = []
+    def __init__(self, database: Database, nodes: Nodes, reclaiming: Reclaiming) -> None:
+        self._db = database
+        self._nodes = nodes
+        self._reclaiming = reclaiming
+        self._admitted: Counter[str] = Counter()  # bytes by owner, since their unused chunks were within the limit
+        self._checks: WeakValueDictionary[str, asyncio.Lock] = WeakValueDictionary()
 
-    def report(name: str, chunk_id: str, error: CloudError) -> None:
-        troubles.append(error)
-        nodes.report(name, chunk_id, error)
+    async def admit(self, lengths: Mapping[str, int]) -> set[str]:
+        """Wait until the owners of these planned chunks do not have too many unused ones.
 
-    try:
-        names = await ReplicatedStore(placing.stores, placing.wanted, placing.quorum, report).put(chunk)
-    except QuorumMissed as error:
-        if not all(isinstance(trouble, DiskFull) for trouble in troubles):
-            raise
-        # The nodes had less free storage than they last reported.
-        usable = len(placing.stores) - len(troubles)
-        raise nodes.lack_of_nodes(len(chunk.data), usable, placing.quorum, set(heard_at)) from error
-    for name in names:
-        nodes.note_placed(name, len(chunk.data), heard_at[name])
-    return StoredCopies(names, placing.quorum)
+        Return the chunks that are still planned. Nobody would know of the others if they were stored now.
+        Raises: TooMuchDeleted.
+        """
+        until = time.monotonic() + self._reclaiming.longest_wait_s
+        while True:
+            owners = await self._db.look(unused.owners, list(lengths))
+            due = next(filter(self._is_check_due, owners.values()), None)
+            if due is None:
+                break
+            if not await self._check(due):
+                if time.monotonic() >= until:
+                    raise TooMuchDeleted
+                await asyncio.sleep(RETRY_S)
+        for chunk_id, owner in owners.items():
+            self._admitted[owner.account_id] += lengths[chunk_id]
+        return set(owners)
 
+    async def admit_tickets(self, upload_id: str, length: int) -> bool:
+        """Return at once whether an upload may get tickets for so many more bytes."""
+        owner = await self._db.look(unused.owner_of, upload_id)
+        if not await self._check(owner):
+            return False
+        self._admitted[owner.account_id] += length
+        return True
 
-async def place_together(nodes: Nodes, length: int) -> Placing | None:
-    """Choose the same nodes for small chunks, which saves calls. Return None if too few have room for all of them."""
-    try:
-        placing = await nodes.place(length)
-    except (NodesTooFew, PoolFull):
-        return None
-    return placing if len(placing.stores) >= placing.wanted else None
+    async def store(self, chunk: Chunk, placing: Placing | None = None) -> StoredCopies:
+        """Choose nodes and send the chunk to all of them at once. A node that fails is replaced by another one.
+
+        `placing`: the nodes, if they are chosen already. Raises: NodesTooFew, PoolFull, QuorumMissed.
+        """
+        until = time.monotonic() + self._reclaiming.longest_wait_s
+        while True:
+            try:
+                return await self._send(chunk, placing or await self._nodes.place(len(chunk.data)))
+            except PoolFull:
+                if time.monotonic() >= until or not await self._reclaiming.free_space():
+                    raise
+            placing = None
+            await asyncio.sleep(RETRY_S)
+
+    async def place_together(self, length: int) -> Placing | None:
+        """Choose the same nodes for small chunks, which saves calls. Return None if too few can take all of them."""
+        try:
+            placing = await self._nodes.place(length)
+        except (NodesTooFew, PoolFull):
+            return None
+        return placing if len(placing.stores) >= placing.wanted else None
+
+    def _is_check_due(self, owner: Owner) -> bool:
+        return self._admitted[owner.account_id] >= unchecked_bytes(owner.quota_bytes)
+
+    async def _check(self, owner: Owner) -> bool:
+        async with self._checks.setdefault(owner.account_id, asyncio.Lock()):
+            if self._is_check_due(owner):
+                if not await self._reclaiming.trim(owner.account_id, unused_limit_bytes(owner.quota_bytes)):
+                    return False
+                del self._admitted[owner.account_id]
+            return True
+
+    async def _send(self, chunk: Chunk, placing: Placing) -> StoredCopies:
+        nodes = self._nodes
+        heard_at = {store.name: nodes.heard_at(store.name) for store in placing.stores}
+        troubles: list[CloudError] = []
+
+        def report(name: str, chunk_id: str, error: CloudError) -> None:
+            troubles.append(error)
+            nodes.report(name, chunk_id, error)
+
+        try:
+            names = await ReplicatedStore(placing.stores, placing.wanted, placing.quorum, report).put(chunk)
+        except QuorumMissed as error:
+            if not all(isinstance(trouble, DiskFull) for trouble in troubles):
+                raise
+            # The nodes had less free storage than they last reported.
+            usable = len(placing.stores) - len(troubles)
+            raise nodes.lack_of_nodes(len(chunk.data), usable, placing.quorum, set(heard_at)) from error
+        for name in names:
+            nodes.note_placed(name, len(chunk.data), heard_at[name])
+        return StoredCopies(names, placing.quorum)

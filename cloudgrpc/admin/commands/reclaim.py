@@ -14,6 +14,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from cloudgrpc.admin.client import AdminClient
+    from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 
 def parsed(words: Sequence[str]) -> argparse.Namespace:
@@ -37,7 +38,7 @@ def _reclaim(client: AdminClient, args: argparse.Namespace) -> None:
     if not price.disk_bytes:
         print("There is nothing to free.")
         return
-    print(f"Permanently deleted files and abandoned uploads still take {format_size(price.disk_bytes)} on the nodes.")
+    print(f"Permanently deleted files and abandoned uploads still take {_sizes(price)}.")
     print("Without them, no earlier backup or database dump can bring those files back. Other files are not affected.")
     for backup in price.backups:
         print(f"  The backup of {render.local_time(backup.made_at)} loses {format_size(backup.lost_bytes)} of content.")
@@ -46,8 +47,14 @@ def _reclaim(client: AdminClient, args: argparse.Namespace) -> None:
     if args.dry_run or not common.confirm_unless_yes(args, [], "Delete them now?"):
         return
     done = client.reclaim(until_us=price.until_us)
-    print(f"Freed {format_size(max(0, done.disk_bytes - done.waiting_bytes))}.")
+    print(f"Freed {_sizes(done, done.waiting_bytes)}.")
     if done.waiting_bytes:
         print(f"Another {format_size(done.waiting_bytes)} will be freed when their nodes answer again.")
     if done.backups:
         print("Make a new backup with: cloudgrpc admin backup FILE")
+
+
+def _sizes(price: pb.ReclaimSpaceResponse, waiting_bytes: int = 0) -> str:
+    known = f"{format_size(max(0, price.disk_bytes - price.unconfirmed_bytes - waiting_bytes))} on the nodes"
+    unconfirmed = f", and about {format_size(price.unconfirmed_bytes)} that interrupted uploads may have left"
+    return known + unconfirmed if price.unconfirmed_bytes else known

@@ -35,6 +35,7 @@ class AdminUpkeep(AdminServiceServicer):
         return pb.ReclaimSpaceResponse(
             success=True,
             disk_bytes=price.disk_bytes,
+            unconfirmed_bytes=price.unconfirmed_bytes,
             waiting_bytes=waiting,
             backups=[pb.BackupLoss(made_at=rfc3339(at), lost_bytes=size) for at, size in price.backups],
             until_us=price.until_at,

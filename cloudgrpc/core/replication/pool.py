@@ -1,4 +1,4 @@
-"""Divide the disk space of the pool into its uses, and decide when a node must free some."""
+"""Divide the disk space of the pool into its uses, and decide when a node or an account must free some."""
 
 from __future__ import annotations
 
@@ -7,6 +7,9 @@ from dataclasses import dataclass
 PRESSED = 0.9  # a node that is fuller than this deletes unused chunks before their grace period ends
 RELIEVED = 0.8  # until it is only this full
 HEADROOM_BYTES = 8 << 20  # two chunks; on a tiny node this is more than those shares
+UNUSED_QUOTAS = 2  # the unused chunks of an account may take this many times its quota
+UNUSED_LEAST_BYTES = 32 << 20  # or this much, so that a tiny account can repeat an upload without waiting
+CHECKS_PER_LIMIT = 8  # a gateway counts them this often while an account uploads as much as that limit
 
 
 @dataclass(frozen=True)
@@ -29,3 +32,13 @@ def excess_bytes(used_bytes: int, capacity_bytes: int, *, is_read_only: bool) ->
     if used_bytes <= min(limit * PRESSED, limit - HEADROOM_BYTES):
         return 0
     return used_bytes - max(0, min(int(limit * RELIEVED), limit - HEADROOM_BYTES))
+
+
+def unused_limit_bytes(quota_bytes: int) -> int:
+    """Return how much an account's deleted and discarded chunks may take when it uploads more. Each counts once."""
+    return max(UNUSED_QUOTAS * quota_bytes, UNUSED_LEAST_BYTES)
+
+
+def unchecked_bytes(quota_bytes: int) -> int:
+    """Return after how many uploaded bytes a gateway checks that limit again."""
+    return unused_limit_bytes(quota_bytes) // CHECKS_PER_LIMIT

@@ -16,6 +16,7 @@ if TYPE_CHECKING:
 
 READ, WRITE = "GET", "PUT"
 TICKET_MS = 120_000
+REQUEST_MS = 120_000  # a request that a ticket opened may take this long
 KEY_MS = 86_400_000  # a node changes its key daily
 PAGE_CHUNKS = 32  # in one call for tickets or receipts
 

@@ -6,6 +6,7 @@ at the same time.
 
 from __future__ import annotations
 
+from collections import defaultdict
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
@@ -16,7 +17,7 @@ from cloudgrpc.meta.prepared import Prepared, blank, some, spread
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    _Extent = tuple[str, int, str]  # version, position, chunk
+    _Extent = tuple[str, int, str, str]  # version, position, chunk, owner
 
 
 def sweep(limit: int) -> int:
@@ -76,19 +77,23 @@ def _let_go(extents: Sequence[_Extent], delete: Callable[[], list[tuple[str]]]) 
 
     `delete` deletes the extents, and returns the chunks to which they referred.
     """
-    chunks = {chunk_id for _, _, chunk_id in extents}
+    chunks: dict[str, str | None] = {chunk_id: owner_id for _, _, chunk_id, owner_id in extents}
     # Without these locks, two sweeps that delete the last two extents of a chunk would each still see the other's
     # extent, and the chunk's grace period would never begin.
     _all(_LOCK_CHUNKS, sorted(chunks))
     # Before the chunks were locked, background encryption may have replaced some of them by others.
-    replacements = {chunk_id for (chunk_id,) in delete()} - chunks
+    replacements = {chunk_id for (chunk_id,) in delete()} - chunks.keys()
     _all(_LOCK_CHUNKS, sorted(replacements))
-    _run(_RELEASE, sorted(chunks | replacements), now=now())
+    by_owner = defaultdict(list)
+    for chunk_id, owner_id in (chunks | dict.fromkeys(replacements)).items():
+        by_owner[owner_id].append(chunk_id)
+    for owner_id, chunk_ids in by_owner.items():
+        _run(_RELEASE, chunk_ids, now=now(), owner_id=owner_id)
 
 
 def _delete_each(extents: Sequence[_Extent]) -> list[tuple[str]]:
     named = []
-    for version_id, position, _ in extents:
+    for version_id, position, *_ in extents:
         named += _CHUNK.all(version_id=version_id, position=position)
         _DELETE_EXTENT.run(version_id=version_id, position=position)
     return named
@@ -129,8 +134,9 @@ _FULL = Prepared(lambda: Entry.select(Entry.parent).distinct().where(Entry.paren
 _TAKE_OUT = Prepared(lambda: Entry.update(parent=None, purged_at=blank("now")).where(Entry.entry_id.in_(some("id"))))
 _EXTENTS = Prepared(
     lambda: (
-        Extent.select(Extent.version, Extent.position, Extent.chunk)
+        Extent.select(Extent.version, Extent.position, Extent.chunk, Entry.account)
         .join(Version)
+        .join(Entry)
         .where(Version.entry.in_(some("id")))
         .limit(blank("limit"))
     )
@@ -142,7 +148,7 @@ _LOCK_CHUNKS = Prepared(
     lambda: locked(Chunk.select(Chunk.chunk_id).where(Chunk.chunk_id.in_(some("id"))).order_by(Chunk.chunk_id))
 )
 _RELEASE = Prepared(
-    lambda: Chunk.update(unreferenced_at=blank("now")).where(
+    lambda: Chunk.update(unreferenced_at=blank("now"), account_id=blank("owner_id")).where(
         Chunk.chunk_id.in_(some("id"))
         & Chunk.chunk_id.not_in(Extent.select(Extent.chunk).where(Extent.chunk.in_(some("id"))))
     )

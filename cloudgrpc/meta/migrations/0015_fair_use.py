@@ -15,6 +15,8 @@ STATEMENTS: list[str] = [
     "ALTER TABLE version ADD COLUMN is_foreign BOOLEAN NOT NULL DEFAULT FALSE",
     """UPDATE version SET is_foreign = TRUE WHERE (mode IS NOT NULL OR link_target <> '') AND made_by <> (
         SELECT email FROM account JOIN entry USING (account_id) WHERE entry.entry_id = version.entry_id)""",
+    "ALTER TABLE chunk ADD COLUMN account_id TEXT",
+    "CREATE INDEX chunk_of_account ON chunk (account_id, unreferenced_at) WHERE account_id IS NOT NULL",
     "ALTER TABLE share ADD COLUMN name TEXT NOT NULL DEFAULT ''",
     """CREATE TABLE share_name (
         email TEXT NOT NULL, owner TEXT NOT NULL, entry_id TEXT NOT NULL, name TEXT NOT NULL, loose_key TEXT NOT NULL,

@@ -1,6 +1,7 @@
-"""Mark copies of unused chunks as doomed before their grace period ends: on a full node, or for an operator.
+"""Mark unused chunks as doomed before their grace period ends.
 
-`orphans` explains what follows. The chunks of open uploads are in another table, and so are never touched.
+A full node, an account with too many of them, or an operator is the reason. `orphans` explains what follows. The chunks
+of open uploads are in another table, and so are never touched.
 """
 
 from __future__ import annotations
@@ -8,22 +9,27 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any
 
-from peewee import SQL, fn
+from peewee import SQL, Expression, fn
 
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import DriveRestored
 from cloudgrpc.meta.clock.confirmed import confirmed_now
 from cloudgrpc.meta.database.recent_backups import refers_to_chunk
 from cloudgrpc.meta.database.restore_mode import is_restored
-from cloudgrpc.meta.db import locked, rows
+from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.models import Backup, Chunk, Copy, Extent, Node
+from cloudgrpc.meta.models import Backup, Chunk, Copy, Event, Extent, Node, Stray
 from cloudgrpc.meta.replication.spread import NOT_GOOD
+
+_IS_UNUSED = Chunk.unreferenced_at.is_null(False)
+_IS_UNCONFIRMED = Chunk.checksum == ""  # no receipt says where it is, or whether it was sent at all
+# Other chunks without a user may be ones that background encryption is storing right now.
+_IS_OF_ACCOUNT = Chunk.account_id.is_null(False)
 
 
 @dataclass(frozen=True)
 class Holds:
-    """How long even a full node keeps an unused chunk."""
+    """How long an unused chunk is kept, unless an operator deletes it."""
 
     transfer_us: int  # after its last use, for transfers that are still ending
     unsealed_us: int  # the same for an unencrypted one: a download may have begun before encryption replaced it
@@ -36,31 +42,56 @@ class Price:
 
     until_at: int
     disk_bytes: int
+    unconfirmed_bytes: int  # the part of that for chunks without a receipt, each counted once
     backups: list[tuple[int, int]]  # when each affected backup was made, and the bytes of content that it loses
+
+
+@dataclass(frozen=True)
+class Trimmed:
+    doomed_bytes: int
+    excess_bytes: int  # what is still above the limit
 
 
 def relieve(node_id: str, excess_bytes: int, holds: Holds, limit: int) -> int:
     """Mark a node's copies that were unused for longest, until they add up to `excess_bytes`. Return their size."""
     if is_restored():
         return 0
-    here, moment = Copy.node == node_id, confirmed_now()
-    excess_bytes -= _disk_bytes(here & (Copy.state == "doomed") & NOT_GOOD)
-    is_free = (
-        (Chunk.unreferenced_at < moment - holds.transfer_us)
-        & (Chunk.is_sealed | (Chunk.unreferenced_at < moment - holds.unsealed_us))
-        & ~fn.EXISTS(Backup.select(SQL("1")).where(refers_to_chunk(holds.backup_us)))
-    )
-    chosen = []
-    for chunk_id, length in _oldest(is_free, here, limit):
-        if excess_bytes <= 0:
-            break
-        chosen.append(chunk_id)
-        excess_bytes -= length
-    size = _doom(chosen, here)
+    here = Node.node_id == node_id
+    excess_bytes -= _copy_bytes((Copy.node == node_id) & (Copy.state == "doomed") & NOT_GOOD)
+    size = _doom(_first(_deletable(_is_free(holds, confirmed_now()), here, limit), excess_bytes), here)
     if size:
         words = f"{node_id} is nearly full, so {format_size(size)} of unused chunks are deleted early"
         events.record("chunks.reclaimed", words, node_id=node_id, bytes=size)
     return size
+
+
+def trim(account_id: str, allowed_bytes: int, holds: Holds, limit: int) -> Trimmed:
+    """Mark up to `limit` unused chunks of an account, until the others add up to `allowed_bytes`.
+
+    Each chunk counts once. Those that a finished backup keeps do not count, because the account cannot help that.
+    """
+    saved = Backup.select(SQL("1")).where(refers_to_chunk(holds.backup_us) & Backup.made_at.is_null(False))
+    its = (Chunk.account_id == account_id) & _IS_UNUSED
+    excess_bytes = _length(its & _has_file(True) & ~fn.EXISTS(saved)) - allowed_bytes
+    if excess_bytes <= 0 or is_restored():
+        return Trimmed(0, max(0, excess_bytes))
+    # What never belonged to a file goes first, so that failed attempts do not shorten the grace of deleted files.
+    never_used = (Chunk.created_at == Chunk.unreferenced_at).desc()
+    chosen = _first(_deletable(its & _is_free(holds, confirmed_now()), True, limit, never_used), excess_bytes)
+    if size := _doom(chosen, True):
+        words = f"an account has too many unused chunks, so {format_size(size)} of them are deleted early"
+        events.record("chunks.reclaimed", words, owner_id=account_id, bytes=size)
+    return Trimmed(sum(chosen.values()), max(0, excess_bytes - sum(chosen.values())))
+
+
+def is_freeing(holds: Holds, within_us: int, report_us: int) -> bool:
+    """Return whether a full node can delete a chunk within that time, or deleted some in the last `report_us`."""
+    if is_restored():
+        return False
+    is_due = _is_free(holds, confirmed_now() + within_us) & _has_file(Node.is_online)
+    doomed = Copy.select().where((Copy.state == "doomed") & NOT_GOOD & Copy.node.in_(_collecting(Node.is_online)))
+    deleted = Event.select().where(Event.at.between(now() - report_us, now()) & (Event.kind == "chunks.collected"))
+    return bool(Chunk.select().where(is_due).exists() or doomed.exists() or deleted.exists())
 
 
 def check_open() -> None:
@@ -77,17 +108,19 @@ def price(until_at: int | None, grace_us: int) -> Price:
     losses = (
         Backup.select(Backup.began_at, fn.SUM(Chunk.length))
         .join(Chunk, on=refers_to_chunk(grace_us))
-        .where(unused & _has_copy(True))
+        .where(unused & _has(Copy.chunk, _copies(True)))
         .group_by(Backup.backup_id, Backup.began_at)
         .order_by(Backup.began_at)
     )
-    return Price(until_at, _disk_bytes(unused & _deletable()), [(at, int(size)) for at, size in rows(losses)])
+    unconfirmed = _length(unused & _IS_UNCONFIRMED & _has_stray(True))
+    disk_bytes = _copy_bytes(unused & _copies(True)) + unconfirmed
+    return Price(until_at, disk_bytes, unconfirmed, [(at, int(size)) for at, size in rows(losses)])
 
 
 def reclaim(until_at: int, operator: str, limit: int) -> int:
     """Mark all copies of up to `limit` chunks that were unused by `until_at`. Return the number of chunks."""
     check_open()
-    chosen = [chunk_id for chunk_id, _ in _oldest(Chunk.unreferenced_at <= until_at, True, limit)]
+    chosen = _deletable(Chunk.unreferenced_at <= until_at, True, limit)
     if size := _doom(chosen, True):
         words = f"{format_size(size)} of unused chunks are deleted early"
         events.record("chunks.reclaimed", words, by=events.OPERATOR, operator=operator, bytes=size)
@@ -96,33 +129,75 @@ def reclaim(until_at: int, operator: str, limit: int) -> int:
 
 def waiting_bytes() -> int:
     """Return the size of the unused copies that their nodes have yet to delete."""
-    return _disk_bytes((Copy.state == "doomed") & NOT_GOOD & Chunk.unreferenced_at.is_null(False))
+    return _copy_bytes((Copy.state == "doomed") & NOT_GOOD & _IS_UNUSED)
 
 
-def _deletable() -> Any:
-    return (Copy.state != "doomed") & Copy.node.not_in(Node.select(Node.node_id).where(~Node.is_collecting))
+def _is_free(holds: Holds, moment: int) -> Any:
+    """Return the condition that no hold keeps an unused chunk at this moment."""
+    return (
+        (Chunk.unreferenced_at < moment - holds.transfer_us)
+        & (Chunk.is_sealed | (Chunk.unreferenced_at < moment - holds.unsealed_us))
+        & ~fn.EXISTS(Backup.select(SQL("1")).where(refers_to_chunk(holds.backup_us)))
+    )
 
 
-def _has_copy(copies: Any) -> Any:
-    return fn.EXISTS(Copy.select(SQL("1")).where((Copy.chunk == Chunk.chunk_id) & _deletable() & copies))
+def _collecting(nodes: Any) -> Any:
+    return Node.select(Node.node_id).where(Node.is_collecting & nodes)
 
 
-def _is_needed(chunk_id: Any) -> Any:
-    return fn.EXISTS(Extent.select(SQL("1")).where(Extent.chunk == chunk_id))
+def _copies(nodes: Any) -> Any:
+    # The concatenation keeps the database from reading all rows of these nodes instead of the few of a chunk.
+    return (Copy.state != "doomed") & Copy.node.concat("").in_(_collecting(nodes))
 
 
-def _oldest(chunks: Any, copies: Any, limit: int) -> list[tuple[str, int]]:
-    query = Chunk.select(Chunk.chunk_id, Chunk.length).where(chunks & _has_copy(copies) & ~_is_needed(Chunk.chunk_id))
-    return rows(locked(query.order_by(Chunk.unreferenced_at).limit(limit)))
+def _strays(nodes: Any) -> Any:
+    return Stray.doomed_at.is_null() & Stray.node.concat("").in_(_collecting(nodes))
 
 
-def _doom(chunk_ids: list[str], copies: Any) -> int:
-    """Mark copies of locked chunks, after checking again that no file needs them. Return their size."""
-    chosen = Copy.chunk.in_(chunk_ids) & _deletable() & copies & ~_is_needed(Copy.chunk)
-    size = _disk_bytes(chosen)
-    Copy.update(state="doomed").where(chosen).execute()
+def _has(column: Any, which: Any = True) -> Any:
+    """Return the condition that a row refers to the chunk. For EXISTS, PostgreSQL might read the whole table."""
+    return Expression(column.model.select(fn.COUNT(SQL("*"))).where((column == Chunk.chunk_id) & which), ">", 0)
+
+
+def _has_stray(nodes: Any) -> Any:
+    return _IS_OF_ACCOUNT & _has(Stray.chunk_id, _strays(nodes))
+
+
+def _has_file(nodes: Any) -> Any:
+    """Return the condition that one of these nodes may have a file of the chunk that can be marked."""
+    return _has(Copy.chunk, _copies(nodes)) | _has_stray(nodes)
+
+
+def _deletable(chunks: Any, nodes: Any, limit: int, *order: Any) -> dict[str, int]:
+    """Lock chunks that no file needs, and return their lengths, the oldest first."""
+    query = Chunk.select(Chunk.chunk_id, Chunk.length).where(chunks & _has_file(nodes) & ~_has(Extent.chunk))
+    return dict(rows(locked(query.order_by(*order, Chunk.unreferenced_at).limit(limit))))
+
+
+def _first(lengths: dict[str, int], total_bytes: int) -> dict[str, int]:
+    """Return the first chunks that add up to `total_bytes`."""
+    chosen = {}
+    for chunk_id, length in lengths.items():
+        if total_bytes <= 0:
+            break
+        chosen[chunk_id] = length
+        total_bytes -= length
+    return chosen
+
+
+def _doom(chunks: dict[str, int], nodes: Any) -> int:
+    """Mark copies and strays of locked chunks, after checking again that no file needs them. Return their size."""
+    unneeded = Chunk.chunk_id.in_(list(chunks)) & ~_has(Extent.chunk)
+    size = _copy_bytes(unneeded & _copies(nodes)) + _length(unneeded & _IS_UNCONFIRMED & _has_stray(nodes))
+    ids = Chunk.select(Chunk.chunk_id).where(unneeded)
+    Copy.update(state="doomed").where(Copy.chunk.in_(ids) & _copies(nodes)).execute()
+    Stray.update(doomed_at=now()).where(Stray.chunk_id.in_(ids.where(_IS_OF_ACCOUNT)) & _strays(nodes)).execute()
     return size
 
 
-def _disk_bytes(copies: Any) -> int:
+def _copy_bytes(copies: Any) -> int:
     return int(Copy.select(fn.SUM(Chunk.length)).join(Chunk).where(copies).scalar() or 0)
+
+
+def _length(chunks: Any) -> int:
+    return int(Chunk.select(fn.SUM(Chunk.length)).where(chunks).scalar() or 0)

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.errors import UploadEnded
 from cloudgrpc.meta.models import UploadChunk
 from cloudgrpc.meta.prepared import Prepared, blank
+from cloudgrpc.meta.replication import unused
 from cloudgrpc.meta.transfers import uploads
 
 if TYPE_CHECKING:
@@ -31,7 +32,9 @@ def record_receipts(upload_id: str, stored: Sequence[Stored], lease_us: int) -> 
     """Record chunks and renew the lease. A chunk that is already recorded stays as it is. Raises: UploadEnded."""
     uploads.receive(upload_id, [], [], lease_us)  # locks the upload's row
     new = unrecorded(upload_id, [one.chunk_id for one in stored])
-    uploads.receive(upload_id, [one for one in stored if one.chunk_id in new], [], lease_us)
+    recorded = [one for one in stored if one.chunk_id in new]
+    uploads.receive(upload_id, recorded, [], lease_us)
+    unused.note_receipts((one.chunk_id, node_id) for one in recorded for node_id in one.node_ids)
 
 
 _CHUNK = Prepared(

@@ -4,9 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from peewee import Case, Value, fn
+from peewee import fn
 
-from cloudgrpc.core.encryption.sealing import TAG_BYTES
 from cloudgrpc.meta.models import Chunk, Copy, Entry, Extent, Node, Receipt, Upload, UploadChunk, Version
 from cloudgrpc.meta.prepared import Prepared, blank, some
 
@@ -40,13 +39,6 @@ OPEN = Prepared(
 PLAN = Prepared(
     lambda: UploadChunk.insert(
         chunk_id=blank("chunk_id"), upload=blank("upload_id"), position=blank("position"), length=None, checksum=""
-    )
-)
-CHUNKS_BETWEEN = Prepared(
-    lambda: UploadChunk.select(UploadChunk.chunk_id).where(
-        (UploadChunk.upload == blank("upload_id"))
-        & (UploadChunk.position >= blank("first"))
-        & (UploadChunk.position <= blank("last"))
     )
 )
 _IS_OPEN = Upload.state == "open"
@@ -134,51 +126,6 @@ NEW_EXTENT = Prepared(
 )
 
 
-def _adopt_chunks(which: Any) -> Any:
-    """Return a query that copies chunks of an upload to the table Chunk.
-
-    UploadChunk.length is the length before encryption. Chunk.length is the length of the stored bytes, with the tag.
-    """
-    is_sealed = Upload.wrapped_key != ""
-    return Chunk.insert_from(
-        UploadChunk.select(
-            UploadChunk.chunk_id,
-            fn.COALESCE(UploadChunk.length + Case(None, [(is_sealed, TAG_BYTES)], 0), 0),
-            UploadChunk.checksum,
-            _bigint("now"),
-            _bigint("unreferenced_at"),
-            is_sealed,
-        )
-        .join(Upload)
-        .where(which),
-        [
-            Chunk.chunk_id,
-            Chunk.length,
-            Chunk.checksum,
-            Chunk.created_at,
-            Chunk.unreferenced_at,
-            Chunk.is_sealed,
-        ],
-    )
-
-
-def _adopt_copies(which: Any) -> Any:
-    return Copy.insert_from(
-        Receipt.select(Receipt.chunk, Receipt.node_id, Value("good"), _bigint("now"))
-        .join(Node, on=(Node.node_id == Receipt.node_id))
-        .join(UploadChunk, on=(UploadChunk.chunk_id == Receipt.chunk))
-        .where(which),
-        [Copy.chunk, Copy.node, Copy.state, Copy.created_at],
-    )
-
-
-ADOPT_CHUNKS = Prepared(lambda: _adopt_chunks(UploadChunk.upload == blank("upload_id")))
-ADOPT_COPIES = Prepared(lambda: _adopt_copies(UploadChunk.upload == blank("upload_id")))
-FORGET_CHUNKS = Prepared(lambda: UploadChunk.delete().where(UploadChunk.upload == blank("upload_id")))
-# These queries do the same as ADOPT_CHUNKS, ADOPT_COPIES and FORGET_CHUNKS, but for a single chunk.
-ADOPT_CHUNK = Prepared(lambda: _adopt_chunks(UploadChunk.chunk_id == blank("chunk_id")))
-ADOPT_COPIES_OF_CHUNK = Prepared(lambda: _adopt_copies(UploadChunk.chunk_id == blank("chunk_id")))
-FORGET_CHUNK = Prepared(lambda: UploadChunk.delete().where(UploadChunk.chunk_id == blank("chunk_id")))
 FORGET_CHUNKS_OF_ALL = Prepared(lambda: UploadChunk.delete().where(UploadChunk.upload.in_(some("ids"))))
 COMMITTED = Prepared(
     lambda: Upload.update(
@@ -189,8 +136,3 @@ COMMITTED = Prepared(
         version=blank("version"),
     ).where(Upload.upload_id == blank("upload_id"))
 )
-
-
-def _bigint(name: str) -> Any:
-    """Return a placeholder with a type. Without one, PostgreSQL would treat a parameter in a SELECT as text."""
-    return blank(name).cast("BIGINT")

@@ -16,6 +16,7 @@ from cloudgrpc.meta.files.files import Holder, Piece
 from cloudgrpc.meta.files.tree import key_id_of
 from cloudgrpc.meta.models import Receipt, Upload, UploadChunk
 from cloudgrpc.meta.prepared import Prepared, Records, blank
+from cloudgrpc.meta.replication import unused
 from cloudgrpc.meta.transfers import beginning, committing, uploads
 from cloudgrpc.meta.transfers.upload_queries import receipts_of_chunk
 from cloudgrpc.meta.transfers.upload_targets import find_target
@@ -165,7 +166,7 @@ def pieces(upload_id: str, after: int, limit: int, seal: Seal | None = None) -> 
 def lose(upload_id: str, position: int, lease_us: int) -> None:
     """Remove a chunk without a good copy from an upload, so that the client sends it again. Raises: UploadEnded."""
     uploads.receive(upload_id, [], [], lease_us)
-    uploads.drop(upload_id, position, position)
+    unused.discard(upload_id, position, position)
 
 
 def finish(

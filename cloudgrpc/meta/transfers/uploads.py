@@ -22,6 +22,7 @@ from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.models import Upload
 from cloudgrpc.meta.prepared import blank, prepared, spread
+from cloudgrpc.meta.replication import unused
 from cloudgrpc.meta.transfers import upload_queries as queries
 
 if TYPE_CHECKING:
@@ -148,16 +149,8 @@ def receive(upload_id: str, stored: Sequence[Stored], planned: Sequence[Planned]
         raise UploadEnded
     _write_receipts(upload_id, stored)
     if planned:
-        drop(upload_id, planned[0].position, planned[-1].position)
+        unused.discard(upload_id, planned[0].position, planned[-1].position)
     plan(upload_id, planned)
-
-
-def drop(upload_id: str, first: int, last: int) -> None:
-    """Remove the chunks from position `first` to `last` (included) from an open upload. They become orphans."""
-    for (chunk_id,) in queries.CHUNKS_BETWEEN.all(upload_id=upload_id, first=first, last=last):
-        queries.ADOPT_CHUNK.run(chunk_id=chunk_id, now=now(), unreferenced_at=now())
-        queries.ADOPT_COPIES_OF_CHUNK.run(chunk_id=chunk_id, now=now())
-        queries.FORGET_CHUNK.run(chunk_id=chunk_id)
 
 
 def abandon(upload_id: str) -> bool:
@@ -172,10 +165,7 @@ def abandon(upload_id: str) -> bool:
     # Clearing the request_id lets a retry use it.
     Upload.update(state="abandoned", request_id=None).where(Upload.upload_id == upload_id).execute()
     quota.unreserve(upload.account_id, upload.size_bytes)
-    # Planned chunks get a row without copies. If a node did store one, its next inventory can then recognize the file.
-    queries.ADOPT_CHUNKS.run(upload_id=upload_id, now=now(), unreferenced_at=now())
-    queries.ADOPT_COPIES.run(upload_id=upload_id, now=now())
-    queries.FORGET_CHUNKS.run(upload_id=upload_id)
+    unused.discard(upload_id)
     actor_id = upload.actor_id if upload.actor_id != upload.account_id else ""
     events.record(
         "upload.abandoned",

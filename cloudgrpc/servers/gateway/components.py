@@ -66,6 +66,7 @@ from cloudgrpc.actions.transfers.downloads import Downloads
 from cloudgrpc.actions.transfers.intake import Parts
 from cloudgrpc.actions.transfers.small_downloads import SmallDownloads
 from cloudgrpc.actions.transfers.small_uploads import SmallUploads
+from cloudgrpc.actions.transfers.storing import Storing
 from cloudgrpc.actions.transfers.upload_groups import UploadGroups
 from cloudgrpc.actions.transfers.upload_sessions import UploadSessions
 from cloudgrpc.actions.transfers.uploads import Uploads
@@ -233,14 +234,15 @@ def build_components(
     own_account = OwnAccount(database, config.upkeep.closed_account_s)
     meters = Meters()
     budget = Budget()
-    parts = Parts(database, nodes, budget, config.drive.silence_s, meters, config.data_folder)
-    downloads = Downloads(parts)
     direct_nodes = DirectNodes(nodes)
     replication = build_replication(config, database, nodes, budget, meters)
     scrub = Scrub(database, nodes, config.upkeep, lambda: budget.busy, meters)
     garbage_collector = GarbageCollector(database, nodes, config.upkeep)
     trash, versions = Trash(database, config.drive), Versions(database, config.drive)
     reclaiming = Reclaiming(database, nodes, garbage_collector, trash, config)
+    storing = Storing(database, nodes, reclaiming)
+    parts = Parts(database, nodes, storing, budget, config.drive.silence_s, meters, config.data_folder)
+    downloads = Downloads(parts)
     sharing, uploads = Sharing(database), Uploads(parts, config.drive)
     groups = UploadGroups(SmallUploads(parts, config.drive, refused=lambda _: None))  # each request reports its own
     page = page_address(config, trust).rstrip("/") if config.web.port or config.web.public_url else ""

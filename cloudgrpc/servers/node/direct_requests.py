@@ -39,7 +39,7 @@ class DirectLimits:
     requests_of_account: int = 32
     head_s: float = 5.0  # for the TLS handshake, and for the next request's headers
     silence_s: float = 30.0
-    request_s: float = 120.0
+    request_s: float = tickets.REQUEST_MS / 1000
 
 
 class Seats:

@@ -87,6 +87,7 @@ export const frenchErrors: Record<string, string> = {
   pool_promised: "Le serveur ne peut plus attribuer {needed} : {promised} sur {limit} sont déjà attribués.",
   payment_throttled: "Campay a reçu trop de demandes. Rien n’a été débité. Réessayez dans quelques minutes.",
   pool_full: "Les disques du serveur sont pleins. Demandez à l’opérateur de libérer de la place.",
+  too_much_deleted: "Les disques n’ont pas encore libéré tout ce qui a été supprimé. Réessayez dans quelques minutes.",
   disk_full: "Un disque du serveur est plein.",
   nodes_too_few: "Seuls {online} des {quorum} disques nécessaires sont en ligne. Rien n’a été enregistré.",
   quorum_missed: "Seules {stored} des {quorum} copies nécessaires ont pu être écrites. Rien n’a été enregistré.",

@@ -1,0 +1,37 @@
+"""Remember the chunks that a node deleted, for as long as a ticket could write them again.
+
+Memory is enough, because all tickets end with the node's process.
+"""
+
+from __future__ import annotations
+
+import threading
+from collections import OrderedDict
+from typing import TYPE_CHECKING
+
+from cloudgrpc.core.transfers.tickets import REQUEST_MS, TICKET_MS
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+KEPT_S = (TICKET_MS + REQUEST_MS) / 1000
+
+
+class Tombstones:
+    """A set of chunk IDs that keeps each for at least KEPT_S. Safe to use from several threads."""
+
+    def __init__(self, clock: Callable[[], float]) -> None:
+        self._clock = clock
+        self._until: OrderedDict[str, float] = OrderedDict()
+        self._lock = threading.Lock()
+
+    def add(self, chunk_id: str) -> None:
+        with self._lock:
+            moment = self._clock()
+            while self._until and next(iter(self._until.values())) < moment:
+                self._until.popitem(last=False)
+            self._until[chunk_id] = moment + KEPT_S
+            self._until.move_to_end(chunk_id)
+
+    def __contains__(self, chunk_id: str) -> bool:
+        return chunk_id in self._until
