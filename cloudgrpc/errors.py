@@ -1112,7 +1112,7 @@ class QuotaMoved(Conflict):
 
 class UploadEnded(Conflict):
     code = "upload_ended"
-    words = "This upload has ended: it expired, or a newer attempt replaced it."
+    words = "This upload has ended: it expired, was discarded, or a newer attempt replaced it."
     hint = "Upload the file again."
 
 

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import CloudError, DatabaseUnavailable
 from cloudgrpc.meta.nodes import nodes
-from cloudgrpc.meta.transfers import uploads
+from cloudgrpc.meta.transfers import lapsed, uploads
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Mapping, Sequence
@@ -30,6 +30,7 @@ if TYPE_CHECKING:
 log = logging.getLogger(__name__)
 
 EXPIRED_AT_ONCE = 100
+DRIVES_AT_ONCE = 100  # examined for lapsed uploads and locks in one round
 LEASE = "upkeep"
 
 
@@ -73,6 +74,7 @@ class Upkeep:
         self._separate = apart
         self._paused = paused
         self._settings = settings
+        self._examined_id = ""  # the drive after which the search for lapsed uploads and locks continues
         self._holder = secrets.token_hex(8)
         self._leases = {lease: LeaseState() for lease in (LEASE, *apart)}
         # While this gateway was down or suspended, it may have missed heartbeats. So it gives every node time to send a
@@ -85,7 +87,7 @@ class Upkeep:
         async with asyncio.TaskGroup() as rounds:
             for chore in (self._watch_nodes, *self._harmless):
                 rounds.create_task(self._every(chore))
-            for chore in (self._abandon_expired, self._replication.note_drained, *self._chores):
+            for chore in (self._abandon_expired, self._end_lapsed, self._replication.note_drained, *self._chores):
                 rounds.create_task(self._every(self._unless_paused(chore)))
             for lease, chore in self._separate.items():
                 rounds.create_task(self._every(chore, lease=lease))
@@ -170,6 +172,11 @@ class Upkeep:
             if await self._db.run(uploads.abandon, upload_id):
                 log.info("upload %s was abandoned: no data arrived", upload_id)
         await self._db.run(uploads.forget, int(self._settings.upload_record_s * 1_000_000))
+
+    async def _end_lapsed(self) -> None:
+        found, self._examined_id = await self._db.read(lapsed.drives, self._examined_id, DRIVES_AT_ONCE)
+        for owner_id in found:
+            await self._db.run(lapsed.end, owner_id)
 
 
 def lease_us(round_s: float) -> int:

@@ -16,9 +16,9 @@ if TYPE_CHECKING:
 PAGE = 100
 
 
-def unfinished_uploads(session: Session) -> Iterator[pb.UploadStatus]:
-    """Yield all unfinished uploads of the person who is signed in."""
-    request = pb.ListUploadsRequest(session_token=session.token, page_size=PAGE)
+def unfinished_uploads(session: Session, *, whole_drive: bool = False) -> Iterator[pb.UploadStatus]:
+    """Yield the person's unfinished uploads. `whole_drive`: also all that hold their quota."""
+    request = pb.ListUploadsRequest(session_token=session.token, page_size=PAGE, whole_drive=whole_drive)
     while True:
         page = session.call(session.gateway.uploads.ListUploads, request)
         yield from page.uploads
@@ -29,7 +29,7 @@ def unfinished_uploads(session: Session) -> Iterator[pb.UploadStatus]:
 
 def with_folders(session: Session) -> list[tuple[pb.UploadStatus, str | None]]:
     """Return the unfinished uploads, each with the path of its folder, or None if that is gone or no longer shared."""
-    uploads = list(unfinished_uploads(session))
+    uploads = list(unfinished_uploads(session, whole_drive=True))
     paths = {folder_id: _path_of(session, folder_id) for folder_id in {one.parent_folder_id for one in uploads}}
     return [(upload, paths[upload.parent_folder_id]) for upload in uploads]
 

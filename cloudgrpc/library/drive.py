@@ -137,11 +137,11 @@ class Drive:
             return self._store(source, address, self._paths.for_upload(address, if_version), if_version, progress)
 
     def uploads(self) -> Iterator[Upload]:
-        """Yield the interrupted uploads that can be resumed. Each holds quota for its whole size."""
+        """Yield your unfinished uploads, and those of others to your drive. Each holds quota for its whole size."""
         return (records.upload_of(*found) for found in uploads.with_folders(self._session))
 
     def drop_upload(self, upload: Upload) -> None:
-        """Discard an interrupted upload, which frees its quota."""
+        """Discard an unfinished upload, which frees its quota."""
         uploads.drop(self._session, upload.id)
 
     def download(

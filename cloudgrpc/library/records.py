@@ -126,7 +126,7 @@ class Event:
 
 @dataclass(frozen=True)
 class Upload:
-    """An interrupted upload."""
+    """An unfinished upload."""
 
     name: str
     folder: str | None  # None if it is gone or no longer shared
@@ -135,6 +135,8 @@ class Upload:
     stored_bytes: int
     created_at: datetime | None
     expires_at: datetime | None
+    sender: str | None = None  # e-mail address of another person who sends it to your drive
+    is_through_link: bool = False
 
 
 def entry_of(place: RemotePlace) -> Entry:
@@ -184,7 +186,8 @@ def event_of(entry: pb.HistoryEntry) -> Event:
 
 def upload_of(upload: pb.UploadStatus, folder: str | None) -> Upload:
     times = _time(upload.created_at), _time(upload.ends_at)
-    return Upload(upload.filename, folder, upload.upload_id, upload.file_size, upload.stored_bytes, *times)
+    origin = upload.sender_email or None, upload.is_through_link
+    return Upload(upload.filename, folder, upload.upload_id, upload.file_size, upload.stored_bytes, *times, *origin)
 
 
 def _time(text: str) -> datetime | None:

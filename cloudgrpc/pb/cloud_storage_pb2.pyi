@@ -3653,6 +3653,10 @@ class UploadStatus(_message.Message):
     CREATED_AT_FIELD_NUMBER: _builtins.int
     ENDS_AT_FIELD_NUMBER: _builtins.int
     FILE_ID_FIELD_NUMBER: _builtins.int
+    SENDER_EMAIL_FIELD_NUMBER: _builtins.int
+    IS_THROUGH_LINK_FIELD_NUMBER: _builtins.int
+    IS_SINGLE_STREAM_FIELD_NUMBER: _builtins.int
+    IS_IN_OTHER_DRIVE_FIELD_NUMBER: _builtins.int
     upload_id: _builtins.str
     filename: _builtins.str
     parent_folder_id: _builtins.str
@@ -3666,6 +3670,16 @@ class UploadStatus(_message.Message):
     """when the upload expires, unless more data arrives"""
     file_id: _builtins.str
     """of the stored file; "" while the upload is unfinished"""
+    sender_email: _builtins.str
+    """The following are set only by ListUploads with whole_drive.
+    of another person who sends it to the caller's drive
+    """
+    is_through_link: _builtins.bool
+    """a visitor of the caller's link sends it"""
+    is_single_stream: _builtins.bool
+    """it cannot be resumed, and ends soon after its connection"""
+    is_in_other_drive: _builtins.bool
+    """the caller sends it to a share, so it holds the quota of that drive"""
     @_builtins.property
     def stored(self) -> _containers.RepeatedCompositeFieldContainer[Global___ChunkSpan]:
         """in order; all other chunks must still be sent"""
@@ -3684,10 +3698,14 @@ class UploadStatus(_message.Message):
         created_at: _builtins.str = ...,
         ends_at: _builtins.str = ...,
         file_id: _builtins.str = ...,
+        sender_email: _builtins.str = ...,
+        is_through_link: _builtins.bool = ...,
+        is_single_stream: _builtins.bool = ...,
+        is_in_other_drive: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["chunk_bytes", b"chunk_bytes", "created_at", b"created_at", "ends_at", b"ends_at", "file_id", b"file_id", "file_size", b"file_size", "filename", b"filename", "fingerprint", b"fingerprint", "parent_folder_id", b"parent_folder_id", "stored", b"stored", "stored_bytes", b"stored_bytes", "upload_id", b"upload_id"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["chunk_bytes", b"chunk_bytes", "created_at", b"created_at", "ends_at", b"ends_at", "file_id", b"file_id", "file_size", b"file_size", "filename", b"filename", "fingerprint", b"fingerprint", "is_in_other_drive", b"is_in_other_drive", "is_single_stream", b"is_single_stream", "is_through_link", b"is_through_link", "parent_folder_id", b"parent_folder_id", "sender_email", b"sender_email", "stored", b"stored", "stored_bytes", b"stored_bytes", "upload_id", b"upload_id"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -3844,20 +3862,24 @@ class ListUploadsRequest(_message.Message):
     SESSION_TOKEN_FIELD_NUMBER: _builtins.int
     PAGE_SIZE_FIELD_NUMBER: _builtins.int
     PAGE_TOKEN_FIELD_NUMBER: _builtins.int
+    WHOLE_DRIVE_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     page_size: _builtins.int
     """1 to 100; 0: 100"""
     page_token: _builtins.str
+    whole_drive: _builtins.bool
+    """also list all other uploads that hold the caller's quota; ignored with an access key"""
     def __init__(
         self,
         *,
         session_token: _builtins.str = ...,
         page_size: _builtins.int = ...,
         page_token: _builtins.str = ...,
+        whole_drive: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["page_size", b"page_size", "page_token", b"page_token", "session_token", b"session_token"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["page_size", b"page_size", "page_token", b"page_token", "session_token", b"session_token", "whole_drive", b"whole_drive"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -6897,12 +6919,15 @@ class ReclaimSpaceResponse(_message.Message):
     WAITING_BYTES_FIELD_NUMBER: _builtins.int
     BACKUPS_FIELD_NUMBER: _builtins.int
     UNTIL_US_FIELD_NUMBER: _builtins.int
+    UNCONFIRMED_BYTES_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     disk_bytes: _builtins.int
     """of all copies"""
     waiting_bytes: _builtins.int
     """on nodes that will delete them when they answer again"""
     until_us: _builtins.int
+    unconfirmed_bytes: _builtins.int
+    """the part of disk_bytes that is an estimate: chunks that uploads may have sent"""
     @_builtins.property
     def backups(self) -> _containers.RepeatedCompositeFieldContainer[Global___BackupLoss]:
         """those younger than the grace period that lose content, the oldest first"""
@@ -6915,10 +6940,11 @@ class ReclaimSpaceResponse(_message.Message):
         waiting_bytes: _builtins.int = ...,
         backups: _abc.Iterable[Global___BackupLoss] | None = ...,
         until_us: _builtins.int = ...,
+        unconfirmed_bytes: _builtins.int = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["backups", b"backups", "disk_bytes", b"disk_bytes", "success", b"success", "until_us", b"until_us", "waiting_bytes", b"waiting_bytes"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["backups", b"backups", "disk_bytes", b"disk_bytes", "success", b"success", "unconfirmed_bytes", b"unconfirmed_bytes", "until_us", b"until_us", "waiting_bytes", b"waiting_bytes"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

@@ -2373,7 +2373,7 @@ class UploadServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def CancelUpload(self, request, context):
-        """Cancel an unfinished upload and delete what was sent.
+        """Cancel an unfinished upload and delete what was sent. An owner can cancel every upload to their drive.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

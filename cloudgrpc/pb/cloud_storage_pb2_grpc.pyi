@@ -672,7 +672,7 @@ class UploadServiceStub:
     FinishUpload: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.FinishUploadRequest, _cloud_storage_pb2.FinishUploadResponse]
     """Verify the complete content after everything was sent, and make it the file's newest version."""
     CancelUpload: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.CancelUploadRequest, _cloud_storage_pb2.CancelUploadResponse]
-    """Cancel an unfinished upload and delete what was sent."""
+    """Cancel an unfinished upload and delete what was sent. An owner can cancel every upload to their drive."""
 
 @_typing.type_check_only
 class UploadServiceAsyncStub(UploadServiceStub):
@@ -690,7 +690,7 @@ class UploadServiceAsyncStub(UploadServiceStub):
     FinishUpload: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.FinishUploadRequest, _cloud_storage_pb2.FinishUploadResponse]  # type: ignore[assignment]
     """Verify the complete content after everything was sent, and make it the file's newest version."""
     CancelUpload: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.CancelUploadRequest, _cloud_storage_pb2.CancelUploadResponse]  # type: ignore[assignment]
-    """Cancel an unfinished upload and delete what was sent."""
+    """Cancel an unfinished upload and delete what was sent. An owner can cancel every upload to their drive."""
 
 class UploadServiceServicer(metaclass=_abc_1.ABCMeta):
     """Added: uploads that can be interrupted and resumed, also through another gateway."""
@@ -741,7 +741,7 @@ class UploadServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.CancelUploadRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.CancelUploadResponse, _abc.Awaitable[_cloud_storage_pb2.CancelUploadResponse]]:
-        """Cancel an unfinished upload and delete what was sent."""
+        """Cancel an unfinished upload and delete what was sent. An owner can cancel every upload to their drive."""
 
 def add_UploadServiceServicer_to_server(servicer: UploadServiceServicer, server: _typing.Union[_grpc.Server, _aio.Server]) -> None: ...
 

@@ -354,7 +354,7 @@ def test_what_is_not_whole_cannot_be_finished(
         send(database, upload_id, *sent)
     plan(database, upload_id, *({0, 1, 2, 3} - set(sent)))
     found = database.digest()
-    for way in (finishing(database, alice, upload_id), check(alice, upload_id)):
+    for way in (cancelling(alice, upload_id), finishing(database, alice, upload_id), check(alice, upload_id)):
         with pytest.raises(UploadUnfinished, match=f"{missing} of its 4 chunks"):
             database.run(way)
     assert database.digest() == found
@@ -484,7 +484,7 @@ def test_a_cancelled_upload_frees_its_bytes_and_leaves_orphans(database: Meta, a
     assert database.used(alice.account_id) == (0, 0)
     assert database.unreferenced_at(chunk_id) is not None
     assert database.events("upload.abandoned") == 1
-    for way in (cancelling(alice, upload_id), finishing(database, alice, upload_id), check(alice, upload_id)):
+    for way in (finishing(database, alice, upload_id), check(alice, upload_id)):
         with pytest.raises(UploadEnded):
             database.run(way)
     with pytest.raises(UploadEnded):
@@ -508,11 +508,11 @@ def test_an_upload_whose_time_ran_out_can_only_be_ended(database: Meta, alice: C
     upload_id = begin(database, alice)
     send(database, upload_id, 0, 1, 2, 3)
     database.age("upload", "lease_until_at", 2 * HOUR)
-    for way in (cancelling(alice, upload_id), finishing(database, alice, upload_id), check(alice, upload_id)):
+    for way in (finishing(database, alice, upload_id), check(alice, upload_id)):
         with pytest.raises(UploadEnded):
             database.run(way)
     assert database.read(uploads.expired, 10) == [upload_id]
-    assert database.run(uploads.abandon, upload_id)
+    database.run(cancelling(alice, upload_id))
     assert database.used(alice.account_id) == (0, 0)
 
 
@@ -527,14 +527,14 @@ def test_what_is_no_upload_is_missing(database: Meta, alice: Caller, upload_id: 
             database.run(way)
 
 
-def test_an_upload_is_only_of_the_one_who_uploads(database: Meta, alice: Caller) -> None:
+def test_only_its_sender_continues_an_upload(database: Meta, alice: Caller) -> None:
     bob = database.enroll()
     folder = database.run(changes.make_folder, alice, "", "folder", LIMITS).folder_id
     let(database, alice, folder, bob, "write")
     upload_id = begin(database, bob, parent_id=folder)
     send(database, upload_id, 0, 1, 2, 3)
     found = database.digest()
-    for way in (check(alice, upload_id), cancelling(alice, upload_id), finishing(database, alice, upload_id)):
+    for way in (check(alice, upload_id), finishing(database, alice, upload_id)):
         with pytest.raises(Missing):
             database.run(way)
     assert database.read(sessions.page, alice, "", 100, 1) == []
@@ -543,7 +543,7 @@ def test_an_upload_is_only_of_the_one_who_uploads(database: Meta, alice: Caller)
 
 def test_an_upload_by_one_stream_is_no_session(database: Meta, alice: Caller) -> None:
     upload_id = database.begin(alice, "film", SIZE)
-    for way in (check(alice, upload_id), cancelling(alice, upload_id), finishing(database, alice, upload_id)):
+    for way in (check(alice, upload_id), finishing(database, alice, upload_id)):
         with pytest.raises(Missing):
             database.run(way)
 

@@ -244,3 +244,18 @@ def test_the_trash_loads_after_a_lost_line_and_counts_days_by_the_servers_clock(
     tab.context.set_offline(False)
     tab.sees("30 days left")
     expect(tab.page.get_by_role("heading", name="Trash")).to_be_focused()
+
+
+@pytest.mark.parametrize(("screen", "language"), [("desktop", "en"), ("phone", "fr")])
+def test_an_owner_sees_and_discards_a_guests_unfinished_upload(visit, user, screen, language):
+    guest, folder_id = someone(user.cluster), user.mkdir("common")
+    user.share(folder_id, guest.email, "write")
+    guest.begin("film.mp4", 300 << 20, folder_id)
+    user.begin("a" * 200, 1 << 20)
+    tab = visit(user, "/storage", screen, language)
+    expect(tab.page.locator(".items li").first).to_contain_text(guest.email)
+    tab.is_accessible()
+    tab.page.locator(".items li").first.get_by_role("button").click()
+    tab.page.get_by_role("dialog").locator("[type=submit]").click()
+    expect(tab.page.locator(".items li", has_text="film.mp4")).to_have_count(0)
+    assert user.cluster.used_bytes(user.email) == (0, 1 << 20)

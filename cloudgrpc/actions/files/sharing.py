@@ -13,6 +13,7 @@ from cloudgrpc.core.paging import check_page_size
 from cloudgrpc.errors import InvalidField, ListTooLong
 from cloudgrpc.meta.files import share_names, sharing
 from cloudgrpc.meta.files.sharing import Terms
+from cloudgrpc.meta.transfers import lapsed
 
 if TYPE_CHECKING:
     from cloudgrpc.meta.db import Database
@@ -44,7 +45,9 @@ class Sharing:
         if permission not in {"", *sharing.ALLOWED}:
             raise InvalidField(field="permission", reason="must be read or write")
         terms = Terms(permission or "read", units.micros_of(until, "until") if until else None)
-        return await self._db.run(sharing.share, person, entry_id, address, terms, notify=notify)
+        share_id = await self._db.run(sharing.share, person, entry_id, address, terms, notify=notify)
+        await self._db.run(lapsed.end, person.account_id)
+        return share_id
 
     async def unshare(self, person: Person, share_id: str, entry_id: str, email: str) -> None:
         """End a share. Identify it by its ID, or by the shared entry and the recipient's address.
@@ -58,6 +61,7 @@ class Sharing:
         else:
             address = otp.check_email(email, "shared_with_email")
             await self._db.run(sharing.unshare_with, person, entry_id, address)
+        await self._db.run(lapsed.end, person.account_id)
 
     async def open(self, person: Person, share_id: str) -> WithMe:
         """Return a share that the person received. Raises: Missing."""

@@ -15,6 +15,7 @@ from cloudgrpc.core.paging import check_page_size
 from cloudgrpc.errors import InvalidField, LinksOff, LinkUnknown
 from cloudgrpc.meta.links import links
 from cloudgrpc.meta.links.links import LinkFilter
+from cloudgrpc.meta.transfers import lapsed
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -58,10 +59,13 @@ class Links:
         )
 
     async def change(self, person: Person, link_id: str, options: Options) -> ListedLink:
-        return await self._db.run(links.change, person, link_id, await self._chosen(person, options), self.policy)
+        link = await self._db.run(links.change, person, link_id, await self._chosen(person, options), self.policy)
+        await self._db.run(lapsed.end, person.account_id)
+        return link
 
     async def end(self, person: Person, link_id: str) -> None:
         await self._db.run(links.end, person, link_id)
+        await self._db.run(lapsed.end, person.account_id)
 
     async def mine(self, person: Person, entry_id: str, size: int, token: str) -> tuple[list[ListedLink], str]:
         """Return a page of the person's links, and the next page's token ("" after the last)."""

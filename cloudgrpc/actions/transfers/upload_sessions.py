@@ -47,7 +47,7 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.transfers.uploads import Answer, UploadRequest
 
 PAGE_MOST = 100
-SESSION_BYTES, SPAN_BYTES = 1000, 14  # largest size in a reply: of a session, and of each span of its stored chunks
+SESSION_BYTES, SPAN_BYTES = 1300, 14  # largest size in a reply: of a session, and of each span of its stored chunks
 RENEW_S = 1.0  # shortest time between two renewals of the lease while content is read back
 
 
@@ -105,11 +105,15 @@ class UploadSessions:
         """Return the state of an upload. Raises: Missing, UploadEnded."""
         return await self._db.read(sessions.find, person, upload_id, await self._quorum())
 
-    async def list(self, person: Person, page_size: int, page_token: str) -> tuple[list[Session], str]:
+    async def list(
+        self, person: Person, page_size: int, page_token: str, *, whole_drive: bool = False
+    ) -> tuple[list[Session], str]:
         """Return a page of unfinished uploads and the next page's token ("" after the last). Raises: InvalidField."""
         size = check_page_size(page_size, PAGE_MOST, PAGE_MOST)
         (after,) = read_token(page_token, str) or ("",)
-        found = await self._db.read(sessions.page, person, after, size + 1, await self._quorum())
+        found = await self._db.read(
+            sessions.page, person, after, size + 1, await self._quorum(), whole_drive=whole_drive
+        )
         fitting = how_many_fit(SESSION_BYTES + SPAN_BYTES * len(session.stored) for session in found[:size])
         return found[:fitting], write_token(found[fitting - 1].upload_id) if len(found) > fitting else ""
 

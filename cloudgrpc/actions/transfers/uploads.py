@@ -19,8 +19,8 @@ from cloudgrpc.actions.transfers.intake import ChunkRange, Intake
 from cloudgrpc.actions.transfers.recheck import rechecked
 from cloudgrpc.core.transfers.chunking import chunk_count
 from cloudgrpc.core.transfers.content import Content
-from cloudgrpc.errors import UploadSizeWrong
-from cloudgrpc.meta.transfers import beginning, committing, uploads
+from cloudgrpc.errors import UploadEnded, UploadSizeWrong
+from cloudgrpc.meta.transfers import beginning, committing, lapsed, uploads
 from cloudgrpc.meta.transfers.uploads import Answer
 
 if TYPE_CHECKING:
@@ -67,8 +67,10 @@ class Uploads:
             intake = Intake(self._parts, chunk_range, planned, read, seal=begun.seal, content=content)
             await intake.run()
             return await run(committing.commit, upload_id, intake.unwritten, content.digest, intake.quorum, self._keep)
-        except BaseException:
+        except BaseException as error:
             await run(uploads.abandon, upload_id)
+            if isinstance(error, UploadEnded):
+                await self._parts.db.read(lapsed.explain, request)
             raise
 
     def _begin_lock(self, request: UploadRequest) -> asyncio.Lock:

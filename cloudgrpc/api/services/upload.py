@@ -54,7 +54,9 @@ class UploadService(UploadServiceServicer):
 
     async def ListUploads(self, request: pb.ListUploadsRequest, _context: Context) -> pb.ListUploadsResponse:
         caller = await self._accounts.reader(request.session_token)
-        page, token = await self._sessions.list(caller, request.page_size, request.page_token)
+        page, token = await self._sessions.list(
+            caller, request.page_size, request.page_token, whole_drive=request.whole_drive
+        )
         return pb.ListUploadsResponse(success=True, uploads=map(_status, page), next_page_token=token)
 
     async def FinishUpload(self, request: pb.FinishUploadRequest, _context: Context) -> pb.FinishUploadResponse:
@@ -103,6 +105,10 @@ def _status(session: Session) -> pb.UploadStatus:
         created_at=rfc3339(session.created_at),
         ends_at="" if session.answer else rfc3339(session.ends_at),
         file_id=session.answer.file_id if session.answer else "",
+        sender_email=session.origin.sender_email,
+        is_through_link=session.origin.is_through_link,
+        is_single_stream=session.origin.is_single_stream,
+        is_in_other_drive=session.origin.is_in_other_drive,
     )
 
 

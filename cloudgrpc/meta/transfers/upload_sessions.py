@@ -14,7 +14,7 @@ from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.files.files import Holder, Piece
 from cloudgrpc.meta.files.tree import key_id_of
-from cloudgrpc.meta.models import Receipt, Upload, UploadChunk
+from cloudgrpc.meta.models import Account, Receipt, Upload, UploadChunk
 from cloudgrpc.meta.prepared import Prepared, Records, blank
 from cloudgrpc.meta.replication import unused
 from cloudgrpc.meta.transfers import beginning, committing, uploads
@@ -38,6 +38,16 @@ class Span:
 
 
 @dataclass(frozen=True)
+class Origin:
+    """How an upload in a list differs from a resumable one of the person to their own drive."""
+
+    sender_email: str = ""  # of another person
+    is_through_link: bool = False
+    is_single_stream: bool = False
+    is_in_other_drive: bool = False
+
+
+@dataclass(frozen=True)
 class Session:
     """A resumable upload. Times are microseconds since 1970."""
 
@@ -55,6 +65,7 @@ class Session:
     keys: tuple[str, str] = field(repr=False, compare=False)  # the wrapped keys of the owner and the upload
     # Encrypts the chunks. It is None if they are stored unencrypted. Only `find` sets it.
     seal: Seal | None = field(default=None, repr=False, compare=False)
+    origin: Origin = field(default_factory=Origin)  # only `page` sets it, for the whole drive
 
     @property
     def chunk_count(self) -> int:
@@ -117,16 +128,23 @@ def find_writable(person: Person, upload_id: str) -> tuple[int, Seal | None]:
     row = _FIND.one(upload_id=upload_id, actor_id=person.account_id, key_id=key_id_of(person))
     if row is None:
         raise UploadUnknown(upload_id=upload_id)
+    find_target(person, row.parent_id, row.name)
     if row.state != "open" or row.lease_until_at <= now():
         raise UploadEnded
-    find_target(person, row.parent_id, row.name)
     return row.size_bytes, sealing.seal_of(row.owners_key, row.wrapped_key)
 
 
-def page(person: Person, after: str, limit: int, quorum: int) -> list[Session]:
-    """Return up to `limit` unfinished uploads of the person, in the order of their IDs, beginning after `after`."""
+def page(person: Person, after: str, limit: int, quorum: int, *, whole_drive: bool = False) -> list[Session]:
+    """Return up to `limit` unfinished uploads of the person, in the order of their IDs, beginning after `after`.
+
+    `whole_drive`: also all others that hold the person's quota, unless the person calls with an access key.
+    """
     found = _PAGE.all(actor_id=person.account_id, key_id=key_id_of(person), after=after, now=now(), limit=limit)
-    return [_session(row, quorum) for row in found]
+    if not whole_drive or person.key:
+        return [_session(row, quorum) for row in found]
+    found += _PAGE_OF_DRIVE.all(owner_id=person.account_id, after=after, limit=limit)
+    by_id = {row.upload_id: row for row in found}
+    return [_listed(person, by_id[upload_id], quorum) for upload_id in sorted(by_id)[:limit]]
 
 
 def check_finishable(person: Person, upload_id: str, quorum: int, expected_version: int | None = None) -> Session:
@@ -204,12 +222,28 @@ def finish(
 
 
 def cancel(person: Person, upload_id: str) -> None:
-    """Abandon an unfinished upload. Raises: UploadUnknown, or UploadEnded if it has expired or is finished."""
+    """Abandon an unfinished upload of the person, or one that holds their quota.
+
+    Raises: UploadUnknown, or UploadEnded if it has ended.
+    """
     uploads.lock_drive(upload_id)
-    session = _load(_FIND_LOCKED, person, upload_id, 1)
-    if session.answer is not None:
+    is_owner = person.key is None and _IN_DRIVE.one(upload_id=upload_id, owner_id=person.account_id)
+    if not is_owner:
+        _load(_FIND_LOCKED, person, upload_id, 1)
+    if not uploads.abandon(upload_id):
         raise UploadEnded
-    uploads.abandon(upload_id)
+
+
+def _listed(person: Person, row: UploadRow, quorum: int) -> Session:
+    is_own = row.actor_id == person.account_id
+    origin = Origin(
+        sender_email="" if is_own else "".join(_EMAIL.column(account_id=row.actor_id)),
+        is_through_link=bool(row.link_id),
+        is_single_stream=not row.is_resumable,
+        is_in_other_drive=row.account_id != person.account_id,
+    )
+    # A fingerprint describes a file on the sender's device.
+    return replace(_session(row, quorum), origin=origin, fingerprint=row.fingerprint if is_own else "")
 
 
 def _set_attributes(upload_id: str, attributes: Attributes) -> None:
@@ -318,6 +352,20 @@ _PAGE = Records(
         .limit(blank("limit"))
     ),
 )
+_IS_IN_DRIVE = (Upload.account == blank("owner_id")) & (Upload.state == SQL("'open'"))
+_PAGE_OF_DRIVE = Records(
+    UploadRow,
+    lambda: (
+        uploads.select_rows()
+        .where(_IS_IN_DRIVE & (Upload.upload_id > blank("after")))
+        .order_by(Upload.upload_id)
+        .limit(blank("limit"))
+    ),
+)
+_IN_DRIVE = Prepared(
+    lambda: Upload.select(Upload.upload_id).where(_IS_IN_DRIVE & (Upload.upload_id == blank("upload_id")))
+)
+_EMAIL = Prepared(lambda: Account.select(Account.email).where(Account.account_id == blank("account_id")))
 _SAME = Prepared(
     lambda: (
         Upload.select(Upload.upload_id)

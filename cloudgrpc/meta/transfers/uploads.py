@@ -71,6 +71,9 @@ class UploadRow:
     """The columns of an upload that `select_rows` selects."""
 
     upload_id: str
+    account_id: str
+    actor_id: str
+    link_id: str
     state: str
     parent_id: str
     name: str

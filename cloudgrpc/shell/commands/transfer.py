@@ -202,8 +202,8 @@ class TransferCommands:
         parser = Parser(
             "uploads",
             """
-            List interrupted uploads. Their data is kept for some days and counts towards your
-            quota. Continue them with upload --resume.
+            List your unfinished uploads, and those that others send to your drive. Each is kept
+            for some days and holds quota for its whole size. Continue yours with upload --resume.
             """,
             """
             uploads
@@ -216,7 +216,7 @@ class TransferCommands:
         actions = Actions(parser, self._show_uploads)
         drop = actions.add("drop", self._drop_uploads, "Discard unfinished uploads.", "uploads drop --all")
         drop.add_argument("ids", metavar="ID", nargs="*", help="ID from the list of uploads")
-        drop.add_argument("--all", action="store_true", help="all unfinished uploads")
+        drop.add_argument("--all", action="store_true", help="all in the list, also running ones and those of others")
         return parser
 
     # The following methods import the modules for transfers only when needed, so that other commands start faster.

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 
 class Unfinished:
-    """The unfinished uploads of one user."""
+    """The unfinished uploads of one user, and those that others send to the user's drive."""
 
     def __init__(self, session: Session) -> None:
         self._session = session
@@ -36,17 +36,18 @@ class Unfinished:
                 f"{upload.stored_bytes / max(upload.file_size, 1):.0%} of {format_size(upload.file_size)}",
                 render.local_time(upload.ends_at),
                 upload.upload_id,
+                "a link" if upload.is_through_link else render.printable(upload.sender_email) or "you",
                 render.printable(f"{(folder or '?').rstrip('/')}/{upload.filename}"),
             )
             for upload, folder in uploads
         ]
-        render.print_table(["Stored", "Kept until", "ID", "Name"], rows, right=["Stored"])
+        render.print_table(["Stored", "Kept until", "ID", "From", "Name"], rows, right=["Stored"])
 
     def drop(self, upload_ids: Sequence[str], is_all: bool) -> None:
         """Discard unfinished uploads. Raises: UsageWrong; one error for all failures."""
         if is_all == bool(upload_ids):
             raise UsageWrong(reason="uploads drop needs --all or IDs from the list of uploads")
-        known = {upload.upload_id: upload for upload in unfinished_uploads(self._session)}
+        known = {upload.upload_id: upload for upload in unfinished_uploads(self._session, whole_drive=True)}
         attempts = Attempts()
         for upload_id in known if is_all else map(str.lower, upload_ids):
             with attempts.one():
@@ -69,6 +70,8 @@ def _facts(upload: pb.UploadStatus, folder: str | None) -> dict[str, object]:
     stored_bytes       bytes that are already stored
     created_at         when the upload began
     ends_at            when the upload is discarded unless it is resumed
+    sender             e-mail address of another person who sends it, or null
+    through_link       whether a visitor of a link sends it
     """
     return {
         "id": upload.upload_id,
@@ -78,4 +81,6 @@ def _facts(upload: pb.UploadStatus, folder: str | None) -> dict[str, object]:
         "stored_bytes": upload.stored_bytes,
         "created_at": upload.created_at,
         "ends_at": upload.ends_at,
+        "sender": upload.sender_email or None,
+        "through_link": upload.is_through_link,
     }

@@ -63,7 +63,7 @@ export const frenchErrors: Record<string, string> = {
   chunk_refused: "Une partie est arrivée endommagée et n’a pas été enregistrée.",
   upload_unknown: "Cet envoi n’existe plus.",
   upload_unfinished: "{name} est incomplet : il manque {missing} parties sur {total}.",
-  upload_ended: "Cet envoi est terminé : il a expiré, ou un autre l’a remplacé.",
+  upload_ended: "Cet envoi est terminé : il a expiré, a été abandonné, ou un autre l’a remplacé.",
   upload_busy: "Cet envoi a été terminé alors que des données arrivaient encore.",
   upload_differs: "{name} a été altéré en route vers le serveur. Envoyez-le à nouveau.",
   content_differs: "{name} est arrivé endommagé et n’a pas été gardé. Téléchargez-le à nouveau.",

@@ -884,6 +884,10 @@ export interface UploadStatus {
   createdAt?: string;
   endsAt?: string;
   fileId?: string;
+  senderEmail?: string;
+  isThroughLink?: boolean;
+  isSingleStream?: boolean;
+  isInOtherDrive?: boolean;
 }
 
 export interface ChunkSpan {
@@ -903,6 +907,7 @@ export interface GetUploadResponse {
 export interface ListUploadsRequest {
   pageSize?: number;
   pageToken?: string;
+  wholeDrive?: boolean;
 }
 
 export interface ListUploadsResponse {
@@ -1477,6 +1482,7 @@ export interface ReclaimSpaceResponse {
   waitingBytes?: string;
   backups?: BackupLoss[];
   untilUs?: string;
+  unconfirmedBytes?: string;
 }
 
 export interface BackupLoss {

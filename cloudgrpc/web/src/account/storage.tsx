@@ -13,6 +13,7 @@ import { Link } from "../router.tsx";
 import { isSelling, refreshStorage, storage } from "../session.ts";
 import type { Sentence } from "../words.ts";
 import { DeleteOlder } from "./freeing.tsx";
+import { UnfinishedUploads } from "./unfinished.tsx";
 
 type Usage = Answers["StorageService/GetStorageUsage"];
 
@@ -31,12 +32,14 @@ const GAP = 0.3; // percent of the bar, between two kinds
 export function StoragePage(): JSX.Element {
   const usage = useLoaded(() => call("StorageService/GetStorageUsage", {}));
   useEffect(() => void refreshStorage().catch(() => {}), []);
+  const reload = () => void Promise.allSettled([usage.reload(), refreshStorage()]);
   return (
     <div class="column">
       <section>
         <h1 class="title">{t("Storage")}</h1>
         <Shown of={usage}>{(data) => <Used usage={data} reload={usage.reload} />}</Shown>
       </section>
+      {Number(usage.data?.reservedBytes ?? 0) > 0 && <UnfinishedUploads onChange={reload} />}
       <Prices />
       <History />
     </div>

@@ -5,6 +5,15 @@ export const french = {
   "Documents and some photos": "Des documents et quelques photos",
   "A family's photos": "Les photos d’une famille",
   "Photos and videos": "Photos et vidéos",
+  // Unfinished uploads on the storage page
+  "Each takes its full size until it is finished or discarded.":
+    "Chacun occupe toute sa taille jusqu’à ce qu’il soit terminé ou abandonné.",
+  "from you": "de vous",
+  "from {email}": "de {email}",
+  "through a link": "par un lien",
+  "Discard": "Abandonner",
+  "Discard the upload of {name}?": "Abandonner l’envoi de {name} ?",
+  "What has arrived so far is lost.": "Ce qui est déjà arrivé sera perdu.",
   // All steps
   "{size} more": "{size} de plus",
   "Step {n} of 4": "Étape {n} sur 4",

@@ -24,6 +24,7 @@ const PASSING = new Set([
   "quorum_missed",
   "too_many_calls",
   "too_many_slow",
+  "too_much_deleted",
   "upload_busy",
   "upload_ended",
   "upload_in_use",

@@ -1,0 +1,163 @@
+"""End the open uploads and WebDAV locks of those who may no longer write where they began them.
+
+Access ends in many ways: with a share, link, key or account, or because a folder moved. So the present state decides.
+"""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from dataclasses import dataclass
+from functools import cache
+from typing import TYPE_CHECKING
+
+from peewee import SQL
+
+from cloudgrpc.core.webdav.locks import lock_path
+from cloudgrpc.errors import CloudError, LinkEnded, Missing
+from cloudgrpc.meta.accounts import key_holders
+from cloudgrpc.meta.clock.confirmed import confirmed_now
+from cloudgrpc.meta.db import now
+from cloudgrpc.meta.files import tree
+from cloudgrpc.meta.links import visits
+from cloudgrpc.meta.models import Account, Share, Upload
+from cloudgrpc.meta.prepared import Prepared, Records, blank
+from cloudgrpc.meta.transfers import uploads
+from cloudgrpc.meta.webdav import locks
+from cloudgrpc.meta.webdav_models import DavLock
+
+if TYPE_CHECKING:
+    from cloudgrpc.meta.files.tree import Person
+    from cloudgrpc.meta.transfers.uploads import UploadRequest
+
+
+@dataclass(frozen=True)
+class _Guest:
+    """An account that is neither closed nor disabled, as a `Person`."""
+
+    account_id: str
+    email: str
+    root_id: str
+    key: None = None
+
+
+def drives(after: str, limit: int) -> tuple[list[str], str]:
+    """Examine up to `limit` drives after the ID `after`. Return those for `end`, and the next `after` ("" at the end).
+
+    There are none while the time is in doubt, because a wrong clock lets shares, links and keys seem expired.
+    """
+    used = {
+        *_DRIVES_WITH_UPLOADS.column(after=after, limit=limit),
+        *_DRIVES_WITH_LOCKS.column(after=after, limit=limit),
+    }
+    page = sorted(used)[:limit]
+    if not page or not _is_time_trusted():
+        return [], ""
+    return [one for one in page if _uploads(one) or _locks(one)], page[-1] if len(page) == limit else ""
+
+
+def end(owner_id: str) -> None:
+    """End the lapsed uploads and locks in one drive, which frees the quota that the uploads reserved."""
+    if not _is_time_trusted():
+        return
+    tree.lock([owner_id])
+    for upload_id in _uploads(owner_id):
+        uploads.abandon(upload_id)
+    for token in _locks(owner_id):
+        locks.remove(token)
+
+
+def explain(request: UploadRequest) -> None:
+    """Raise the reason why an upload has ended, if its link, key or share no longer allows writing."""
+    person = request.person
+    _sender(person.account_id, tree.key_id_of(person), request.link_id)
+    with suppress(Missing):
+        tree.reach(person, request.parent_id).check_writable()
+
+
+def _is_time_trusted() -> bool:
+    return now() <= confirmed_now()
+
+
+def _uploads(owner_id: str) -> list[str]:
+    may_write = cache(_may_write)
+    return [upload_id for upload_id, *way in _UPLOADS.all(owner_id=owner_id) if not may_write(*way)]
+
+
+def _may_write(actor_id: str, key_id: str, link_id: str, parent_id: str) -> bool:
+    try:
+        person = _sender(actor_id, key_id, link_id)
+    except CloudError:
+        return False
+    return person is not None and _writable_path(person, parent_id) is not None
+
+
+def _sender(actor_id: str, key_id: str, link_id: str) -> Person | None:
+    if link_id:
+        link = visits.find_by_id(link_id)
+        if not link.terms.may_upload:
+            raise LinkEnded
+        return link.guest
+    return key_holders.find_by_id(key_id) if key_id else _GUEST.one(account_id=actor_id)
+
+
+def _locks(owner_id: str) -> list[str]:
+    @cache
+    def shared_paths(holder_id: str) -> tuple[str, ...]:
+        guest = _GUEST.one(account_id=holder_id)
+        if guest is None:
+            return ()
+        shared = _SHARED.column(owner_id=owner_id, email=guest.email)
+        return tuple(path for entry_id in shared if (path := _writable_path(guest, entry_id)))
+
+    found = _LOCKS.all(owner_id=owner_id)
+    return [token for token, holder_id, path in found if not path.startswith(shared_paths(holder_id))]
+
+
+def _writable_path(person: Person, entry_id: str) -> str | None:
+    try:
+        return lock_path(tree.reach(person, entry_id).check_writable().owner_names)
+    except CloudError:
+        return None
+
+
+_IS_GUESTS_UPLOAD = (Upload.state == SQL("'open'")) & (
+    (Upload.actor_id != Upload.account) | (Upload.key_id != "") | (Upload.link_id != "")
+)
+_IS_GUESTS_LOCK = DavLock.holder_id != DavLock.account
+_DRIVES_WITH_UPLOADS = Prepared(
+    lambda: (
+        Upload.select(Upload.account)
+        .distinct()
+        .where(_IS_GUESTS_UPLOAD & (Upload.account > blank("after")))
+        .order_by(Upload.account)
+        .limit(blank("limit"))
+    )
+)
+_DRIVES_WITH_LOCKS = Prepared(
+    lambda: (
+        DavLock.select(DavLock.account)
+        .distinct()
+        .where(_IS_GUESTS_LOCK & (DavLock.account > blank("after")))
+        .order_by(DavLock.account)
+        .limit(blank("limit"))
+    )
+)
+_UPLOADS = Prepared(
+    lambda: Upload.select(Upload.upload_id, Upload.actor_id, Upload.key_id, Upload.link_id, Upload.parent_id).where(
+        _IS_GUESTS_UPLOAD & (Upload.account == blank("owner_id"))
+    )
+)
+_LOCKS = Prepared(
+    lambda: DavLock.select(DavLock.token, DavLock.holder_id, DavLock.path).where(
+        _IS_GUESTS_LOCK & (DavLock.account == blank("owner_id"))
+    )
+)
+_SHARED = Prepared(
+    lambda: Share.select(Share.entry).where((Share.account == blank("owner_id")) & (Share.email == blank("email")))
+)
+_GUEST = Records(
+    _Guest,
+    lambda: Account.select(Account.account_id, Account.email, Account.root_id).where(
+        (Account.account_id == blank("account_id")) & Account.closes_at.is_null() & Account.disabled_at.is_null()
+    ),
+)
