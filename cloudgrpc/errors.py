@@ -104,6 +104,12 @@ class UploadSizeWrong(BadInput):
     hint = "Upload the file again, and do not change it during the upload."
 
 
+class ChecksumWrong(BadInput):
+    code = "checksum_wrong"
+    words = "{name} does not match its {algorithm} checksum. Nothing was stored."
+    hint = "Upload the file again, and do not change it during the upload."
+
+
 class PartSizeWrong(BadInput):
     code = "part_size_wrong"
     words = "The announced chunks have {announced} bytes, but {received} bytes arrived."

@@ -29,6 +29,19 @@ NAMES = (
     ),
     *("<b>'x'\"]]>", "back\\slash", " edges ", "dot.", ".hidden", "-rf", "a:b*[c]{d}|~$", "Case", "case", "n" * 200),
 )
+# The body of rclone's PROPFIND with vendor=owncloud.
+RCLONE_PROPFIND = """<?xml version="1.0"?>
+<d:propfind  xmlns:d="DAV:" xmlns:oc="http://owncloud.org/ns" xmlns:nc="http://nextcloud.org/ns">
+ <d:prop>
+  <d:displayname />
+  <d:getlastmodified />
+  <d:getcontentlength />
+  <d:resourcetype />
+  <oc:checksums />
+  <oc:permissions />
+ </d:prop>
+</d:propfind>
+"""
 LOCK = (
     '<lockinfo xmlns="DAV:"><lockscope><exclusive/></lockscope><locktype><write/></locktype>'
     "<owner><href>PC\\ada</href></owner></lockinfo>"
@@ -81,6 +94,12 @@ class Dav:
     def properties(self, path: str, wanted: str = "") -> dict[str, str]:
         (found,) = self.find(path, "0", wanted).values()
         return found
+
+    def checksums(self, path: str, depth: str = "1") -> dict[str, str]:
+        """Ask as rclone does, and return the checksums of each file by its name."""
+        reply = ElementTree.fromstring(self("PROPFIND", path, 207, RCLONE_PROPFIND, Depth=depth).content)
+        found = {one.findtext(".//{DAV:}displayname", ""): one.findtext(".//{*}checksums/{*}checksum") for one in reply}
+        return {name: text for name, text in found.items() if text}
 
     def patch(self, path: str, xml: str, status: int = 207, **headers: str) -> list[int]:
         """Set properties, and return the statuses in the reply."""

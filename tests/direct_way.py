@@ -12,7 +12,9 @@ from cloudgrpc.chunks.base import checksum_of
 from cloudgrpc.client.session import Gateway, Session
 from cloudgrpc.client.transfers.file_download import Extent
 from cloudgrpc.client.transfers.transfer import Transfers
-from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
+from cloudgrpc.core.encryption.sealing import TAG_BYTES, Seal
+from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, chunk_count
+from cloudgrpc.core.transfers.content import ids_digest
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import DirectServiceStub
 from fake_gateway import Progress
@@ -75,3 +77,21 @@ def deliver(chunk: pb.ChunkTickets, data: bytes) -> pb.ChunkReceipts:
     assert status == 200
     receipts = [pb.NodeReceipt(node_id=chunk.tickets[0].node.node_id, receipt=receipt.decode())]
     return pb.ChunkReceipts(chunk_id=chunk.chunk_id, checksum=checksum_of(data), receipts=receipts)
+
+
+def upload_claiming(user: User, name: str, data: bytes, checksum: str, folder: str = "") -> str:
+    """Store a large file by the direct way, report any checksum for it, and return its ID."""
+    upload_id = user.begin(name, len(data), folder)
+    tickets = call(user, "GetUploadTickets", upload_id=upload_id, count=chunk_count(len(data)))
+    receipts = []
+    for chunk in tickets.chunks:
+        part = data[chunk.position * CHUNK_BYTES :][:CHUNK_BYTES]
+        sealed = bytearray(len(part) + TAG_BYTES)
+        Seal(tickets.data_key).close(chunk.chunk_id, chunk.position, [part], memoryview(sealed))
+        receipts.append(deliver(chunk, bytes(sealed)))
+    call(user, "RecordReceipts", upload_id=upload_id, chunks=receipts)
+    covered = ids_digest(chunk.chunk_id for chunk in tickets.chunks)
+    finish = pb.FinishUploadRequest(
+        session_token=user.token, upload_id=upload_id, checksum=checksum, chunk_ids_digest=covered
+    )
+    return user.cluster.uploads.FinishUpload(finish, timeout=CALL_S).file_id

@@ -114,6 +114,7 @@ KINDS = {
     "upload.abandoned": "an upload was abandoned before it was complete",
     "user.disabled": "an operator disabled an account",
     "user.enabled": "an operator enabled an account again",
+    "version.corrected": "the gateway found that a version was sent with a wrong checksum, and corrected that",
     "version.deleted": "a person deleted an older version of a file",
     "version.restored": "an older version of a file was restored as its newest",
     "versions.deleted": "a person deleted all older versions of a file, or in a folder",

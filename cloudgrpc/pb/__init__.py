@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 2f99c30b0255ebfb3d0fc5b97c5c5ab0610b26cd526e3d85572999bcccb6265b
+# sha256 of the proto: b138b895a2042a8a642893607de996df0415a50196b6c97bc379e82186edf55d

@@ -1603,7 +1603,7 @@ class FileEntry(_message.Message):
     version: _builtins.int
     """number of the newest version: 1, 2, 3 ..."""
     checksum: _builtins.str
-    """"blake3:<hex>" of the newest version"""
+    """"blake3:<hex>" of the newest version; "" while it is only somebody else's claim"""
     parent_folder_id: _builtins.str
     """"" if the caller has no access to that folder"""
     @_builtins.property

@@ -54,6 +54,37 @@ def test_rclone_syncs_both_ways_with_times(dav: Dav, tmp_path: Path) -> None:
     assert (versions_of(dav.user, "Case"), versions_of(dav.user, "case")) == (2, 1)
 
 
+def test_rclone_compares_by_checksums_whichever_way_a_file_came(dav: Dav, tmp_path: Path) -> None:
+    here, folder = tmp_path / "here", dav.user.mkdir("copy")
+    here.mkdir()
+    for name, data in {"small": b"drive", "large": content(CHUNK + 1)}.items():
+        dav.user.upload(name, data, folder=folder)
+        (here / name).write_bytes(data[::-1])
+    options = ("--webdav-url", dav.address, "--webdav-vendor=owncloud", "--webdav-bearer-token", dav.key, "--retries=1")
+    with pytest.raises(AssertionError, match="2 differences found"):
+        run(tmp_path, "rclone", "check", here, ":webdav:copy", *options)
+    run(tmp_path, "rclone", "sync", "--checksum", here, ":webdav:copy", *options)
+    assert dav.read("/copy/small") == b"evird"
+    assert "could not be checked" not in run(tmp_path, "rclone", "check", here, ":webdav:copy", *options)
+
+
+def test_rclone_bisync_keeps_both_edits_of_equal_length(dav: Dav, tmp_path: Path) -> None:
+    here, text = tmp_path / "here", b"x" * 100_000
+    here.mkdir()
+    for name in ("notes", "other", "third"):
+        (here / name).write_bytes(text + b"first")
+        os.utime(here / name, (THEN_S, THEN_S))
+    folder = dav.user.mkdir("copy")
+    remote = {"TYPE": "webdav", "URL": dav.address, "VENDOR": "owncloud", "BEARER_TOKEN": dav.key}
+    settings = {f"RCLONE_CONFIG_DRIVE_{name}": value for name, value in remote.items()}
+    run(tmp_path, "rclone", "bisync", here, "drive:copy", "--resync", **settings)
+    (here / "notes").write_bytes(text + b"local")
+    os.utime(here / "notes", (THEN_S + 9, THEN_S + 9))
+    dav.user.upload("notes", text + b"drive", folder=folder)
+    run(tmp_path, "rclone", "bisync", here, "drive:copy", **settings)
+    assert {one.read_bytes()[-5:] for one in here.glob("notes*")} == {b"local", b"drive"}
+
+
 def test_cadaver_edits_a_locked_file(dav: Dav, tmp_path: Path) -> None:
     for name in NAMES:
         dav.user.upload(name, b"")

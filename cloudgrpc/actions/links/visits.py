@@ -30,6 +30,7 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.transfers.uploads import Uploads
     from cloudgrpc.core.files.link_downloads import Portion
     from cloudgrpc.core.files.link_secrets import LinkKey
+    from cloudgrpc.core.transfers.checksums import Stated
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.files.files import File
     from cloudgrpc.meta.links.visits import OpenLink
@@ -146,7 +147,7 @@ class Visits:
         await self.check_not_used_up(visit)
         return visit.entry
 
-    async def drop(self, visit: Visit, file: DroppedFile, read: Read) -> None:
+    async def drop(self, visit: Visit, file: DroppedFile, read: Read, stated: Stated | None = None) -> None:
         """Store a visitor's file. Raises: LinkEnded, LinkFull, and see `Uploads.upload`."""
         link = visit.link
         # Many people may share an address, and choose the same request_id.
@@ -160,6 +161,7 @@ class Visits:
             # Signed, so that it cannot name an upload of the owner or of another visitor.
             request_id=file.request_id and self._key.sign("upload", link.link_id, *sender, file.request_id),
             link_id=link.link_id,
+            stated_checksums=stated,
         )
         try:
             await self._uploads.upload(request, read)

@@ -19,6 +19,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.actions.files.files import limits_of
 from cloudgrpc.chunks.base import Chunk
 from cloudgrpc.chunks.sealed import INLINE_BYTES, closed
+from cloudgrpc.core.transfers.checksums import for_upload
 from cloudgrpc.core.transfers.chunking import chunk_count
 from cloudgrpc.core.transfers.content import Content
 from cloudgrpc.errors import CloudError, TooManyCalls, UploadEnded
@@ -63,6 +64,7 @@ class _Upload:
     chunks: list[Chunk] = field(default_factory=list)
     stored: list[Stored] = field(default_factory=list)
     digest: str = ""
+    checksums: str = ""
     quorum: int = 1
 
     @classmethod
@@ -82,13 +84,18 @@ class _Upload:
             self.opened = begun
 
     def seal(self) -> None:
-        content, seal = Content(), self.opened and self.opened.seal
+        request, seal = self.file.wish, self.opened and self.opened.seal
+        content = Content(for_upload(request.size_bytes, request.stated_checksums))
         for one in self.wanted.planned:
             parts = [self.file.content]
             content.add(one.chunk_id, parts)
             sealed = closed(seal, one.chunk_id, one.position, parts) if seal else Chunk.of_parts(one.chunk_id, parts)
             self.chunks.append(sealed)
-        self.digest = content.digest
+        self.digest, self.checksums = content.digest, content.checksums
+        try:
+            content.check_stated(request.name)
+        except CloudError as error:
+            self.outcome, self.chunks = error, []
 
 
 class SmallUploads:
@@ -188,7 +195,9 @@ class SmallUploads:
             upload.outcome = error
 
     async def _commit(self, uploads: Sequence[_Upload]) -> None:
-        sent = [Sent(one.wanted.upload_id, one.stored, one.digest, one.quorum) for one in uploads]
+        sent = [
+            Sent(one.wanted.upload_id, one.stored, one.digest, one.quorum, checksums=one.checksums) for one in uploads
+        ]
         for upload, outcome in zip(
             uploads, await self._parts.db.run(committing.commit_all, sent, self._keep), strict=True
         ):

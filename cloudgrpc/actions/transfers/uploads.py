@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.actions.files.files import limits_of
 from cloudgrpc.actions.transfers.intake import ChunkRange, Intake
 from cloudgrpc.actions.transfers.recheck import rechecked
+from cloudgrpc.core.transfers.checksums import for_upload
 from cloudgrpc.core.transfers.chunking import chunk_count
 from cloudgrpc.core.transfers.content import Content
 from cloudgrpc.errors import UploadEnded, UploadSizeWrong
@@ -44,7 +45,7 @@ class Uploads:
         """Store the bytes that `read` returns as the newest version of the requested file.
 
         After an error nothing is kept. Raises: Missing, ReadOnlyShare, NameTaken, TooDeep, PathTooLong, VersionMoved,
-        QuotaExceeded, RequestIdReused, UploadSizeWrong, and what `Intake.run` raises.
+        QuotaExceeded, RequestIdReused, UploadSizeWrong, ChecksumWrong, and what `Intake.run` raises.
         """
         run, upload_id = self._parts.db.run, secrets.token_hex(16)
         chunk_range = ChunkRange(
@@ -58,7 +59,7 @@ class Uploads:
             is_guest=bool(request.link_id),
         )
         read = rechecked(self._parts.db, request.person, request.parent_id, read)
-        planned, content = chunk_range.plan(), Content()
+        planned, content = chunk_range.plan(), Content(for_upload(request.size_bytes, request.stated_checksums))
         try:
             async with self._begin_lock(request):
                 begun = await run(beginning.begin, upload_id, request, planned, self._lease_us, self._limits)
@@ -66,7 +67,16 @@ class Uploads:
                 return begun
             intake = Intake(self._parts, chunk_range, planned, read, seal=begun.seal, content=content)
             await intake.run()
-            return await run(committing.commit, upload_id, intake.unwritten, content.digest, intake.quorum, self._keep)
+            content.check_stated(request.name)
+            return await run(
+                committing.commit,
+                upload_id,
+                intake.unwritten,
+                content.digest,
+                intake.quorum,
+                self._keep,
+                checksums=content.checksums,
+            )
         except BaseException as error:
             await run(uploads.abandon, upload_id)
             if isinstance(error, UploadEnded):

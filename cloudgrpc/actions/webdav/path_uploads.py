@@ -26,6 +26,7 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.transfers.uploads import Uploads
     from cloudgrpc.config import Drive
     from cloudgrpc.core.files.attributes import Attributes
+    from cloudgrpc.core.transfers.checksums import Stated
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.transfers.uploads import Answer
     from cloudgrpc.meta.webdav.places import DavRequest
@@ -42,6 +43,7 @@ class Incoming:
     mime_type: str
     attributes: Attributes
     read: Read
+    stated_checksums: Stated | None = None
 
 
 class PathUploads:
@@ -84,6 +86,7 @@ class PathUploads:
             expected_version=target.expected_version,
             attributes=file.attributes,
             only_if_changed=True,
+            stated_checksums=file.stated_checksums,
         )
         if upload.size_bytes > FILE_BYTES:
             return await self._uploads.upload(upload, read)

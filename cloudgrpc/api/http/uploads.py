@@ -5,12 +5,14 @@ Larger ones go through `tus`, which keeps what has arrived.
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from starlette.responses import JSONResponse
 
 from cloudgrpc.api.http import parameters
 from cloudgrpc.api.http.request_body import RequestBody, length_of
+from cloudgrpc.api.http.stated_checksums import stated_checksums
 from cloudgrpc.api.services import upload_stream
 from cloudgrpc.errors import BodyTooLarge, InvalidField
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -52,7 +54,8 @@ class FileUpload:
             attributes=parameters.attributes(request.query_params),
             only_if_changed=request.query_params.get("only_if_changed") == "1",
         )
-        answer = await self._uploads.upload(upload_stream.wish(caller, metadata), RequestBody(request).read)
+        upload = replace(upload_stream.wish(caller, metadata), stated_checksums=stated_checksums(request))
+        answer = await self._uploads.upload(upload, RequestBody(request).read)
         return JSONResponse(
             {"fileId": answer.file_id, "version": answer.version, "checksum": answer.digest},
             headers={"Cache-Control": "no-store"},

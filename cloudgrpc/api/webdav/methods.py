@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+import asyncio
+from typing import TYPE_CHECKING, TypeVar
 
 from starlette.responses import Response
 
@@ -12,6 +13,7 @@ from cloudgrpc.api.http.compression import Compressed
 from cloudgrpc.api.http.content_headers import TEXT, kind_by_name
 from cloudgrpc.api.http.http_calls import body_of
 from cloudgrpc.api.http.request_body import RequestBody
+from cloudgrpc.api.http.stated_checksums import stated_checksums
 from cloudgrpc.api.http.streamed_response import StreamedResponse
 from cloudgrpc.api.webdav import bodies, headers, properties, replies
 from cloudgrpc.api.webdav.headers import INFINITY
@@ -21,16 +23,23 @@ from cloudgrpc.meta.files.files import File
 from cloudgrpc.meta.webdav.checks import etags, modified_s
 
 if TYPE_CHECKING:
+    from collections.abc import Awaitable, Sequence
+
     from starlette.requests import Request
 
+    from cloudgrpc.actions.transfers.checksums import ContentChecksums
     from cloudgrpc.actions.webdav.path_uploads import PathUploads
     from cloudgrpc.actions.webdav.resources import Resources
     from cloudgrpc.api.http.downloads import FileDownload
     from cloudgrpc.api.http.streamed_response import Write
     from cloudgrpc.meta.webdav.places import DavRequest
+    from cloudgrpc.meta.webdav.reading import Resource
+
+T = TypeVar("T")
 
 BODY_S = 30.0  # for the XML of a request to arrive
 ENTRIES_PER_WRITE = 100
+KEEP_ALIVE_S = 2.0  # between two line breaks that keep a client waiting for checksums
 FOLDER_TEXT = "This is a WebDAV folder. Open its address in a file manager or another WebDAV client.\n"
 
 
@@ -41,10 +50,18 @@ def capabilities(*, has_locks: bool = True) -> Response:
 class Methods:
     """`public_url`: as in [web]."""
 
-    def __init__(self, resources: Resources, uploads: PathUploads, files: FileDownload, public_url: str) -> None:
+    def __init__(
+        self,
+        resources: Resources,
+        uploads: PathUploads,
+        files: FileDownload,
+        checksums: ContentChecksums,
+        public_url: str,
+    ) -> None:
         self._resources = resources
         self._uploads = uploads
         self._files = files
+        self._checksums = checksums
         self._public_url = public_url
 
     async def options(self, request: Request, dav: DavRequest) -> Response:
@@ -61,7 +78,8 @@ class Methods:
         if "content-range" in request.headers:  # the part would replace the whole file
             raise InvalidField(field="Content-Range", reason="is not supported; send the whole file")
         attributes = headers.attributes_of(request)
-        file = Incoming(headers.size_of(request), _kind(dav), attributes, RequestBody(request).read_unbroken)
+        read = RequestBody(request).read_unbroken
+        file = Incoming(headers.size_of(request), _kind(dav), attributes, read, stated_checksums(request))
         if file.size_bytes == 0 and _is_finder(request) and not dav.conditions.tokens:
             # Finder announces a file in this way. It holds a lock whenever it writes one, also an empty one.
             digest, is_new = await self._resources.reserve(dav, file.mime_type)
@@ -92,22 +110,38 @@ class Methods:
     async def propfind(self, request: Request, dav: DavRequest) -> Response:
         depth, wanted = headers.depth_of(request, "0", "1", INFINITY), bodies.wanted_in(await _body(request))
         place, resource = await self._resources.find(dav, with_usage=not properties.QUOTA.isdisjoint(wanted.names))
-        itself = properties.describe(resource, wanted)
-        if depth == "0" or isinstance(resource.entry, File):
-            return replies.multistatus(itself)
-        if depth == INFINITY:
+        has_members = depth != "0" and not isinstance(resource.entry, File)
+        has_checksums = properties.CHECKSUMS in wanted.names
+        if not (has_members or has_checksums):
+            return replies.multistatus(properties.describe(resource, wanted))
+        if has_members and depth == INFINITY:
             raise DepthInfinite
 
+        async def write_some(write: Write, some: Sequence[Resource]) -> None:
+            if has_checksums:
+                await self._add_checksums(dav, some, write)
+            await write("".join(properties.describe(one, wanted) for one in some).encode())
+
         async def write_body(write: Write) -> None:
-            await write((replies.PROLOG + replies.OPENING + itself).encode())
-            has_tags = wanted.is_all or "{DAV:}getetag" in wanted.names
-            async for page in self._resources.members(dav, place, resource, with_digests=has_tags):
-                for start in range(0, len(page), ENTRIES_PER_WRITE):
-                    some = page[start : start + ENTRIES_PER_WRITE]
-                    await write("".join(properties.describe(one, wanted) for one in some).encode())
+            await write((replies.PROLOG + replies.OPENING).encode())
+            await write_some(write, [resource])
+            if has_members:
+                has_tags = wanted.is_all or "{DAV:}getetag" in wanted.names
+                async for page in self._resources.members(dav, place, resource, with_digests=has_tags):
+                    for start in range(0, len(page), ENTRIES_PER_WRITE):
+                        await write_some(write, page[start : start + ENTRIES_PER_WRITE])
             await write(replies.CLOSING.encode())
 
         return Compressed(StreamedResponse(write_body, replies.HEADERS, 207))
+
+    async def _add_checksums(self, dav: DavRequest, resources: Sequence[Resource], write: Write) -> None:
+        """Give each file its checksums. Computing them can take longer than a client waits in silence."""
+        files = [(one.entry.version_id, one) for one in resources if isinstance(one.entry, File)]
+        if not files:
+            return
+        found = await _keeping_alive(self._checksums.of(dav.person.account_id, [key for key, _ in files]), write)
+        for version_id, one in files:
+            one.checksums = found[version_id]
 
     async def proppatch(self, request: Request, dav: DavRequest) -> Response:
         changes = bodies.changes_in(await _body(request))
@@ -137,6 +171,17 @@ class Methods:
             raise InvalidField(field="Lock-Token", reason="is required")
         await self._resources.unlock(dav, token)
         return Response(status_code=204)
+
+
+async def _keeping_alive(work: Awaitable[T], write: Write) -> T:
+    """Return the result of the work, and send line breaks until then."""
+    task = asyncio.ensure_future(work)
+    try:
+        while not (await asyncio.wait({task}, timeout=KEEP_ALIVE_S))[0]:
+            await write(b"\n")
+        return task.result()
+    finally:
+        task.cancel()
 
 
 async def _body(request: Request) -> bytes:

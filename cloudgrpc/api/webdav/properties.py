@@ -21,6 +21,8 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.webdav.reading import Resource
 
 QUOTA = frozenset({"{DAV:}quota-available-bytes", "{DAV:}quota-used-bytes"})
+OWNCLOUD = "http://owncloud.org/ns"
+CHECKSUMS = f"{{{OWNCLOUD}}}checksums"
 # Clients set the time of change with these.
 TIMES = frozenset({"{DAV:}getlastmodified", "{DAV:}lastmodified", "{urn:schemas-microsoft-com:}Win32LastModifiedTime"})
 PROTECTED = QUOTA | {
@@ -49,6 +51,8 @@ def patch_of(changes: Mapping[str, Element | None]) -> Patch:
             patch.modified_ns = time_ns(value.text or "")
             if patch.modified_ns is None:
                 patch.refused[name] = 409
+        elif name == CHECKSUMS:
+            continue  # rclone repeats them with each new time, because ownCloud would forget them
         elif name in PROTECTED or name in TIMES:
             patch.refused[name] = 403
         else:
@@ -60,7 +64,7 @@ def describe(resource: Resource, wanted: Wanted) -> str:
     """Return the part of PROPFIND's reply for one file or folder."""
     found, missing = [], []
     for name in dict.fromkeys((*_LIVE, *resource.dead, *wanted.names)) if wanted.is_all else wanted.names:
-        xml = resource.dead.get(name)
+        xml = _checksums(resource) if name == CHECKSUMS else resource.dead.get(name)
         if not xml and name in _LIVE and (content := _LIVE[name](resource)) is not None:
             xml = f"<{_TAGS[name]}>{content}</{_TAGS[name]}>"
         if xml:
@@ -68,6 +72,13 @@ def describe(resource: Resource, wanted: Wanted) -> str:
         elif not wanted.is_all or name in wanted.names:
             missing.append(replies.empty(name))
     return replies.response(resource.names, {200: found, 404: missing}, is_folder=not isinstance(resource.entry, File))
+
+
+def _checksums(resource: Resource) -> str:
+    """Return the property. One that a client stored under this name in an earlier release would be stale."""
+    if not resource.checksums:
+        return ""
+    return f'<oc:checksums xmlns:oc="{OWNCLOUD}"><oc:checksum>{resource.checksums}</oc:checksum></oc:checksums>'
 
 
 def _created(resource: Resource) -> str:

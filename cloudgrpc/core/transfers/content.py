@@ -10,15 +10,18 @@ from blake3 import blake3
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
+    from cloudgrpc.core.transfers.checksums import Checksums
+
 
 class Content:
     """The digest of a file's content, from its first chunk to the last one added.
 
     A second digest covers the IDs of these chunks. IDs are never reused, so `is_of` can check later whether the file
-    still has the same chunks.
+    still has the same chunks. `checksums`: also gets the bytes; a copy goes on without it.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, checksums: Checksums | None = None) -> None:
+        self._checksums = checksums
         self.position = 0  # of the next chunk
         self._bytes = blake3()
         self._ids = blake3()
@@ -26,6 +29,8 @@ class Content:
     def add(self, chunk_id: str, parts: Iterable[bytes | memoryview]) -> None:
         for part in parts:
             self._bytes.update(part)
+            if self._checksums:
+                self._checksums.add(part)
         self._ids.update(chunk_id.encode())
         self.position += 1
 
@@ -37,6 +42,15 @@ class Content:
     @property
     def digest(self) -> str:
         return f"blake3:{self._bytes.hexdigest()}"
+
+    @property
+    def checksums(self) -> str:
+        return self._checksums.text if self._checksums else ""
+
+    def check_stated(self, file_name: str) -> None:
+        """Compare with the checksums that the sender has stated. Raises: ChecksumWrong."""
+        if self._checksums:
+            self._checksums.check(file_name)
 
     def is_of(self, chunk_ids: Iterable[str]) -> bool:
         """Return whether the digest covers exactly these chunks in this order."""

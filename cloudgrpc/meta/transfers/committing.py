@@ -52,6 +52,8 @@ class Sent:
     quorum: int  # how many receipts each chunk needs
     expected_version: int | None = None  # replaces the value from the beginning of the upload, unless it is None
     is_placeholder: bool = False  # see `saves.Writing`
+    checksums: str = ""  # "" if the gateway has not computed them
+    claimed_by: str = ""  # who reported the digest, if the gateway has not computed it
 
 
 @dataclass(slots=True)
@@ -111,6 +113,8 @@ class _Checked:
     digest: str
     stored_digest: str
     writing: saves.Writing
+    stored_checksums: str
+    claimed_by: str
 
 
 def commit_all(sent: Sequence[Sent], keep: int) -> list[Answer | CloudError]:
@@ -156,9 +160,12 @@ def commit(
     keep: int,
     *,
     expected_version: int | None = None,
+    checksums: str = "",
+    claimed_by: str = "",
 ) -> Answer:
     """Call `commit_all` for one upload, and raise its error."""
-    return only(commit_all([Sent(upload_id, stored, digest, quorum, expected_version)], keep))
+    sent = Sent(upload_id, stored, digest, quorum, expected_version, checksums=checksums, claimed_by=claimed_by)
+    return only(commit_all([sent], keep))
 
 
 def _with_sender(upload: OpenUpload | None, holder_of: Callable[[str], Person]) -> OpenUpload:
@@ -218,9 +225,9 @@ def _check(upload: OpenUpload, sent: Sent, chunks: Sequence[Stored] | None, targ
     if any(len(chunk.node_ids) < sent.quorum for chunk in chunks):
         raise UploadEnded
     seal = sealing.seal_of(upload.owners_key, upload.wrapped_key)
-    stored_digest = seal.close_digest(sent.digest) if seal else sent.digest
     writing = saves.Writing(upload.created_at, sent.is_placeholder, upload.only_if_changed)
-    return _Checked(upload, target, chunks, sent.digest, stored_digest, writing)
+    digest, checksums = (seal.close_digest(text) if seal and text else text for text in (sent.digest, sent.checksums))
+    return _Checked(upload, target, chunks, sent.digest, digest, writing, checksums, sent.claimed_by)
 
 
 def _count(checked: Sequence[_Checked]) -> dict[str, CloudError]:
@@ -276,6 +283,8 @@ def _add_version(checked: _Checked, moment: int) -> tuple[str, int]:
         mime_type=upload.mime_type,
         now=moment,
         made_by=upload.email,
+        claimed_by=checked.claimed_by,
+        checksums=checked.stored_checksums,
         modified_ns=upload.modified_ns,
         mode=mode,
         is_foreign=is_foreign,

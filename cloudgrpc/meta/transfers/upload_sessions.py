@@ -9,9 +9,11 @@ from peewee import SQL, fn
 
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, Attributes
 from cloudgrpc.core.transfers.chunking import chunk_count
+from cloudgrpc.core.transfers.content import ReportedContent
 from cloudgrpc.errors import RequestIdReused, UploadBusy, UploadDiffers, UploadEnded, UploadUnfinished, UploadUnknown
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.encryption import sealing
+from cloudgrpc.meta.files.digests import sender_id
 from cloudgrpc.meta.files.files import Holder, Piece
 from cloudgrpc.meta.files.tree import key_id_of
 from cloudgrpc.meta.models import Account, Receipt, Upload, UploadChunk
@@ -24,7 +26,7 @@ from cloudgrpc.meta.transfers.uploads import UploadRow, only
 
 if TYPE_CHECKING:
     from cloudgrpc.core.encryption.sealing import Seal
-    from cloudgrpc.core.transfers.content import Content, ReportedContent
+    from cloudgrpc.core.transfers.content import Content
     from cloudgrpc.meta.files.tree import Limits, Person
     from cloudgrpc.meta.transfers.uploads import Answer, UploadRequest
 
@@ -218,7 +220,10 @@ def finish(
     digest = session.answer.digest if session.answer else content.digest
     if checksum not in {"", digest}:
         raise UploadDiffers(name=session.name)
-    return session.answer or committing.commit(upload_id, [], digest, quorum, keep, expected_version=expected_version)
+    claimed_by = sender_id(person) if isinstance(content, ReportedContent) else ""
+    return session.answer or committing.commit(
+        upload_id, [], digest, quorum, keep, expected_version=expected_version, claimed_by=claimed_by
+    )
 
 
 def cancel(person: Person, upload_id: str) -> None:

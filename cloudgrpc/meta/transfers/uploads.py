@@ -28,6 +28,7 @@ from cloudgrpc.meta.transfers import upload_queries as queries
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
+    from cloudgrpc.core.transfers.checksums import Stated
     from cloudgrpc.meta.files.tree import Person
 
 P = ParamSpec("P")
@@ -48,6 +49,7 @@ class UploadRequest:
     attributes: Attributes = NO_ATTRIBUTES
     link_id: str = ""  # of the public link through which a visitor sends the file
     only_if_changed: bool = False  # see `saves.Writing`
+    stated_checksums: Stated | None = None  # the content must have them; None if the client has no use for checksums
 
     @property
     def stored_request_id(self) -> str:

@@ -41,6 +41,7 @@ class Resource:
     dead: Mapping[str, str] = field(default_factory=dict)
     locks: Sequence[ShownLock] = ()
     usage: StorageUsage | None = None  # only for folders of the person's own drive, and only on request
+    checksums: str = ""  # only for files, and only on request
 
 
 @dataclass(frozen=True)

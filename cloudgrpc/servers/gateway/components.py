@@ -60,6 +60,7 @@ from cloudgrpc.actions.replication.repair import Repair
 from cloudgrpc.actions.replication.scrub import Scrub
 from cloudgrpc.actions.replication.surplus_copies import SurplusCopies
 from cloudgrpc.actions.transfers.budget import Budget
+from cloudgrpc.actions.transfers.checksums import ContentChecksums
 from cloudgrpc.actions.transfers.direct_downloads import DirectDownloads
 from cloudgrpc.actions.transfers.direct_uploads import DirectUploads
 from cloudgrpc.actions.transfers.downloads import Downloads
@@ -158,6 +159,7 @@ class GatewayComponents:
     small_downloads: SmallDownloads
     sessions: UploadSessions
     downloads: Downloads
+    checksums: ContentChecksums
     resources: Resources
     path_uploads: PathUploads
     direct: DirectService  # only for gRPC, so that no script of a page gets a data key
@@ -191,6 +193,7 @@ class GatewayComponents:
         await self.site.close()
         await self.readiness.close()
         await self.census.close()
+        await self.checksums.close()
         await self.audit.close()
         await self.nodes.close()
 
@@ -243,6 +246,7 @@ def build_components(
     storing = Storing(database, nodes, reclaiming)
     parts = Parts(database, nodes, storing, budget, config.drive.silence_s, meters, config.data_folder)
     downloads = Downloads(parts)
+    checksums = ContentChecksums(database, downloads, Throttle(config.upkeep.scrub_mib_s, lambda: budget.busy))
     sharing, uploads = Sharing(database), Uploads(parts, config.drive)
     groups = UploadGroups(SmallUploads(parts, config.drive, refused=lambda _: None))  # each request reports its own
     page = page_address(config, trust).rstrip("/") if config.web.port or config.web.public_url else ""
@@ -259,6 +263,7 @@ def build_components(
         garbage_collector.collect,
         reclaiming.relieve,
         scrub.round,
+        checksums.round,
         own_account.tidy,
         trash.end_old,
         versions.end_old,
@@ -305,6 +310,7 @@ def build_components(
         small_uploads=SmallUploads(parts, config.drive, partial(audit.refused, UPLOAD_FILES)),
         sessions=UploadSessions(parts, downloads, config.drive),
         downloads=downloads,
+        checksums=checksums,
         resources=Resources(database, config.drive),
         path_uploads=PathUploads(database, uploads, groups, config.drive, config.data_folder),
         direct=DirectService(

@@ -155,7 +155,7 @@ def _page_listener(
             *_console_routes(config, components, calls),
         ],
     )
-    dav = Methods(components.resources, components.path_uploads, files, config.web.public_url)
+    dav = Methods(components.resources, components.path_uploads, files, components.checksums, config.web.public_url)
     app = DavDoor(app, calls, components.accounts, dav)
     return HttpListener(app, config.web_host, config.web.port, "[web] port", tls=tls)
 

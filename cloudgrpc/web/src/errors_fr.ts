@@ -59,6 +59,7 @@ export const frenchErrors: Record<string, string> = {
 
   // uploads and downloads
   upload_size_wrong: "{announced} octets étaient annoncés, {received} sont arrivés. Rien n’a été enregistré.",
+  checksum_wrong: "{name} ne correspond pas à sa somme de contrôle {algorithm}. Rien n’a été enregistré.",
   part_size_wrong: "{announced} octets étaient annoncés pour cette partie, {received} sont arrivés.",
   chunk_refused: "Une partie est arrivée endommagée et n’a pas été enregistrée.",
   upload_unknown: "Cet envoi n’existe plus.",

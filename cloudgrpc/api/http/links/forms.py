@@ -13,6 +13,7 @@ from cloudgrpc.actions.links.visits import DroppedFile
 from cloudgrpc.actions.transfers.spool import spooled
 from cloudgrpc.api.http.content_headers import kind_by_name
 from cloudgrpc.api.http.request_body import RequestBody, length_of
+from cloudgrpc.api.http.stated_checksums import stated_checksums
 from cloudgrpc.errors import BodyTooLarge, InvalidField, LinkFull, PeerSilent
 
 if TYPE_CHECKING:
@@ -45,7 +46,7 @@ class Receiver:
             raise InvalidField(field="Content-Length", reason="is required")
         name = query.get("name", "")
         file = DroppedFile(query.get("from", ""), name, size, kind_by_name(name), query.get("request_id", ""))
-        await self._visits.drop(visit, file, RequestBody(request).read)
+        await self._visits.drop(visit, file, RequestBody(request).read, stated_checksums(request))
 
     async def form(self, request: Request, visit: Visit) -> AsyncIterator[str]:
         """Store the files of a form, and yield the name of each once it is safe."""

@@ -34,6 +34,11 @@ const SENTENCES: Record<string, [english: string, french: string, paths?: RegExp
   "trash.ended": ["{1} expired in the trash", "{1} a expiré dans la corbeille", /^(.+) expired in/s],
   "trash.emptied": ["Trash emptied", "Corbeille vidée"],
   "version.restored": ["Version {1} of {2} restored", "Version {1} de {2} restaurée", /^version (\d+) of (.+) was/s],
+  "version.corrected": [
+    "Version {1} of {2} was sent with a wrong checksum. Check its content.",
+    "La version {1} de {2} a été envoyée avec une somme de contrôle fausse. Vérifiez son contenu.",
+    /^version (\d+) of (.+) was sent with/s,
+  ],
   "version.deleted": ["Version {1} of {2} deleted", "Version {1} de {2} supprimée", /^version (\d+) of (.+) was/s],
   "versions.deleted": [
     "Older versions in {1} deleted",

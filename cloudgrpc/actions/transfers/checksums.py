@@ -1,0 +1,135 @@
+"""Read contents back from the nodes, to verify claimed digests and to compute missing checksums in one pass.
+
+That happens when a WebDAV client asks for the checksums of a file, and in the background for claimed digests that
+others than their senders may need. See `meta.files.digests`.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import functools
+import logging
+import time
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
+from weakref import WeakValueDictionary
+
+from cloudgrpc.actions.transfers.downloads import Chunks
+from cloudgrpc.chunks.sealed import INLINE_BYTES
+from cloudgrpc.core.transfers.checksums import Checksums, of_unreadable
+from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, chunk_count
+from cloudgrpc.core.transfers.content import Content
+from cloudgrpc.errors import CloudError, Missing
+from cloudgrpc.meta.files import checksums, files
+from cloudgrpc.shielding import shielded
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from cloudgrpc.actions.replication.chunk_copier import Throttle
+    from cloudgrpc.actions.transfers.downloads import Downloads
+    from cloudgrpc.meta.db import Database
+
+log = logging.getLogger(__name__)
+
+READS_OF_ONE = 4  # contents that are read at once for one account
+CHUNKS_PER_STEP = 8  # the background pauses between steps, when it holds no slot of the memory budget
+ROUND_S = 30.0  # after this time the background looks for newer uploads again
+RETRY_S = 300.0  # for a content that could not be read
+LOOK_SHARE = 0.01  # of the time, at most, goes into looking for claims among many private ones
+
+
+@dataclass
+class _Read:
+    """A content that is being read. It goes on if the client leaves, so that its next request finds it done."""
+
+    is_awaited: bool
+    task: asyncio.Task[str | None] = field(init=False)
+
+
+class ContentChecksums:
+    """`throttle`: paces the reading that no client waits for."""
+
+    def __init__(self, database: Database, downloads: Downloads, throttle: Throttle) -> None:
+        self._db = database
+        self._downloads = downloads
+        self._throttle = throttle
+        self._reads: dict[str, _Read] = {}  # by version
+        self._per_account: WeakValueDictionary[str, asyncio.Semaphore] = WeakValueDictionary()
+        self._retry_at: dict[str, float] = {}  # by version, monotonic
+        self._look_at = 0.0
+
+    async def of(self, account_id: str, version_ids: Sequence[str]) -> dict[str, str]:
+        """Return the checksums of all these versions for an account that may read them, however long that takes."""
+        found = await self._db.read(checksums.known, version_ids)
+        missing = [version_id for version_id in version_ids if version_id not in found]
+        turns = self._per_account.setdefault(account_id, asyncio.Semaphore(READS_OF_ONE))
+        tasks = {}
+        for version_id in missing:
+            await turns.acquire()
+            tasks[version_id] = self._read(version_id, is_awaited=True)
+            tasks[version_id].add_done_callback(lambda _: turns.release())
+        for version_id, task in tasks.items():
+            computed = await shielded(task)
+            found[version_id] = computed or of_unreadable(version_id)
+        return found
+
+    async def round(self) -> None:
+        """Verify claimed digests for about ROUND_S."""
+        began = time.monotonic()
+        if began < self._look_at:
+            return
+        claims = await self._db.read(checksums.claims_to_verify)
+        self._look_at = began + min(ROUND_S, (time.monotonic() - began) / LOOK_SHARE)
+        self._retry_at = {version_id: at for version_id, at in self._retry_at.items() if at > began}
+        for version_id in claims:
+            if time.monotonic() > began + ROUND_S:
+                return
+            if version_id not in self._retry_at and not await shielded(self._read(version_id, is_awaited=False)):
+                self._retry_at[version_id] = time.monotonic() + RETRY_S
+
+    async def close(self) -> None:
+        tasks = [read.task for read in self._reads.values()]
+        for task in tasks:
+            task.cancel()
+        await asyncio.gather(*tasks, return_exceptions=True)
+
+    def _read(self, version_id: str, *, is_awaited: bool) -> asyncio.Task[str | None]:
+        """Begin to read a version, or join the read that is running. Its result is None if it fails."""
+        read = self._reads.get(version_id)
+        if read is None:
+            read = self._reads[version_id] = _Read(is_awaited)
+            read.task = asyncio.create_task(self._try(version_id, read))
+            read.task.add_done_callback(lambda _: self._reads.pop(version_id))
+        read.is_awaited |= is_awaited
+        return read.task
+
+    async def _try(self, version_id: str, read: _Read) -> str | None:
+        try:
+            done = await self._db.read(checksums.known, [version_id])  # by another request or gateway meanwhile
+            return done.get(version_id) or await self._compute(version_id, read)
+        except CloudError as error:
+            if not isinstance(error, Missing):
+                log.warning("the checksums of version %s could not be computed: %s", version_id, error.code)
+            return None
+
+    async def _compute(self, version_id: str, read: _Read) -> str:
+        stored = await self._db.read(checksums.content, version_id)
+        page, count = functools.partial(files.pieces, version_id, seal=stored.seal), chunk_count(stored.size_bytes)
+        content = Content(Checksums())
+        while content.position < count:
+            end = min(count, content.position + CHUNKS_PER_STEP)
+            if not read.is_awaited:
+                await self._throttle.let((end - content.position) * CHUNK_BYTES)
+            async with contextlib.aclosing(
+                self._downloads.read(Chunks(stored.name, end, page), content.position)
+            ) as step:
+                async for piece, chunk in step:
+                    add = functools.partial(content.add, piece.chunk_id, [laid.data for laid in chunk])
+                    if piece.length < INLINE_BYTES:
+                        add()
+                    else:
+                        await asyncio.to_thread(add)
+        await self._db.run(checksums.settle, version_id, content.digest, content.checksums)
+        return content.checksums

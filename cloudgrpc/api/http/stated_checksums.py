@@ -1,0 +1,45 @@
+"""Read the checksums that a request states for its body: OC-Checksum and Content-MD5."""
+
+from __future__ import annotations
+
+import base64
+import re
+from typing import TYPE_CHECKING
+
+from cloudgrpc.core.transfers.checksums import HEX_DIGITS
+from cloudgrpc.errors import InvalidField
+
+if TYPE_CHECKING:
+    from starlette.requests import Request
+
+    from cloudgrpc.core.transfers.checksums import Stated
+
+# ownCloud's clients send one of the last two with each upload, and ask for its checksums afterwards.
+HEADERS = frozenset({b"content-md5", b"oc-checksum", b"x-oc-mtime"})
+
+
+def stated_checksums(request: Request) -> Stated | None:
+    """Return the stated checksums, or None if the client shows no interest in any. Raises: InvalidField."""
+    if HEADERS.isdisjoint(name for name, _ in request.scope["headers"]):
+        return None
+    listed = " ".join(request.headers.getlist("oc-checksum")).replace(",", " ").split()
+    known = filter(None, map(_from_owncloud, listed))
+    return (*known, *map(_from_content_md5, request.headers.getlist("content-md5")))
+
+
+def _from_owncloud(text: str) -> tuple[str, str] | None:
+    """Read ALGORITHM:HEX. Return None for an unknown algorithm, which ownCloud ignores too."""
+    name, colon, value = text.upper().partition(":")
+    if colon and name not in HEX_DIGITS:
+        return None
+    if name == "ADLER32":
+        value = value.zfill(HEX_DIGITS[name])  # clients leave out leading zeros
+    if not colon or not re.fullmatch(f"[0-9A-F]{{{HEX_DIGITS[name]}}}", value):
+        raise InvalidField(field="OC-Checksum", reason="must be an algorithm, a colon and the checksum in hex")
+    return name, value.lower()
+
+
+def _from_content_md5(text: str) -> tuple[str, str]:
+    if not re.fullmatch("[A-Za-z0-9+/]{22}==", text):
+        raise InvalidField(field="Content-MD5", reason="must be 16 bytes in Base64")
+    return "MD5", base64.b64decode(text).hex()

@@ -1,0 +1,133 @@
+"""Keep the checksums of versions, and settle claimed digests, once the gateway has read their content."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Any
+
+from peewee import SQL, fn
+
+from cloudgrpc.errors import Missing
+from cloudgrpc.meta.encryption import sealing
+from cloudgrpc.meta.events import events
+from cloudgrpc.meta.files import tree
+from cloudgrpc.meta.models import Entry, Share, Version
+from cloudgrpc.meta.prepared import Prepared, Records, some
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from cloudgrpc.core.encryption.sealing import Seal
+
+
+@dataclass(frozen=True)
+class StoredContent:
+    """What is needed to read the content of a version."""
+
+    name: str
+    size_bytes: int
+    seal: Seal | None = field(repr=False)
+
+
+@dataclass(slots=True)
+class _Row:
+    version_id: str
+    number: int
+    size_bytes: int
+    digest: str
+    claimed_by: str
+    checksums: str
+    wrapped_key: str
+    file_id: str
+    name: str
+    owner_id: str
+    owners_key: str
+
+
+def known(version_ids: Sequence[str]) -> dict[str, str]:
+    """Return the checksums of those versions that have some. Raises: MasterKeyMissing."""
+    rows = (row for row in _ROWS.among(version_ids) if row.checksums)
+    opened = {row.version_id: sealing.listed_digest(row.owners_key, row.wrapped_key, row.checksums) for row in rows}
+    return {version_id: text for version_id, text in opened.items() if text}
+
+
+def content(version_id: str) -> StoredContent:
+    """Find a version, whoever owns it. Raises: Missing, KeyDamaged, MasterKeyMissing."""
+    row = _row(version_id)
+    return StoredContent(row.name, row.size_bytes, sealing.seal_of(row.owners_key, row.wrapped_key))
+
+
+def claims_to_verify() -> list[str]:
+    """Return the versions whose claimed digests others than the sender may need, the newest first.
+
+    An owner's own uploads wait until the owner shares something. Until then, their bytes never pass the gateway.
+    """
+    return _CLAIMS.column()
+
+
+def settle(version_id: str, digest: str, checksums: str) -> None:
+    """Record what the gateway has computed from a version's content. Raises: Missing, KeyDamaged, MasterKeyMissing.
+
+    A false claim is corrected and reported to the owner. The version stays, because its bytes may be somebody's work.
+    """
+    row = _row(version_id)
+    seal = sealing.seal_of(row.owners_key, row.wrapped_key)
+    stored_digest, stored_checksums = (seal.close_digest(text) if seal else text for text in (digest, checksums))
+    # Another gateway may have settled the version meanwhile, or given it a key.
+    is_as_read = (Version.wrapped_key == row.wrapped_key) & (Version.claimed_by == row.claimed_by)
+    settled = Version.update(
+        checksums=stored_checksums, claimed_by="", digest=stored_digest if row.claimed_by else row.digest
+    )
+    is_changed = settled.where((Version.version_id == version_id) & is_as_read).execute()
+    if is_changed and row.claimed_by and stored_digest != row.digest and tree.is_kept(row.file_id):
+        path = tree.visible_path(row.file_id)
+        events.record(
+            "version.corrected",
+            f"version {row.number} of {path} was sent with a wrong checksum; check its content",
+            account_id=row.owner_id,
+            file_id=row.file_id,
+            version=row.number,
+            by="",
+        )
+
+
+def _row(version_id: str) -> _Row:
+    found = _ROWS.among([version_id])
+    if not found:
+        raise Missing(what="The version")
+    return found[0]
+
+
+def _rows() -> Any:
+    return (
+        Version.select(
+            Version.version_id,
+            Version.number,
+            Version.size_bytes,
+            Version.digest,
+            Version.claimed_by,
+            Version.checksums,
+            Version.wrapped_key,
+            Entry.entry_id.alias("file_id"),
+            Entry.name,
+            Entry.account.alias("owner_id"),
+            sealing.owners_key(Entry.account).alias("owners_key"),
+        )
+        .join(Entry)
+        .where(Version.version_id.in_(some("ids")))
+    )
+
+
+def _claims() -> Any:
+    is_claimed = Version.claimed_by != SQL("''")  # as in the index, which SQLite does not match with a parameter
+    is_sharing = fn.EXISTS(Share.select(Share.share_id).where(Share.account == Entry.account))
+    return (
+        Version.select(Version.version_id)
+        .join(Entry)
+        .where(is_claimed, Entry.purged_at.is_null(), (Version.claimed_by != Entry.account) | is_sharing)
+        .order_by(Version.created_at.desc())
+    )
+
+
+_ROWS = Records(_Row, _rows)
+_CLAIMS = Prepared(_claims)
