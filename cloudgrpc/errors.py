@@ -386,9 +386,15 @@ class QuotaExceeded(Limit):
     code = "quota_exceeded"
     words = "{name} needs {needed}, but only {left} of the {quota} quota is left."
     hint = (
-        "Free some with rm --permanent or trash empty (cloudgrpc shell storage shows what uses it), or buy more with:"
-        " cloudgrpc pay buy"
+        "Free some with trash empty, versions rm / --older or rm --permanent (cloudgrpc shell storage shows what uses"
+        " it), or buy more with: cloudgrpc pay buy"
     )
+
+    def __init__(self, **facts: object) -> None:
+        """Only the drive's owner gets the facts `trash` and `versions`, and only if they hold something."""
+        super().__init__(**facts)
+        if "trash" in facts:
+            self.args = (f"{self} The trash holds {facts['trash']}, and older versions hold {facts['versions']}.",)
 
 
 class TooManyItems(Limit):
@@ -404,7 +410,7 @@ class TooManyEntries(TooManyItems):
 class TooManyVersions(TooManyItems):
     code = "too_many_versions"
     words = "The drive's quota allows {most} older versions."
-    hint = "Delete older versions, or buy more storage with: cloudgrpc pay buy"
+    hint = "Delete them with versions rm / --older, or buy more storage with: cloudgrpc pay buy"
 
 
 class TooManyUploads(TooManyItems):

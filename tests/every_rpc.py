@@ -413,6 +413,7 @@ RPCS: dict[str, Rpc] = {
         lambda p: pb.CancelUploadRequest(session_token=p.token, upload_id=p.upload_id)
     ),
     "StorageService/GetStorageInfo": _session(lambda p: pb.StorageInfoRequest(session_token=p.token)),
+    "StorageService/SetAutoFree": _session(lambda p: pb.SetAutoFreeRequest(session_token=p.token, enabled=True)),
     "StorageService/GetStorageUsage": _session(lambda p: pb.StorageUsageRequest(session_token=p.token)),
     "PaymentService/GetStorageTiers": Rpc(Needs.NOTHING, lambda p: [pb.GetStorageTiersRequest()]),
     "PaymentService/InitiatePayment": _session(

@@ -32,6 +32,7 @@ REFUSED = frozenset(
     {
         *(f"AuthService/{name}" for name in ("Enroll", "ChangeName", "ChangeEmail", "CloseAccount", "ReopenAccount")),
         "AuthService/AddAccessKey",
+        "StorageService/SetAutoFree",
         *(
             f"FileService/{name}"
             for name in ("UploadFile", "UploadFiles", "CreateFolder", "MoveFile", "RenameFile", "CopyFile")

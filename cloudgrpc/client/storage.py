@@ -16,3 +16,8 @@ def storage_info(session: Session) -> pb.StorageInfoResponse:
 
 def storage_usage(session: Session) -> pb.StorageUsageResponse:
     return session.call(session.gateway.storage.GetStorageUsage, pb.StorageUsageRequest(session_token=session.token))
+
+
+def set_auto_free(session: Session, *, is_on: bool) -> None:
+    request = pb.SetAutoFreeRequest(session_token=session.token, enabled=is_on)
+    session.call(session.gateway.storage.SetAutoFree, request)

@@ -109,6 +109,8 @@ KINDS = {
     "share.ended": "a share ended",
     "share.made": "a file or folder was shared",
     "site.changed": "an operator changed who may join, how the drive presents itself, or the prices",
+    "storage.auto_free": "a person chose whether storage is freed automatically",
+    "storage.freed": "the oldest trash and versions were deleted automatically, because new data needed their storage",
     "trash.emptied": "a person emptied the trash",
     "trash.ended": "expired items in the trash were permanently deleted",
     "upload.abandoned": "an upload was abandoned before it was complete",

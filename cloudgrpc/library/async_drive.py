@@ -100,6 +100,7 @@ class AsyncDrive:
     stat = _awaited(Drive.stat)
     exists = _awaited(Drive.exists)
     storage = _awaited(Drive.storage)
+    set_auto_free = _awaited(Drive.set_auto_free)
     upload = _awaited(Drive.upload)
     drop_upload = _awaited(Drive.drop_upload)
     download = _awaited(Drive.download)

@@ -14,7 +14,7 @@ from typing import IO, TYPE_CHECKING, Any, BinaryIO, Literal, Self, TextIO, over
 from cloudgrpc.client import changes, history, sharing, uploads
 from cloudgrpc.client.search import search
 from cloudgrpc.client.shared_by_me import shared_by_me
-from cloudgrpc.client.storage import storage_info
+from cloudgrpc.client.storage import set_auto_free, storage_info
 from cloudgrpc.errors import InvalidField, Missing, NameTaken, VersionMoved
 from cloudgrpc.library import records
 from cloudgrpc.library.connecting import open_session
@@ -120,7 +120,12 @@ class Drive:
     def storage(self) -> Storage:
         """Return the account's quota and its use."""
         info = storage_info(self._session)
-        return Storage(info.allocated_bytes, info.used_bytes, info.available_bytes)
+        free_bytes = max(0, info.allocated_bytes - info.used_bytes + info.freeable_bytes)
+        return Storage(info.allocated_bytes, info.used_bytes, free_bytes, info.auto_free)
+
+    def set_auto_free(self, *, enabled: bool) -> None:
+        """Choose whether an upload that does not fit deletes the oldest trash and versions. It needs a sign-in."""
+        set_auto_free(self._session, is_on=enabled)
 
     def history(self) -> Iterator[Event]:
         """Yield the events of the drive and the account, newest first."""

@@ -110,7 +110,8 @@ class Storage:
 
     quota_bytes: int
     used_bytes: int
-    free_bytes: int
+    free_bytes: int  # what an upload may take, including what `auto_free` would delete for it
+    auto_free: bool = False
 
 
 @dataclass(frozen=True)

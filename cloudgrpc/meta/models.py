@@ -117,6 +117,7 @@ class Account(Table):
     entry_count = BigIntegerField(default=0)
     version_count = BigIntegerField(default=0)
     property_bytes = BigIntegerField(default=0)
+    auto_free = BooleanField(default=False)  # the owner's changes may delete trash and older versions to fit
     root_id = TextField()  # entry_id of the root folder; "" if the account was removed and its rows are being deleted
     created_at = BigIntegerField()
     last_login_at = BigIntegerField(null=True)

@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: b138b895a2042a8a642893607de996df0415a50196b6c97bc379e82186edf55d
+# sha256 of the proto: d33883c2cc499023fac4411f1d407833fa1539f4eb8a8645213b8ae7906a2cc1

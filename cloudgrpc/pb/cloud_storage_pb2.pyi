@@ -4061,11 +4061,16 @@ class StorageInfoResponse(_message.Message):
     USED_BYTES_FIELD_NUMBER: _builtins.int
     AVAILABLE_BYTES_FIELD_NUMBER: _builtins.int
     USAGE_PERCENTAGE_FIELD_NUMBER: _builtins.int
+    AUTO_FREE_FIELD_NUMBER: _builtins.int
+    FREEABLE_BYTES_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     allocated_bytes: _builtins.int
     used_bytes: _builtins.int
     available_bytes: _builtins.int
     usage_percentage: _builtins.float
+    auto_free: _builtins.bool
+    freeable_bytes: _builtins.int
+    """the part of used_bytes that auto_free can give to an upload; 0 while it is off"""
     def __init__(
         self,
         *,
@@ -4074,14 +4079,57 @@ class StorageInfoResponse(_message.Message):
         used_bytes: _builtins.int = ...,
         available_bytes: _builtins.int = ...,
         usage_percentage: _builtins.float = ...,
+        auto_free: _builtins.bool = ...,
+        freeable_bytes: _builtins.int = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["allocated_bytes", b"allocated_bytes", "available_bytes", b"available_bytes", "success", b"success", "usage_percentage", b"usage_percentage", "used_bytes", b"used_bytes"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["allocated_bytes", b"allocated_bytes", "auto_free", b"auto_free", "available_bytes", b"available_bytes", "freeable_bytes", b"freeable_bytes", "success", b"success", "usage_percentage", b"usage_percentage", "used_bytes", b"used_bytes"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___StorageInfoResponse: _TypeAlias = StorageInfoResponse  # noqa: Y015
+
+@_typing.final
+class SetAutoFreeRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SESSION_TOKEN_FIELD_NUMBER: _builtins.int
+    ENABLED_FIELD_NUMBER: _builtins.int
+    session_token: _builtins.str
+    enabled: _builtins.bool
+    def __init__(
+        self,
+        *,
+        session_token: _builtins.str = ...,
+        enabled: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["enabled", b"enabled", "session_token", b"session_token"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___SetAutoFreeRequest: _TypeAlias = SetAutoFreeRequest  # noqa: Y015
+
+@_typing.final
+class SetAutoFreeResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["success", b"success"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___SetAutoFreeResponse: _TypeAlias = SetAutoFreeResponse  # noqa: Y015
 
 @_typing.final
 class StorageUsageRequest(_message.Message):

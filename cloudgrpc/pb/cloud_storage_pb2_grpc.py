@@ -2606,6 +2606,11 @@ class StorageServiceStub:
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.StorageUsageRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.StorageUsageResponse.FromString,
                 _registered_method=True)
+        self.SetAutoFree = channel.unary_unary(
+                '/cloudstorage.StorageService/SetAutoFree',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetAutoFreeRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetAutoFreeResponse.FromString,
+                _registered_method=True)
 
 
 class StorageServiceServicer:
@@ -2623,6 +2628,13 @@ class StorageServiceServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def SetAutoFree(self, request, context):
+        """Choose whether the oldest trash and older versions are deleted when the owner's upload or copy needs their storage.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
 
 def add_StorageServiceServicer_to_server(servicer, server):
     rpc_method_handlers = {
@@ -2635,6 +2647,11 @@ def add_StorageServiceServicer_to_server(servicer, server):
                     servicer.GetStorageUsage,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.StorageUsageRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.StorageUsageResponse.SerializeToString,
+            ),
+            'SetAutoFree': grpc.unary_unary_rpc_method_handler(
+                    servicer.SetAutoFree,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetAutoFreeRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetAutoFreeResponse.SerializeToString,
             ),
     }
     generic_handler = grpc.method_handlers_generic_handler(
@@ -2691,6 +2708,33 @@ class StorageService:
             '/cloudstorage.StorageService/GetStorageUsage',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.StorageUsageRequest.SerializeToString,
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.StorageUsageResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def SetAutoFree(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.StorageService/SetAutoFree',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetAutoFreeRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetAutoFreeResponse.FromString,
             options,
             channel_credentials,
             insecure,

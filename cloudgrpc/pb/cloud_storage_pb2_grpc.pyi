@@ -752,12 +752,16 @@ class StorageServiceStub:
     def __new__(cls, channel: _aio.Channel) -> StorageServiceAsyncStub: ...
     GetStorageInfo: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.StorageInfoRequest, _cloud_storage_pb2.StorageInfoResponse]
     GetStorageUsage: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.StorageUsageRequest, _cloud_storage_pb2.StorageUsageResponse]
+    SetAutoFree: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetAutoFreeRequest, _cloud_storage_pb2.SetAutoFreeResponse]
+    """Choose whether the oldest trash and older versions are deleted when the owner's upload or copy needs their storage."""
 
 @_typing.type_check_only
 class StorageServiceAsyncStub(StorageServiceStub):
     def __init__(self, channel: _aio.Channel) -> None: ...
     GetStorageInfo: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.StorageInfoRequest, _cloud_storage_pb2.StorageInfoResponse]  # type: ignore[assignment]
     GetStorageUsage: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.StorageUsageRequest, _cloud_storage_pb2.StorageUsageResponse]  # type: ignore[assignment]
+    SetAutoFree: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetAutoFreeRequest, _cloud_storage_pb2.SetAutoFreeResponse]  # type: ignore[assignment]
+    """Choose whether the oldest trash and older versions are deleted when the owner's upload or copy needs their storage."""
 
 class StorageServiceServicer(metaclass=_abc_1.ABCMeta):
     @_abc_1.abstractmethod
@@ -773,6 +777,14 @@ class StorageServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.StorageUsageRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.StorageUsageResponse, _abc.Awaitable[_cloud_storage_pb2.StorageUsageResponse]]: ...
+
+    @_abc_1.abstractmethod
+    def SetAutoFree(
+        self,
+        request: _cloud_storage_pb2.SetAutoFreeRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.SetAutoFreeResponse, _abc.Awaitable[_cloud_storage_pb2.SetAutoFreeResponse]]:
+        """Choose whether the oldest trash and older versions are deleted when the owner's upload or copy needs their storage."""
 
 def add_StorageServiceServicer_to_server(servicer: StorageServiceServicer, server: _typing.Union[_grpc.Server, _aio.Server]) -> None: ...
 

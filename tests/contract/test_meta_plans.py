@@ -22,6 +22,7 @@ from cloudgrpc.meta.files import (
     changes,
     copying,
     files,
+    past,
     purging,
     searching,
     sharing,
@@ -57,7 +58,7 @@ CTE = re.compile(r'(?:WITH|RECURSIVE|,) "(\w+)" \(')  # names of common table ex
 TABLE = re.compile(r'"(\w+)" AS "(t\d+)"')
 NOTHING = re.compile(r"WHERE \(+0 = 1\)")  # peewee writes this for an empty list of ids; SQLite then reads nothing
 # The index copy_not_good may be read whole, since it holds only the rows that are looked for.
-SCAN = re.compile(r"\bSCAN (?!(?:\d+ )?CONSTANT)(\w+)\b(?! USING (?:COVERING )?INDEX copy_not_good)")
+SCAN = re.compile(r"\bSCAN (?!(?:\d+ )?CONSTANT)(\w+)\b(?! USING (?:COVERING )?INDEX (?:copy_not_good|version_extra))")
 
 
 class Statements(logging.Handler):
@@ -231,6 +232,11 @@ def test_no_statement_of_a_change_of_a_drive_reads_a_whole_table(database: Meta,
         partial(versions.page, bob, file_id, 9, 10),
         partial(versions.restore, bob, file_id, 1, 5, KEEP),
         partial(versions.delete, alice, file_id, 2),
+        partial(past.measure, alice.account_id),
+        partial(past.oldest, alice.account_id, 1 << 60),
+        partial(versions.files_with_older, alice, folder),
+        versions.short_of_storage,
+        partial(versions.drop_extra, alice.account_id, 10),
         partial(versions.prune_overfull, due, 2),
         partial(changes.trash, bob, file_id),
         partial(trash.page, alice, None, 10),

@@ -9,7 +9,7 @@ from cloudgrpc.core.files import paths
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, Attributes
 from cloudgrpc.core.paging import check_page_size
 from cloudgrpc.errors import InvalidField, ListTooLong
-from cloudgrpc.meta.files import brief_lists, changes, files, saves
+from cloudgrpc.meta.files import auto_free, brief_lists, changes, files, saves
 from cloudgrpc.meta.files.attributes import set_attributes
 from cloudgrpc.meta.files.tree import Limits
 
@@ -118,6 +118,9 @@ class Files:
 
     async def room(self, person: Person) -> StorageUsage:
         return await self._db.read(files.room, person.account_id)
+
+    async def set_auto_free(self, person: Person, *, is_on: bool) -> None:
+        await self._db.run(auto_free.choose, person, is_on=is_on)
 
     async def usage(self, person: Person) -> Usage:
         return await self._db.read(files.usage, person)

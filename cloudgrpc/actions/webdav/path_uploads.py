@@ -15,7 +15,8 @@ from cloudgrpc.actions.transfers.small_uploads import SmallFile
 from cloudgrpc.actions.transfers.spool import PIECE_BYTES, spooled
 from cloudgrpc.actions.transfers.upload_groups import FILE_BYTES, UploadGroups
 from cloudgrpc.core.units import format_size
-from cloudgrpc.errors import PeerSilent, QuotaExceeded, UploadSizeWrong
+from cloudgrpc.errors import PeerSilent, UploadSizeWrong
+from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.transfers.uploads import UploadRequest
 from cloudgrpc.meta.webdav import checks, reading, writing
 
@@ -96,7 +97,7 @@ class PathUploads:
         return await self._groups.upload(SmallFile(upload, content))
 
     async def _spool(self, request: DavRequest, target: UploadTarget, file: Incoming, began: float) -> Answer:
-        left, quota = await self._db.read(reading.upload_limit, request.person, target, self._settings.keep_versions)
+        left = await self._db.read(reading.upload_limit, request.person, target, self._settings.keep_versions)
         held_bytes, read = 0, rechecked(self._db, request.person, target.parent_id, file.read)
         try:
             with spooled(self._folder) as spool:
@@ -105,11 +106,14 @@ class PathUploads:
                     self._spooled_bytes[target.drive_id] += len(piece)
                     others_bytes = self._spooled_bytes[target.drive_id] - held_bytes
                     if held_bytes > left - others_bytes:
-                        raise QuotaExceeded(
-                            name=request.names[-1],
-                            needed=f"at least {format_size(held_bytes)}",
-                            left=format_size(max(0, left - others_bytes)),
-                            quota=format_size(quota),
+                        needed = f"at least {format_size(held_bytes)}"
+                        raise await self._db.read(
+                            quota.refusal,
+                            request.person,
+                            target.drive_id,
+                            request.names[-1],
+                            needed,
+                            left - others_bytes,
                         )
                     await spool.write(piece)
                 # From here on, the upload's reservation counts these bytes.

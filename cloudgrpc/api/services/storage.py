@@ -30,7 +30,14 @@ class StorageService(StorageServiceServicer):
             used_bytes=storage.used_bytes,
             available_bytes=max(0, storage.allocated_bytes - storage.used_bytes),
             usage_percentage=100 * storage.used_bytes / max(1, storage.allocated_bytes),
+            auto_free=storage.auto_free,
+            freeable_bytes=storage.freeable_bytes,
         )
+
+    async def SetAutoFree(self, request: pb.SetAutoFreeRequest, _context: Context) -> pb.SetAutoFreeResponse:
+        caller = await self._accounts.caller(request.session_token)
+        await self._files.set_auto_free(caller, is_on=request.enabled)
+        return pb.SetAutoFreeResponse(success=True)
 
     async def GetStorageUsage(self, request: pb.StorageUsageRequest, _context: Context) -> pb.StorageUsageResponse:
         caller = await self._accounts.reader(request.session_token)

@@ -96,7 +96,7 @@ _LIVE: dict[str, Callable[[Resource], object]] = {
     "{DAV:}getcontentlength": lambda one: one.entry.size_bytes if isinstance(one.entry, File) else None,
     "{DAV:}getcontenttype": lambda one: replies.text(one.entry.mime_type) if isinstance(one.entry, File) else None,
     "{DAV:}getetag": lambda one: etags(one.entry)[0] if isinstance(one.entry, File) else None,
-    "{DAV:}quota-available-bytes": lambda one: one.usage and max(0, one.usage.allocated_bytes - one.usage.used_bytes),
-    "{DAV:}quota-used-bytes": lambda one: one.usage and one.usage.used_bytes,
+    "{DAV:}quota-available-bytes": lambda one: one.usage and max(0, one.usage.allocated_bytes - one.usage.kept_bytes),
+    "{DAV:}quota-used-bytes": lambda one: one.usage and one.usage.kept_bytes,
 }
 _TAGS = {name: name.replace("{DAV:}", "D:") for name in _LIVE}

@@ -32,7 +32,7 @@ LOCKS = ItemLimit(2_000, 128 * KIB)  # davfs2 holds one for each file that waits
 
 @dataclass(frozen=True)
 class Items:
-    """How many things a drive holds or a change adds. The trash counts, and the root folder does not."""
+    """How many things a drive holds or a change adds. The trash counts, unlike the root folder and extra versions."""
 
     entries: int = 0
     versions: int = 0

@@ -1,13 +1,16 @@
 """Decide what fits into an account's quota, and limit the sum of all accounts' quotas.
 
-Every version of every file counts with its size, also in the trash. A change counts by what it adds, less the old
+Every version but the extra ones counts with its size, also in the trash. A change counts by what it adds, less the old
 versions that it pushes out. An unfinished upload reserves its whole size, and has a credit for the versions that its
 commit will push out. The credit ends as soon as the file loses a version in another way.
+
+With `auto_free`, the owner's change may exceed the quota by what the trash and older versions hold. That overdraft is
+repaid when the change is stored. Until then, an upload has it as a credit that has ended.
 """
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 
 @dataclass(frozen=True)
@@ -18,11 +21,25 @@ class Balance:
     used_bytes: int = 0
     reserved_bytes: int = 0
     credit_bytes: int = 0
+    ended_credit_bytes: int = 0  # of uploads that must find this storage at their commit
+    auto_free: bool = False
 
     @property
     def left_bytes(self) -> int:
         """Return how much more fits. It is negative if the quota was lowered below its use."""
         return self.quota_bytes - self.used_bytes - self.reserved_bytes + self.credit_bytes
+
+    @property
+    def overdraft_bytes(self) -> int:
+        """Return how much must be freed now. What an unfinished upload lacks waits for its commit."""
+        return max(0, -self.left_bytes - self.ended_credit_bytes)
+
+    def lacking_bytes(self, size_bytes: int) -> int:
+        """Return how much the trash and older versions must hold if `size_bytes` more are to fit by `auto_free`.
+
+        Credits do not help, because their versions are a part of that.
+        """
+        return self.used_bytes + self.reserved_bytes + size_bytes - self.quota_bytes
 
     def fits(self, size_bytes: int) -> bool:
         """Return whether the account may grow by this much. One above its quota can still do what needs no storage."""
@@ -42,9 +59,15 @@ class Balance:
         """Return whether an upload fits that frees less than expected. `counted_bytes`: its share of `credit_bytes`."""
         return self.left_bytes - counted_bytes + freed_bytes >= 0
 
+    def overdrawing(self, size_bytes: int) -> tuple[Balance, int]:
+        """Return the balance with an upload that does not fit, and how much of that upload is not covered."""
+        uncovered_bytes = min(size_bytes, max(0, size_bytes - self.left_bytes))
+        ended_bytes = self.ended_credit_bytes + uncovered_bytes
+        return replace(self.reserving(size_bytes, 0), ended_credit_bytes=ended_bytes), uncovered_bytes
+
     def reserving(self, size_bytes: int, credit_bytes: int) -> Balance:
-        return Balance(
-            self.quota_bytes, self.used_bytes, self.reserved_bytes + size_bytes, self.credit_bytes + credit_bytes
+        return replace(
+            self, reserved_bytes=self.reserved_bytes + size_bytes, credit_bytes=self.credit_bytes + credit_bytes
         )
 
 

@@ -34,6 +34,7 @@ def person(account_id: str) -> Row:
             "full_name": account.full_name,
             "quota_bytes": account.quota_bytes,
             "used_bytes": account.used_bytes,
+            "auto_free": account.auto_free,
             "created_at": rfc3339(account.created_at),
             "last_login_at": rfc3339(account.last_login_at),
             "closes_at": rfc3339(account.closes_at),

@@ -5,7 +5,8 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from functools import cache
 from typing import TYPE_CHECKING, Any
 
 from peewee import fn
@@ -24,12 +25,15 @@ from cloudgrpc.errors import (
     TooManyVersions,
 )
 from cloudgrpc.meta.db import rows
-from cloudgrpc.meta.files import item_counts, tree
+from cloudgrpc.meta.files import item_counts, past, tree
 from cloudgrpc.meta.models import Account, Upload
 from cloudgrpc.meta.prepared import Prepared, Records, blank
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Callable, Sequence
+
+    from cloudgrpc.meta.files.past import Past
+    from cloudgrpc.meta.files.tree import Person
 
 
 @dataclass(frozen=True)
@@ -40,6 +44,8 @@ class Claim:
     name: str
     size_bytes: int
     credit_bytes: int
+    is_by_owner: bool  # only the owner may use `auto_free`, and learn what trash and versions hold
+    has_credit_ended: bool = False
 
 
 @dataclass(frozen=True)
@@ -65,12 +71,13 @@ def credit(owner_id: str, file_id: str, size_bytes: int, freed_bytes: int) -> in
     return credit_for(size_bytes, freed_bytes, promised_bytes)
 
 
-def check_credit(owner_id: str, name: str, credit_bytes: int, freed_bytes: int, *, is_ended: bool) -> None:
+def check_credit(claim: Claim, freed_bytes: int) -> None:
     """Check the quota again if an upload's commit frees less than its credit. Raises: QuotaExceeded."""
-    if freed_bytes < credit_bytes:
-        balance = balance_of(owner_id)
-        if not balance.may_commit(0 if is_ended else credit_bytes, freed_bytes):
-            raise _exceeded(balance, name, credit_bytes - freed_bytes)
+    if freed_bytes < claim.credit_bytes:
+        balance = balance_of(claim.owner_id)
+        counted_bytes = 0 if claim.has_credit_ended else claim.credit_bytes
+        if not balance.may_commit(counted_bytes, freed_bytes) and not _may_overdraw(balance, claim, 0):
+            raise _exceeded(balance, claim, claim.credit_bytes - freed_bytes)
 
 
 def end_credits(owner_id: str, file_id: str) -> None:
@@ -85,20 +92,23 @@ def end_purged_credits(owner_id: str) -> None:
             end_credits(owner_id, file_id)
 
 
-def reserve(claims: Sequence[Claim]) -> list[CloudError | None]:
-    """Reserve quota for each claim that still fits, in order. Return None for these, and the error for the others."""
+def reserve(claims: Sequence[Claim]) -> list[Claim | CloudError]:
+    """Reserve quota for each claim that still fits, in order. Return it as it was granted, or the error."""
     before = {owner_id: balance_of(owner_id) for owner_id in {claim.owner_id for claim in claims}}
-    after, refusals = dict(before), list[CloudError | None]()
+    after, outcomes, measure = dict(before), list[Claim | CloudError](), cache(past.measure)
     for claim in claims:
         balance = after[claim.owner_id]
         if balance.may_reserve(claim.size_bytes, claim.credit_bytes):
             after[claim.owner_id] = balance.reserving(claim.size_bytes, claim.credit_bytes)
-            refusals.append(None)
+            outcomes.append(claim)
+        elif _may_overdraw(balance, claim, claim.size_bytes):
+            after[claim.owner_id], uncovered_bytes = balance.overdrawing(claim.size_bytes)
+            outcomes.append(replace(claim, credit_bytes=uncovered_bytes, has_credit_ended=True))
         else:
-            refusals.append(_exceeded(balance, claim.name, claim.size_bytes - claim.credit_bytes))
+            outcomes.append(_exceeded(balance, claim, claim.size_bytes - claim.credit_bytes, measure))
     for owner_id, balance in after.items():
         _add(owner_id, reserved_bytes=balance.reserved_bytes - before[owner_id].reserved_bytes)
-    return refusals
+    return outcomes
 
 
 def settle(owner_id: str, size_bytes: int) -> None:
@@ -111,12 +121,14 @@ def unreserve(owner_id: str, size_bytes: int) -> None:
     _add(owner_id, reserved_bytes=-size_bytes)
 
 
-def charge(owner_id: str, name: str, size: int, freed: int = 0) -> None:
+def charge(person: Person, owner_id: str, name: str, size: int, freed: int = 0) -> None:
     """Add `size` bytes to the account's used storage. `name` names the file in the error. Raises: QuotaExceeded.
 
-    `freed`: the bytes that the same transaction will release.
+    `freed`: the bytes that the same transaction will release. It must then call `auto_free.repay`.
     """
-    check(owner_id, name, size - freed)
+    balance, claim = balance_of(owner_id), Claim(owner_id, name, size, freed, person.account_id == owner_id)
+    if not balance.fits(size - freed) and not _may_overdraw(balance, claim, size):
+        raise _exceeded(balance, claim, size - freed)
     _add(owner_id, used_bytes=size)
 
 
@@ -130,11 +142,10 @@ def clear(owner_id: str) -> None:
     count(owner_id, -_held(owner_id)[1])
 
 
-def check(owner_id: str, name: str, size: int) -> None:
-    """Check that `size` more bytes fit into the quota. Raises: QuotaExceeded, which says how much is left."""
-    balance = balance_of(owner_id)
-    if not balance.fits(size):
-        raise _exceeded(balance, name, size)
+def refusal(person: Person, owner_id: str, name: str, needed: str, left_bytes: int) -> QuotaExceeded:
+    """Return the error for content of unknown size that has outgrown `left_bytes`."""
+    held = past.measure(owner_id) if person.account_id == owner_id else None
+    return _error(name, needed, left_bytes, balance_of(owner_id).quota_bytes, held)
 
 
 def admit(additions: Sequence[Addition]) -> list[CloudError | None]:
@@ -192,9 +203,22 @@ def _too_many(field: str, limit: int) -> CloudError:
     return {"entries": TooManyEntries, "versions": TooManyVersions, "uploads": TooManyUploads}[field](most=limit)
 
 
-def _exceeded(balance: Balance, name: str, needed_bytes: int) -> QuotaExceeded:
-    left, quota = format_size(max(0, balance.left_bytes)), format_size(balance.quota_bytes)
-    return QuotaExceeded(name=name, needed=format_size(needed_bytes), left=left, quota=quota)
+def _may_overdraw(balance: Balance, claim: Claim, size_bytes: int) -> bool:
+    return balance.auto_free and claim.is_by_owner and past.holds(claim.owner_id, balance.lacking_bytes(size_bytes))
+
+
+def _exceeded(
+    balance: Balance, claim: Claim, needed_bytes: int, measure: Callable[[str], Past] = past.measure
+) -> QuotaExceeded:
+    held = measure(claim.owner_id) if claim.is_by_owner else None
+    return _error(claim.name, format_size(needed_bytes), balance.left_bytes, balance.quota_bytes, held)
+
+
+def _error(name: str, needed: str, left_bytes: int, quota_bytes: int, held: Past | None) -> QuotaExceeded:
+    sizes = {"left": max(0, left_bytes), "quota": quota_bytes}
+    if held and held.total_bytes:
+        sizes |= {"trash": held.trash_bytes, "versions": held.version_bytes}
+    return QuotaExceeded(name=name, needed=needed, **{fact: format_size(size) for fact, size in sizes.items()})
 
 
 def _add(owner_id: str, *, used_bytes: int = 0, reserved_bytes: int = 0) -> None:
@@ -220,6 +244,8 @@ _BALANCE = Records(
         Account.used_bytes,
         Account.reserved_bytes,
         _credits(Upload.entry_id.is_null(False)).alias("credit_bytes"),
+        _credits(Upload.entry_id.is_null()).alias("ended_credit_bytes"),
+        Account.auto_free,
     ).where(Account.account_id == blank("owner_id")),
 )
 _ADD = Prepared(

@@ -10,7 +10,7 @@ from cloudgrpc.core.files import paths
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, Attributes
 from cloudgrpc.errors import FolderCycle, FolderNotEmpty, Missing, NameTaken, OtherDrive, VersionMoved
 from cloudgrpc.meta.accounts import quota
-from cloudgrpc.meta.db import now
+from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import item_counts, tree
 from cloudgrpc.meta.files.files import Folder
@@ -176,6 +176,35 @@ def take_out(account_id: str, entry_ids: Sequence[str]) -> dict[str, int]:
     quota.release(account_id, sum(sizes.values()))
     quota.end_purged_credits(account_id)
     return sizes
+
+
+def discard(owner_id: str, version_ids: Sequence[str]) -> int:
+    """Permanently delete versions of one file, other than its newest. Return the freed bytes.
+
+    The versions are moved to a new entry that is marked as permanently deleted. The module `purging` then deletes their
+    rows in small steps. The caller must have locked the drive.
+    """
+    quota.end_credits(owner_id, Version.get_by_id(version_ids[0]).entry_id)
+    moment = now()
+    purged_entry = Entry.create(
+        entry_id=new_id(),
+        account=owner_id,
+        kind="file",
+        name="",
+        name_key="",
+        created_at=moment,
+        modified_at=moment,
+        purged_at=moment,
+    )
+    count = size = 0
+    for batch in tree.batches(version_ids):
+        chosen = Version.version_id.in_(batch)
+        counted = rows(Version.select(Version.size_bytes).where(chosen & ~Version.is_extra))
+        count, size = count + len(counted), size + sum(size_bytes for (size_bytes,) in counted)
+        Version.update(entry=purged_entry.entry_id, is_extra=False).where(chosen).execute()
+    quota.release(owner_id, size)
+    quota.count(owner_id, items.Items(versions=-count))
+    return size
 
 
 def reach_to_change(person: Person, entry_id: str, what: str = "File") -> Reached:

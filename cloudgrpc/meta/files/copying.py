@@ -14,7 +14,7 @@ from cloudgrpc.errors import CopyTooLarge, FolderCycle, InvalidField, NameTaken,
 from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meta.files import tree, versions
+from cloudgrpc.meta.files import auto_free, tree, versions
 from cloudgrpc.meta.files.changes import inside, record
 from cloudgrpc.meta.models import Entry, Extent, Version, new_id
 from cloudgrpc.meta.prepared import Prepared, blank, records
@@ -118,13 +118,14 @@ def copy(person: Person, entry_id: str, to: CopyTo, limits: Limits, keep: int) -
         tree.check_place(target, name, limits, height, longest)
         copied = (_copy_folder if source.is_folder else _copy_file)(person, source, target, name)
     _record(person, source, target, name, copied)
+    auto_free.repay(person, target.owner_id, inside(target.owner_path, name))
     return copied
 
 
 def copy_onto(person: Person, source: Reached, file: Reached, keep: int) -> None:
     """Give a file the content of another, even if the person cannot reach its folder. Raises: QuotaExceeded.
 
-    The caller must have locked both drives and checked the access, and prunes the versions.
+    The caller must have locked both drives and checked the access. It then prunes, and repays an overdraft.
     """
     _, size_bytes = _add_version(person, source, file, file, keep)
     _record(person, source, file, "", Copied(file.entry_id, 1, 0, size_bytes))
@@ -164,6 +165,7 @@ def _check_existing(source: Reached, existing: Child | None, to: CopyTo, name: s
 
 def _replace(person: Person, source: Reached, existing: Child, target: Reached, keep: int) -> Copied:
     number, size_bytes = _add_version(person, source, existing, target, keep)
+    keep = versions.limit_for(person, target.owner_id, keep)
     versions.prune(target.owner_id, existing.entry_id, inside(target.owner_path, existing.name), number, keep)
     return Copied(existing.entry_id, 1, 0, size_bytes)
 
@@ -171,9 +173,9 @@ def _replace(person: Person, source: Reached, existing: Child, target: Reached, 
 def _add_version(person: Person, source: Reached, file: Child | Reached, target: Reached, keep: int) -> tuple[int, int]:
     """Give a file another's content, and return the version's number and size. `target`: the file or its folder."""
     version, owner_id = Version.get_by_id(source.version_id), target.owner_id
-    freed = versions.freed_by_next(owner_id, file.entry_id, person.email, keep)
+    freed = versions.freed_by_next(owner_id, file.entry_id, person, keep)
     quota.add(owner_id, items.NEW_VERSION, pushes_out=freed > 0)
-    quota.charge(owner_id, file.name, version.size_bytes, freed)
+    quota.charge(person, owner_id, file.name, version.size_bytes, freed)
     wrapped_key = _Rewrapping(source.owner_id, owner_id).key(version.wrapped_key)
     number = versions.add(
         file.entry_id, version.version_id, person.email, wrapped_key, is_foreign=_is_foreign(source, target)
@@ -198,7 +200,7 @@ def _keep_mode(earlier: Version, number: int) -> None:
 def _copy_file(person: Person, source: Reached, target: Reached, name: str) -> Copied:
     version = Version.get_by_id(source.version_id)
     quota.add(target.owner_id, items.NEW_FILE)
-    quota.charge(target.owner_id, name, version.size_bytes)
+    quota.charge(person, target.owner_id, name, version.size_bytes)
     entry_id = _make_top(source, target, name)
     wrapped_key = _Rewrapping(source.owner_id, target.owner_id).key(version.wrapped_key)
     versions.add(entry_id, version.version_id, person.email, wrapped_key, is_foreign=_is_foreign(source, target))
@@ -210,7 +212,7 @@ def _copy_folder(person: Person, source: Reached, target: Reached, name: str) ->
     size = sum(one.size_bytes for one in descendants)
     files = sum(one.version_id is not None for one in descendants)
     quota.add(target.owner_id, items.Items(entries=len(descendants) + 1, versions=files))
-    quota.charge(target.owner_id, name, size)
+    quota.charge(person, target.owner_id, name, size)
     top_id = _make_top(source, target, name)
     twins = _twins(source.entry_id, top_id, descendants, _Rewrapping(source.owner_id, target.owner_id))
     _insert(twins, target.owner_id, person.email, is_foreign=_is_foreign(source, target))

@@ -16,7 +16,7 @@ from cloudgrpc.core.transfers import chunking
 from cloudgrpc.errors import InvalidField, Missing, VersionUnknown
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meta.files import digests, tree
+from cloudgrpc.meta.files import digests, past, tree
 from cloudgrpc.meta.link_models import Link
 from cloudgrpc.meta.models import Account, Chunk, Copy, Entry, Extent, Share, Version
 from cloudgrpc.meta.prepared import Prepared, blank, records, some, spread
@@ -114,6 +114,13 @@ class StorageUsage:
 
     allocated_bytes: int
     used_bytes: int  # including what open uploads have reserved
+    auto_free: bool = False
+    freeable_bytes: int = 0  # the part of used_bytes that the owner's uploads may take; 0 without auto_free
+
+    @property
+    def kept_bytes(self) -> int:
+        """Return the used storage that does not yield to the owner's uploads."""
+        return self.used_bytes - self.freeable_bytes
 
 
 @dataclass(frozen=True)
@@ -274,7 +281,10 @@ def pieces(version_id: str, after: int, limit: int, seal: Seal | None = None) ->
 def room(account_id: str) -> StorageUsage:
     """Return the account's quota and how much of it is used."""
     account = Account.get_by_id(account_id)
-    return StorageUsage(account.quota_bytes, account.used_bytes + account.reserved_bytes)
+    freeable_bytes = past.measure(account_id).total_bytes if account.auto_free else 0
+    return StorageUsage(
+        account.quota_bytes, account.used_bytes + account.reserved_bytes, account.auto_free, freeable_bytes
+    )
 
 
 def usage(person: Person) -> Usage:

@@ -35,7 +35,7 @@ def _counts(tops: Any) -> Any:
     def total(value: Any) -> Any:
         return fn.COALESCE(fn.SUM(value), 0).cast("BIGINT")
 
-    versions = Version.select(fn.COUNT(Version.entry)).where(Version.entry == Entry.entry_id)
+    versions = Version.select(fn.COUNT(Version.entry)).where(Version.entry == Entry.entry_id, ~Version.is_extra)
     return (
         tree.entries_of(
             tree.below(tops),

@@ -19,7 +19,7 @@ from cloudgrpc.core.files.temporary_names import is_temporary
 from cloudgrpc.errors import CloudError
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meta.files import changes, copying, digests, scratch_files, tree, vacated_names, versions
+from cloudgrpc.meta.files import auto_free, changes, copying, digests, scratch_files, tree, vacated_names, versions
 from cloudgrpc.meta.files.vacated_names import MOMENT_US
 from cloudgrpc.meta.models import DATABASE, Copy, Entry, Extent, Version
 from cloudgrpc.meta.webdav import properties
@@ -52,7 +52,7 @@ def settle(person: Person, file_id: str, how: Writing) -> tuple[str, int]:
     newest, *older = _newest(file_id)
     if older and scratch_files.is_placeholder(file_id, older[0].version_id):
         filled_at = older[0].created_at
-        versions.discard(file.account_id, [older.pop(0).version_id])
+        changes.discard(file.account_id, [older.pop(0).version_id])
     if older and file.account_id != person.account_id:
         vacated_names.forget(file_id)  # see `webdav.shared_files`
     if not older and person.key:
@@ -70,7 +70,7 @@ def prune(person: Person, owner_id: str, file_id: str, path: str, *, number: int
     if how.only_if_changed and number > 1:
         for earlier in _newest(file_id)[1:2]:
             if _is_truncation(person, earlier):
-                versions.discard(owner_id, [earlier.version_id])
+                changes.discard(owner_id, [earlier.version_id])
 
 
 def move(person: Person, entry_id: str, to: changes.Move, limits: Limits, *, only_if_changed: bool = False) -> str:
@@ -158,6 +158,7 @@ def _finish(person: Person, file_id: str, limits: Limits, how: Writing) -> str:
     file_id, number = settle(person, file_id, how)
     file = tree.reach(person, file_id)
     prune(person, file.owner_id, file_id, file.owner_path, number=number, keep=limits.keep_versions, how=how)
+    auto_free.repay(person, file.owner_id, file.owner_path)
     return file_id
 
 
@@ -233,7 +234,7 @@ def _drop_repeated(person: Person, owner_id: str, file_id: str) -> None:
                 earlier.mode, earlier.is_foreign = found[0].mode, found[0].is_foreign
             if count > 1:
                 earlier.number = found[0].number  # others may have seen the truncation's
-            versions.discard(owner_id, [one.version_id for one in found[:count]])
+            changes.discard(owner_id, [one.version_id for one in found[:count]])
             earlier.save(only=earlier.dirty_fields)
             Entry.update(version_id=earlier.version_id).where(Entry.entry_id == file_id).execute()
             return
@@ -256,7 +257,9 @@ def _is_repeated(person: Person, owner_id: str, newest: Version, earlier: Versio
 
 
 def _newest(file_id: str) -> list[Version]:
-    return list(Version.select().where(Version.entry == file_id).order_by(Version.number.desc()).limit(3))
+    return list(
+        Version.select().where(Version.entry == file_id, ~Version.is_extra).order_by(Version.number.desc()).limit(3)
+    )
 
 
 def _paths(entry: Reached) -> tuple[str, str]:

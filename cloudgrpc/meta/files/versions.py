@@ -16,8 +16,8 @@ from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import digests, tree
-from cloudgrpc.meta.files.changes import check_version, reach_to_change, record
+from cloudgrpc.meta.files import auto_free, digests, tree
+from cloudgrpc.meta.files.changes import check_version, discard, reach_to_change, record
 from cloudgrpc.meta.models import Account, Entry, Extent, Version, new_id
 from cloudgrpc.meta.prepared import Prepared, blank
 
@@ -123,9 +123,9 @@ def restore(person: Person, file_id: str, number: int, expected_version: int | N
     newest = Version.get_by_id(file.version_id)
     if _has_same_content(newest, wanted, sealing.wrapped_of(file.owner_id), person):
         return int(newest.number)
-    freed = freed_by_next(file.owner_id, file.entry_id, person.email, keep)
+    freed = freed_by_next(file.owner_id, file.entry_id, person, keep)
     quota.add(file.owner_id, items.NEW_VERSION, pushes_out=freed > 0)
-    quota.charge(file.owner_id, file.name, wanted.size_bytes, freed)
+    quota.charge(person, file.owner_id, file.name, wanted.size_bytes, freed)
     added = add(file.entry_id, wanted.version_id, person.email, wanted.wrapped_key)
     record(
         "version.restored",
@@ -136,7 +136,8 @@ def restore(person: Person, file_id: str, number: int, expected_version: int | N
         file_id=file.entry_id,
         version=added,
     )
-    prune(file.owner_id, file.entry_id, file.owner_path, added, keep)
+    prune(file.owner_id, file.entry_id, file.owner_path, added, limit_for(person, file.owner_id, keep))
+    auto_free.repay(person, file.owner_id, file.owner_path)
     return added
 
 
@@ -229,6 +230,7 @@ def prune(owner_id: str, file_id: str, path: str, newest: int, keep: int) -> int
         quota.end_credits(owner_id, file_id)
         Version.update(is_extra=True).where(Version.version_id.in_([one.version_id for one in extra])).execute()
         quota.release(owner_id, sum(one.size_bytes for one in extra))
+        quota.count(owner_id, items.Items(versions=-len(extra)))
     if old:
         events.record(
             "versions.ended",
@@ -242,12 +244,12 @@ def prune(owner_id: str, file_id: str, path: str, newest: int, keep: int) -> int
     return len(old)
 
 
-def freed_by_next(owner_id: str, file_id: str, made_by: str, keep: int) -> int:
-    """Return the bytes that `prune` will free if the person with the address `made_by` adds a version now."""
-    found = _newest_first(owner_id, file_id)
+def freed_by_next(owner_id: str, file_id: str, person: Person, keep: int) -> int:
+    """Return the bytes that `prune` will free if the person adds a version now."""
+    found, keep = _newest_first(owner_id, file_id), limit_for(person, owner_id, keep)
     if len(found) < keep:
         return 0
-    added = StoredVersion("", 0, 0, made_by in {"", Account.get_by_id(owner_id).email}, is_extra=False)
+    added = StoredVersion("", 0, 0, person.account_id == owner_id, is_extra=False)
     return sum(one.size_bytes for one in retention.beyond_limit([added, *found], keep))
 
 
@@ -263,34 +265,6 @@ def _newest_first(owner_id: str, file_id: str) -> list[StoredVersion]:
             entry_id=file_id, owner_id=owner_id
         )
     ]
-
-
-def discard(owner_id: str, version_ids: Sequence[str]) -> int:
-    """Permanently delete versions of one file, other than its newest. Return the freed bytes.
-
-    The versions are moved to a new entry that is marked as permanently deleted. The module `purging` then deletes their
-    rows in small steps. The caller must have locked the drive.
-    """
-    quota.end_credits(owner_id, Version.get_by_id(version_ids[0]).entry_id)
-    moment = now()
-    purged_entry = Entry.create(
-        entry_id=new_id(),
-        account=owner_id,
-        kind="file",
-        name="",
-        name_key="",
-        created_at=moment,
-        modified_at=moment,
-        purged_at=moment,
-    )
-    size = 0
-    for batch in tree.batches(version_ids):
-        chosen = Version.version_id.in_(batch)
-        size += int(Version.select(fn.SUM(Version.size_bytes)).where(chosen & ~Version.is_extra).scalar() or 0)
-        Version.update(entry=purged_entry.entry_id, is_extra=False).where(chosen).execute()
-    quota.release(owner_id, size)
-    quota.count(owner_id, items.Items(versions=-len(version_ids)))
-    return size
 
 
 def overfull(after: str, keep: int, limit: int) -> list[tuple[str, str]]:

@@ -143,10 +143,11 @@ def _begin_round(
     }
     outcomes |= refused
     admitted = [one for one in admitted if one.upload.upload_id not in refused]
-    refusals, moment = quota.reserve([one.claim for one in admitted]), now()
+    granted, moment = quota.reserve([one.claim for one in admitted]), now()
     with inserted_together(queries.OPEN, queries.PLAN):
-        for its, refusal in zip(admitted, refusals, strict=True):
-            outcomes[its.upload.upload_id] = refusal or _open(its, moment, lease_us)
+        for its, claim in zip(admitted, granted, strict=True):
+            opened = claim if isinstance(claim, CloudError) else _open(its, claim, moment, lease_us)
+            outcomes[its.upload.upload_id] = opened
     return outcomes
 
 
@@ -174,14 +175,15 @@ def _admit(
     wrapped_key, seal = sealing.new_data_key(target.owner_id, key_of(target.owner_id))
     if earlier is not None:
         uploads.abandon(earlier.upload_id)
-    freed_bytes = target.freed_bytes(request.person.email, limits.keep_versions)
+    freed_bytes = target.freed_bytes(request.person, limits.keep_versions)
     credit_bytes = quota.credit(target.owner_id, target.existing_id or "", request.size_bytes, freed_bytes)
-    claim = quota.Claim(target.owner_id, request.name, request.size_bytes, credit_bytes)
+    is_by_owner = request.person.account_id == target.owner_id and not request.link_id
+    claim = quota.Claim(target.owner_id, request.name, request.size_bytes, credit_bytes, is_by_owner)
     return _Admitted(upload, target, claim, wrapped_key, seal)
 
 
-def _open(admitted: _Admitted, moment: int, lease_us: int) -> Opened:
-    upload, request, claim = admitted.upload, admitted.upload.request, admitted.claim
+def _open(admitted: _Admitted, claim: quota.Claim, moment: int, lease_us: int) -> Opened:
+    upload, request = admitted.upload, admitted.upload.request
     queries.OPEN.run(
         upload_id=upload.upload_id,
         owner_id=claim.owner_id,
@@ -197,7 +199,7 @@ def _open(admitted: _Admitted, moment: int, lease_us: int) -> Opened:
         is_resumable=upload.is_resumable,
         fingerprint=upload.fingerprint,
         credit_bytes=claim.credit_bytes,
-        entry_id=admitted.target.existing_id if claim.credit_bytes else None,
+        entry_id=admitted.target.existing_id if claim.credit_bytes and not claim.has_credit_ended else None,
         link_id=request.link_id,
         key_id=tree.key_id_of(request.person),
         modified_ns=request.attributes.modified_ns,

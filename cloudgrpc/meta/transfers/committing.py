@@ -24,7 +24,7 @@ from cloudgrpc.meta.accounts.accounts import check_enabled
 from cloudgrpc.meta.db import is_postgres, locked, now
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import saves, vacated_names
+from cloudgrpc.meta.files import auto_free, saves, vacated_names
 from cloudgrpc.meta.files.changes import record
 from cloudgrpc.meta.links import drops
 from cloudgrpc.meta.models import Account, Node, Receipt, Upload, UploadChunk, new_id
@@ -89,6 +89,13 @@ class OpenUpload:
     @property
     def person(self) -> Person:
         return self
+
+    @property
+    def claim(self) -> quota.Claim:
+        is_by_owner = self.account_id == self.owner_id and not self.link_id
+        return quota.Claim(
+            self.owner_id, self.name, self.size_bytes, self.credit_bytes, is_by_owner, not self.credited_id
+        )
 
 
 @dataclass(slots=True)
@@ -217,8 +224,8 @@ def _check(upload: OpenUpload, sent: Sent, chunks: Sequence[Stored] | None, targ
     except Missing as error:
         raise UploadEnded from error
     target.check_version(upload.expected_version if sent.expected_version is None else sent.expected_version)
-    freed_bytes = target.freed_bytes(upload.email, keep) if upload.credit_bytes else 0
-    quota.check_credit(upload.owner_id, upload.name, upload.credit_bytes, freed_bytes, is_ended=not upload.credited_id)
+    if upload.credit_bytes:
+        quota.check_credit(upload.claim, target.freed_bytes(upload, keep))
     # The caller has stored all chunks. So if one is missing, the upload was changed in the meantime.
     if chunks is None or sum(chunk.length for chunk in chunks) != upload.size_bytes:
         raise UploadEnded
@@ -263,6 +270,9 @@ def _write(checked: Sequence[_Checked], keep: int) -> dict[str, Answer]:
             _report(one, answers[one.upload.upload_id])
     for one in checked:
         _conclude(one, answers[one.upload.upload_id], keep)
+    for one in checked:  # after all of them have pushed out their versions
+        if one.upload.credit_bytes and one.upload.claim.is_by_owner:
+            auto_free.repay(one.upload, one.upload.owner_id, one.target.owner_path)
     return answers
 
 

@@ -80,9 +80,9 @@ class Target:
         if self.folder is not None and self.existing_id is None:
             tree.check_place(self.folder, self.name, limits)
 
-    def freed_bytes(self, made_by: str, keep: int) -> int:
-        """Return the bytes that a new version by the person with this address would push out of the file."""
-        return versions.freed_by_next(self.owner_id, self.existing_id, made_by, keep) if self.existing_id else 0
+    def freed_bytes(self, person: Person, keep: int) -> int:
+        """Return the bytes that a new version by the person would push out of the file."""
+        return versions.freed_by_next(self.owner_id, self.existing_id, person, keep) if self.existing_id else 0
 
 
 class Targets:

@@ -118,11 +118,12 @@ def target_at(request: DavRequest, place: Place) -> UploadTarget:
     return UploadTarget(parent.entry_id, place.drive_id, not place.exists, expected)
 
 
-def upload_limit(person: Caller, target: UploadTarget, keep: int) -> tuple[int, int]:
-    """Return how many bytes an upload may have, and the drive's quota."""
+def upload_limit(person: Caller, target: UploadTarget, keep: int) -> int:
+    """Return how many bytes an upload may have."""
     usage = files.room(target.drive_id)
-    freed = 0 if target.is_new else versions.freed_by_next(target.drive_id, target.parent_id, person.email, keep)
-    return max(0, usage.allocated_bytes - usage.used_bytes) + freed, usage.allocated_bytes
+    freed = 0 if target.is_new else versions.freed_by_next(target.drive_id, target.parent_id, person, keep)
+    by_freeing = usage.allocated_bytes - usage.kept_bytes if person.account_id == target.drive_id else 0
+    return max(by_freeing, max(0, usage.allocated_bytes - usage.used_bytes) + freed)
 
 
 def shown(lock: Lock, place: Place) -> ShownLock:

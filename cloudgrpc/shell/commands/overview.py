@@ -6,7 +6,7 @@ import json
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.history import event_pages
-from cloudgrpc.client.storage import storage_info, storage_usage
+from cloudgrpc.client.storage import set_auto_free, storage_info, storage_usage
 from cloudgrpc.console import render
 from cloudgrpc.console.parser import Command, Parser, whole_number
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -21,7 +21,11 @@ LINES = 20
 
 
 def _storage_parser() -> Parser:
-    parser = Parser("storage", "Show your quota and what uses it.", "storage\nstorage --json")
+    parser = Parser("storage", "Show your quota and what uses it.", "storage\nstorage --json\nstorage --auto-free on")
+    words = (
+        "make room automatically: if your upload does not fit, the oldest trash and versions are deleted permanently"
+    )
+    parser.add_argument("--auto-free", choices=("on", "off"), help=words)
     parser.add_argument("--json", action="store_true", help="print as JSON")
     return parser
 
@@ -63,6 +67,8 @@ class OverviewCommands:
         from cloudgrpc.shell.files import storage_bar
 
         session = self._session()
+        if args.auto_free:
+            set_auto_free(session, is_on=args.auto_free == "on")
         info, usage = storage_info(session), storage_usage(session)
         if args.json:
             render.print_json(storage_bar.facts(info, usage))

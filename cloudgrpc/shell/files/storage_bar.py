@@ -54,6 +54,8 @@ def show(info: pb.StorageInfoResponse, usage: pb.StorageUsageResponse) -> None:
     print()
     for part in parts(info, usage):
         print(f"  {render.styled(part.sign, part.style)}  {part.words:<18}{format_size(part.size):>10}")
+    if info.auto_free:
+        print("\nRoom is made automatically: the oldest trash and versions go when your upload needs their storage.")
     print(f"\n{render.count(usage.total_files, 'file')}, {render.count(usage.total_folders, 'folder')}")
     if usage.usage_by_type:
         print("\nBy type, including older versions and the trash:")
@@ -72,6 +74,8 @@ def facts(info: pb.StorageInfoResponse, usage: pb.StorageUsageResponse) -> dict[
         "allocated_bytes": info.allocated_bytes,
         "used_bytes": info.used_bytes,
         "available_bytes": info.available_bytes,
+        "auto_free": info.auto_free,
+        "freeable_bytes": info.freeable_bytes,
         "live_bytes": usage.live_bytes,
         "version_bytes": usage.version_bytes,
         "trash_bytes": usage.trash_bytes,

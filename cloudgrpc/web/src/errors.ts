@@ -41,8 +41,9 @@ export function errorText(error: unknown): string {
   if (SIMPLER[code] && Object.keys(facts).length) return SIMPLER[code](facts);
   if (language.value === "en" && !code.startsWith("http_")) return withoutMarks(message);
   if (!frenchErrors[code]) return t("The server refused this ({code}).", { code });
+  const past = "trash" in facts ? ` ${t("The trash holds {trash}, and older versions hold {versions}.")}` : "";
   return fill(
-    frenchErrors[code],
+    frenchErrors[code] + past,
     Object.fromEntries(Object.entries(facts).map(([name, fact]) => [name, inFrench(fact)])),
   );
 }

@@ -160,6 +160,8 @@ export const french = {
   "PDF": "PDF",
   "Documents": "Documents",
   "Audio": "Audio",
+  "The trash holds {trash}, and older versions hold {versions}.":
+    "La corbeille occupe {trash}, les anciennes versions {versions}.",
   "Older versions": "Anciennes versions",
   "of {quota} used": "sur {quota} utilisés",
   "Only {size} left. Uploads stop when it is full.":

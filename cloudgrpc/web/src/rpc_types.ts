@@ -739,6 +739,8 @@ export interface StorageInfoResponse {
   usedBytes?: string;
   availableBytes?: string;
   usagePercentage?: number;
+  autoFree?: boolean;
+  freeableBytes?: string;
 }
 
 export type StorageUsageRequest = object;
@@ -752,6 +754,14 @@ export interface StorageUsageResponse {
   trashBytes?: string;
   versionBytes?: string;
   reservedBytes?: string;
+}
+
+export interface SetAutoFreeRequest {
+  enabled?: boolean;
+}
+
+export interface SetAutoFreeResponse {
+  success?: boolean;
 }
 
 export type GetStorageTiersRequest = object;
@@ -1712,6 +1722,7 @@ export interface Requests {
   "SharingService/EndLink": EndLinkRequest;
   "StorageService/GetStorageInfo": StorageInfoRequest;
   "StorageService/GetStorageUsage": StorageUsageRequest;
+  "StorageService/SetAutoFree": SetAutoFreeRequest;
   "PaymentService/GetStorageTiers": GetStorageTiersRequest;
   "PaymentService/InitiatePayment": InitiatePaymentRequest;
   "PaymentService/CheckPaymentStatus": CheckPaymentStatusRequest;
@@ -1773,6 +1784,7 @@ export interface Answers {
   "SharingService/EndLink": EndLinkResponse;
   "StorageService/GetStorageInfo": StorageInfoResponse;
   "StorageService/GetStorageUsage": StorageUsageResponse;
+  "StorageService/SetAutoFree": SetAutoFreeResponse;
   "PaymentService/GetStorageTiers": GetStorageTiersResponse;
   "PaymentService/InitiatePayment": InitiatePaymentResponse;
   "PaymentService/CheckPaymentStatus": CheckPaymentStatusResponse;

@@ -2,6 +2,14 @@
 import { signal } from "@preact/signals";
 import { type Answers, call } from "./api.ts";
 
+interface Storage {
+  usedBytes: number;
+  quotaBytes: number;
+  /** The used storage that does not yield to uploads. */
+  keptBytes: number;
+  autoFree: boolean;
+}
+
 interface Start {
   isSignedIn?: boolean;
   newAccountBytes?: string;
@@ -15,7 +23,7 @@ export const start: Start = JSON.parse(
 );
 export const isSignedIn = signal(start.isSignedIn ?? false);
 export const account = signal<Answers["AuthService/WhoAmI"] | undefined>(undefined);
-export const storage = signal<{ usedBytes: number; quotaBytes: number } | undefined>(undefined);
+export const storage = signal<Storage | undefined>(undefined);
 
 /** Whether storage can be bought here. */
 export const isSelling = signal(false);
@@ -40,7 +48,12 @@ export async function refreshSelling(): Promise<void> {
 /** Read the used storage again: after uploads, deletions and purchases. */
 export async function refreshStorage(): Promise<void> {
   const info = await call("StorageService/GetStorageInfo", {});
-  storage.value = { usedBytes: Number(info.usedBytes ?? 0), quotaBytes: Number(info.allocatedBytes ?? 0) };
+  storage.value = {
+    usedBytes: Number(info.usedBytes ?? 0),
+    quotaBytes: Number(info.allocatedBytes ?? 0),
+    keptBytes: Number(info.usedBytes ?? 0) - Number(info.freeableBytes ?? 0),
+    autoFree: !!info.autoFree,
+  };
 }
 
 /** End this session, and forget everything that the page knows. */

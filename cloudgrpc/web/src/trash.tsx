@@ -7,8 +7,8 @@ import { daysBetween, daysLeft, size } from "./format.ts";
 import { useWork } from "./forms.ts";
 import { kindOf } from "./kinds.ts";
 import { FileName, Icon, KindIcon } from "./parts.tsx";
+import { RestoreSince } from "./past/restore_since.tsx";
 import { refreshStorage, serverNow } from "./session.ts";
-import { RestoreSince } from "./trash_since.tsx";
 import { errorText, t } from "./words.ts";
 
 type Trashed = NonNullable<Answers["HistoryService/ListTrash"]["entries"]>[number];

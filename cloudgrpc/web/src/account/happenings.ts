@@ -32,6 +32,12 @@ const SENTENCES: Record<string, [english: string, french: string, paths?: RegExp
   "entry.restored": ["{1} restored", "Restauration de {1}", /^(.+) was restored from/s],
   "entry.purged": ["{1} deleted permanently", "Suppression définitive de {1}", /^(.+) was permanently/s],
   "trash.ended": ["{1} expired in the trash", "{1} a expiré dans la corbeille", /^(.+) expired in/s],
+  "storage.auto_free": ["“Make room automatically” changed", "Réglage « Faire de la place automatiquement » modifié"],
+  "storage.freed": [
+    "Oldest trash and versions deleted to make room for {1}",
+    "Corbeille et versions les plus anciennes supprimées pour faire de la place à {1}",
+    /^.+? were freed for (.+); items/s,
+  ],
   "trash.emptied": ["Trash emptied", "Corbeille vidée"],
   "version.restored": ["Version {1} of {2} restored", "Version {1} de {2} restaurée", /^version (\d+) of (.+) was/s],
   "version.corrected": [

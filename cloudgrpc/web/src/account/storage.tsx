@@ -6,13 +6,13 @@ import { type Answers, call } from "../api.ts";
 import { size } from "../format.ts";
 import { type Kind, kindOf } from "../kinds.ts";
 import { Icon, KindIcon } from "../parts.tsx";
+import { AutoFree, DeleteOlder } from "../past/freeing.tsx";
 import { shortage } from "../payments/full_note.tsx";
 import { History, Prices } from "../payments/history.tsx";
 import { t } from "../payments/words.ts";
 import { Link } from "../router.tsx";
 import { isSelling, refreshStorage, storage } from "../session.ts";
 import type { Sentence } from "../words.ts";
-import { DeleteOlder } from "./freeing.tsx";
 import { UnfinishedUploads } from "./unfinished.tsx";
 
 type Usage = Answers["StorageService/GetStorageUsage"];
@@ -90,6 +90,7 @@ function Used({ usage, reload }: { usage: Usage; reload: () => unknown }): JSX.E
         )}
       </ul>
       {Number(usage.versionBytes ?? 0) > 0 && <DeleteOlder reload={reload} />}
+      <AutoFree />
     </>
   );
 }

@@ -12,10 +12,10 @@ const NEARLY_FULL = 0.9;
 /** Return the warning, or "" while there is room. */
 export function shortage(): string {
   if (!storage.value) return "";
-  const { usedBytes, quotaBytes } = storage.value;
-  if (usedBytes < NEARLY_FULL * quotaBytes) return "";
-  return usedBytes < quotaBytes
-    ? t("Only {size} left. Uploads stop when it is full.", { size: size(quotaBytes - usedBytes) })
+  const { keptBytes, quotaBytes } = storage.value;
+  if (keptBytes < NEARLY_FULL * quotaBytes) return "";
+  return keptBytes < quotaBytes
+    ? t("Only {size} left. Uploads stop when it is full.", { size: size(quotaBytes - keptBytes) })
     : t("No storage is left. You can still download and delete.");
 }
 

@@ -3,6 +3,8 @@ import { signal } from "@preact/signals";
 import type { JSX } from "preact";
 import { useEffect } from "preact/hooks";
 import { isOnline } from "../api.ts";
+import { useLoaded } from "../answers.tsx";
+import { call } from "../api.ts";
 import { duration, size } from "../format.ts";
 import { kindOf } from "../kinds.ts";
 import { FileName, Icon, IconButton, KindIcon } from "../parts.tsx";
@@ -53,6 +55,7 @@ function List({ uploads }: { uploads: readonly Upload[] }): JSX.Element {
           <Icon name="down" />
         </button>
       </header>
+      {sum.full > 0 && !sum.active && <Past key={storage.value?.usedBytes} />}
       {sum.full > 0 && !sum.active && (
         isSelling.value
           ? <Link class="button main wide" href={`/buy?need=${missingBytes(sum)}`}>{t("Buy storage")}</Link>
@@ -68,6 +71,22 @@ function List({ uploads }: { uploads: readonly Upload[] }): JSX.Element {
         )}
       </ul>
     </section>
+  );
+}
+
+/** Name what trash and older versions hold, because they can make room without a purchase. */
+function Past(): JSX.Element | null {
+  const { trashBytes, versionBytes } = useLoaded(() => call("StorageService/GetStorageUsage", {})).data ?? {};
+  if (!Number(trashBytes ?? 0) && !Number(versionBytes ?? 0)) return null;
+  return (
+    <p class="past small">
+      <Link href="/storage">
+        {t("The trash holds {trash}, and older versions hold {versions}.", {
+          trash: size(trashBytes),
+          versions: size(versionBytes),
+        })}
+      </Link>
+    </p>
   );
 }
 
@@ -98,8 +117,8 @@ function headline(sum: Summary): [title: string, text: string] {
 }
 
 function missingBytes({ fullBytes }: Summary): number {
-  const { quotaBytes = 0, usedBytes = 0 } = storage.value ?? {};
-  return Math.max(1, fullBytes + usedBytes - quotaBytes);
+  const { quotaBytes = 0, keptBytes = 0 } = storage.value ?? {};
+  return Math.max(1, fullBytes + keptBytes - quotaBytes);
 }
 
 /** 64% · 0.4 MB/s · 3 min left. Without the rest until it is known. */

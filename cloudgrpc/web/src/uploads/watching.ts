@@ -26,7 +26,7 @@ export function watchUploads(): () => void {
       if (isOnline.value) next();
     }),
     effect(() => {
-      if (storage.value) useStorage(storage.value.quotaBytes - storage.value.usedBytes);
+      if (storage.value) useStorage(storage.value.quotaBytes - storage.value.keptBytes);
     }),
     effect(() => {
       if (account.value) findCutOff().catch(() => {});

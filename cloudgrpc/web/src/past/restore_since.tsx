@@ -1,22 +1,13 @@
 /** Restore everything that was deleted since a moment. */
 import type { JSX } from "preact";
-import { call } from "./api.ts";
-import { openDialog, toast } from "./dialogs.tsx";
-import { localInput } from "./format.ts";
-import { submitted } from "./forms.ts";
-import { translator } from "./words.ts";
+import { call } from "../api.ts";
+import { openDialog, toast } from "../dialogs.tsx";
+import { localInput } from "../format.ts";
+import { submitted } from "../forms.ts";
+import { translator } from "../words.ts";
+import { french } from "./fr.ts";
 
-const t = translator({
-  "Restore all since…": "Tout restaurer depuis…",
-  "Restore what was deleted": "Restaurer ce qui a été supprimé",
-  "Deleted since": "Supprimé depuis",
-  "Everything returns to its folder. Nothing is overwritten: a name that is taken gets a number.":
-    "Tout retourne dans son dossier. Rien n’est écrasé : un nom déjà pris reçoit un numéro.",
-  "Nothing was deleted since then.": "Rien n’a été supprimé depuis.",
-  "Restored: {n}.": "Restaurés : {n}.",
-  "With another name or folder: {n}.": "Avec un autre nom ou dossier : {n}.",
-  "Left in the trash, as the path is too long: {n}.": "Restés dans la corbeille, car le chemin est trop long : {n}.",
-});
+const t = translator(french);
 
 /** `lastAt`: the last deletion, whose day is suggested. `change` runs the request. */
 export function RestoreSince(

@@ -4,15 +4,11 @@ import { call } from "../api.ts";
 import { ask, toast } from "../dialogs.tsx";
 import { size } from "../format.ts";
 import { useWork } from "../forms.ts";
-import { refreshStorage } from "../session.ts";
+import { refreshStorage, storage } from "../session.ts";
 import { errorText, translator } from "../words.ts";
+import { french } from "./fr.ts";
 
-const t = translator({
-  "Delete older versions": "Supprimer les anciennes versions",
-  "Delete all older versions?": "Supprimer toutes les anciennes versions ?",
-  "Each file keeps its current content. This cannot be undone.":
-    "Chaque fichier garde son contenu actuel. Cette action est irréversible.",
-});
+const t = translator(french);
 
 export function DeleteOlder({ reload }: { reload: () => unknown }): JSX.Element {
   const work = useWork();
@@ -32,6 +28,34 @@ export function DeleteOlder({ reload }: { reload: () => unknown }): JSX.Element 
       <button type="button" class="button" aria-disabled={work.isBusy} onClick={remove}>
         {t("Delete older versions")}
       </button>
+    </div>
+  );
+}
+
+export function AutoFree(): JSX.Element {
+  const choose = async (box: HTMLInputElement) => {
+    await call("StorageService/SetAutoFree", { enabled: box.checked }).then(refreshStorage).then(
+      () => toast(t("Saved")),
+      (error) => toast(errorText(error)),
+    );
+    box.checked = !!storage.value?.autoFree;
+  };
+  return (
+    <div>
+      <label class="check">
+        <input
+          type="checkbox"
+          checked={storage.value?.autoFree}
+          aria-describedby="auto-free-hint"
+          onChange={(event) => choose(event.currentTarget)}
+        />
+        {t("Make room automatically")}
+      </label>
+      <p class="hint" id="auto-free-hint">
+        {t(
+          "When a file of yours does not fit, the oldest items in the trash and the oldest versions are deleted permanently, until it does.",
+        )}
+      </p>
     </div>
   );
 }

@@ -1,0 +1,58 @@
+"""Delete a drive's oldest trash and older versions when new data needs their storage, if the owner chose that.
+
+The ledger lets such a change exceed the quota. `repay` follows in the transaction that stores the data, so a change
+that is refused or abandoned deletes nothing.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from typing import TYPE_CHECKING
+
+from cloudgrpc.core.units import format_size
+from cloudgrpc.meta.accounts import quota
+from cloudgrpc.meta.events import events
+from cloudgrpc.meta.files import changes, past
+from cloudgrpc.meta.models import Account
+
+if TYPE_CHECKING:
+    from cloudgrpc.meta.files.tree import Person
+
+
+def choose(person: Person, *, is_on: bool) -> None:
+    if (
+        Account.update(auto_free=is_on)
+        .where(Account.account_id == person.account_id, Account.auto_free != is_on)
+        .execute()
+    ):
+        message = f"freeing storage automatically was turned {'on' if is_on else 'off'}"
+        changes.record("storage.auto_free", message, person, person.account_id, enabled=is_on)
+
+
+def repay(person: Person, owner_id: str, path: str) -> None:
+    """Bring a locked drive back into its quota, if the person's change at `path` has overdrawn it."""
+    balance = quota.balance_of(owner_id)
+    if person.account_id != owner_id or not balance.auto_free or not balance.overdraft_bytes:
+        return
+    items = past.oldest(owner_id, balance.overdraft_bytes)
+    size = sum(item.size_bytes for item in items)
+    if size < balance.overdraft_bytes:  # the quota was lowered, and the change needed no storage
+        return
+    by_file = defaultdict[str, list[str]](list)
+    for item in items:
+        if item.version_id:
+            by_file[item.entry_id].append(item.version_id)
+    for version_ids in by_file.values():
+        changes.discard(owner_id, version_ids)
+    trashed = [item.entry_id for item in items if not item.version_id]
+    changes.take_out(owner_id, trashed)
+    versions = len(items) - len(trashed)
+    events.record(
+        "storage.freed",
+        f"{format_size(size)} were freed for {path}; items of the trash: {len(trashed)}, older versions: {versions}",
+        account_id=owner_id,
+        entries=len(trashed),
+        versions=versions,
+        bytes=size,
+        by="",
+    )

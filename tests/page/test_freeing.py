@@ -1,0 +1,62 @@
+"""Free storage and restore the trash in the page."""
+
+from __future__ import annotations
+
+import pytest
+from playwright.sync_api import expect
+
+from service.files_fixture import limit_quota, versions_of
+from service.test_retention import discard, save, trash
+
+LOOKS = pytest.mark.parametrize("look", [("phone", "fr"), ("desktop", "en")], ids=" ".join)
+
+
+@LOOKS
+def test_a_person_restores_all_since_a_moment(visit, user, look):
+    for name in ("a.txt", "b.txt"):
+        discard(user, name, 1)
+    tab = visit(user, "/trash", *look)
+    tab.sees("Empty the trash")
+    tab.press("Restore all since…")
+    tab.field("Deleted since").fill("2999-01-01T00:00")
+    tab.is_accessible()
+    tab.page.get_by_role("dialog").locator("[type=submit]").click()
+    tab.sees("Nothing was deleted since then.")
+    tab.press("Restore all since…")
+    tab.page.get_by_role("dialog").locator("[type=submit]").click()
+    tab.sees("Nothing is in the trash.")
+    assert user.names() == ["a.txt", "b.txt"]
+
+
+@LOOKS
+def test_a_person_with_a_full_drive_learns_what_fills_it_and_makes_room(visit, user, tmp_path, look):
+    discard(user, "old.txt", 500)
+    save(user, "plan.txt", 200, 300)
+    limit_quota(user, 1000)
+    (tmp_path / "new.txt").write_bytes(bytes(600))
+    tab = visit(user, "/", *look)
+    tab.give(tmp_path / "new.txt")
+    past = tab.page.locator(".queue .past a")
+    expect(past).to_contain_text("500")
+    past.click()
+    tab.sees("Delete older versions")
+    tab.is_accessible()
+    tab.press("Delete older versions")
+    tab.press("Delete permanently")
+    user.cluster.wait(lambda: versions_of(user, "plan.txt") == 1)
+    assert trash(user) == ["/old.txt"]
+    tab.field("Make room automatically").check()
+    user.cluster.wait(lambda: "new.txt" in user.names())  # the waiting upload continues
+    assert trash(user) == []
+    tab.page.reload()
+    expect(tab.field("Make room automatically")).to_be_checked()
+
+
+@LOOKS
+def test_a_person_creates_a_key_for_backups(visit, user, look):
+    tab = visit(user, "/account", *look)
+    tab.press("New key")
+    tab.field("What is it for?").fill("restic")
+    tab.field("For a backup program").check()
+    tab.press("Create the key")
+    expect(tab.page.locator(".access-keys")).to_contain_text(tab.say("deletes permanently"))
