@@ -11,8 +11,10 @@ from peewee import fn
 
 from cloudgrpc.core.accounts import items
 from cloudgrpc.meta.db import rows
+from cloudgrpc.meta.key_models import AccessKey
 from cloudgrpc.meta.models import Account, Event, Upload
 from cloudgrpc.meta.prepared import Records, blank, prepared
+from cloudgrpc.meta.save_models import VacatedName
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -79,6 +81,13 @@ PILES = (
         Upload.upload_id,
         Upload.lease_until_at,
         lambda account_id: (Upload.account == account_id) & (Upload.state != "open"),
+    ),
+    Pile(
+        VacatedName.vacated_at,
+        VacatedName.vacated_at,
+        lambda account_id: VacatedName.key_id.in_(
+            AccessKey.select(AccessKey.key_id).where(AccessKey.account == account_id)
+        ),
     ),
 )
 _ACTIVITY = Records(
