@@ -5,7 +5,7 @@ Callers pass only keyed digests of codes and tokens, never the codes and tokens 
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, fields
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.core.accounts import otp, parties
@@ -28,7 +28,7 @@ from cloudgrpc.meta.clock.confirmed import confirmed_now
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.models import Account, Entry, OtpChallenge, Proof, Session, new_id
-from cloudgrpc.meta.prepared import Prepared, blank, insert_row, prepared, update_row
+from cloudgrpc.meta.prepared import Prepared, Records, blank, insert_row, prepared, update_row
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -55,10 +55,31 @@ class Caller:
     key: KeyScope | None = None  # with an access key, `root_id` is its folder and `session_id` is ""
 
 
+@dataclass(frozen=True)
+class AccountRow:
+    """What decides whether the owner of a session or an access key may call, and who they are."""
+
+    account_id: str
+    email: str
+    full_name: str
+    root_id: str
+    created_at: int
+    closes_at: int | None
+    disabled_at: int | None
+    disabled_reason: str
+
+
+@dataclass(frozen=True)
+class _SessionRow(AccountRow):
+    session_id: str
+    expires_at: int
+
+
+ACCOUNT_COLUMNS = [getattr(Account, column.name) for column in fields(AccountRow)]
 _CODE = Prepared(lambda: locked(OtpChallenge.select().where(OtpChallenge.email == blank("email"))))
 _FORGET_CODE = Prepared(lambda: OtpChallenge.delete().where(OtpChallenge.email == blank("email")))
-_CALLER = Prepared(lambda: _callers().where(Session.digest == blank("digest")))
-_CALLER_BY_ID = Prepared(lambda: _callers().where(Session.session_id == blank("session_id")))
+_CALLER = Records(_SessionRow, lambda: _callers().where(Session.digest == blank("digest")))
+_CALLER_BY_ID = Records(_SessionRow, lambda: _callers().where(Session.session_id == blank("session_id")))
 
 
 @dataclass(frozen=True)
@@ -261,11 +282,19 @@ def find_caller_again(caller: Caller) -> Caller:
     return _caller(row, moment)
 
 
-def _caller(row: tuple[Any, ...], moment: int) -> Caller:
-    *columns, disabled_at, disabled_reason = row
-    check_enabled(disabled_at, disabled_reason)
-    columns.append(moment)
-    return Caller(*columns)
+def _caller(row: _SessionRow, moment: int) -> Caller:
+    check_enabled(row.disabled_at, row.disabled_reason)
+    return Caller(
+        account_id=row.account_id,
+        email=row.email,
+        full_name=row.full_name,
+        root_id=row.root_id,
+        created_at=row.created_at,
+        session_id=row.session_id,
+        session_expires_at=row.expires_at,
+        closes_at=row.closes_at,
+        read_at=moment,
+    )
 
 
 def _of_disabled_account(digest: str) -> bool:
@@ -280,18 +309,7 @@ def _of_disabled_account(digest: str) -> bool:
 
 
 def _callers() -> Any:
-    query = Session.select(
-        Account.account_id,
-        Account.email,
-        Account.full_name,
-        Account.root_id,
-        Account.created_at,
-        Session.session_id,
-        Session.expires_at,
-        Account.closes_at,
-        Account.disabled_at,
-        Account.disabled_reason,
-    )
+    query = Session.select(*ACCOUNT_COLUMNS, Session.session_id, Session.expires_at)
     return query.join(Account).where(Session.expires_at > blank("now"))
 
 

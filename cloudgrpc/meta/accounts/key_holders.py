@@ -2,21 +2,32 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.core.accounts.access_keys import KeyScope
 from cloudgrpc.core.units import day, minute
 from cloudgrpc.errors import AccessKeyExpired, AccessKeyFolderGone, AccessKeyWrong, AccountClosed
-from cloudgrpc.meta.accounts.accounts import Caller, check_enabled
+from cloudgrpc.meta.accounts.accounts import ACCOUNT_COLUMNS, AccountRow, Caller, check_enabled
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.key_models import AccessKey
 from cloudgrpc.meta.lookups import shared
 from cloudgrpc.meta.models import Account
-from cloudgrpc.meta.prepared import Prepared, blank
+from cloudgrpc.meta.prepared import Records, blank
 
 if TYPE_CHECKING:
     from cloudgrpc.core.nodes.peers import Visitor
+
+
+@dataclass(frozen=True)
+class _KeyRow(AccountRow):
+    key_id: str
+    name: str
+    folder_id: str
+    is_read_only: bool
+    is_for_backups: bool
+    until_at: int | None
 
 
 def find(digest: str) -> Caller:
@@ -39,28 +50,36 @@ def touch(digest: str, visitor: Visitor) -> None:
 
 
 @shared
-def _row_of(digest: str) -> Any:
+def _row_of(digest: str) -> _KeyRow | None:
     return _BY_DIGEST.one(digest=digest)
 
 
 _is_within = shared(tree.is_within)
 
 
-def _holder(row: tuple[Any, ...] | None) -> Caller:
+def _holder(row: _KeyRow | None) -> Caller:
     if row is None:
         raise AccessKeyWrong
-    key_id, name, folder_id, is_read_only, is_for_backups, until_at, *account = row
-    account_id, email, full_name, root_id, created_at, closes_at, disabled_at, disabled_reason = account
     moment = now()
-    if until_at is not None and until_at <= moment:
-        raise AccessKeyExpired(name=name, until=minute(until_at))
-    check_enabled(disabled_at, disabled_reason)
-    if closes_at is not None:
-        raise AccountClosed(closes_at=day(closes_at))
-    if folder_id and not _is_within(root_id, folder_id):
-        raise AccessKeyFolderGone(name=name)
-    scope = KeyScope(key_id, name, bool(folder_id), bool(is_read_only), bool(is_for_backups))
-    return Caller(account_id, email, full_name, folder_id or root_id, created_at, "", until_at, None, moment, scope)
+    if row.until_at is not None and row.until_at <= moment:
+        raise AccessKeyExpired(name=row.name, until=minute(row.until_at))
+    check_enabled(row.disabled_at, row.disabled_reason)
+    if row.closes_at is not None:
+        raise AccountClosed(closes_at=day(row.closes_at))
+    if row.folder_id and not _is_within(row.root_id, row.folder_id):
+        raise AccessKeyFolderGone(name=row.name)
+    return Caller(
+        account_id=row.account_id,
+        email=row.email,
+        full_name=row.full_name,
+        root_id=row.folder_id or row.root_id,
+        created_at=row.created_at,
+        session_id="",
+        session_expires_at=row.until_at,
+        closes_at=None,
+        read_at=moment,
+        key=KeyScope(row.key_id, row.name, bool(row.folder_id), bool(row.is_read_only), bool(row.is_for_backups)),
+    )
 
 
 def _holders() -> Any:
@@ -71,16 +90,9 @@ def _holders() -> Any:
         AccessKey.is_read_only,
         AccessKey.is_for_backups,
         AccessKey.until_at,
-        Account.account_id,
-        Account.email,
-        Account.full_name,
-        Account.root_id,
-        Account.created_at,
-        Account.closes_at,
-        Account.disabled_at,
-        Account.disabled_reason,
+        *ACCOUNT_COLUMNS,
     ).join(Account)
 
 
-_BY_DIGEST = Prepared(lambda: _holders().where(AccessKey.digest == blank("digest")))
-_BY_ID = Prepared(lambda: _holders().where(AccessKey.key_id == blank("key_id")))
+_BY_DIGEST = Records(_KeyRow, lambda: _holders().where(AccessKey.digest == blank("digest")))
+_BY_ID = Records(_KeyRow, lambda: _holders().where(AccessKey.key_id == blank("key_id")))

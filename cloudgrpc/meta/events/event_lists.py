@@ -9,10 +9,10 @@ from typing import TYPE_CHECKING, Any
 from peewee import JOIN, fn
 
 from cloudgrpc.errors import UserUnknown
-from cloudgrpc.meta.db import rows
 from cloudgrpc.meta.events.events import OPERATOR
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.models import Account, Cluster, Event
+from cloudgrpc.meta.prepared import records
 
 if TYPE_CHECKING:
     from collections.abc import Collection
@@ -81,14 +81,14 @@ def page(wanted: EventFilter, after: int, until: int, limit: int) -> tuple[list[
         query = query.where(Event.kind.in_(sorted(wanted.kinds)))
     if wanted.account_id:
         query = query.where((Event.account_id == wanted.account_id) | (Event.actor_id == wanted.account_id))
-    found = [_to_record(row) for row in rows(query.order_by(Event.number).limit(limit))]
+    found = records(_to_record, query.order_by(Event.number).limit(limit))
     return found, found[-1].number if len(found) == limit else end
 
 
 def newest_about(account_id: str, limit: int) -> list[EventRecord]:
     """Return the events about an account, the newest first."""
     query = _events().where(Event.account_id == account_id).order_by(Event.event_id.desc())
-    return [_to_record(row) for row in rows(query.limit(limit))]
+    return records(_to_record, query.limit(limit))
 
 
 def account_id_of(user: str) -> str:
@@ -114,13 +114,22 @@ def _events() -> Any:
         Event.message,
         Event.account_id,
         Event.node_id,
-        Event.details,
+        Event.details.alias("packed"),
         Account.email,
     ).join(Account, JOIN.LEFT_OUTER, on=(Account.account_id == Event.account_id))
 
 
-def _to_record(row: tuple[Any, ...]) -> EventRecord:
-    number, at, kind, message, account_id, node_id, packed, email = row
+def _to_record(
+    *,
+    number: int | None,
+    at: int,
+    kind: str,
+    message: str,
+    account_id: str,
+    node_id: str,
+    packed: str,
+    email: str | None,
+) -> EventRecord:
     details = json.loads(packed)
     by = details.pop("by", email or "")
     details.pop("seen", None)  # the message for a person who may see fewer details
