@@ -491,6 +491,7 @@ RPCS: dict[str, Rpc] = {
     "AdminService/BackupMetadata": _admins(lambda p: pb.BackupMetadataRequest()),
     "AdminService/RestoreMetadata": _admins(lambda p: pb.RestoreMetadataRequest(data=CONTENT)),
     "AdminService/ReconcileCluster": _admins(lambda p: pb.ReconcileClusterRequest()),
+    "AdminService/ReviewRestoredAccess": _admins(lambda p: pb.ReviewRestoredAccessRequest()),
     "AdminService/GetUserDetails": _admins(lambda p: pb.UserDetailsRequest(user_id=p.user.user_id)),
     "AdminService/AddAdminKey": _admins(
         lambda p: pb.AddAdminKeyRequest(name=f"key-{secrets.token_hex(8)}", role="view")

@@ -120,28 +120,54 @@ class AdminClient:
         request = pb.BackupMetadataRequest(admin_key=self._key)
         return (reply.data for reply in self._gateway.stream(self._admin.BackupMetadata, request))
 
-    def restore(self, pieces: Iterable[bytes]) -> pb.RestoreMetadataResponse:
-        """Restore a backup to an empty gateway. Raises: GatewayNotEmpty, BackupUnreadable, and what `pieces` raises."""
+    def restore(self, pieces: Iterable[bytes], *, is_later: bool = False) -> pb.RestoreMetadataResponse:
+        """Restore a backup to an empty gateway. `is_later`: only end what has ended in it since the restored one.
+
+        Raises: GatewayNotEmpty, NotRestored, BackupUnreadable, and what `pieces` raises.
+        """
         faults: list[Exception] = []
         try:
-            return self._admin.RestoreMetadata(self._restoring(pieces, faults), timeout=RESTORE_TIMEOUT_S)
+            return self._admin.RestoreMetadata(self._restoring(pieces, faults, is_later), timeout=RESTORE_TIMEOUT_S)
         except grpc.RpcError as failure:
             if faults:
                 raise faults[0] from failure
             raise self._gateway.error_of(failure) from failure
 
-    def _restoring(self, pieces: Iterable[bytes], faults: list[Exception]) -> Iterator[pb.RestoreMetadataRequest]:
+    def _restoring(
+        self, pieces: Iterable[bytes], faults: list[Exception], is_later: bool
+    ) -> Iterator[pb.RestoreMetadataRequest]:
         """Yield the requests of `restore`. Append an exception of `pieces` to `faults`.
 
         gRPC reads this iterator in a separate thread, and would not pass the exception on.
         """
         try:
-            yield pb.RestoreMetadataRequest(admin_key=self._key)
+            yield pb.RestoreMetadataRequest(admin_key=self._key, is_later=is_later)
             for piece in pieces:
                 yield pb.RestoreMetadataRequest(data=piece)
         except Exception as fault:
             faults.append(fault)
             raise
+
+    def restored_access(
+        self, user: str = "", *, with_accounts: bool, action: str = "", page_size: int = 0, page_token: str = ""
+    ) -> pb.ReviewRestoredAccessResponse:
+        request = pb.ReviewRestoredAccessRequest(
+            admin_key=self._key,
+            action=action,
+            user=user,
+            with_accounts=with_accounts,
+            page_size=page_size,
+            page_token=page_token,
+        )
+        return self._gateway.call(self._admin.ReviewRestoredAccess, request, COUNT_TIMEOUT_S)
+
+    def all_restored_access(self, user: str, *, with_accounts: bool) -> Iterator[pb.RestoredAccess]:
+        token = ""
+        while True:
+            page = self.restored_access(user, with_accounts=with_accounts, page_token=token)
+            yield from page.entries
+            if not (token := page.next_page_token):
+                return
 
     def reconcile_cluster(self, is_to_open: bool = False, force: bool = False) -> pb.ReconcileClusterResponse:
         request = pb.ReconcileClusterRequest(admin_key=self._key, open=is_to_open, force=force)

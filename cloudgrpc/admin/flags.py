@@ -58,6 +58,8 @@ confirmation, unless --yes is given:
                                    is read-only until it is reconciled
   reconcile [--open] [--force]     show the progress after a restore, or accept
                                    writes again
+  restored-access [--suspend]      list the links and shares that a restore
+                                   brought back, or suspend them
   migrate-database --to URL        copy SQLite to PostgreSQL and compare every
                                    row; the gateway must be stopped
   reset-database                   empty a development database

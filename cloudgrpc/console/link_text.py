@@ -15,6 +15,7 @@ STATES = {
     "expired": "expired",
     "used_up": "used up",
     "trashed": "in the trash",
+    "suspended": "suspended after a restore; the owner resumes it with: links change",
     "blocked": "the account is closed or disabled",
 }
 OPTIONAL = ("url", "path", "until", "last_used_at", "max_downloads")

@@ -30,6 +30,7 @@ class Link(Table):
     downloads = BigIntegerField(default=0)
     uploads = BigIntegerField(default=0)
     uploaded_bytes = BigIntegerField(default=0)  # deleting the files does not lower it
+    is_suspended = BooleanField(default=False)  # by an operator, after a restore; it gives no access meanwhile
 
     class Meta:
         table_name = "link"

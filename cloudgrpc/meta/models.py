@@ -285,6 +285,7 @@ class Share(Table):
     created_at = BigIntegerField()
     until_at = BigIntegerField(null=True)  # null if the share does not expire
     name = TextField(default="")  # in the receiver's paths; ShareName reserves it
+    is_suspended = BooleanField(default=False)  # by an operator, after a restore; it gives no access meanwhile
 
     class Meta:
         table_name = "share"

@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: d33883c2cc499023fac4411f1d407833fa1539f4eb8a8645213b8ae7906a2cc1
+# sha256 of the proto: 6e2c98368acf84cf0963b2f1febec40415496ca765c8ef81104db8ab984816ca

@@ -3103,6 +3103,7 @@ class ShareEntry(_message.Message):
     PERMISSION_FIELD_NUMBER: _builtins.int
     SHARED_AT_FIELD_NUMBER: _builtins.int
     UNTIL_FIELD_NUMBER: _builtins.int
+    IS_SUSPENDED_FIELD_NUMBER: _builtins.int
     share_token: _builtins.str
     file_id: _builtins.str
     path: _builtins.str
@@ -3113,6 +3114,8 @@ class ShareEntry(_message.Message):
     shared_at: _builtins.str
     until: _builtins.str
     """"" for never"""
+    is_suspended: _builtins.bool
+    """by an operator, after a restore; ShareFile resumes it"""
     def __init__(
         self,
         *,
@@ -3124,10 +3127,11 @@ class ShareEntry(_message.Message):
         permission: _builtins.str = ...,
         shared_at: _builtins.str = ...,
         until: _builtins.str = ...,
+        is_suspended: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["file_id", b"file_id", "is_folder", b"is_folder", "path", b"path", "permission", b"permission", "share_token", b"share_token", "shared_at", b"shared_at", "shared_with_email", b"shared_with_email", "until", b"until"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["file_id", b"file_id", "is_folder", b"is_folder", "is_suspended", b"is_suspended", "path", b"path", "permission", b"permission", "share_token", b"share_token", "shared_at", b"shared_at", "shared_with_email", b"shared_with_email", "until", b"until"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -3338,7 +3342,9 @@ class LinkInfo(_message.Message):
     is_folder: _builtins.bool
     owner_email: _builtins.str
     state: _builtins.str
-    """"active", "expired", "used_up", "trashed", or "blocked" for a closed or disabled account"""
+    """"active", "expired", "used_up", "trashed", "blocked" for a closed or disabled account, or "suspended" by an operator
+    after a restore, until ChangeLink resumes it
+    """
     access: _builtins.str
     label: _builtins.str
     until: _builtins.str
@@ -7252,18 +7258,24 @@ class RestoreMetadataRequest(_message.Message):
 
     ADMIN_KEY_FIELD_NUMBER: _builtins.int
     DATA_FIELD_NUMBER: _builtins.int
+    IS_LATER_FIELD_NUMBER: _builtins.int
     admin_key: _builtins.str
     """only in the first message"""
     data: _builtins.bytes
+    is_later: _builtins.bool
+    """Only in the first message. Restore nothing, but end what has ended in this backup, which is later than the restored
+    one. The drive must still be read-only.
+    """
     def __init__(
         self,
         *,
         admin_key: _builtins.str = ...,
         data: _builtins.bytes = ...,
+        is_later: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key", "data", b"data"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key", "data", b"data", "is_later", b"is_later"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -7298,6 +7310,7 @@ class RestoreMetadataResponse(_message.Message):
     MADE_AT_FIELD_NUMBER: _builtins.int
     CLUSTER_ID_FIELD_NUMBER: _builtins.int
     ROWS_FIELD_NUMBER: _builtins.int
+    ENDED_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     message: _builtins.str
     made_at: _builtins.str
@@ -7307,6 +7320,10 @@ class RestoreMetadataResponse(_message.Message):
     def rows(self) -> _containers.ScalarMap[_builtins.str, _builtins.int]:
         """rows in each table"""
 
+    @_builtins.property
+    def ended(self) -> Global___AccessCounts:
+        """with is_later"""
+
     def __init__(
         self,
         *,
@@ -7315,14 +7332,163 @@ class RestoreMetadataResponse(_message.Message):
         made_at: _builtins.str = ...,
         cluster_id: _builtins.str = ...,
         rows: _abc.Mapping[_builtins.str, _builtins.int] | None = ...,
+        ended: Global___AccessCounts | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["ended", b"ended"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["cluster_id", b"cluster_id", "made_at", b"made_at", "message", b"message", "rows", b"rows", "success", b"success"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["cluster_id", b"cluster_id", "ended", b"ended", "made_at", b"made_at", "message", b"message", "rows", b"rows", "success", b"success"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___RestoreMetadataResponse: _TypeAlias = RestoreMetadataResponse  # noqa: Y015
+
+@_typing.final
+class AccessCounts(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    ACCOUNTS_FIELD_NUMBER: _builtins.int
+    LINKS_FIELD_NUMBER: _builtins.int
+    SHARES_FIELD_NUMBER: _builtins.int
+    accounts: _builtins.int
+    links: _builtins.int
+    shares: _builtins.int
+    def __init__(
+        self,
+        *,
+        accounts: _builtins.int = ...,
+        links: _builtins.int = ...,
+        shares: _builtins.int = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["accounts", b"accounts", "links", b"links", "shares", b"shares"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___AccessCounts: _TypeAlias = AccessCounts  # noqa: Y015
+
+@_typing.final
+class ReviewRestoredAccessRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    ADMIN_KEY_FIELD_NUMBER: _builtins.int
+    ACTION_FIELD_NUMBER: _builtins.int
+    USER_FIELD_NUMBER: _builtins.int
+    WITH_ACCOUNTS_FIELD_NUMBER: _builtins.int
+    PAGE_SIZE_FIELD_NUMBER: _builtins.int
+    PAGE_TOKEN_FIELD_NUMBER: _builtins.int
+    admin_key: _builtins.str
+    action: _builtins.str
+    """"suspend", "resume", or "" to change nothing"""
+    user: _builtins.str
+    """only what this account owns, by ID or address; "" for all"""
+    with_accounts: _builtins.bool
+    """also the accounts themselves; a suspended one is disabled"""
+    page_size: _builtins.int
+    """at most 500, which is the default"""
+    page_token: _builtins.str
+    def __init__(
+        self,
+        *,
+        admin_key: _builtins.str = ...,
+        action: _builtins.str = ...,
+        user: _builtins.str = ...,
+        with_accounts: _builtins.bool = ...,
+        page_size: _builtins.int = ...,
+        page_token: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["action", b"action", "admin_key", b"admin_key", "page_size", b"page_size", "page_token", b"page_token", "user", b"user", "with_accounts", b"with_accounts"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ReviewRestoredAccessRequest: _TypeAlias = ReviewRestoredAccessRequest  # noqa: Y015
+
+@_typing.final
+class RestoredAccess(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    KIND_FIELD_NUMBER: _builtins.int
+    ID_FIELD_NUMBER: _builtins.int
+    OWNER_EMAIL_FIELD_NUMBER: _builtins.int
+    IS_SUSPENDED_FIELD_NUMBER: _builtins.int
+    PATH_FIELD_NUMBER: _builtins.int
+    PERMISSION_FIELD_NUMBER: _builtins.int
+    SHARED_WITH_EMAIL_FIELD_NUMBER: _builtins.int
+    kind: _builtins.str
+    """"account", "link" or "share" """
+    id: _builtins.str
+    owner_email: _builtins.str
+    is_suspended: _builtins.bool
+    path: _builtins.str
+    """"" for an account, like the next two"""
+    permission: _builtins.str
+    """of a share, or the access of a link"""
+    shared_with_email: _builtins.str
+    def __init__(
+        self,
+        *,
+        kind: _builtins.str = ...,
+        id: _builtins.str = ...,
+        owner_email: _builtins.str = ...,
+        is_suspended: _builtins.bool = ...,
+        path: _builtins.str = ...,
+        permission: _builtins.str = ...,
+        shared_with_email: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["id", b"id", "is_suspended", b"is_suspended", "kind", b"kind", "owner_email", b"owner_email", "path", b"path", "permission", b"permission", "shared_with_email", b"shared_with_email"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___RestoredAccess: _TypeAlias = RestoredAccess  # noqa: Y015
+
+@_typing.final
+class ReviewRestoredAccessResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    BACKUP_MADE_AT_FIELD_NUMBER: _builtins.int
+    CHANGED_FIELD_NUMBER: _builtins.int
+    WORKING_FIELD_NUMBER: _builtins.int
+    SUSPENDED_FIELD_NUMBER: _builtins.int
+    ENTRIES_FIELD_NUMBER: _builtins.int
+    NEXT_PAGE_TOKEN_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    backup_made_at: _builtins.str
+    next_page_token: _builtins.str
+    @_builtins.property
+    def changed(self) -> Global___AccessCounts:
+        """by the action"""
+
+    @_builtins.property
+    def working(self) -> Global___AccessCounts:
+        """not suspended"""
+
+    @_builtins.property
+    def suspended(self) -> Global___AccessCounts: ...
+    @_builtins.property
+    def entries(self) -> _containers.RepeatedCompositeFieldContainer[Global___RestoredAccess]: ...
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+        backup_made_at: _builtins.str = ...,
+        changed: Global___AccessCounts | None = ...,
+        working: Global___AccessCounts | None = ...,
+        suspended: Global___AccessCounts | None = ...,
+        entries: _abc.Iterable[Global___RestoredAccess] | None = ...,
+        next_page_token: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["changed", b"changed", "suspended", b"suspended", "working", b"working"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["backup_made_at", b"backup_made_at", "changed", b"changed", "entries", b"entries", "next_page_token", b"next_page_token", "success", b"success", "suspended", b"suspended", "working", b"working"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ReviewRestoredAccessResponse: _TypeAlias = ReviewRestoredAccessResponse  # noqa: Y015
 
 @_typing.final
 class ReconcileClusterRequest(_message.Message):

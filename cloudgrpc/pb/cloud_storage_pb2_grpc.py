@@ -3862,6 +3862,11 @@ class AdminServiceStub:
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ReconcileClusterRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ReconcileClusterResponse.FromString,
                 _registered_method=True)
+        self.ReviewRestoredAccess = channel.unary_unary(
+                '/cloudstorage.AdminService/ReviewRestoredAccess',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ReviewRestoredAccessRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ReviewRestoredAccessResponse.FromString,
+                _registered_method=True)
         self.AddAdminKey = channel.unary_unary(
                 '/cloudstorage.AdminService/AddAdminKey',
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.AddAdminKeyRequest.SerializeToString,
@@ -4163,6 +4168,13 @@ class AdminServiceServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def ReviewRestoredAccess(self, request, context):
+        """List, suspend or resume the links, shares and accounts that a restore brought back.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
     def AddAdminKey(self, request, context):
         """Create another admin key, with a name and a role.
         """
@@ -4401,6 +4413,11 @@ def add_AdminServiceServicer_to_server(servicer, server):
                     servicer.ReconcileCluster,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ReconcileClusterRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ReconcileClusterResponse.SerializeToString,
+            ),
+            'ReviewRestoredAccess': grpc.unary_unary_rpc_method_handler(
+                    servicer.ReviewRestoredAccess,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ReviewRestoredAccessRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ReviewRestoredAccessResponse.SerializeToString,
             ),
             'AddAdminKey': grpc.unary_unary_rpc_method_handler(
                     servicer.AddAdminKey,
@@ -5464,6 +5481,33 @@ class AdminService:
             '/cloudstorage.AdminService/ReconcileCluster',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.ReconcileClusterRequest.SerializeToString,
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.ReconcileClusterResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ReviewRestoredAccess(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.AdminService/ReviewRestoredAccess',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ReviewRestoredAccessRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ReviewRestoredAccessResponse.FromString,
             options,
             channel_credentials,
             insecure,

@@ -1110,6 +1110,8 @@ class AdminServiceStub:
     """Restore a backup to an empty gateway. The gateway stays read-only until ReconcileCluster opens it."""
     ReconcileCluster: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ReconcileClusterRequest, _cloud_storage_pb2.ReconcileClusterResponse]
     """After a restore: report which nodes and payments were checked. With `open`, the gateway accepts writes again."""
+    ReviewRestoredAccess: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ReviewRestoredAccessRequest, _cloud_storage_pb2.ReviewRestoredAccessResponse]
+    """List, suspend or resume the links, shares and accounts that a restore brought back."""
     AddAdminKey: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.AddAdminKeyRequest, _cloud_storage_pb2.AddAdminKeyResponse]
     """Create another admin key, with a name and a role."""
     ListAdminKeys: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListAdminKeysRequest, _cloud_storage_pb2.ListAdminKeysResponse]
@@ -1196,6 +1198,8 @@ class AdminServiceAsyncStub(AdminServiceStub):
     """Restore a backup to an empty gateway. The gateway stays read-only until ReconcileCluster opens it."""
     ReconcileCluster: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ReconcileClusterRequest, _cloud_storage_pb2.ReconcileClusterResponse]  # type: ignore[assignment]
     """After a restore: report which nodes and payments were checked. With `open`, the gateway accepts writes again."""
+    ReviewRestoredAccess: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ReviewRestoredAccessRequest, _cloud_storage_pb2.ReviewRestoredAccessResponse]  # type: ignore[assignment]
+    """List, suspend or resume the links, shares and accounts that a restore brought back."""
     AddAdminKey: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.AddAdminKeyRequest, _cloud_storage_pb2.AddAdminKeyResponse]  # type: ignore[assignment]
     """Create another admin key, with a name and a role."""
     ListAdminKeys: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListAdminKeysRequest, _cloud_storage_pb2.ListAdminKeysResponse]  # type: ignore[assignment]
@@ -1507,6 +1511,14 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ReconcileClusterResponse, _abc.Awaitable[_cloud_storage_pb2.ReconcileClusterResponse]]:
         """After a restore: report which nodes and payments were checked. With `open`, the gateway accepts writes again."""
+
+    @_abc_1.abstractmethod
+    def ReviewRestoredAccess(
+        self,
+        request: _cloud_storage_pb2.ReviewRestoredAccessRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.ReviewRestoredAccessResponse, _abc.Awaitable[_cloud_storage_pb2.ReviewRestoredAccessResponse]]:
+        """List, suspend or resume the links, shares and accounts that a restore brought back."""
 
     @_abc_1.abstractmethod
     def AddAdminKey(

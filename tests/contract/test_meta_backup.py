@@ -124,6 +124,19 @@ def test_what_was_backed_up_comes_back_on_either_engine(
         ).rows
 
 
+def test_the_shares_in_a_backup_of_version_0_2_get_their_names(
+    database: Meta, request: pytest.FixtureRequest, tmp_path: Path
+) -> None:
+    alice, bob = database.enroll(), database.enroll()
+    database.run(sharing.share, alice, database.mkdir(alice, "Reports"), bob.email, Terms("read", None))
+    database.sql("UPDATE share SET name = ''")
+    database.sql("DELETE FROM share_name")
+    data = back_up(database)
+    with another(request, "sqlite", tmp_path) as meta:
+        restore(meta, data)
+        assert [one.share_name for one in meta.read(sharing.with_me, bob, None, 10)[0]] == ["Reports"]
+
+
 def test_followers_of_before_the_loss_pass_nothing_over(
     database: Meta, request: pytest.FixtureRequest, tmp_path: Path
 ) -> None:

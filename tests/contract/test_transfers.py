@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from cloudgrpc import config
+from cloudgrpc.actions.accounts.own_account import OwnAccount
 from cloudgrpc.actions.nodes.node_watch import NodeWatch
 from cloudgrpc.actions.nodes.nodes import Nodes
 from cloudgrpc.actions.transfers.budget import CHUNKS_IN_FLIGHT, CHUNKS_OF_ONE, CHUNKS_OF_UPLOADS, SLOW_OF_ONE
@@ -30,9 +31,10 @@ from cloudgrpc.errors import (
     Missing,
     NodeUnavailable,
     PartSizeWrong,
+    SessionEnded,
     TooManySlow,
 )
-from cloudgrpc.meta.accounts import account_admin
+from cloudgrpc.meta.accounts import account_admin, sessions
 from cloudgrpc.meta.files import changes
 from cloudgrpc.meta.nodes import nodes
 from cloudgrpc.meta.replication import copies
@@ -186,6 +188,20 @@ def test_a_download_of_what_was_purged_and_is_half_swept_ends_and_leaves_nothing
         return b"".join(got)
 
     assert FILM.startswith(asyncio.run(work()))
+
+
+def test_an_export_ends_with_its_session(database: Meta, alice: Caller) -> None:
+    database.mkdir(alice, "private")
+
+    async def work() -> None:
+        pieces = OwnAccount(database.database, 1).export(alice)
+        await anext(pieces)
+        await database.database.run(sessions.end, alice, alice.session_id, visitor())
+        async for piece in pieces:
+            assert "private" not in piece
+
+    with pytest.raises(SessionEnded):
+        asyncio.run(work())
 
 
 def test_a_download_ends_soon_after_its_readers_account_was_disabled(

@@ -230,6 +230,23 @@ def test_money_that_does_not_fit_is_never_called_uncharged(visit, shop, buyer):
     assert "Nothing was charged" not in tab.page.inner_text("main")
 
 
+def test_an_order_that_joined_the_payment_of_another_device_is_found_later(visit, shop, campay, buyer):
+    tab = visit(buyer, "/buy/starter")
+
+    def join_and_lose_answer(route):
+        first = buyer.buy("237670000012")
+        assert route.fetch().json()["paymentId"] == first.payment_id
+        campay.sandbox.settle(first.transaction_ref, "SUCCESSFUL")
+        shop.wait(lambda: buyer.payment(first.payment_id).status == "completed")
+        tab.page.clock.set_system_time(datetime.now(UTC) + timedelta(hours=1))  # too late to repeat the order
+        route.abort()
+
+    tab.page.route(BEGIN, join_and_lose_answer, times=1)
+    pay(tab, "670000001")
+    tab.sees(PAID)
+    assert collections(campay) == 1
+
+
 def test_nobody_is_charged_for_a_forgotten_order_or_at_another_price(visit, shop, campay, buyer):
     tab = visit(buyer, "/buy/starter")
     tab.page.route(BEGIN, lambda route: route.abort())

@@ -83,3 +83,23 @@ def test_two_people_and_a_stranger(visit, user, calm, how):
     alice.sees("Create a link")
     stranger.page.goto(url)
     stranger.sees("This link no longer works")
+
+
+@pytest.mark.parametrize("how", [("desktop", "en"), pytest.param(("phone", "fr"), marks=pytest.mark.soak)])
+def test_an_owner_resumes_what_was_suspended_and_equal_names_are_told_apart(visit, user, calm, how):
+    folder, bob = user.mkdir("Reports"), someone(calm)
+    user.share(user.mkdir("Reports", folder), bob.email)
+    token, link = user.share(folder, bob.email, "write"), user.link(folder)
+    calm.change(f"UPDATE share SET is_suspended = TRUE WHERE share_id = '{token}'")
+    calm.change(f"UPDATE link SET is_suspended = TRUE WHERE link_id = '{link.link_id}'")
+    alice = visit(user, "/shared?by=me", *how)
+    buttons = alice.page.get_by_role("button", name=alice.say("Turn on again"))
+    expect(buttons).to_have_count(2)
+    alice.is_accessible()
+    for left in (1, 0):
+        buttons.first.click()
+        expect(buttons).to_have_count(left)
+    assert user.links()[0].state == "active"
+    assert [one.permission for one in bob.shared_with_me()] == ["write", "read"]
+    tab = visit(bob, "/shared", *how)
+    tab.sees("“{name}” in your programs", name="Reports (2)")

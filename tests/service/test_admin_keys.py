@@ -37,6 +37,7 @@ LOOKING = {
     "ListCertificates",
     "CheckCluster",
     "ReconcileCluster",  # only to show the progress; with `open` it needs the role `operate`
+    "ReviewRestoredAccess",  # likewise only without `action`
 }
 OWN_ALONE = {"AddAdminKey", "RevokeAdminKey"}
 FOR_OPERATORS = names(Needs.ADMIN_KEY)
@@ -92,6 +93,9 @@ def test_to_open_a_restored_gateway_is_an_act(gateway: Cluster, view: str) -> No
         gateway.channel, "AdminService/ReconcileCluster", [pb.ReconcileClusterRequest(admin_key=view, open=True)]
     )
     check_refused(outcome, "PERMISSION_DENIED", "admin_role_too_low", "open")
+    suspend = pb.ReviewRestoredAccessRequest(admin_key=view, action="suspend")
+    outcome = call(gateway.channel, "AdminService/ReviewRestoredAccess", [suspend])
+    check_refused(outcome, "PERMISSION_DENIED", "admin_role_too_low", "suspend")
 
 
 def test_a_key_to_operate_gives_no_keys(gateway: Cluster, alice: Person) -> None:

@@ -523,7 +523,7 @@ def test_with_the_admin_key_operators_get_what_they_ask_for(stranger: grpc.Chann
     # Without a certificate authority; test_joining.py tests them with one.
     works |= {"InviteNode": "FAILED_PRECONDITION", "RevokeNode": "NOT_FOUND"}
     # The database is neither empty nor restored.
-    works |= dict.fromkeys(["RestoreMetadata", "ReconcileCluster"], "FAILED_PRECONDITION")
+    works |= dict.fromkeys(["RestoreMetadata", "ReconcileCluster", "ReviewRestoredAccess"], "FAILED_PRECONDITION")
     works["RemoveUser"] = "INVALID_ARGUMENT"  # not confirmed, because the other calls need the account
     works["AddUserKey"] = "PERMISSION_DENIED"  # only for service accounts
     for name in names(Needs.ADMIN_KEY):

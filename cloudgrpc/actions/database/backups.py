@@ -11,9 +11,10 @@ import logging
 from typing import TYPE_CHECKING
 
 from cloudgrpc import __version__
+from cloudgrpc.actions.database.restored_access import Review, review
 from cloudgrpc.core.database.backup_format import Seal
-from cloudgrpc.errors import LocalFile
-from cloudgrpc.meta.database import backup, recent_backups, restoring
+from cloudgrpc.errors import LocalFile, NotRestored
+from cloudgrpc.meta.database import backup, recent_backups, restored_access, restoring
 from cloudgrpc.meta.events import events
 
 if TYPE_CHECKING:
@@ -24,7 +25,9 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.database.restore_mode import RestoreMode
     from cloudgrpc.actions.nodes.nodes import Nodes
     from cloudgrpc.core.accounts.operators import Operator
+    from cloudgrpc.core.database.backup_format import Header
     from cloudgrpc.meta.database.backup import Made
+    from cloudgrpc.meta.database.restored_access import Counts, Selection
     from cloudgrpc.meta.database.restoring import Restored
     from cloudgrpc.meta.db import Database
 
@@ -63,16 +66,35 @@ class Backups:
         Raises: GatewayNotEmpty, BackupUnreadable, LocalFile.
         """
         await self._db.read(restoring.check_empty)  # before the client sends gigabytes in vain
-        seal = Seal()
         with self._spool() as file:
-            async for piece in pieces:
-                await asyncio.to_thread(self._write_piece, file, seal, piece)
-            seal.check()
+            await self._receive(file, pieces)
             restored = await self._db.run(restoring.restore, file, operator.name)
         self._restore_mode.forget()
         await self._nodes.take_cluster_id()
         log.warning("restored cluster %s from a backup: read-only until it is reconciled", restored.cluster_id)
         return restored
+
+    async def apply_later(self, operator: Operator, pieces: AsyncIterator[bytes]) -> tuple[Header, Counts]:
+        """End what has ended in a backup that is later than the restored one. Return its header and what ended.
+
+        Raises: NotRestored, BackupUnreadable, LocalFile.
+        """
+        if not await self._restore_mode.is_paused():
+            raise NotRestored.told(restored_access.TOO_LATE)
+        with self._spool() as file:
+            await self._receive(file, pieces)
+            later = await asyncio.to_thread(restored_access.read_later, file)
+        return later.header, await self._db.run(restored_access.apply_later, later, operator.name)
+
+    async def review(self, operator: Operator, selection: Selection, action: str, size: int, token: str) -> Review:
+        """Do what `restored_access.review` does."""
+        return await review(self._db, operator, selection, action, size=size, token=token)
+
+    async def _receive(self, file: BinaryIO, pieces: AsyncIterator[bytes]) -> None:
+        seal = Seal()
+        async for piece in pieces:
+            await asyncio.to_thread(self._write_piece, file, seal, piece)
+        seal.check()
 
     def _spool(self) -> BinaryIO:
         import tempfile

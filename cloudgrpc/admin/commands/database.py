@@ -7,7 +7,7 @@ from collections import Counter
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cloudgrpc.admin.commands import backup_file, common
+from cloudgrpc.admin.commands import backup_file, common, restored_access
 from cloudgrpc.console import render, terminal
 from cloudgrpc.console.parser import Parser
 from cloudgrpc.console.progress_bar import metered
@@ -215,6 +215,7 @@ def _restore(client: AdminClient, args: argparse.Namespace) -> None:
     for line in _rows(dict(reply.rows)):
         print(line)
     print("All users must sign in again. Create new admin keys for operators.")
+    print("\n".join(restored_access.warning(client)))
     print("The gateway needs the earlier secrets in secrets/ in its data folder. Then start the earlier nodes.")
     print("Then see the progress and accept writes again with: cloudgrpc admin reconcile")
 
@@ -233,15 +234,17 @@ def _reconcile(client: AdminClient, args: argparse.Namespace) -> None:
     if args.open:
         terminal.check_can_ask(args)
     reply = client.reconcile_cluster()
+    warning = [] if args.json and args.yes else restored_access.warning(client)
     if args.open and not reply.is_open:
-        if not common.confirm_unless_yes(args, [*_reconcile_lines(reply), reply.message], "Accept writes again?"):
+        lines = [*_reconcile_lines(reply), *warning, reply.message]
+        if not common.confirm_unless_yes(args, lines, "Accept writes again?"):
             return
         reply = client.reconcile_cluster(is_to_open=True, force=args.force)
     if args.json:
         render.print_json(_reconcile_facts(reply))
         return
     if args.yes or not args.open:
-        for line in _reconcile_lines(reply):
+        for line in [*_reconcile_lines(reply), *warning]:
             common.print_status(line)
     common.print_status(reply.message)
     if reply.is_open:

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 from cloudgrpc.core.accounts.operators import Role
 from cloudgrpc.core.units import minute, rfc3339
 from cloudgrpc.errors import InvalidField
+from cloudgrpc.meta.database.restored_access import Selection
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import AdminServiceServicer
 
@@ -27,6 +28,7 @@ if TYPE_CHECKING:
 SECRETS_APART = (
     "Secrets are not in a backup: restore the secrets folder or its settings separately."
     " All users must sign in again, and named admin keys must be created again."
+    " Links, shares and accounts that were ended after the backup work again: see ReviewRestoredAccess."
 )
 
 
@@ -56,6 +58,15 @@ class AdminCare(AdminServiceServicer):
         messages = _readable(requests)
         first = await anext(messages, pb.RestoreMetadataRequest())
         operator = await self._admins.check(first.admin_key)
+        if first.is_later:
+            header, ended = await self._backups.apply_later(operator, _data(first, messages))
+            return pb.RestoreMetadataResponse(
+                success=True,
+                message=f"Links, shares and accounts that had ended by {minute(header.made_at)} are ended.",
+                made_at=rfc3339(header.made_at),
+                cluster_id=header.cluster_id,
+                ended=pb.AccessCounts(**asdict(ended)),
+            )
         restored = await self._backups.restore(operator, _data(first, messages))
         return pb.RestoreMetadataResponse(
             success=True,
@@ -63,6 +74,22 @@ class AdminCare(AdminServiceServicer):
             made_at=rfc3339(restored.made_at),
             cluster_id=restored.cluster_id,
             rows=restored.rows,
+        )
+
+    async def ReviewRestoredAccess(
+        self, request: pb.ReviewRestoredAccessRequest, _context: Context
+    ) -> pb.ReviewRestoredAccessResponse:
+        operator = await self._admins.check(request.admin_key, Role.OPERATE if request.action else Role.VIEW)
+        selection = Selection(request.user, request.with_accounts)
+        found = await self._backups.review(operator, selection, request.action, request.page_size, request.page_token)
+        return pb.ReviewRestoredAccessResponse(
+            success=True,
+            backup_made_at=rfc3339(found.backup_made_at),
+            changed=pb.AccessCounts(**asdict(found.changed)),
+            working=pb.AccessCounts(**asdict(found.working)),
+            suspended=pb.AccessCounts(**asdict(found.suspended)),
+            entries=[pb.RestoredAccess(**asdict(one)) for one in found.page],
+            next_page_token=found.next_page_token,
         )
 
     async def ReconcileCluster(

@@ -39,6 +39,7 @@ class SharingService(LinkCalls):
                 permission=share.terms.permission,
                 shared_at=rfc3339(share.created_at),
                 until=rfc3339(share.terms.until_at),
+                is_suspended=share.is_suspended,
             )
             for share in found
         ]

@@ -77,4 +77,4 @@ def _move_shares(account: Account, email: str) -> None:
 
 def _worth(share: Share) -> tuple[bool, bool, float]:
     until_at = share.until_at or float("inf")
-    return until_at > now(), share.permission == "write", until_at
+    return until_at > now() and not share.is_suspended, share.permission == "write", until_at

@@ -108,7 +108,7 @@ def _lock_tables() -> None:
 
 def _insert_all(file: BinaryIO) -> tuple[Header, dict[str, int]]:
     header, counts = None, {name_of(table): 0 for table in KEPT}
-    for part in read(_pieces(file)):
+    for part in parts_of(file):
         if isinstance(part, Header):
             header = part
             _check_schema(header)
@@ -118,6 +118,11 @@ def _insert_all(file: BinaryIO) -> tuple[Header, dict[str, int]]:
     if header is None or counts[name_of(Cluster)] != 1:
         raise BackupUnreadable(reason="it does not say which cluster it belongs to")
     return header, counts
+
+
+def parts_of(file: BinaryIO) -> Iterator[Header | TableRows]:
+    """Yield the header and the rows of a backup. Raises: BackupUnreadable."""
+    return read(_pieces(file))
 
 
 def _pieces(file: BinaryIO) -> Iterator[bytes]:

@@ -67,6 +67,7 @@ class Mine:
     email: str
     terms: Terms
     created_at: int
+    is_suspended: bool = False
 
 
 @dataclass(frozen=True)
@@ -79,6 +80,7 @@ class _ShareRow:
     permission: str
     created_at: int
     until_at: int | None
+    is_suspended: bool
     entry_id: str
     name: str
     kind: str
@@ -89,7 +91,7 @@ class _ShareRow:
 
 
 def share(person: Person, entry_id: str, email: str, terms: Terms, *, notify: bool = False) -> str:
-    """Share an entry and everything below it with somebody, or change an existing share. Return the share's ID.
+    """Share an entry and everything below it with somebody, or change and resume a share. Return the share's ID.
 
     `notify`: tell them about a new share by mail.
 
@@ -120,10 +122,11 @@ def share(person: Person, entry_id: str, email: str, terms: Terms, *, notify: bo
         mails = RateLimit(f"share mails of {person.account_id}", DAY_US // MAILS_PER_DAY, MAILS_PER_DAY)
         if notify and not rate_limits.take([mails]):
             notices.add(email, SHARED, f"{person.email}: {entry.name}")
-    elif Terms(existing.permission, existing.until_at) == terms:
+    elif Terms(existing.permission, existing.until_at) == terms and not existing.is_suspended:
         return share_id
     else:
-        Share.update(permission=terms.permission, until_at=terms.until_at).where(Share.share_id == share_id).execute()
+        change = Share.update(permission=terms.permission, until_at=terms.until_at, is_suspended=False)
+        change.where(Share.share_id == share_id).execute()
     until = "" if terms.until_at is None else f" until {minute(terms.until_at)}"
     record(
         "share.changed" if existing else "share.made",
@@ -202,7 +205,8 @@ def mine(person: Person, entry_id: str, after: Place | None, limit: int) -> tupl
     for row in found[:limit]:
         names = ancestry.names_below(row.entry_id, person.root_id)
         path, terms = "" if names is None else f"/{'/'.join(names)}", Terms(row.permission, row.until_at)
-        views.append(Mine(row.share_id, row.entry_id, path, row.kind == "folder", row.email, terms, row.created_at))
+        is_folder, is_suspended = row.kind == "folder", bool(row.is_suspended)
+        views.append(Mine(row.share_id, row.entry_id, path, is_folder, row.email, terms, row.created_at, is_suspended))
     count = how_many_fit(len(view.path.encode()) for view in views)
     return [view for view in views[:count] if not ancestry.is_purged(view.entry_id)], _next_place(found, limit, count)
 
@@ -226,6 +230,7 @@ def _shares() -> Any:
             Share.permission,
             Share.created_at,
             Share.until_at,
+            Share.is_suspended,
             Share.entry,
             Entry.name,
             Entry.kind,
@@ -244,7 +249,7 @@ def _shares() -> Any:
 def _with_me(person: Person) -> Any:
     """Return a query for the active shares that the person received from open, enabled accounts."""
     is_open = Account.closes_at.is_null() & Account.disabled_at.is_null()
-    return _shares().where(Share.email == person.email, _is_active(), is_open)
+    return _shares().where(Share.email == person.email, _is_active(), ~Share.is_suspended, is_open)
 
 
 def _page(query: Any, after: Place | None, limit: int) -> Any:

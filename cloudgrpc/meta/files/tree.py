@@ -217,6 +217,7 @@ def _reach() -> Any:
     shared = (
         (Share.entry == Entry.entry_id)
         & (Share.email == blank("email"))
+        & ~Share.is_suspended
         & (Share.until_at.is_null() | (Share.until_at > blank("now")))
     )
     return (

@@ -32,7 +32,10 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class ListedLink:
-    """A link with its use. `state`: "active", or why it does not work: "expired", "used_up", "trashed", "blocked"."""
+    """A link with its use.
+
+    `state`: "active", or why it does not work: "expired", "used_up", "trashed", "blocked", "suspended".
+    """
 
     link_id: str
     sealed_token: str
@@ -84,13 +87,16 @@ def create(
 
 
 def change(person: Person, link_id: str, chosen: Chosen, policy: LinkPolicy) -> ListedLink:
-    """Change the chosen terms and keep the others. Raises: LinkUnknown, InvalidField, LinkTooLong."""
+    """Change the chosen terms, keep the others, and resume a suspended link.
+
+    Raises: LinkUnknown, InvalidField, LinkTooLong.
+    """
     tree.lock([person.account_id])
     link = _own(person, link_id)
     terms = _checked(link.terms, chosen, policy, is_folder=link.is_folder)
-    if terms == link.terms:
+    if terms == link.terms and link.state != "suspended":
         return link
-    Link.update(**asdict(terms)).where(Link.link_id == link.link_id).execute()
+    Link.update(**asdict(terms), is_suspended=False).where(Link.link_id == link.link_id).execute()
     return _recorded("link.changed", "was changed", person, link.link_id)
 
 
@@ -140,6 +146,8 @@ def terms_of(link: Link) -> LinkTerms:
 def state_of(link: Link, moment: int, *, is_live: bool) -> str:
     if link.account.closes_at is not None or link.account.disabled_at is not None:
         return "blocked"
+    if link.is_suspended:
+        return "suspended"
     if not is_live:
         return "trashed"
     if link.until_at is not None and link.until_at <= moment:

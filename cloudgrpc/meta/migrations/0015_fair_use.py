@@ -17,6 +17,8 @@ STATEMENTS: list[str] = [
         SELECT email FROM account JOIN entry USING (account_id) WHERE entry.entry_id = version.entry_id)""",
     "ALTER TABLE chunk ADD COLUMN account_id TEXT",
     "CREATE INDEX chunk_of_account ON chunk (account_id, unreferenced_at) WHERE account_id IS NOT NULL",
+    "ALTER TABLE link ADD COLUMN is_suspended BOOLEAN NOT NULL DEFAULT FALSE",
+    "ALTER TABLE share ADD COLUMN is_suspended BOOLEAN NOT NULL DEFAULT FALSE",
     "ALTER TABLE share ADD COLUMN name TEXT NOT NULL DEFAULT ''",
     """CREATE TABLE share_name (
         email TEXT NOT NULL, owner TEXT NOT NULL, entry_id TEXT NOT NULL, name TEXT NOT NULL, loose_key TEXT NOT NULL,

@@ -30,7 +30,7 @@ class OwnLinks:
             )
 
     def change(self, link: pb.LinkInfo, options: pb.LinkOptions, *, is_json: bool) -> None:
-        if not options.ListFields():
+        if not options.ListFields() and link.state != "suspended":
             raise UsageWrong(reason="give an option to change, such as --until 7d")
         changed = sharing.change_link(self._session, link.link_id, options)
         _print(changed, _block(changed), is_json=is_json)

@@ -152,6 +152,7 @@ def _my_facts(share: pb.ShareEntry) -> dict[str, object]:
     permission  "read" or "write"
     shared_at
     until       when the share expires; null for never
+    is_suspended  by an operator, after a restore
     """
     return {
         "path": share.path or None,
@@ -162,6 +163,7 @@ def _my_facts(share: pb.ShareEntry) -> dict[str, object]:
         "permission": share.permission,
         "shared_at": share.shared_at,
         "until": share.until or None,
+        "is_suspended": share.is_suspended,
     }
 
 
@@ -195,6 +197,8 @@ def _facts(path: str, entry: pb.SharedFileEntry) -> dict[str, object]:
 
 def _my_row(share: pb.ShareEntry) -> tuple[str, str, str, str]:
     path = render.path_words(share.path, share.is_folder) if share.path else "(in the trash)"
+    if share.is_suspended:
+        path += " (suspended after a restore; share it again to resume)"
     return render.printable(share.shared_with_email), share.permission, _until(share.until), path
 
 

@@ -332,6 +332,8 @@ export const french = {
   "The address can no longer be shown.": "L’adresse ne peut plus être affichée.",
   "expired": "expiré",
   "used up": "épuisé",
+  "suspended after a restore": "suspendu après une restauration",
+  "Turn on again": "Réactiver",
   "upload only": "dépôt seul",
   "with password": "avec mot de passe",
   "opened {n} times": "ouvert {n} fois",

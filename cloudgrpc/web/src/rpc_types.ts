@@ -633,6 +633,7 @@ export interface ShareEntry {
   permission?: string;
   sharedAt?: string;
   until?: string;
+  isSuspended?: boolean;
 }
 
 export interface UnshareFileRequest {
@@ -1537,6 +1538,7 @@ export interface BackupMetadataResponse {
 
 export interface RestoreMetadataRequest {
   data?: string;
+  isLater?: boolean;
 }
 
 export interface RestoreMetadataResponse {
@@ -1545,6 +1547,13 @@ export interface RestoreMetadataResponse {
   madeAt?: string;
   clusterId?: string;
   rows?: Record<string, string>;
+  ended?: AccessCounts;
+}
+
+export interface AccessCounts {
+  accounts?: string;
+  links?: string;
+  shares?: string;
 }
 
 export interface ReconcileClusterRequest {
@@ -1564,6 +1573,34 @@ export interface ReconcileClusterResponse {
   files?: string[];
   paymentsWaiting?: string;
   paymentsUnknown?: string[];
+}
+
+export interface ReviewRestoredAccessRequest {
+  action?: string;
+  user?: string;
+  withAccounts?: boolean;
+  pageSize?: number;
+  pageToken?: string;
+}
+
+export interface ReviewRestoredAccessResponse {
+  success?: boolean;
+  backupMadeAt?: string;
+  changed?: AccessCounts;
+  working?: AccessCounts;
+  suspended?: AccessCounts;
+  entries?: RestoredAccess[];
+  nextPageToken?: string;
+}
+
+export interface RestoredAccess {
+  kind?: string;
+  id?: string;
+  ownerEmail?: string;
+  isSuspended?: boolean;
+  path?: string;
+  permission?: string;
+  sharedWithEmail?: string;
 }
 
 export interface AddAdminKeyRequest {
@@ -1838,6 +1875,7 @@ export interface AdminCalls {
   BackupMetadata: [BackupMetadataRequest, BackupMetadataResponse];
   RestoreMetadata: [RestoreMetadataRequest, RestoreMetadataResponse];
   ReconcileCluster: [ReconcileClusterRequest, ReconcileClusterResponse];
+  ReviewRestoredAccess: [ReviewRestoredAccessRequest, ReviewRestoredAccessResponse];
   AddAdminKey: [AddAdminKeyRequest, AddAdminKeyResponse];
   ListAdminKeys: [ListAdminKeysRequest, ListAdminKeysResponse];
   RevokeAdminKey: [RevokeAdminKeyRequest, RevokeAdminKeyResponse];

@@ -97,11 +97,11 @@ function ByMe(): JSX.Element {
     return byFile(given, links);
   });
   const end = async (share: Given) => {
-    const { shareToken, fileId, permission, until, sharedWithEmail: who = "" } = share;
+    const { shareToken, sharedWithEmail: who = "" } = share;
     try {
       await call("SharingService/UnshareFile", { shareToken });
       toast(t("{who} can no longer open “{name}”.", { who, name: nameOf(share) }), async () => {
-        await call("FileService/ShareFile", { fileId, shareWithEmail: who, permission, until });
+        await shareAgain(share);
         await shares.reload();
       });
     } catch (error) {
@@ -151,6 +151,16 @@ function GivenRow(
 ): JSX.Element {
   const { id, name, isFolder, shares, links } = file;
   const change = () => share(file).then(reload);
+  const resumeButton = (what: string, resume: () => Promise<unknown>) => (
+    <button
+      type="button"
+      class="button plain"
+      aria-label={`${t("Turn on again")}: ${what}`}
+      onClick={() => resume().then(reload, (error) => toast(errorText(error)))}
+    >
+      {t("Turn on again")}
+    </button>
+  );
   const label = (
     <>
       <b class="label-row">
@@ -176,14 +186,18 @@ function GivenRow(
             <div>
               <bdi>{link.label || t("Public link")}</bdi> <small>{summaryOf(link)}</small>
             </div>
-            <button
-              type="button"
-              class="button plain"
-              aria-label={`${t("Copy")}: ${link.label || name}`}
-              onClick={async () => await copyLink(link) ? toast(t("The link is copied.")) : change()}
-            >
-              {t("Copy")}
-            </button>
+            {link.state === "suspended"
+              ? resumeButton(link.label || name, () => call("SharingService/ChangeLink", { linkId: link.linkId }))
+              : (
+                <button
+                  type="button"
+                  class="button plain"
+                  aria-label={`${t("Copy")}: ${link.label || name}`}
+                  onClick={async () => await copyLink(link) ? toast(t("The link is copied.")) : change()}
+                >
+                  {t("Copy")}
+                </button>
+              )}
           </li>
         ))}
         {shares.map((share) => (
@@ -191,8 +205,15 @@ function GivenRow(
             <Icon name="person" />
             <div>
               {share.sharedWithEmail}{" "}
-              <small>{listed(may(share), share.until && t("until {day}", { day: when(share.until) }))}</small>
+              <small>
+                {listed(
+                  share.isSuspended ? t("suspended after a restore") : "",
+                  may(share),
+                  share.until && t("until {day}", { day: when(share.until) }),
+                )}
+              </small>
             </div>
+            {share.isSuspended && resumeButton(share.sharedWithEmail ?? "", () => shareAgain(share))}
             <button
               type="button"
               class="button plain"
@@ -206,6 +227,10 @@ function GivenRow(
       </ul>
     </li>
   );
+}
+
+function shareAgain({ fileId, sharedWithEmail, permission, until }: Given): Promise<unknown> {
+  return call("FileService/ShareFile", { fileId, shareWithEmail: sharedWithEmail, permission, until });
 }
 
 /** The path is empty while the file is in the trash. */

@@ -145,7 +145,12 @@ export async function reconcile(): Promise<unknown> {
   const found = await call("ReconcileCluster", {});
   return question({
     title: t("Accept writes again?"),
-    lines: [t("Data on the nodes that is newer than the backup will be deleted.")],
+    lines: [
+      t("Data on the nodes that is newer than the backup will be deleted."),
+      t("Links, shares and accounts that were ended after the backup work again. To suspend them: {command}", {
+        command: "cloudgrpc admin restored-access --suspend",
+      }),
+    ],
     fields: (
       <>
         <Pairs

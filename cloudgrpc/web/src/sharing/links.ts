@@ -9,7 +9,12 @@ import { errorText, type Sentence, t } from "../words.ts";
 
 export type Shareable = Pick<Entry, "id" | "name" | "isFolder">;
 
-const STATES: Record<string, Sentence> = { expired: "expired", used_up: "used up", trashed: "in the trash" };
+const STATES: Record<string, Sentence> = {
+  expired: "expired",
+  used_up: "used up",
+  trashed: "in the trash",
+  suspended: "suspended after a restore",
+};
 
 /** Return the links to a file, or all for "", and what the server allows. */
 export async function linksOf(fileId: string): Promise<{ links: LinkInfo[]; enabled: boolean; maxDays: number }> {

@@ -14,6 +14,7 @@ const STATES: Record<string, [Sentence, string]> = {
   expired: ["expired", ""],
   used_up: ["used up", ""],
   trashed: ["in the trash", ""],
+  suspended: ["suspended", "bad"],
   blocked: ["blocked", "bad"],
 };
 

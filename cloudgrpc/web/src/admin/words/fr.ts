@@ -232,6 +232,7 @@ export const french = {
     "Ses fichiers sont supprimés aussitôt et définitivement. Ses paiements sont conservés.",
   "active": "actif",
   "blocked": "bloqué",
+  "suspended": "suspendu",
   "Address of a reported link": "Adresse d’un lien signalé",
   "End": "Terminer",
   "End all links of this account": "Terminer tous les liens de ce compte",
@@ -305,6 +306,8 @@ export const french = {
   "The gateway needs the earlier secrets and nodes. It will be read-only, and all sessions and named keys end.":
     "La passerelle a besoin des anciens secrets et nœuds. Elle sera en lecture seule, sans les sessions ni les clés nommées.",
   "Accept writes again?": "Rouvrir les écritures ?",
+  "Links, shares and accounts that were ended after the backup work again. To suspend them: {command}":
+    "Les liens, partages et comptes arrêtés après la sauvegarde fonctionnent de nouveau. Pour les suspendre : {command}",
   "Data on the nodes that is newer than the backup will be deleted.":
     "Les données des nœuds plus récentes que la sauvegarde seront supprimées.",
   "Nodes to check": "Nœuds à vérifier",

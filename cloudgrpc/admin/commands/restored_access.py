@@ -1,0 +1,125 @@
+"""`admin restored-access`: list, end, suspend and resume the links, shares and accounts that a restore brought back."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from cloudgrpc.admin.commands import backup_file, common
+from cloudgrpc.console import render, terminal
+from cloudgrpc.console.parser import Parser
+from cloudgrpc.console.progress_bar import metered
+from cloudgrpc.errors import NotOffered, UsageWrong
+
+if TYPE_CHECKING:
+    import argparse
+    from collections.abc import Sequence
+
+    from cloudgrpc.admin.client import AdminClient
+    from cloudgrpc.pb import cloud_storage_pb2 as pb
+
+PROG = "cloudgrpc admin restored-access"
+UNKNOWN = "A backup cannot know which links and shares were ended after it, or which accounts were disabled."
+WAY_BACK = f"Owners can resume theirs under Shared, By me. Resume all with: {PROG} --resume"
+
+
+def parsed(words: Sequence[str]) -> argparse.Namespace:
+    """Parse the words of a subcommand. Raises: UsageWrong; SystemExit for --help."""
+    args: argparse.Namespace = parser_of(words[0]).parse_args(words[1:])
+    return args
+
+
+def parser_of(_subcommand: str) -> Parser:
+    words = f"List the links and shares that a restore brought back, or suspend them. {UNKNOWN}"
+    parser = Parser(PROG, words, f"{PROG}\n{PROG} --suspend\n{PROG} --resume --user alice@example.org")
+    parser.set_defaults(act=_run, action="")
+    one = parser.add_mutually_exclusive_group()
+    one.add_argument("--suspend", dest="action", action="store_const", const="suspend", help="stop them for now")
+    one.add_argument("--resume", dest="action", action="store_const", const="resume", help="let them work again")
+    one.add_argument("--later", metavar="FILE", type=Path, help="end what has ended according to this later backup")
+    parser.add_argument("--user", metavar="WHO", default="", help="only those of this account")
+    parser.add_argument("--accounts", action="store_true", help="also the accounts; a suspended one cannot sign in")
+    common.add_yes(parser)
+    common.add_json(parser)
+    return parser
+
+
+def warning(client: AdminClient) -> list[str]:
+    """Return what an operator must know about the access that works again after a restore."""
+    try:
+        working = client.restored_access(with_accounts=True, page_size=1).working
+    except NotOffered:  # by an older gateway
+        return [UNKNOWN]
+    lines = [UNKNOWN, f"These work as they did in the backup: {_counted(working)}."]
+    if working.links or working.shares:
+        lines += [f"List links and shares with: {PROG}", f"Suspend them with: {PROG} --suspend"]
+    return [*lines, f"If you have a later backup, end what has ended there with: {PROG} --later FILE"]
+
+
+def _run(client: AdminClient, args: argparse.Namespace) -> None:
+    if args.later:
+        _apply_later(client, args)
+    elif args.action:
+        _change(client, args)
+    else:
+        _list(client, args)
+
+
+def _list(client: AdminClient, args: argparse.Namespace) -> None:
+    found = client.all_restored_access(args.user, with_accounts=args.accounts)
+    if args.json:
+        render.print_json_list(map(_facts, found))
+        return
+    for one in found:
+        words = [f"{one.kind:<7}", one.owner_email, one.path, one.permission, one.shared_with_email]
+        common.print_status("  ".join(filter(None, words)) + ("  (suspended)" if one.is_suspended else ""))
+    state = client.restored_access(args.user, with_accounts=args.accounts, page_size=1)
+    print(f"From the backup of {render.local_time(state.backup_made_at)}. {UNKNOWN}")
+    print(f"Not suspended: {_counted(state.working)}. Suspended: {_counted(state.suspended)}.")
+
+
+def _change(client: AdminClient, args: argparse.Namespace) -> None:
+    terminal.check_can_ask(args)
+    before = client.restored_access(args.user, with_accounts=args.accounts, page_size=1)
+    if args.action == "suspend":
+        lines, question, done = [WAY_BACK], f"Suspend {_counted(before.working)}?", "Suspended"
+    else:
+        lines, question, done = [UNKNOWN], f"Resume {_counted(before.suspended)}?", "Resumed"
+    if not common.confirm_unless_yes(args, lines, question):
+        return
+    changed = client.restored_access(args.user, with_accounts=args.accounts, action=args.action, page_size=1).changed
+    if args.json:
+        render.print_json(_facts(changed))
+        return
+    print(f"{done} {_counted(changed)}.")
+    if args.action == "suspend":
+        print(WAY_BACK + (" --accounts" if args.accounts else ""))
+
+
+def _apply_later(client: AdminClient, args: argparse.Namespace) -> None:
+    if args.user or args.accounts:
+        raise UsageWrong(reason="--later applies to all accounts, links and shares; leave out --user and --accounts")
+    terminal.check_can_ask(args)
+    content = backup_file.read(args.later)
+    made_at = render.local_time(content.made_at)
+    lines = [
+        f"Links and shares get the state that they had on {made_at}. Those that had ended are ended permanently.",
+        "Accounts that were disabled, closed, removed or given another address are disabled. No file changes.",
+    ]
+    if not common.confirm_unless_yes(args, lines, "Apply the later backup?"):
+        return
+    with metered(args.later.name, content.size) as meter:
+        ended = client.restore(backup_file.pieces(args.later, meter), is_later=True).ended
+    if args.json:
+        render.print_json(_facts(ended))
+    else:
+        print(f"Ended or disabled: {_counted(ended)}. What ended after {made_at} is still unknown.")
+
+
+def _counted(counts: pb.AccessCounts) -> str:
+    parts = ((counts.links, "link"), (counts.shares, "share"), (counts.accounts, "account"))
+    return ", ".join(render.count(number, word) for number, word in parts if number) or "nothing"
+
+
+def _facts(message: pb.RestoredAccess | pb.AccessCounts) -> dict[str, object]:
+    return {name: getattr(message, name) for name in message.DESCRIPTOR.fields_by_name}

@@ -1,0 +1,235 @@
+"""End or suspend the links, shares and accounts that a restore brought back.
+
+A backup cannot know what was ended after it. A later backup can. Without one, an operator can suspend everything that
+the backup holds, and owners resume what they still want.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any
+
+from peewee import Value
+
+from cloudgrpc.core.database.backup_format import Header
+from cloudgrpc.errors import BackupUnreadable, NotRestored
+from cloudgrpc.meta.accounts import users
+from cloudgrpc.meta.database import restoring
+from cloudgrpc.meta.db import locked, now, rows
+from cloudgrpc.meta.events import events
+from cloudgrpc.meta.files import tree
+from cloudgrpc.meta.link_models import Link
+from cloudgrpc.meta.models import Account, Cluster, Share
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+    from typing import BinaryIO
+
+    Row = Mapping[str, Any]
+
+SUSPENDED = "it is being checked after a restore from a backup"  # marks the accounts that `suspend` disabled
+TOO_LATE = "A later backup can be applied only after a restore, while the drive is read-only."
+# The columns that a later backup corrects, after the key.
+TERMS = {
+    "share": ("share_id", "permission", "until_at", "is_suspended"),
+    "link": (
+        *("link_id", "access", "password_hash", "max_downloads", "max_upload_bytes", "until_at", "is_suspended"),
+        *("downloads", "uploads", "uploaded_bytes"),
+    ),
+    "account": ("account_id", "email", "closes_at", "disabled_at", "disabled_reason"),
+}
+
+
+@dataclass(frozen=True)
+class Selection:
+    """`user`: only what this account owns, by ID or address. `with_accounts`: also the accounts themselves."""
+
+    user: str = ""
+    with_accounts: bool = False
+
+
+@dataclass(frozen=True)
+class Counts:
+    accounts: int = 0
+    links: int = 0
+    shares: int = 0
+
+
+@dataclass(frozen=True)
+class Access:
+    """An account, link or share from the backup. `path` and `permission` are "" for an account."""
+
+    kind: str
+    id: str
+    owner_email: str
+    is_suspended: bool
+    path: str
+    permission: str
+    shared_with_email: str
+
+
+@dataclass(frozen=True)
+class Later:
+    """What a later backup says. `rows`: the columns of TERMS that it has, by table and key."""
+
+    header: Header
+    rows: dict[str, dict[str, Row]]
+
+
+def backup_made_at() -> int:
+    """Return when the restored backup was made. Raises: NotRestored."""
+    made_at: int | None = Cluster.get().backup_made_at
+    if made_at is None:
+        raise NotRestored
+    return made_at
+
+
+def count(selection: Selection, *, is_suspended: bool) -> Counts:
+    """Count what came from the backup, and is suspended or works. Raises: NotRestored, UserUnknown."""
+    found = _from_backup(selection, is_suspended=is_suspended)
+    return Counts(**{f"{kind}s": table.select().where(which).count() for kind, (table, which) in found.items()})
+
+
+def page(selection: Selection, after: tuple[str, str] | None, limit: int) -> list[Access]:
+    """Return what came from the backup, ordered by kind and ID. Raises: NotRestored, UserUnknown."""
+    last_kind, last_id = after or ("", "")
+    found: list[Access] = []
+    for kind, (table, which) in _from_backup(selection).items():
+        if kind >= last_kind and len(found) < limit:
+            key = getattr(table, TERMS[kind][0])
+            query = _listed(kind).where(which, *([key > tree.sound(last_id)] if kind == last_kind else []))
+            found += [
+                Access(kind, row_id, owner, bool(is_suspended), entry_id and tree.visible_path(entry_id), *rest)
+                for row_id, owner, is_suspended, entry_id, *rest in rows(query.order_by(key).limit(limit - len(found)))
+            ]
+    return found
+
+
+def set_suspended(selection: Selection, operator: str, *, is_suspended: bool) -> Counts:
+    """Suspend or resume what came from the backup, and count the changes. Raises: NotRestored, UserUnknown."""
+    changed = {}
+    for kind, (table, which) in _from_backup(selection, is_suspended=not is_suspended).items():
+        if table is not Account:
+            change = table.update(is_suspended=is_suspended)
+        elif is_suspended:
+            change = Account.update(disabled_at=now(), disabled_reason=SUSPENDED)
+        else:
+            change = Account.update(disabled_at=None, disabled_reason="")
+        changed[f"{kind}s"] = change.where(which).execute()
+    if any(changed.values()):
+        kind, verb = ("restore.suspended", "suspended") if is_suspended else ("restore.resumed", "resumed")
+        what = ", ".join(f"{name}: {number}" for name, number in changed.items())
+        message = f"access from the restored backup was {verb} ({what})"
+        events.record(kind, message, by=events.OPERATOR, operator=operator, user=selection.user, **changed)
+    return Counts(**changed)
+
+
+def read_later(file: BinaryIO) -> Later:
+    """Read a backup whose digest the caller has checked. This needs no database. Raises: BackupUnreadable."""
+    header = None
+    found: dict[str, dict[str, Row]] = {table: {} for table in TERMS}
+    for part in restoring.parts_of(file):
+        if isinstance(part, Header):
+            header = part
+        elif wanted := TERMS.get(part.heading.table):
+            if wanted[0] not in part.heading.columns:
+                raise BackupUnreadable(reason=f"its table {part.heading.table} has no IDs")
+            for values in part.rows:
+                row = {name: value for name, value in zip(part.heading.columns, values, strict=True) if name in wanted}
+                found[part.heading.table][str(row.pop(wanted[0]))] = row
+    if header is None:
+        raise BackupUnreadable(reason="it does not say which cluster it belongs to")
+    return Later(header, found)
+
+
+def apply_later(later: Later, operator: str) -> Counts:
+    """Give links, shares and accounts the state that they have in a later backup, and count those that it ends.
+
+    Raises: NotRestored once the drive accepts writes, BackupUnreadable.
+    """
+    cluster = locked(Cluster.select()).get()
+    if cluster.restored_at is None:
+        raise NotRestored.told(TOO_LATE)
+    if later.header.cluster_id != cluster.cluster_id:
+        raise BackupUnreadable(reason="it belongs to another cluster")
+    if later.header.made_at <= cluster.backup_made_at:
+        raise BackupUnreadable(reason="it is not later than the restored backup")
+    try:
+        ended = Counts(_disable(later), _correct(Link, "link", later), _correct(Share, "share", later))
+    except (*restoring.UNFIT, KeyError) as error:
+        raise BackupUnreadable(reason="its rows are inconsistent") from error
+    events.record(
+        "restore.corrected",
+        f"a later backup ended what was restored (accounts: {ended.accounts}, links: {ended.links},"
+        f" shares: {ended.shares})",
+        by=events.OPERATOR,
+        operator=operator,
+        backup_made_at=later.header.made_at,
+    )
+    return ended
+
+
+def _correct(table: Any, name: str, later: Later) -> int:
+    key, *columns = (getattr(table, column) for column in TERMS[name])
+    ended = 0
+    for row in list(table.select(key, *columns).dicts()):
+        is_it, terms = key == row[key.name], later.rows[name].get(row[key.name])
+        if terms is None:
+            ended += table.delete().where(is_it).execute()
+            continue
+        terms = {**terms, "is_suspended": row["is_suspended"] or bool(terms.get("is_suspended"))}
+        if any(row[column] != value for column, value in terms.items()):
+            table.update(**terms).where(is_it).execute()
+    return ended
+
+
+def _disable(later: Later) -> int:
+    """Disable accounts instead of closing or moving them, because the restore may be meant to undo that."""
+    is_enabled = Account.disabled_at.is_null() | (Account.disabled_reason == SUSPENDED)
+    query = Account.select(Account.account_id, Account.email, Account.closes_at).where(is_enabled, users.IS_STANDING)
+    disabled = 0
+    for account_id, email, closes_at in rows(query):
+        then = later.rows["account"].get(account_id)
+        if then is None or (then.get("closes_at") and not closes_at):
+            reason = "it was closed or removed after the backup that was restored"
+        elif then.get("disabled_at"):
+            reason = then["disabled_reason"]
+        elif then["email"] != email:
+            reason = "its address was changed after the backup that was restored"
+        else:
+            continue
+        change = Account.update(disabled_at=now(), disabled_reason=reason)
+        disabled += change.where(Account.account_id == account_id).execute()
+    return disabled
+
+
+def _from_backup(selection: Selection, *, is_suspended: bool | None = None) -> dict[str, tuple[Any, Any]]:
+    """Return table and condition for each kind, in alphabetical order. `is_suspended`: None for both."""
+    made_at = backup_made_at()
+    owner_id = selection.user and users.find(selection.user).account_id
+    found: dict[str, tuple[Any, Any]] = {}
+    if selection.with_accounts:
+        works, waits = Account.disabled_at.is_null(), Account.disabled_reason == SUSPENDED
+        state = {False: works, True: waits, None: works | waits}[is_suspended]
+        which = (Account.created_at <= made_at) & users.IS_STANDING & state
+        found["account"] = Account, which & (Account.account_id == owner_id) if owner_id else which
+    for kind, table in (("link", Link), ("share", Share)):
+        which = table.created_at <= made_at
+        if is_suspended is not None:
+            which &= table.is_suspended == is_suspended
+        found[kind] = table, which & (table.account == owner_id) if owner_id else which
+    return found
+
+
+def _listed(kind: str) -> Any:
+    """Return a query for the fields of `Access` after `kind`, with the entry's ID in place of its path."""
+    if kind == "account":
+        return Account.select(Account.account_id, Account.email, Account.disabled_at, *[Value("")] * 3)
+    query: Any
+    if kind == "link":
+        query = Link.select(Link.link_id, Account.email, Link.is_suspended, Link.entry, Link.access, Value(""))
+    else:
+        query = Share.select(
+            Share.share_id, Account.email, Share.is_suspended, Share.entry, Share.permission, Share.email
+        )
+    return query.join(Account)
