@@ -22,7 +22,6 @@ if TYPE_CHECKING:
     from cloudgrpc.chunks.disk import DiskRoom, DiskUsage
     from cloudgrpc.chunks.folder import Identity
     from cloudgrpc.errors import CloudError
-    from cloudgrpc.network.wire import Fill
 
     Answer = TypeVar("Answer")
 
@@ -45,12 +44,6 @@ class Chunk:
         """Build a chunk that is ready to send. The parts are copied once, into the request to the nodes."""
         checksum = checksum_of(*parts)
         packed, data = wire.pack_store_request(chunk_id, parts, checksum)
-        return cls(chunk_id, data, checksum, packed)
-
-    @classmethod
-    def of_fill(cls, chunk_id: str, length: int, fill: Fill) -> Chunk:
-        """Build a chunk that is ready to send: `fill` writes its `length` bytes into the request to the nodes."""
-        packed, data, checksum = wire.fill_store_request(chunk_id, length, fill, checksum_of)
         return cls(chunk_id, data, checksum, packed)
 
 

@@ -7,34 +7,33 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.chunks.base import Chunk
 from cloudgrpc.core.encryption.sealing import TAG_BYTES
-from cloudgrpc.network.wire import lay_filled
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from cloudgrpc.core.encryption.sealing import Seal
-    from cloudgrpc.network.wire import Laid
 
 INLINE_BYTES = 64 << 10  # below this, encrypting or hashing takes no longer than the switch to another thread
 
 
 def closed(seal: Seal, chunk_id: str, position: int, parts: Sequence[bytes | memoryview]) -> Chunk:
     """Return the encrypted chunk, ready to send."""
-    length = sum(map(len, parts)) + TAG_BYTES
-    return Chunk.of_fill(chunk_id, length, lambda buffer: seal.close(chunk_id, position, parts, buffer))
+    sealed = memoryview(bytearray(sum(map(len, parts)) + TAG_BYTES))
+    seal.close(chunk_id, position, parts, sealed)
+    return Chunk.of_parts(chunk_id, [sealed])
 
 
-async def laid_open(seal: Seal, position: int, chunk: Chunk, piece_bytes: int) -> Sequence[Laid]:
-    """Decrypt a chunk into messages for clients. They are returned only after the whole chunk was verified.
+async def decrypted(seal: Seal, position: int, chunk: Chunk, piece_bytes: int) -> Sequence[memoryview]:
+    """Decrypt and verify a chunk. Raises: ChunkCorrupt.
 
-    Decrypting directly into the messages saves a copy of every byte, 0.05 CPU-seconds per GiB. Raises: ChunkCorrupt.
+    Each piece has its own memory, so that a stalled client does not hold the whole chunk.
     """
 
-    def work() -> Sequence[Laid]:
-        length = max(len(chunk.data) - TAG_BYTES, 0)
-        return lay_filled(
-            length, piece_bytes, lambda buffers: seal.open(chunk.chunk_id, position, chunk.data, *buffers)
-        )
+    def work() -> Sequence[memoryview]:
+        length = len(chunk.data) - TAG_BYTES
+        pieces = [memoryview(bytearray(min(piece_bytes, length - start))) for start in range(0, length, piece_bytes)]
+        seal.open(chunk.chunk_id, position, chunk.data, *pieces)
+        return pieces
 
     # Decrypting many bytes releases Python's global lock, so that other threads run meanwhile.
     return work() if len(chunk.data) < INLINE_BYTES else await asyncio.to_thread(work)

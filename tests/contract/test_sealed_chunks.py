@@ -12,7 +12,7 @@ import pytest
 
 from chunk_stores import chunk_of
 from cloudgrpc.chunks.base import Chunk, checksum_of, expected
-from cloudgrpc.chunks.sealed import INLINE_BYTES, closed, laid_open
+from cloudgrpc.chunks.sealed import INLINE_BYTES, closed, decrypted
 from cloudgrpc.core.encryption.sealing import KEY_BYTES, TAG_BYTES, Seal
 from cloudgrpc.errors import ChunkCorrupt
 
@@ -22,7 +22,7 @@ PIECE_BYTES = 1 << 20
 
 
 def opened(chunk: Chunk, position: int = 1) -> bytes:
-    return b"".join(piece.data for piece in asyncio.run(laid_open(SEAL, position, chunk, PIECE_BYTES)))
+    return b"".join(piece for piece in asyncio.run(decrypted(SEAL, position, chunk, PIECE_BYTES)))
 
 
 @pytest.mark.parametrize("size", [0, 1, INLINE_BYTES - 1, INLINE_BYTES, 4 << 20])

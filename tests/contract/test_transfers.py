@@ -41,7 +41,6 @@ from cloudgrpc.meta.replication import copies
 from cloudgrpc.meta.transfers import beginning, uploads
 from cloudgrpc.meta.transfers.upload_sessions import Span
 from cloudgrpc.meta.transfers.uploads import Answer
-from cloudgrpc.network.wire import pack_data
 from cloudgrpc.shielding import shielded
 from contract.meta_fixture import GB, Meta, introduction, visitor, wish_for
 from contract.transfer_fixture import (
@@ -66,7 +65,6 @@ if TYPE_CHECKING:
 
     from cloudgrpc.meta.accounts.accounts import Caller
     from cloudgrpc.meta.db import Database
-    from cloudgrpc.network.wire import Laid
 
 
 @pytest.fixture
@@ -105,10 +103,10 @@ def test_a_download_finds_the_copies_that_were_moved_under_it(
         opened = await gateway.downloads.open(alice, (await stored_film(gateway, alice)).file_id)
         got: list[bytes] = []
 
-        async def write(piece: Laid) -> None:
+        async def write(piece: memoryview) -> None:
             if not got:  # the locations of the chunks have been read
                 await asyncio.to_thread(move_copies, database, stores)
-            got.append(bytes(piece.data))
+            got.append(bytes(piece))
 
         for _ in range(CHUNKS_IN_FLIGHT - 1):
             await gateway.budget.take_to_send()  # so that nothing is read ahead
@@ -142,8 +140,8 @@ def test_of_bytes_that_were_damaged_on_their_way_from_a_node_none_is_sent(
             damage(store)
         got: list[bytes] = []
 
-        async def write(piece: Laid) -> None:
-            got.append(bytes(piece.data))
+        async def write(piece: memoryview) -> None:
+            got.append(bytes(piece))
 
         opened = await gateway.downloads.open(alice, answer.file_id)
         with pytest.raises(DataLost):
@@ -180,8 +178,8 @@ def test_a_download_of_what_was_purged_and_is_half_swept_ends_and_leaves_nothing
         await asyncio.to_thread(database.sql, "DELETE FROM extent WHERE position = 1")
         got: list[bytes] = []
 
-        async def write(piece: Laid) -> None:
-            got.append(bytes(piece.data))
+        async def write(piece: memoryview) -> None:
+            got.append(bytes(piece))
 
         with pytest.raises(Missing):
             await gateway.downloads.send(opened, write)
@@ -214,12 +212,12 @@ def test_a_download_ends_soon_after_its_readers_account_was_disabled(
         opened = await gateway.downloads.open(alice, answer.file_id)
         got = 0
 
-        async def write(piece: Laid) -> None:
+        async def write(piece: memoryview) -> None:
             nonlocal got
             if not got:
                 disable = partial(account_admin.disable, alice.email, "a test", "a key", visitor())
                 await asyncio.to_thread(database.run, disable)
-            got += len(piece.data)
+            got += len(piece)
 
         with pytest.raises(AccountDisabled, match="a test"):
             await gateway.downloads.send(opened, write)
@@ -255,8 +253,8 @@ def test_only_the_chunks_of_the_range_are_read(gateway: Gateway, alice: Caller) 
             opened = await gateway.downloads.open(alice, answer.file_id, 0, offset, length)
             before, got = gateway.reads, bytearray()
 
-            async def write(piece: Laid, got: bytearray = got) -> None:
-                got.extend(piece.data)
+            async def write(piece: memoryview, got: bytearray = got) -> None:
+                got.extend(piece)
 
             await gateway.downloads.send(opened, write)
             assert got == FILM[offset : None if length is None else offset + length]
@@ -285,9 +283,8 @@ def test_every_message_is_one_of_a_piece_s_bytes_and_no_longer(
         opened = await gateway.downloads.open(alice, answer.file_id, 0, offset, length)
         sent: list[bytes] = []
 
-        async def write(piece: Laid) -> None:
-            assert piece.packed() == pack_data(piece.data)
-            sent.append(bytes(piece.data))
+        async def write(piece: memoryview) -> None:
+            sent.append(bytes(piece))
 
         await gateway.downloads.send(opened, write)
         return sent

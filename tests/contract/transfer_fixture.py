@@ -31,7 +31,6 @@ from cloudgrpc.errors import (
 )
 from cloudgrpc.meta.nodes import nodes
 from cloudgrpc.meters import Meters
-from cloudgrpc.network.wire import split_data
 from contract.meta_fixture import Meta, introduction, wish_for
 from memory_store import MemoryStore
 
@@ -44,7 +43,6 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.transfers.upload_sessions import Session
     from cloudgrpc.meta.transfers.uploads import Answer
-    from cloudgrpc.network.wire import Laid
 
 PIECE = 1 << 20
 FILM = random.Random(1).randbytes(3 * CHUNK_BYTES + 5)  # four chunks
@@ -189,8 +187,8 @@ async def begin(gateway: Gateway, person: Caller, size: int = len(FILM), **wish:
 async def downloaded(gateway: Gateway, person: Caller, file_id: str) -> bytes:
     got: list[bytes] = []
 
-    async def write(piece: Laid) -> None:
-        got.append(bytes(split_data(piece.packed())[0]))
+    async def write(piece: memoryview) -> None:
+        got.append(bytes(piece))
 
     await gateway.downloads.send(await gateway.downloads.open(person, file_id), write)
     return b"".join(got)

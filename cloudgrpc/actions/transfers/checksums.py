@@ -126,7 +126,7 @@ class ContentChecksums:
                 self._downloads.read(Chunks(stored.name, end, page), content.position)
             ) as step:
                 async for piece, chunk in step:
-                    add = functools.partial(content.add, piece.chunk_id, [laid.data for laid in chunk])
+                    add = functools.partial(content.add, piece.chunk_id, chunk)
                     if piece.length < INLINE_BYTES:
                         add()
                     else:

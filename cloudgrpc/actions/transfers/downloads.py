@@ -15,7 +15,7 @@ from cloudgrpc.actions.transfers.recheck import Recheck
 from cloudgrpc.actions.transfers.small_downloads import SmallDownloads
 from cloudgrpc.chunks.base import checksum_of, expected
 from cloudgrpc.chunks.replicated import first_whole
-from cloudgrpc.chunks.sealed import laid_open
+from cloudgrpc.chunks.sealed import decrypted
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, DIRECT_BYTES, chunk_count
 from cloudgrpc.errors import (
     ChunkCorrupt,
@@ -31,7 +31,6 @@ from cloudgrpc.meta.files import dates, files
 from cloudgrpc.meta.replication import copies
 from cloudgrpc.meta.transfers import access
 from cloudgrpc.network.rpc import PIECE_BYTES
-from cloudgrpc.network.wire import lay
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, Awaitable, Callable, Iterable, Sequence
@@ -43,10 +42,9 @@ if TYPE_CHECKING:
     from cloudgrpc.errors import CloudError
     from cloudgrpc.meta.files.files import File, Holder, Piece
     from cloudgrpc.meta.files.tree import Person
-    from cloudgrpc.network.wire import Laid
 
-    Write = Callable[[Laid], Awaitable[None]]  # returns when the client can take more
-    Bytes = Sequence[Laid]  # of a chunk, in pieces of PIECE_BYTES
+    Write = Callable[[memoryview], Awaitable[None]]  # returns when the client can take more
+    Bytes = Sequence[memoryview]  # of a chunk, in pieces of PIECE_BYTES
 
 PIECES_PER_QUERY = 256  # chunks that one query finds: 1 GiB of a file
 CHUNKS_AT_ONCE = 5  # chunks that one download fetches at once, if the memory budget has slots for them
@@ -110,7 +108,7 @@ class _ReadPosition:
     def hold(self, chunk: Bytes) -> None:
         """Set the chunk at this position, of which only the requested part is sent."""
         self.chunk = chunk
-        self._wanted = min(sum(len(laid.data) for laid in chunk), self.end - self.position * CHUNK_BYTES)
+        self._wanted = min(sum(map(len, chunk)), self.end - self.position * CHUNK_BYTES)
 
     def is_stalled(self) -> bool:
         """Return whether the client has taken nothing since the last call."""
@@ -127,11 +125,11 @@ class _ReadPosition:
         while self.chunk is not None and self.position == position:
             await write(self._next_piece(self.chunk))
 
-    def _next_piece(self, chunk: Bytes) -> Laid:
+    def _next_piece(self, chunk: Bytes) -> memoryview:
         number, start = divmod(self.offset, PIECE_BYTES)
         left = self._wanted - self.offset
-        piece = chunk[number].part(start, start + min(self._piece_bytes, left))
-        self.offset += len(piece.data)
+        piece = chunk[number][start : start + min(self._piece_bytes, left)]
+        self.offset += len(piece)
         if self.offset == self._wanted:
             self.position, self.offset = self.position + 1, 0
         return piece
@@ -178,10 +176,10 @@ class Downloads:
         place = _ReadPosition(*divmod(opened.offset, CHUNK_BYTES), end=opened.end)
         recheck = Recheck(self._db, functools.partial(access.check_download, opened.reader, file.file_id))
 
-        async def counted(piece: Laid) -> None:
-            await recheck.admit(len(piece.data))
+        async def counted(piece: memoryview) -> None:
+            await recheck.admit(len(piece))
             await write(piece)
-            self._count(len(piece.data))
+            self._count(len(piece))
 
         while not place.is_at_end:
             stalled = await self._send_until_stalled(chunks, place, counted)
@@ -197,7 +195,7 @@ class Downloads:
         if content is None:
             slot = await self._budget.take_to_send()
             try:
-                content = b"".join(laid.data for laid in await self._fetch(file.name, piece))
+                content = b"".join(laid for laid in await self._fetch(file.name, piece))
             finally:
                 slot.release()
         self._count(opened.length)
@@ -310,12 +308,13 @@ async def _decrypted(piece: Piece, blameless: set[str], store: Fetching) -> Byte
     A client can upload bytes that do not decrypt. A store that has kept them unchanged is added to `blameless`.
     """
     if piece.seal is None:
-        return lay(expected(await store.get(piece.chunk_id), piece.checksum).data, PIECE_BYTES)
+        plain = memoryview(expected(await store.get(piece.chunk_id), piece.checksum).data)
+        return [plain[start : start + PIECE_BYTES] for start in range(0, len(plain), PIECE_BYTES)]
     # The authentication tag of the encryption detects damage more reliably than a checksum. Computing the checksum as
     # well cost 2 % of a download's CPU time.
     chunk = expected(await store.fetch(piece.chunk_id), piece.checksum)
     try:
-        return await laid_open(piece.seal, piece.position, chunk, PIECE_BYTES)
+        return await decrypted(piece.seal, piece.position, chunk, PIECE_BYTES)
     except ChunkCorrupt:
         if checksum_of(chunk.data) == piece.checksum:
             blameless.add(store.name)

@@ -24,7 +24,6 @@ if TYPE_CHECKING:
     from cloudgrpc.api.http.http_calls import HttpCalls
     from cloudgrpc.api.http.streamed_response import Write
     from cloudgrpc.meta.files.tree import Person
-    from cloudgrpc.network.wire import Laid
 
 CACHED = "private, no-cache"  # browsers keep the content, and ask each time whether it may still be shown
 
@@ -74,8 +73,8 @@ class FileDownload:
             return Response(content, status, headers)
 
         async def write_body(write: Write) -> None:
-            async def write_piece(piece: Laid) -> None:
-                await write(piece.data)
+            async def write_piece(piece: memoryview) -> None:
+                await write(piece)
 
             await self._downloads.send(opened, write_piece)
 

@@ -36,7 +36,6 @@ if TYPE_CHECKING:
     from cloudgrpc.api.http.streamed_response import Buffer, Write
     from cloudgrpc.meta.files.files import Folder
     from cloudgrpc.meta.files.tree import Person
-    from cloudgrpc.network.wire import Laid
 
 FORM_BYTES = 1 << 20
 FORM_SLACK = 1000  # other fields, and the escapes in a name
@@ -112,8 +111,8 @@ class ZipDownload:
         info.file_size = opened.length  # decides whether the file needs the format for more than 2 GiB
         with archive.open(info, "w") as file:
 
-            async def write_piece(piece: Laid) -> None:
-                file.write(piece.data)
+            async def write_piece(piece: memoryview) -> None:
+                file.write(piece)
                 await output.send()
 
             await self._downloads.send(opened, write_piece)

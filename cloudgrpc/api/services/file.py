@@ -12,6 +12,7 @@ from cloudgrpc.errors import ListTooLong
 from cloudgrpc.meta.files.changes import Move, Removal
 from cloudgrpc.meta.files.copying import CopyTo
 from cloudgrpc.network import rpc
+from cloudgrpc.network.wire import pack_data
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import FileServiceServicer, add_FileServiceServicer_to_server
 
@@ -87,7 +88,7 @@ class FileService(FileServiceServicer):
         info.suits_direct = opened.suits_direct
         await context.write(pb.DownloadFileResponse(file_info=info).SerializeToString())
         if not (info.suits_direct and request.prefers_direct):
-            await self._downloads.send(opened, lambda piece: context.write(piece.packed()))
+            await self._downloads.send(opened, lambda piece: context.write(pack_data(piece)))
 
     async def DownloadFiles(self, request: pb.DownloadFilesRequest, _context: Context) -> pb.DownloadFilesResponse:
         caller = await self._accounts.reader(request.session_token)

@@ -13,7 +13,6 @@ from cloudgrpc.client.transfers.retries import AWAY
 from cloudgrpc.client.transfers.sending import Uploaded
 from cloudgrpc.errors import CloudError, Internal, NotOffered
 from cloudgrpc.network import rpc
-from cloudgrpc.network.wire import filled
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
@@ -53,7 +52,7 @@ def pack(path: Path, folder_id: str, on_grown: OnGrown | None = None) -> Parcel 
         if source.size > rpc.SMALL_FILE_BYTES:
             return None
         try:
-            content = filled(source.size, lambda buffer: source.read(0, buffer))
+            content = bytes(source.part(0, source.size))
         except OSError as error:
             raise local_fault(error, path) from error
         return Parcel(path, pb.SmallFile(metadata=source.metadata(folder_id), content=content), source.checksum)

@@ -23,7 +23,7 @@ from cloudgrpc.client.transfers.local_files import check_local_name, fingerprint
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, Attributes
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.errors import CloudError, FileChanged, LocalFile
-from cloudgrpc.network.wire import fill_data
+from cloudgrpc.network.wire import pack_data
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
@@ -87,6 +87,12 @@ class Source:
             # A short upload is complete with its last byte. A long one is checked before it is finished.
             if self._on_grown and start + len(room) == self.size <= LONG_BYTES:
                 self.check_unchanged()
+
+    def part(self, start: int, length: int) -> memoryview:
+        """Do as `read`, into new memory."""
+        buffer = memoryview(bytearray(length))
+        self.read(start, buffer)
+        return buffer
 
     def hash_until(self, end: int, on_hashed: OnProgress) -> None:
         """Read and hash the file up to byte `end`, and pass the number of bytes of each step to `on_hashed`.
@@ -206,7 +212,7 @@ class Pieces:
                 length = min(length, self._limit.piece_bytes)
                 self._limit.wait(length)
             try:
-                piece = fill_data(length, lambda buffer: self._source.read(self._at, buffer))
+                piece = pack_data(self._source.part(self._at, length))
             except (CloudError, OSError) as error:
                 self.fault = error if isinstance(error, CloudError) else local_fault(error, self._source.path)
                 return

@@ -31,7 +31,6 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.transfers.downloads import Downloads
     from cloudgrpc.errors import CloudError
     from cloudgrpc.meta.files.files import File
-    from cloudgrpc.network.wire import Laid
 
 ROWS = 200
 TEXT_BYTES = 64 << 10
@@ -91,8 +90,8 @@ class LinkPages:
     async def _beginning(self, visit: Visit, file: File) -> str:
         content = bytearray()
 
-        async def add(piece: Laid) -> None:
-            content.extend(piece.data)
+        async def add(piece: memoryview) -> None:
+            content.extend(piece)
 
         await self._downloads.send(await self._downloads.open(visit.link.guest, file.file_id, length=TEXT_BYTES), add)
         return _decoded(bytes(content), is_whole=file.size_bytes <= TEXT_BYTES)
