@@ -1,6 +1,7 @@
 """Import gRPC and protobuf without the parts that clients never use, which take a quarter of their start.
 
-Both libraries get stand-ins for these modules. A stand-in imports the real module if it is used after all.
+Both libraries get stand-ins for these modules. A stand-in imports the real module if it is used after all. Only the
+command line may do this, because it owns its process.
 """
 
 from __future__ import annotations

@@ -251,25 +251,10 @@ def test_what_the_shell_leaves_out_of_grpc_loads_when_it_is_used(start: Start) -
     start.run("-c", "\n".join(lines))
 
 
-def test_a_program_with_the_library_can_still_use_and_patch_asynchronous_grpc(start: Start) -> None:
+def test_the_library_replaces_no_module_of_its_program(start: Start) -> None:
     program = """
 from cloudgrpc import Drive
-import sys
-assert not sys.modules.keys() & {"asyncio", "grpc.aio"}
-from grpc import aio
-assert "server" in dir(aio)
-aio.patched = True
-import asyncio, grpc.aio
-assert grpc.aio.patched
-async def echo(request, context):
-    return request
-async def main():
-    server, methods = aio.server(), {"Echo": grpc.unary_unary_rpc_method_handler(echo)}
-    server.add_generic_rpc_handlers([grpc.method_handlers_generic_handler("Own", methods)])
-    async with aio.insecure_channel(f"127.0.0.1:{server.add_insecure_port('127.0.0.1:0')}") as channel:
-        await server.start()
-        assert await channel.unary_unary("/Own/Echo")(b"hello") == b"hello"
-    await server.stop(0)
-asyncio.run(main())
+import grpc, types
+assert type(grpc.aio) is types.ModuleType
 """
     start.run("-c", program)
