@@ -24,7 +24,6 @@ from cloudgrpc.errors import DatabaseUnavailable, SqliteTooOld
 from cloudgrpc.meta import connection
 from cloudgrpc.meta.events import event_notifier
 from cloudgrpc.meta.events.event_notifier import EventNotifier, PostgresNotifier
-from cloudgrpc.meta.lookups import Lookups, SqliteAnswers
 from cloudgrpc.meta.models import DATABASE
 from cloudgrpc.meta.postgres_pool import PostgresPool, Timeouts
 from cloudgrpc.meta.postgres_transactions import Postponed, Transactions
@@ -145,8 +144,6 @@ class Database:
         self.bell = notifier
         self._writers = writers
         self._readers = readers
-        self._lookups = Lookups(self.read)
-        self._answers = SqliteAnswers()
 
     @property
     def lanes(self) -> dict[str, Lane]:
@@ -170,12 +167,12 @@ class Database:
         return await _wait_until_done(self._readers.submit(functools.partial(function, *args, **kwargs), is_read=True))
 
     async def look(self, function: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
-        """Do as `read`, for a function that finds a few rows by an index. See `lookups`."""
+        """Do as `read`, for a function that finds a few rows by an index."""
         work, engine = functools.partial(function, *args, **kwargs), self.engine
         if isinstance(engine, peewee.SqliteDatabase) and not self._readers.is_closed:
             # In the event loop, because the way to another thread and back costs more than a few rows.
-            return _on_snapshot(engine, work, self._answers)
-        return await self._lookups.ask(work)
+            return _on_snapshot(engine, work)
+        return await self.read(work)
 
     def call(self, function: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
         """Run `function` as `run` does, for callers without an event loop."""
@@ -315,12 +312,12 @@ def _read_snapshot(engine: peewee.SqliteDatabase, calls: list[Call]) -> None:
             _set_result(call, result, None)
 
 
-def _on_snapshot(engine: peewee.SqliteDatabase, work: Callable[[], T], answers: SqliteAnswers | None = None) -> T:
+def _on_snapshot(engine: peewee.SqliteDatabase, work: Callable[[], T]) -> T:
     try:
         opened: sqlite3.Connection = engine.connection()  # type: ignore[no-untyped-call]
         opened.execute("BEGIN")  # peewee's `atomic` would cost as much as a query
         try:
-            return answers.run(opened, work) if answers else work()
+            return work()
         finally:
             opened.rollback()
     except (peewee.PeeweeException, sqlite3.Error) as error:

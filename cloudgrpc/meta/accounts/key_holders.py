@@ -12,7 +12,6 @@ from cloudgrpc.meta.accounts.accounts import ACCOUNT_COLUMNS, AccountRow, Caller
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.key_models import AccessKey
-from cloudgrpc.meta.lookups import shared
 from cloudgrpc.meta.models import Account
 from cloudgrpc.meta.prepared import Records, blank
 
@@ -35,7 +34,7 @@ def find(digest: str) -> Caller:
 
     Raises: AccessKeyWrong, AccessKeyExpired, AccountDisabled, AccountClosed, AccessKeyFolderGone.
     """
-    return _holder(_row_of(digest))
+    return _holder(_BY_DIGEST.one(digest=digest))
 
 
 def find_by_id(key_id: str) -> Caller:
@@ -49,14 +48,6 @@ def touch(digest: str, visitor: Visitor) -> None:
     use.where(AccessKey.digest == digest).execute()
 
 
-@shared
-def _row_of(digest: str) -> _KeyRow | None:
-    return _BY_DIGEST.one(digest=digest)
-
-
-_is_within = shared(tree.is_within)
-
-
 def _holder(row: _KeyRow | None) -> Caller:
     if row is None:
         raise AccessKeyWrong
@@ -66,7 +57,7 @@ def _holder(row: _KeyRow | None) -> Caller:
     check_enabled(row.disabled_at, row.disabled_reason)
     if row.closes_at is not None:
         raise AccountClosed(closes_at=day(row.closes_at))
-    if row.folder_id and not _is_within(row.root_id, row.folder_id):
+    if row.folder_id and not tree.is_within(row.root_id, row.folder_id):
         raise AccessKeyFolderGone(name=row.name)
     return Caller(
         account_id=row.account_id,

@@ -12,7 +12,6 @@ from cloudgrpc.core.webdav.locks import Lock, LockTerms
 from cloudgrpc.errors import PathLocked, TooManyLocks
 from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.db import now
-from cloudgrpc.meta.lookups import shared
 from cloudgrpc.meta.prepared import Prepared, blank
 from cloudgrpc.meta.webdav_models import DavLock
 
@@ -73,7 +72,6 @@ def remove_within(place: Place) -> None:
     _REMOVE.run(account_id=place.drive_id, path=place.lock_path)
 
 
-@shared
 def _has_any(drive_id: str) -> bool:
     return bool(_ANY.one(account_id=drive_id))
 

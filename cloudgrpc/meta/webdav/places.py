@@ -16,7 +16,6 @@ from cloudgrpc.errors import DavRefused, Missing, ParentMissing
 from cloudgrpc.meta.db import is_postgres
 from cloudgrpc.meta.files import share_names, sharing, tree
 from cloudgrpc.meta.files.share_names import SHARED
-from cloudgrpc.meta.lookups import shared
 from cloudgrpc.meta.webdav import shared_files
 
 if TYPE_CHECKING:
@@ -116,7 +115,6 @@ def locate(person: Caller, names: Names) -> Place:
     return _in_own_folder(person, names)
 
 
-@shared
 def _in_own_folder(person: Caller, names: Names) -> Place:
     folder = _own_place(person, names[:-1])
     if not names:
@@ -179,7 +177,6 @@ def _among_shares(person: Caller, names: Names, found: dict[str, dict[str, str]]
     return replace(place, documents=documents)
 
 
-@shared
 def _own_place(person: Caller, names: Names) -> Place:
     return _walk(person, names, person.root_id, names)
 
