@@ -6,19 +6,26 @@ import math
 import os
 import threading
 import time
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Protocol
 
 from cloudgrpc.errors import CallTooSlow, CloudError, GatewayUnreachable, InvalidField
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from cloudgrpc.client.session import Gateway
-
 VARIABLE = "CLOUDGRPC_RETRY_S"
 DEFAULT_RETRY_S = 300.0
 PROBE_TIMEOUT_S = 5.0
 PROBE_PAUSE_S = 0.5
+
+
+class Probed(Protocol):
+    """What this module needs of a `session.Gateway`."""
+
+    address: str
+    answers: int
+
+    def is_serving(self, timeout_s: float) -> object: ...
 
 
 def chosen_retry_s(given: float | None = None) -> float | None:
@@ -44,7 +51,7 @@ class Outages:
 
     def __init__(
         self,
-        gateway: Gateway,
+        gateway: Probed,
         retry_s: float | None,
         report: Callable[[str], object],
         default_s: float = DEFAULT_RETRY_S,

@@ -195,7 +195,7 @@ class Downloads:
         if content is None:
             slot = await self._budget.take_to_send()
             try:
-                content = b"".join(laid for laid in await self._fetch(file.name, piece))
+                content = b"".join(await self._fetch(file.name, piece))
             finally:
                 slot.release()
         self._count(opened.length)

@@ -30,11 +30,11 @@ from cloudgrpc.client.transfers.file_download import Downloaded
 from cloudgrpc.client.transfers.local_files import local_fault
 from cloudgrpc.client.transfers.parallel import WorkerPool
 from cloudgrpc.client.transfers.partial_file import place_link
+from cloudgrpc.client.transfers.remote_entry import RemoteEntry
 from cloudgrpc.core.files.attributes import Attributes
 from cloudgrpc.core.files.paths import check_name, name_key
 from cloudgrpc.core.units import unix_ms
 from cloudgrpc.errors import CloudError, InvalidField, LocalFile, Missing, UsageWrong
-from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -44,37 +44,7 @@ if TYPE_CHECKING:
     from cloudgrpc.client.progress import Meter
     from cloudgrpc.client.transfers.parallel import Outcome
     from cloudgrpc.client.transfers.transfer import Transfers
-
-
-@dataclass(frozen=True)
-class RemoteEntry:
-    """A file or folder of the drive, and the path that it gets on this computer."""
-
-    place: RemotePlace
-    path: Path
-    depth: int = 0  # the number of folders between it and the folder that a person named
-    is_different: bool = False  # `path` is known not to have this content
-
-    @property
-    def attributes(self) -> Attributes:
-        return drive_attributes(self.place.file or self.place.folder)
-
-    @property
-    def file(self) -> pb.FileEntry:
-        return self.place.file or pb.FileEntry()
-
-    @property
-    def link_target(self) -> str:
-        return self.file.attributes.link_target
-
-    @property
-    def is_foreign(self) -> bool:
-        return self.file.attributes.is_foreign or self.place.permission != "own"
-
-    @property
-    def size(self) -> int:
-        """The file's size in bytes, or 0 for a folder."""
-        return self.place.file.file_size if self.place.file else 0
+    from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 
 @dataclass

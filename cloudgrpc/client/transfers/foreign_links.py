@@ -15,7 +15,7 @@ from cloudgrpc.client.transfers.attributes import is_equal, is_kept_link
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from cloudgrpc.client.transfers.folder_download import RemoteEntry
+    from cloudgrpc.client.transfers.remote_entry import RemoteEntry
 
 MAX_HOPS = 40  # as in Linux
 

@@ -12,9 +12,10 @@ from cloudgrpc.client.transfers.attributes import (
     restore,
     update_in_drive,
 )
-from cloudgrpc.client.transfers.folder_download import RemoteEntry, RemoteTree, TreeDownload
+from cloudgrpc.client.transfers.folder_download import RemoteTree, TreeDownload
 from cloudgrpc.client.transfers.folder_upload import TreeUpload
 from cloudgrpc.client.transfers.local_tree import LocalFolder, LocalTree
+from cloudgrpc.client.transfers.remote_entry import RemoteEntry
 from cloudgrpc.client.transfers.retries import HOPELESS
 from cloudgrpc.client.transfers.reuse import Reuse
 from cloudgrpc.core.files.attributes import Attributes

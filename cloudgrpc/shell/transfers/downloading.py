@@ -19,7 +19,7 @@ from cloudgrpc.client.transfers.attributes import (
     restore,
 )
 from cloudgrpc.client.transfers.file_download import Extent
-from cloudgrpc.client.transfers.folder_download import RemoteEntry, RemoteTree, TreeDownload, tree_into
+from cloudgrpc.client.transfers.folder_download import RemoteTree, TreeDownload, tree_into
 from cloudgrpc.client.transfers.local_files import destination, local_fault
 from cloudgrpc.client.transfers.partial_file import aside, place_link
 from cloudgrpc.console import render
@@ -45,6 +45,7 @@ if TYPE_CHECKING:
     from cloudgrpc.client.places import Places, RemotePlace
     from cloudgrpc.client.session import Session
     from cloudgrpc.client.transfers.ranges import Range
+    from cloudgrpc.client.transfers.remote_entry import RemoteEntry
     from cloudgrpc.shell.transfers.options import CommonOptions
 
 STDOUT = "-"

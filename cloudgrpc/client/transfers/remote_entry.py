@@ -1,0 +1,46 @@
+"""Pair a file or folder of the drive with the path that a download gives it."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from cloudgrpc.client.transfers.attributes import drive_attributes
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from cloudgrpc.client.places import RemotePlace
+    from cloudgrpc.core.files.attributes import Attributes
+
+
+@dataclass(frozen=True)
+class RemoteEntry:
+    """A file or folder of the drive, and the path that it gets on this computer."""
+
+    place: RemotePlace
+    path: Path
+    depth: int = 0  # the number of folders between it and the folder that a person named
+    is_different: bool = False  # `path` is known not to have this content
+
+    @property
+    def attributes(self) -> Attributes:
+        return drive_attributes(self.place.file or self.place.folder)
+
+    @property
+    def file(self) -> pb.FileEntry:
+        return self.place.file or pb.FileEntry()
+
+    @property
+    def link_target(self) -> str:
+        return self.file.attributes.link_target
+
+    @property
+    def is_foreign(self) -> bool:
+        return self.file.attributes.is_foreign or self.place.permission != "own"
+
+    @property
+    def size(self) -> int:
+        """The file's size in bytes, or 0 for a folder."""
+        return self.place.file.file_size if self.place.file else 0
