@@ -316,12 +316,14 @@ def test_auto_free_gathers_many_small_items_but_not_the_versions_in_a_deleted_fo
         ada.upload_small(*(small_file(str(number), content) for number in range(40, 80)))
     for number in range(7):
         discard(ada, f"t{number}", 1)
-    limit_quota(ada, 167)
+    ada.delete(save(ada, "newest", 2, 3))
+    limit_quota(ada, 172)
     auto_free(ada)
+    assert ada.storage().freeable_bytes == 92
     with refused("RESOURCE_EXHAUSTED"):
-        save(ada, "a", 88)
+        save(ada, "a", 93)
     save(ada, "a", 86)
-    assert (trash(ada), ada.storage().used_bytes, ada.storage().freeable_bytes) == (["/t6"], 167, 1)
+    assert (trash(ada), ada.storage().used_bytes, ada.storage().freeable_bytes) == (["/newest", "/t6"], 172, 6)
 
 
 def test_an_upload_that_is_refused_or_not_finished_frees_nothing(full: User) -> None:

@@ -40,9 +40,10 @@ class Item:
 
 
 def measure(owner_id: str) -> Past:
-    """Add up the drive's past. This reads every entry of the drive."""
+    """Add up the drive's past. This reads the whole trash, and the files that were ever replaced."""
     trash_bytes = sum(tree.bytes_below((Entry.account == owner_id) & Entry.trashed_at.is_null(False)).values())
-    return Past(trash_bytes, int(_VERSION_BYTES.one(owner_id=owner_id)[0] or 0))
+    of_all, *of_deleted = (int(query.one(owner_id=owner_id)[0] or 0) for query in (_VERSION_BYTES, _TRASHED, _PURGED))
+    return Past(trash_bytes, of_all - sum(of_deleted))
 
 
 def oldest(owner_id: str, needed_bytes: int) -> list[Item]:
@@ -89,13 +90,20 @@ def _versions(owner_id: str) -> Iterator[Item]:
 
 
 def _is_older() -> Any:
-    return (Version.entry == Entry.entry_id) & (Version.version_id != Entry.version_id) & ~Version.is_extra
+    # Each new version sets modified_at. With that condition, an index leaves out the files that were never replaced.
+    is_changed = Entry.modified_at != Entry.created_at
+    return is_changed & (Version.entry == Entry.entry_id) & (Version.version_id != Entry.version_id) & ~Version.is_extra
 
 
 def _version_bytes() -> Any:
-    root_id = Account.select(Account.root_id).where(Account.account_id == blank("owner_id"))
-    live = tree.below(Entry.entry_id.in_(root_id))
-    return tree.entries_of(live, fn.SUM(Version.size_bytes)).join(Version, on=_is_older())
+    return (
+        Entry.select(fn.SUM(Version.size_bytes)).join(Version, on=_is_older()).where(Entry.account == blank("owner_id"))
+    )
+
+
+def _version_bytes_below(deleted_at: Any) -> Any:
+    deleted = tree.below((Entry.account == blank("owner_id")) & deleted_at.is_null(False))
+    return tree.entries_of(deleted, fn.SUM(Version.size_bytes)).join(Version, on=_is_older())
 
 
 def _oldest_versions() -> Any:
@@ -105,11 +113,13 @@ def _oldest_versions() -> Any:
     return (
         Entry.select(replaced_at.alias("replaced_at"), Entry.entry_id, Version.version_id, Version.size_bytes)
         .join(Version, on=_is_older())
-        .where(Entry.account == blank("owner_id"), Entry.purged_at.is_null())
+        .where(Entry.account == blank("owner_id"))
         .order_by(SQL("replaced_at"), Entry.entry_id, Version.number)
         .limit(blank("limit"))
     )
 
 
 _VERSION_BYTES = Prepared(_version_bytes)
+_TRASHED = Prepared(lambda: _version_bytes_below(Entry.trashed_at))
+_PURGED = Prepared(lambda: _version_bytes_below(Entry.purged_at))
 _OLDEST_VERSIONS = Prepared(_oldest_versions)

@@ -47,6 +47,7 @@ STATEMENTS: list[str] = [
     "ALTER TABLE access_key ADD COLUMN is_for_backups BOOLEAN NOT NULL DEFAULT FALSE",
     "ALTER TABLE version ADD COLUMN is_extra BOOLEAN NOT NULL DEFAULT FALSE",
     "CREATE INDEX version_extra ON version (entry_id) WHERE is_extra",
+    "CREATE INDEX entry_changed ON entry (account_id, version_id, entry_id) WHERE modified_at <> created_at",
     "ALTER TABLE account ADD COLUMN auto_free BOOLEAN NOT NULL DEFAULT FALSE",
     "CREATE TABLE console_sign_out (session_id TEXT PRIMARY KEY, ended_at BIGINT NOT NULL)",
     "CREATE INDEX console_sign_out_ended ON console_sign_out (ended_at)",
