@@ -354,9 +354,6 @@ RPCS: dict[str, Rpc] = {
     "HistoryService/RestoreSince": _session(
         lambda p: pb.RestoreSinceRequest(session_token=p.token, since="2020-01-01T00:00:00Z")
     ),
-    "HistoryService/DeleteOlderVersions": _ones_own(
-        lambda p: pb.DeleteOlderVersionsRequest(session_token=p.token, file_id=p.file_id)
-    ),
     "HistoryService/EmptyTrash": _session(lambda p: pb.EmptyTrashRequest(session_token=p.token)),
     "HistoryService/ListVersions": _ones_own(
         lambda p: pb.ListVersionsRequest(session_token=p.token, file_id=p.file_id)
@@ -366,6 +363,9 @@ RPCS: dict[str, Rpc] = {
     ),
     "HistoryService/DeleteVersion": _ones_own(
         lambda p: pb.DeleteVersionRequest(session_token=p.token, file_id=p.file_id, version=1)
+    ),
+    "HistoryService/DeleteOlderVersions": _ones_own(
+        lambda p: pb.DeleteOlderVersionsRequest(session_token=p.token, file_id=p.file_id)
     ),
     "HistoryService/ListHistory": _session(lambda p: pb.ListHistoryRequest(session_token=p.token)),
     "SharingService/ListShares": _ones_own(lambda p: pb.ListSharesRequest(session_token=p.token, file_id=p.folder_id)),
