@@ -117,6 +117,7 @@ def test_a_false_digest_passes_for_no_entity_tag(calm: Cluster) -> None:
     dav("GET", "/f/film", 412, Range="bytes=9-", If_Match=in_dav)
     dav("PUT", "/f/film", 412, b"edit", If_Match=in_dav)
     meanwhile = dav.properties("/f/film")["getetag"]
+    assert dav("PUT", "/f/film", 204, User_Agent="WebDAVFS/3.0").headers["ETag"] == meanwhile
     dav.checksums("/f/film")
     assert shown(shared.owner, shared.file_id) == digest(OTHER)
     assert dav("GET", "/f/film", 206, Range="bytes=-9", If_Range=meanwhile).content == OTHER[-9:]

@@ -13,7 +13,7 @@ import pytest
 import requests
 
 from browser import Browser
-from cluster_harness import CALM
+from cluster_harness import CALM, UNHURRIED
 from dav_client import RCLONE_PROPFIND, Dav
 from direct_way import DATA, upload_claiming
 from program import PATIENCE_S, free_port
@@ -130,6 +130,17 @@ def test_an_unreadable_file_equals_no_other_until_it_can_be_read(make_cluster: C
     assert len({found["a"], found["b"], checksums(MEDIUM)}) == 3
     cluster.start_node("node1")
     cluster.wait(lambda: dav.checksums("/a") == {"a": checksums(MEDIUM)})
+
+
+def test_checksums_do_not_stay_readable_when_encryption_is_turned_on(make_cluster: Callable[..., Cluster]) -> None:
+    cluster = make_cluster(nodes=1, web_port=free_port(), encryption_at_rest=False, **UNHURRIED)
+    dav = Dav(someone(cluster))
+    dav("PUT", "/a", 201, b"small")
+    assert stored(dav, "a") == checksums(b"small")
+    cluster.stop_gateway()
+    cluster.start_gateway(encryption_at_rest=True)
+    cluster.wait(lambda: cluster.rows("SELECT 1 FROM version WHERE wrapped_key <> '' AND checksums = ''"))
+    cluster.wait(lambda: dav.checksums("/a") == {"a": checksums(b"small")})
 
 
 def test_a_list_keeps_its_client_waiting_for_a_slow_node(make_cluster: Callable[..., Cluster]) -> None:

@@ -82,8 +82,8 @@ class Methods:
         file = Incoming(headers.size_of(request), _kind(dav), attributes, read, stated_checksums(request))
         if file.size_bytes == 0 and _is_finder(request) and not dav.conditions.tokens:
             # Finder announces a file in this way. It holds a lock whenever it writes one, also an empty one.
-            digest, is_new = await self._resources.reserve(dav, file.mime_type)
-            return Response(status_code=201 if is_new else 204, headers={"ETag": etag_of(digest)})
+            etag, is_new = await self._resources.reserve(dav, file.mime_type)
+            return Response(status_code=201 if is_new else 204, headers={"ETag": etag})
         answer, is_new = await self._uploads.put(dav, file)
         accepted = {} if attributes.modified_ns is None else {"X-OC-Mtime": "accepted"}
         return Response(status_code=201 if is_new else 204, headers={"ETag": etag_of(answer.digest), **accepted})

@@ -16,7 +16,7 @@ from cloudgrpc.meta.files.attributes import set_attributes
 from cloudgrpc.meta.models import Version, new_id
 from cloudgrpc.meta.transfers import beginning, committing, uploads
 from cloudgrpc.meta.webdav import locks, properties, shared_files
-from cloudgrpc.meta.webdav.checks import check_conditions, check_unlocked, held
+from cloudgrpc.meta.webdav.checks import check_conditions, check_unlocked, etags, held
 from cloudgrpc.meta.webdav.places import locate, locate_to_change
 from cloudgrpc.meta.webdav.reading import shown, target_at
 
@@ -56,12 +56,13 @@ def make_way_for_upload(request: DavRequest, limits: Limits) -> UploadTarget:
 
 
 def reserve(request: DavRequest, mime_type: str, limits: Limits) -> tuple[str, bool]:
-    """Hold a name for content that comes later. Return the digest of the file there, and whether the name was free."""
+    """Hold a name for content that comes later. Return the ETag of the file there, and whether the name was free."""
     (place,) = _locate_to_create(request, limits)
     target_at(request, place)
     if not place.exists:
         _hold_name(request, place, mime_type, limits)
-    return files.readable(locate(request.person, request.names).existing(), request.person).digest, not place.exists
+    file = files.readable(locate(request.person, request.names).existing(), request.person)
+    return etags(file)[0], not place.exists
 
 
 def delete(request: DavRequest, limits: Limits) -> None:
