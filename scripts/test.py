@@ -57,10 +57,11 @@ def checks(against: Path) -> dict[str, list[str]]:
     """
     buf, proto = str(BIN / "buf"), str(ROOT / "proto")
     deno, page = str(BIN / "deno"), ["--quiet", "-c", "cloudgrpc/web/deno.json"]
+    scripts = [path.stem for path in ROOT.glob("scripts/*.py") if path.stem != "bench"]
     return {
         "ruff format": [str(BIN / "ruff"), "format", "--check"],
         "ruff check": [str(BIN / "ruff"), "check"],
-        "mypy": [str(BIN / "mypy"), "-p", "cloudgrpc", *(f"-m{path.stem}" for path in ROOT.glob("scripts/*.py"))],
+        "mypy": [str(BIN / "mypy"), "-p", "cloudgrpc", "-p", "bench", *(f"-m{name}" for name in scripts)],
         # This also compiles the tests, which every worker would otherwise do at the same time.
         "test collection": [str(environment.PYTHON), "-m", "pytest", "--collect-only", "-qq"],
         "import laws": [str(BIN / "lint-imports"), "--no-logo"],
@@ -97,7 +98,7 @@ def run_checks(folder: Path) -> Counter[str]:
 
 def long_modules() -> list[str]:
     """Return the modules over `LINES_OF_A_MODULE` lines, with their lengths. They may have two jobs."""
-    written = {*(ROOT / "cloudgrpc").rglob("*.py"), *(ROOT / "scripts").glob("*.py")} - TABLES
+    written = {*(ROOT / "cloudgrpc").rglob("*.py"), *(ROOT / "scripts").rglob("*.py")} - TABLES
     lengths = {path: len(path.read_text(encoding="utf-8").splitlines()) for path in sorted(written)}
     return [
         f"{path.relative_to(ROOT)} ({lines})"

@@ -1,4 +1,4 @@
-"""`bench_dav_bare.py PORT`: answer rclone from memory with bare starlette, without keys, database, nodes or disk."""
+"""`dav_bare.py PORT`: answer rclone from memory with bare starlette, without keys, database, nodes or disk."""
 
 from __future__ import annotations
 

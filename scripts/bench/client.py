@@ -1,11 +1,11 @@
 """Transfer files as one client of the benchmark, with the product's own client library.
 
-    bench_client.py upload ADDRESS TOKEN PATH
-    bench_client.py download ADDRESS TOKEN FILE_ID          verifies the file and writes it to /dev/null
-    bench_client.py stall ADDRESS TOKEN FILE_ID READERS     opens that many downloads and stops reading them
-    bench_client.py upload-http ADDRESS TOKEN PORT PATH     as the page does, by tus on the port of [web]
-    bench_client.py download-http ADDRESS TOKEN PORT FILE_ID
-    bench_client.py upload-dav ADDRESS TOKEN PORT KEY PATH  by WebDAV; download-dav takes the same arguments
+    client.py upload ADDRESS TOKEN PATH
+    client.py download ADDRESS TOKEN FILE_ID          verifies the file and writes it to /dev/null
+    client.py stall ADDRESS TOKEN FILE_ID READERS     opens that many downloads and stops reading them
+    client.py upload-http ADDRESS TOKEN PORT PATH     as the page does, by tus on the port of [web]
+    client.py download-http ADDRESS TOKEN PORT FILE_ID
+    client.py upload-dav ADDRESS TOKEN PORT KEY PATH  by WebDAV; download-dav takes the same arguments
 
 The process prints "ready" when everything is imported, starts at the first line on stdin, and prints one line of JSON.
 """

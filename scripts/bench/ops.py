@@ -32,9 +32,9 @@ from environment import ROOT
 
 sys.path.insert(0, str(ROOT / "tests"))
 
+from bench.roofline import Roofline
 from cloudgrpc.client.session import SessionStore, SignIn
 from cluster_harness import Cluster
-from roofline import Roofline
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
@@ -220,13 +220,13 @@ class Bench:
     def _client(self, work: Sequence[object]) -> subprocess.Popen[str]:
         """Start a client process, and wait until it has imported its modules. It then waits for the signal to begin."""
         role, *rest = map(str, work)
-        command = [sys.executable, str(ROOT / "scripts" / "bench_client.py"), role]
+        command = [sys.executable, str(ROOT / "scripts" / "bench" / "client.py"), role]
         client = subprocess.Popen(
             [*command, self.cluster.address, self.user.token, *rest],
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             text=True,
-            env=self.cluster.environment(direct=0),  # these rows measure the gateway; bench_direct has the other way
+            env=self.cluster.environment(direct=0),  # these rows measure the gateway; direct.py has the other way
         )
         _expect(client, "ready")
         return client

@@ -17,11 +17,11 @@ from statistics import median
 from typing import TYPE_CHECKING
 
 import environment
-from bench_ops import AT_ONCE, COPIES, GIB, MIB, NODES, ROOM_MB, SMALL_BYTES, Meter, Sample, random_file
+from bench.ops import AT_ONCE, COPIES, GIB, MIB, NODES, ROOM_MB, SMALL_BYTES, Meter, Sample, random_file
 
 # isort: split
 # Only now is the folder of the tests on the path.
-import bench_peers
+from bench import peers
 from cloudgrpc.client.session import SessionStore, SignIn
 from cloudgrpc.network.rpc import BATCH_FILES
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -75,8 +75,8 @@ class Run:
         self._commands("direct", ["upload", sources / "warm-up"])
         self._commands("direct", ["download", "warm-up"])
 
-    def big_file(self, server: bench_peers.FileServer) -> None:
-        peer_s = bench_peers.flushed_write_s(self._emptied(), self._size * COPIES)
+    def big_file(self, server: peers.FileServer) -> None:
+        peer_s = peers.flushed_write_s(self._emptied(), self._size * COPIES)
         self._note("up", "peer", self._size / MIB / peer_s)
         folders = {way: self._new_folder() for way in ("direct", "gateway")}
         for way, folder in folders.items():
@@ -181,7 +181,7 @@ def measure(disk: Path, sources: Path, size: int, files: int, rounds: int) -> Fi
                 # First and in this order, because a process keeps the memory that it once needed.
                 run.at_once("direct")
                 run.at_once("gateway")
-                with bench_peers.serving(sources / "big", cluster) as server:
+                with peers.serving(sources / "big", cluster) as server:
                     run.big_file(server)
                 run.small_files(files)
                 run.lists(files * LISTED_PER_FILE)
@@ -195,7 +195,7 @@ def table(figures: Figures, size: int, files: int) -> str:
     lines = [f"| measurement | {' | '.join(COLUMNS)} | target |", "|---" * (len(COLUMNS) + 2) + "|"]
     for row, (title, digits, target) in ROWS.items():
         cells = [f"{figures[row][way]:,.{digits}f}" if way in figures[row] else "" for way in COLUMNS]
-        lines.append(f"| {' | '.join([title.format(server=bench_peers.server_name(), **facts), *cells, target])} |")
+        lines.append(f"| {' | '.join([title.format(server=peers.server_name(), **facts), *cells, target])} |")
     return "\n".join(lines)
 
 

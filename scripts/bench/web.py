@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from statistics import median
 from typing import TYPE_CHECKING
 
-import bench_ops
+from bench import ops
 from browser import Browser
 from large_folder import fill
 from program import free_port
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
     from playwright.sync_api import Browser as Chromium
 
-    from bench_ops import Bench, Sample
+    from bench.ops import Bench, Sample
     from user import User
 
 LATENCY_MS, BITS_PER_S = 300, 1.6e6
@@ -67,13 +67,13 @@ def measure(disk: Path, files: Path, size: int, rounds: int) -> list[Figure]:
         raise SystemExit(MISSING)
     # Without upkeep, which would look for the chunks that the large folder does not have.
     with (
-        bench_ops.running(disk / "page", files, web_port=free_port(), upkeep_round_s=3600) as bench,
+        ops.running(disk / "page", files, web_port=free_port(), upkeep_round_s=3600) as bench,
         launched() as chromium,
     ):
         fill(bench.cluster, bench.user, bench.user.mkdir("big"), FILES)
         figures = [*first_visits(chromium, bench.user, rounds), *scrolling(chromium, bench.user, rounds)]
-    with bench_ops.running(disk / "bytes", files, web_port=free_port()) as bench:
-        return [*figures, *transfers(bench, bench_ops.random_file(files / "big", size), rounds)]
+    with ops.running(disk / "bytes", files, web_port=free_port()) as bench:
+        return [*figures, *transfers(bench, ops.random_file(files / "big", size), rounds)]
 
 
 def first_visits(chromium: Chromium, user: User, rounds: int) -> Iterator[Figure]:
@@ -123,7 +123,7 @@ def transfers(bench: Bench, source: Path, rounds: int) -> Iterator[Figure]:
                 samples[protocol].append(bench.run_clients([work])[0])
         most_cpu_s = None
         for protocol in works:
-            row = bench_ops.row_of(f"{op} by {protocol}", size, samples[protocol])
+            row = ops.row_of(f"{op} by {protocol}", size, samples[protocol])
             yield Figure(f"{row.op}: MiB/s", row.mib_s or 0)
             yield Figure(f"{row.op}: gateway's CPU-s a GiB", row.cpu_s_per_gib["gateway"], most_cpu_s)
             yield Figure(f"{row.op}: gateway's growth, MiB", row.rss_growth_mib["gateway"], 200)

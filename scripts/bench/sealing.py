@@ -9,13 +9,13 @@ from __future__ import annotations
 from statistics import median
 from typing import TYPE_CHECKING
 
-from bench_ops import random_file, row_of, running
+from bench.ops import random_file, row_of, running
 
 if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
-    from bench_ops import Bench, Row, Sample
+    from bench.ops import Bench, Row, Sample
 
 
 def compare(disk: Path, files: Path, size: int, rounds: int) -> list[Row]:

@@ -20,8 +20,8 @@ from typing import TYPE_CHECKING
 
 import psutil
 
-import bench_ops
-from bench_web import Figure
+from bench import ops
+from bench.web import Figure
 from environment import ROOT
 from program import HOST, free_port
 
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
     from pathlib import Path
 
-    from bench_ops import Bench, Sample
+    from bench.ops import Bench, Sample
 
 OURS, BARE, MINIO = "WebDAV", "bare starlette", "MinIO"
 LEAST_FILES_S = {"up": 310, "down": 1500}  # what MinIO once did on two cores
@@ -51,7 +51,7 @@ def measure(disk: Path, files: Path, size: int, count: int, rounds: int) -> list
     if not shutil.which("rclone") or UNPACED not in _rclone(files, "help", "backend", "webdav"):
         raise SystemExit(f"error: this needs an rclone with {UNPACED}; older ones send only 100 requests a second")
     port = free_port()
-    with bench_ops.running(disk / "cluster", files, web_port=port, **UNLIMITED) as bench, ExitStack() as others:
+    with ops.running(disk / "cluster", files, web_port=port, **UNLIMITED) as bench, ExitStack() as others:
         key = bench.user.add_key().key
         servers = {OURS: _webdav(port, key, [program.pid for program in bench.cluster.programs.values()])}
         servers[BARE] = others.enter_context(_bare(bench))
@@ -59,14 +59,14 @@ def measure(disk: Path, files: Path, size: int, count: int, rounds: int) -> list
             servers[MINIO] = others.enter_context(_minio(bench, disk / "minio"))
         figures = list(small_files(servers, files, count, rounds))
         others.close()
-        return [*figures, *big_file(bench, key, bench_ops.random_file(files / "big", size), rounds)]
+        return [*figures, *big_file(bench, key, ops.random_file(files / "big", size), rounds)]
 
 
 def small_files(servers: dict[str, Server], files: Path, count: int, rounds: int) -> Iterator[Figure]:
     source, back = files / "small", files / "back"
     source.mkdir()
     for number in range(count):
-        bench_ops.random_file(source / f"{number:05}.bin", bench_ops.SMALL_BYTES)
+        ops.random_file(source / f"{number:05}.bin", ops.SMALL_BYTES)
     speeds, costs = defaultdict(list), defaultdict(list)
     for number in range(rounds):
         for name, server in servers.items():
@@ -101,7 +101,7 @@ def big_file(bench: Bench, key: str, source: Path, rounds: int) -> Iterator[Figu
                 samples[name].append(bench.run_clients([work])[0])
         most_cpu_s = None
         for name in works:
-            row = bench_ops.row_of(f"{op} by {name}", source.stat().st_size, samples[name])
+            row = ops.row_of(f"{op} by {name}", source.stat().st_size, samples[name])
             yield Figure(f"{row.op}: MiB/s", row.mib_s or 0)
             yield Figure(f"{row.op}: gateway's CPU-s a GiB", row.cpu_s_per_gib["gateway"], most_cpu_s)
             yield Figure(f"{row.op}: gateway's growth, MiB", row.rss_growth_mib["gateway"], 200)
@@ -122,7 +122,7 @@ def _webdav(port: int, key: str, pids: Sequence[int]) -> Server:
 def _bare(bench: Bench) -> Iterator[Server]:
     port = free_port()
     with _serving(
-        bench, port, [sys.executable, str(ROOT / "scripts" / "bench_dav_bare.py"), str(port)], PYTHONPATH=str(ROOT)
+        bench, port, [sys.executable, str(ROOT / "scripts" / "bench" / "dav_bare.py"), str(port)], PYTHONPATH=str(ROOT)
     ) as pid:
         yield _webdav(port, "none", [pid])
 
