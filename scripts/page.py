@@ -20,12 +20,12 @@ from environment import ROOT
 WEB = ROOT / "cloudgrpc" / "web"
 SOURCES = WEB / "src"
 STATIC = WEB / "static"
-TYPES = SOURCES / "rpc_types.ts"
+TYPES = SOURCES / "lib" / "rpc_types.ts"
 STYLES = ("tokens.css", "components.css", "more.css")  # in the order in which they override each other
 BUNDLES = {
-    "admin.js": "src/admin/main.tsx",
-    "markdown.js": "src/preview/markdown.ts",
-    "drop.js": "src/sharing/drop_form.ts",
+    "admin.js": "src/admin/app/main.tsx",
+    "markdown.js": "src/features/files/preview/markdown.ts",
+    "drop.js": "src/features/links/drop_form.ts",
 }
 BUNDLE = ("bundle", "--quiet", "--frozen", "--platform", "browser", "--minify")
 DENO = environment.VENV / "bin" / "deno"
@@ -49,16 +49,16 @@ def build(target: Path) -> None:
     _bundle_drive(target)
     for name, source in BUNDLES.items():
         deno(*BUNDLE, source, "-o", str(target / name))
-    joined = "".join((SOURCES / "styles" / name).read_text(encoding="utf-8") for name in STYLES)
+    joined = "".join((SOURCES / "ui" / "styles" / name).read_text(encoding="utf-8") for name in STYLES)
     (target / "style.css").write_text(re.sub(r"\s*/\*.*?\*/", "", joined, flags=re.DOTALL), encoding="utf-8")
-    for path in (SOURCES / "files").iterdir():
+    for path in (SOURCES / "public").iterdir():
         shutil.copyfile(path, target / path.name)
 
 
 def _bundle_drive(target: Path) -> None:
     """Write app.js, later.js, which loads on demand, and common.js with the modules that both import."""
     with tempfile.TemporaryDirectory() as folder:
-        deno(*BUNDLE, "--code-splitting", "--outdir", folder, "src/main.tsx", "src/later.ts")
+        deno(*BUNDLE, "--code-splitting", "--outdir", folder, "src/app/main.tsx", "src/app/later.ts")
         made = _contents(Path(folder))
     entries = {"app.js": made.pop("main.js"), "later.js": made.pop("later.js")}
     [(chunk_name, common)] = made.items()

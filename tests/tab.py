@@ -43,7 +43,7 @@ SCREENS: dict[str, dict[str, Any]] = {
     "phone": {"viewport": {"width": 390, "height": 844}, "is_mobile": True, "has_touch": True},
 }
 SOURCES = ROOT / "cloudgrpc" / "web" / "src"
-CONSOLE_WORDS = SOURCES / "admin" / "words" / "fr.ts"
+CONSOLE_WORDS = SOURCES / "admin" / "lib" / "fr.ts"
 SENTENCES = "".join(path.read_text(encoding="utf-8") for path in SOURCES.rglob("fr.ts") if path != CONSOLE_WORDS)
 FRENCH: dict[str, str] = dict(re.findall(r'^  "(.*)":\s*"(.*)",$', SENTENCES, re.MULTILINE))
 

@@ -1,0 +1,47 @@
+/** The start of the operators' console, and its sign-in. */
+import { effect } from "@preact/signals";
+import { type JSX, render } from "preact";
+import { Waiting } from "../../ui/answers.tsx";
+import { submitted, useWork } from "../../ui/forms.ts";
+import { followHistory } from "../../lib/router.tsx";
+import { language } from "../../lib/words.ts";
+import { call, operator } from "../lib/api.ts";
+import { Field } from "../ui/fields.tsx";
+import { Frame, TopBar } from "./frame.tsx";
+import { Fault } from "../ui/questions.tsx";
+import { t } from "../lib/texts.ts";
+
+function SignInPage(): JSX.Element {
+  const work = useWork();
+  const signIn = submitted(({ key }) =>
+    work.run(async () => operator.value = await call("SignIn", { adminKey: key.trim() }))
+  );
+  return (
+    <>
+      <div class="band" />
+      <main class="single">
+        <TopBar class="spread" />
+        <form method="post" onSubmit={signIn}>
+          <h1>{t("Operators’ console")}</h1>
+          <Field label={t("Admin key")} name="key" type="password" autocomplete="current-password" required autofocus />
+          <Fault error={work.error} />
+          <button type="submit" class="button main" aria-disabled={work.isBusy}>{t("Sign in")}</button>
+          <p class="hint">
+            {t("When the gateway starts, it prints where its own key is. You stay signed in for up to 12 hours.")}
+          </p>
+        </form>
+      </main>
+    </>
+  );
+}
+
+function Console(): JSX.Element {
+  return !operator.value ? <Waiting /> : operator.value.role ? <Frame /> : <SignInPage />;
+}
+
+followHistory();
+effect(() => {
+  document.documentElement.lang = language.value;
+});
+call("WhoAmI", {}).catch(() => ({})).then((found) => operator.value = found);
+render(<Console />, document.body);

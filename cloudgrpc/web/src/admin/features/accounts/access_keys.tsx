@@ -1,0 +1,75 @@
+/** The access keys of one account. Operators create them only for accounts that nobody has signed in to. */
+import type { JSX } from "preact";
+import type { AccessKeyInfo, UserInfo } from "../../../lib/rpc_types.ts";
+import { call } from "../../lib/api.ts";
+import { Check, Field } from "../../ui/fields.tsx";
+import { showKey } from "./admin_keys.tsx";
+import { useLive } from "../../lib/live.ts";
+import { Live, Table, Titled } from "../../ui/parts.tsx";
+import { Act, question } from "../../ui/questions.tsx";
+import { dated, t } from "../../lib/texts.ts";
+
+export function AccessKeys({ user }: { user: UserInfo }): JSX.Element {
+  const list = useLive(() => call("ListUserKeys", { user: user.userId }));
+  return (
+    <Titled
+      isPart
+      title={t("Access keys")}
+      acts={!user.lastLogin && <Act needs="own" name="Create a key" run={() => add(user)} />}
+    >
+      <Live of={list}>
+        {({ keys }) => (
+          <Table
+            rows={keys}
+            id="keyId"
+            columns={[
+              ["Name", (key) => (
+                <>
+                  {key.name}
+                  <small class="mail">{key.folder}</small>
+                </>
+              )],
+              [
+                "State",
+                (key) => t(key.state !== "active" ? "does not work" : key.readOnly ? "can read" : "can change"),
+              ],
+              ["Ends", (key) => dated(key.until), "titled"],
+              ["Last used", (key) => dated(key.lastUsedAt), "titled"],
+              ["", (key) => <Act class="plain" name="Revoke" run={() => end(user, key)} />, "num"],
+            ]}
+          />
+        )}
+      </Live>
+    </Titled>
+  );
+}
+
+function add(user: UserInfo): Promise<unknown> {
+  return question({
+    title: t("Create a key"),
+    fields: (
+      <>
+        <Field label={t("Name")} name="name" required />
+        <Field label={t("Folder (optional)")} name="folder" placeholder="/backup" />
+        <Field label={t("Last day (optional)")} name="last" type="date" max="2999-12-31" />
+        <Check label={t("Read-only")} name="readOnly" />
+      </>
+    ),
+    button: t("Create"),
+    act: async ({ name, folder, last, readOnly }) => {
+      const options = { name, folder, readOnly: !!readOnly, until: last && new Date(`${last}T23:59:59`).toISOString() };
+      const { key } = await call("AddUserKey", { user: user.userId, options });
+      return () => showKey(name, key!);
+    },
+  });
+}
+
+function end(user: UserInfo, { name, keyId }: AccessKeyInfo): Promise<unknown> {
+  return question({
+    title: t("Revoke the key {name}?", { name }),
+    lines: [user.email],
+    button: t("Revoke"),
+    isLoss: true,
+    act: () => call("EndUserKey", { user: user.userId, keyId }),
+  });
+}

@@ -1,0 +1,179 @@
+/** Invite people, and create, change and delete accounts. */
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import { size } from "../../../lib/format.ts";
+import { go } from "../../../lib/router.tsx";
+import type { UserInfo } from "../../../lib/rpc_types.ts";
+import { call, num } from "../../lib/api.ts";
+import { Check, Field, Lines, listed } from "../../ui/fields.tsx";
+import { cluster } from "../../lib/live.ts";
+import { question } from "../../ui/questions.tsx";
+import { sizeOf, t } from "../../lib/texts.ts";
+import { quotaOf } from "./quota.ts";
+
+function NotifyCheck(): JSX.Element {
+  return <Check isOn name="notify" label={t("Tell them by e-mail")} />;
+}
+
+export function inviteUsers(): Promise<unknown> {
+  return question({
+    title: t("Invite"),
+    fields: (
+      <>
+        <Lines label={t("E-mail addresses")} name="emails" required />
+        <NotifyCheck />
+      </>
+    ),
+    button: t("Invite"),
+    act: async ({ emails, notify }) => {
+      const { invited = [], enrolled = [] } = await call("InviteUsers", { emails: listed(emails), notify: !!notify });
+      return t("Invited: {n}. Had an account already: {known}.", { n: invited.length, known: enrolled.length });
+    },
+  });
+}
+
+export function revokeInvitation(email?: string): Promise<unknown> {
+  return question({
+    title: t("Revoke the invitation?"),
+    lines: [email],
+    button: t("Revoke"),
+    act: () => call("RevokeInvitation", { email }),
+  });
+}
+
+export function createUser(): Promise<unknown> {
+  return question({
+    title: t("Create an account"),
+    fields: (
+      <>
+        <NameFields />
+        <QuotaField />
+        <NotifyCheck />
+      </>
+    ),
+    button: t("Create"),
+    act: async ({ email, fullName, quota, notify }) => {
+      const { user } = await call("CreateUser", {
+        email,
+        fullName,
+        quotaBytes: quotaOf(quota)?.toString(),
+        notify: !!notify,
+      });
+      go(`/admin/people/${user?.userId}`);
+    },
+  });
+}
+
+function NameFields({ user }: { user?: UserInfo }): JSX.Element {
+  return (
+    <>
+      <Field label={t("Name")} name="fullName" required defaultValue={user?.name} />
+      <Field label={t("E-mail address")} name="email" inputMode="email" required defaultValue={user?.email} />
+    </>
+  );
+}
+
+export function renameUser(user: UserInfo): Promise<unknown> {
+  return question({
+    title: t("Rename"),
+    lines: [t("A new address ends all sessions, and gives the files to its owner.")],
+    fields: <NameFields user={user} />,
+    button: t("Rename"),
+    act: ({ email, fullName }) =>
+      call("RenameUser", { user: user.userId, fullName, newEmail: email === user.email ? "" : email }),
+  });
+}
+
+export function changeQuota(user: UserInfo): Promise<unknown> {
+  const before = num(user.storageAllocated);
+  return question({
+    title: t("Change the quota"),
+    lines: [summary(user)],
+    fields: <QuotaField user={user} />,
+    button: t("Change the quota"),
+    act: ({ quota }) =>
+      call("SetQuota", {
+        user: user.userId,
+        quotaBytes: String(quotaOf(quota, before)),
+        expectedBytes: String(before),
+      }),
+  });
+}
+
+/** Shows the consequences while the quota is typed. */
+function QuotaField({ user }: { user?: UserInfo }): JSX.Element {
+  const [quota, setQuota] = useState<number>();
+  const before = num(user?.storageAllocated);
+  const { promisedBytes, promisableBytes } = cluster.value;
+  const promised = num(promisedBytes) + num(quota) - before;
+  const hint = t("Such as 2 GB, +500 MB or -1 GB");
+  const read = (input: HTMLInputElement) => {
+    const bytes = quotaOf(input.value, before);
+    input.setCustomValidity(input.value && bytes === undefined ? hint : "");
+    setQuota(bytes);
+  };
+  return (
+    <div class="stack near">
+      <Field
+        label={t(user ? "Quota" : "Quota (optional)")}
+        name="quota"
+        required={!!user}
+        onInput={(event) => read(event.currentTarget)}
+      />
+      <p class="hint" role="status">
+        {quota === undefined ? hint : t("New quota: {quota}. Promised to all accounts: {all}.", {
+          quota: size(quota),
+          all: sizeOf(promised, promisableBytes),
+        })}
+      </p>
+      {quota !== undefined && promised > num(promisableBytes) && (
+        <p class="note warn">{t("At the limit, nobody can join or buy.")}</p>
+      )}
+      {quota !== undefined && quota < num(user?.storageUsed) && (
+        <p class="note warn">{t("Above its quota, the account is read-only until files are deleted.")}</p>
+      )}
+    </div>
+  );
+}
+
+export function disable(user: UserInfo): Promise<unknown> {
+  return question({
+    title: t("Disable the account?"),
+    lines: [summary(user), t("This ends its sessions and blocks sign-in. The files are kept.")],
+    fields: <ReasonField />,
+    button: t("Disable"),
+    isLoss: true,
+    act: ({ reason }) => call("SetUserDisabled", { user: user.userId, disabled: true, reason }),
+  });
+}
+
+export function ReasonField({ required }: { required?: boolean }): JSX.Element {
+  return <Field label={t("Reason, which the person sees")} name="reason" maxLength={200} required={required} />;
+}
+
+export function enable(user: UserInfo): Promise<unknown> {
+  return question({
+    title: t("Enable the account again?"),
+    lines: [summary(user), user.disabledReason],
+    button: t("Enable"),
+    act: () => call("SetUserDisabled", { user: user.userId, disabled: false }),
+  });
+}
+
+export function removeUser(user: UserInfo): Promise<unknown> {
+  return question({
+    title: t("Delete the account?"),
+    lines: [summary(user), t("Its files are deleted at once and permanently. Its payments are kept.")],
+    typed: user.email,
+    button: t("Delete"),
+    isLoss: true,
+    act: async () => {
+      await call("RemoveUser", { user: user.userId, confirmation: user.email });
+      go("/admin/people", { replace: true });
+    },
+  });
+}
+
+function summary(user: UserInfo): string {
+  return `${user.email} · ${sizeOf(user.storageUsed, user.storageAllocated)}`;
+}

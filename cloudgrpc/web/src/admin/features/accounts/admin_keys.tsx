@@ -1,0 +1,77 @@
+/** Admin keys. */
+import type { JSX } from "preact";
+import { call } from "../../lib/api.ts";
+import { Copyable, Field, Select } from "../../ui/fields.tsx";
+import { useLive } from "../../lib/live.ts";
+import { Badge, Live, Table, Titled } from "../../ui/parts.tsx";
+import { Act, question, tell } from "../../ui/questions.tsx";
+import { dated, type Sentence, t } from "../../lib/texts.ts";
+
+export const ROLE_NAMES: Record<string, Sentence> = { view: "can view", operate: "can operate" };
+
+export function KeysPage(): JSX.Element {
+  const list = useLive(() => call("ListAdminKeys", {}));
+  return (
+    <Titled title={t("Keys")} acts={<Act class="main" needs="own" name="Create a key" run={add} />}>
+      <p class="small quiet">
+        {t("Give each operator a key, so that events show who acted. Only the gateway’s own key manages keys.")}
+      </p>
+      <Live of={list}>
+        {({ keys }) => (
+          <Table
+            rows={keys}
+            id="name"
+            columns={[
+              ["Name", (key) => key.name],
+              ["Role", (key) => <Badge of={key.revokedAt ? ["revoked", ""] : [ROLE_NAMES[key.role!], "ok"]} />],
+              ["Created", (key) => dated(key.createdAt), "titled"],
+              ["Last used", (key) => dated(key.lastUsedAt), "titled"],
+              [
+                "",
+                (key) => !key.revokedAt && <Act class="plain" needs="own" name="Revoke" run={() => revoke(key.name)} />,
+                "num",
+              ],
+            ]}
+          />
+        )}
+      </Live>
+    </Titled>
+  );
+}
+
+function add(): Promise<unknown> {
+  return question({
+    title: t("Create a key"),
+    fields: (
+      <>
+        <Field label={t("Name")} name="name" required />
+        <Select label={t("Role")} name="role" options={ROLE_NAMES} first="view" />
+      </>
+    ),
+    button: t("Create"),
+    act: async ({ name, role }) => {
+      const { key } = await call("AddAdminKey", { name: name.trim(), role });
+      return () => showKey(name, key!);
+    },
+  });
+}
+
+export function showKey(name: string, key: string): void {
+  tell(
+    name,
+    <>
+      <p>{t("Copy the key now. The gateway cannot show it again.")}</p>
+      <Copyable isSecret text={key} button={t("Copy")} />
+    </>,
+  );
+}
+
+function revoke(name?: string): Promise<unknown> {
+  return question({
+    title: t("Revoke the key {name}?", { name }),
+    lines: [t("It stops working at once. Its name cannot be used again.")],
+    button: t("Revoke"),
+    isLoss: true,
+    act: () => call("RevokeAdminKey", { name }),
+  });
+}

@@ -1,0 +1,114 @@
+/** Events as they happen. */
+import type { ComponentChildren, JSX } from "preact";
+import { useEffect, useState } from "preact/hooks";
+import { Waiting } from "../../../ui/answers.tsx";
+import { withoutMarks } from "../../../lib/marks.ts";
+import { address, Link } from "../../../lib/router.tsx";
+import type { StreamEventsRequest, SystemEvent } from "../../../lib/rpc_types.ts";
+import { language } from "../../../lib/words.ts";
+import { follow } from "./feed.ts";
+import { Field, Filters, listed, Select } from "../../ui/fields.tsx";
+import { Nothing, Titled } from "../../ui/parts.tsx";
+import { Act, Fault } from "../../ui/questions.tsx";
+import { frenchEvents } from "../../lib/server_fr.ts";
+import { dated, type Sentence, t } from "../../lib/texts.ts";
+
+const STEP = 100;
+/** By the types that each topic selects. */
+const TOPICS: Record<string, Sentence> = {
+  "": "All",
+  "node. certificate. authority.": "Nodes",
+  "copy. copies. chunks. collecting. repair. scrub. backup. cluster. clock. site.": "Upkeep",
+  "account. user. quota. invitation.": "People",
+  "session. code. mail.": "Sign-ins",
+  "payment. payments.": "Payments",
+  "file. folder. entry. trash. upload. version. versions. share.": "Files",
+  "link.": "Public links",
+  "access_key. admin_key. master_key.": "Keys",
+  "refused.": "Refused calls",
+};
+
+export function EventsPage(): JSX.Element {
+  const first = address.value.query.get("user") ?? "";
+  const [{ topic = "", user }, setFields] = useState<Record<string, string>>({ user: first });
+  const [most, setMost] = useState(STEP);
+  const [isPaused, setPaused] = useState(false);
+  return (
+    <Titled
+      title={t("Events")}
+      acts={
+        <Act
+          needs="view"
+          name={isPaused ? "Continue" : "Pause"}
+          run={() => setPaused(!isPaused)}
+        />
+      }
+    >
+      <Filters
+        apply={(fields) => {
+          setPaused(false);
+          setFields(fields);
+        }}
+      >
+        <Select label={t("Topic")} name="topic" options={TOPICS} />
+        <Field label={t("E-mail address")} name="user" defaultValue={first} />
+      </Filters>
+      <Feed key={topic + user} filter={{ types: listed(topic), user }} most={most} isPaused={isPaused}>
+        <p>
+          <Act needs="view" name="Show older events" run={() => setMost(most * 2)} />
+        </p>
+      </Feed>
+    </Titled>
+  );
+}
+
+/** `children` follow a list that may have older events. */
+export function Feed(
+  { filter = {}, most, isPaused, children }: {
+    filter?: StreamEventsRequest;
+    most: number;
+    isPaused?: boolean;
+    children?: ComponentChildren;
+  },
+): JSX.Element {
+  const [{ events, error }, setState] = useState<{ events?: SystemEvent[]; error?: unknown }>({});
+  useEffect(() => {
+    const stop = new AbortController();
+    if (!isPaused) follow(filter, most, stop.signal, (events, error) => setState({ events, error }));
+    return () => stop.abort();
+  }, [most, isPaused]);
+  return (
+    <>
+      <Fault error={error} />
+      {events ? <EventList events={[...events].reverse()} /> : !error && <Waiting />}
+      {events?.length === most && !isPaused && children}
+    </>
+  );
+}
+
+export function EventList({ events = [] }: { events?: SystemEvent[] }): JSX.Element {
+  if (!events.length) return <Nothing />;
+  return (
+    <dl class="pairs events">
+      {events.map(({ eventId, timestamp, eventType = "", message = "", by, userId }) => {
+        const kind = language.value === "fr" && (frenchEvents[eventType] ?? frenchEvents[eventType.split(".")[0]]);
+        return (
+          <div key={eventId}>
+            <dt title={timestamp}>{dated(timestamp).replace(t("Today"), "")}</dt>
+            <dd title={eventType}>
+              {kind && `${kind} · `}
+              <span lang="en" class={kind ? "quiet" : ""}>{withoutMarks(message)}</span>
+              {by && !message.includes(by) && <span class="quiet">{` · ${by}`}</span>}
+              {userId && (
+                <>
+                  {" · "}
+                  <Link href={`/admin/people/${userId}`}>{t("Account")}</Link>
+                </>
+              )}
+            </dd>
+          </div>
+        );
+      })}
+    </dl>
+  );
+}

@@ -1,0 +1,65 @@
+/** Follow events: first the newest, then each new one, without gaps after a lost line. */
+import { ApiError } from "../../../lib/api.ts";
+import type { StreamEventsRequest, SystemEvent } from "../../../lib/rpc_types.ts";
+import { num, stream } from "../../lib/api.ts";
+import { cluster, pause } from "../../lib/live.ts";
+
+const RETRY_MS = 2000;
+const SILENCE_MS = 50_000; // a line can die without a sign, so each stream is replaced after this time
+
+/** Report the newest `most` events, the oldest first, until `stop`. */
+export async function follow(
+  filter: StreamEventsRequest,
+  most: number,
+  stop: AbortSignal,
+  report: (events?: SystemEvent[], error?: unknown) => void,
+): Promise<void> {
+  let known: Known | undefined;
+  for (; !stop.aborted; await pause(RETRY_MS)) {
+    if (document.hidden) continue; // browsers have only six connections for all tabs
+    const line = new AbortController();
+    const cut = () => line.abort();
+    stop.addEventListener("abort", cut, { signal: line.signal });
+    document.addEventListener("visibilitychange", cut, { signal: line.signal });
+    try {
+      known ??= await newest(filter, most, line.signal);
+      report(known.events);
+      setTimeout(cut, SILENCE_MS);
+      for await (
+        const events of stream("StreamSystemEvents", { ...filter, afterId: String(known.lastId) }, line.signal)
+      ) {
+        known = extended(known, events, most);
+        report(known.events);
+      }
+    } catch (error) {
+      if (error instanceof ApiError && !error.isOffline && !stop.aborted) {
+        report(known?.events, error);
+        if (error.facts.field === "after_id") known = undefined; // the gateway has another database now
+      }
+    }
+    cut();
+  }
+}
+
+interface Known {
+  events: SystemEvent[];
+  lastId: number;
+}
+
+function extended(known: Known, events: SystemEvent[], most: number): Known {
+  return {
+    events: [...known.events, ...events].slice(-most),
+    lastId: Math.max(known.lastId, num(events.at(-1)?.eventId)),
+  };
+}
+
+/** The stream only runs forward, so search ever longer ranges until enough events match. */
+async function newest(filter: StreamEventsRequest, most: number, signal: AbortSignal): Promise<Known> {
+  const lastId = num(cluster.peek().lastEventId);
+  for (let back = most;; back *= 8) {
+    let known: Known = { events: [], lastId };
+    const request = { ...filter, afterId: String(Math.max(0, lastId - back)), stopAtEnd: true };
+    for await (const events of stream("StreamSystemEvents", request, signal)) known = extended(known, events, most);
+    if (known.events.length >= most || back >= lastId) return known;
+  }
+}

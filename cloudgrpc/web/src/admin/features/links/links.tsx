@@ -1,0 +1,88 @@
+/** The public links of all accounts. Operators do not see their addresses. */
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import { withoutMarks } from "../../../lib/marks.ts";
+import type { EndLinksRequest, LinkInfo } from "../../../lib/rpc_types.ts";
+import { call } from "../../lib/api.ts";
+import { Field, Filters } from "../../ui/fields.tsx";
+import { Badge, Paged, Table, Titled } from "../../ui/parts.tsx";
+import { Act, question } from "../../ui/questions.tsx";
+import { count, dated, type Sentence, t } from "../../lib/texts.ts";
+
+const STATES: Record<string, [Sentence, string]> = {
+  active: ["active", "ok"],
+  expired: ["expired", ""],
+  used_up: ["used up", ""],
+  trashed: ["in the trash", ""],
+  suspended: ["suspended", "bad"],
+  blocked: ["blocked", "bad"],
+};
+
+export function LinksPage(): JSX.Element {
+  const [filter, setFilter] = useState({});
+  return (
+    <Titled title={t("Public links")}>
+      <Filters apply={setFilter}>
+        <Field label={t("Address of a reported link")} name="link" />
+        <Field label={t("E-mail address")} name="user" />
+      </Filters>
+      <LinkList {...filter} />
+    </Titled>
+  );
+}
+
+export function LinkList({ user, link }: EndLinksRequest): JSX.Element {
+  return (
+    <Paged
+      filter={[user, link]}
+      read={(pageToken) => call("ListAllLinks", { user, link, pageToken, pageSize: 50 })}
+    >
+      {({ links }) => (
+        <>
+          <Table
+            rows={links}
+            id="linkId"
+            columns={[
+              ["Name", (each) => (
+                <>
+                  {nameOf(each)}
+                  <small class="mail">{each.ownerEmail}</small>
+                </>
+              )],
+              ["State", (each) => <Badge of={STATES[each.state!]} />],
+              ["Ends", (each) => dated(each.until), "titled"],
+              ["Downloads", (each) => count(each.downloads), "titled"],
+              ["Uploads", (each) => count(each.uploads), "titled"],
+              ["", (each) => (
+                <Act
+                  class="plain"
+                  name="End"
+                  run={() => end({ link: each.linkId }, `${nameOf(each)} · ${each.ownerEmail}`)}
+                />
+              ), "num"],
+            ]}
+          />
+          {links && user && !link && (
+            <p>
+              <Act name="End all links of this account" run={() => end({ user }, user)} />
+            </p>
+          )}
+        </>
+      )}
+    </Paged>
+  );
+}
+
+function nameOf(link: LinkInfo): string {
+  return withoutMarks(link.path ?? link.name ?? "");
+}
+
+function end(request: EndLinksRequest, what: string): Promise<unknown> {
+  return question({
+    title: t(request.link ? "End this link permanently?" : "End all its links permanently?"),
+    lines: [what],
+    button: t("End"),
+    isLoss: true,
+    act: () => call("EndLinks", request),
+  });
+}

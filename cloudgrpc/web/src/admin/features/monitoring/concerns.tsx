@@ -1,0 +1,120 @@
+/** What needs an operator, in the gateway's order, each with its remedy. */
+import type { ComponentChildren, JSX } from "preact";
+import { duration } from "../../../lib/format.ts";
+import { Link } from "../../../lib/router.tsx";
+import type { Concern } from "../../../lib/rpc_types.ts";
+import { num } from "../../lib/api.ts";
+import { Bar } from "../../ui/charts.tsx";
+import { checkCluster } from "../upkeep/checking.tsx";
+import { cluster, nodes } from "../../lib/live.ts";
+import { repair } from "../nodes/actions.tsx";
+import { addNode } from "../nodes/adding.tsx";
+import { timeLeft } from "../nodes/pages.tsx";
+import { Item } from "../../ui/parts.tsx";
+import { Act } from "../../ui/questions.tsx";
+import { ClockItem, reclaim, reconcile } from "../upkeep/upkeep.tsx";
+import { reasonText, type Sentence, t } from "../../lib/texts.ts";
+
+const GRAVE = ["lost", "no_writes", "offline"];
+
+export function Concerns(): JSX.Element {
+  return (
+    <ul class="items">
+      {cluster.value.concerns?.map((concern) => {
+        const { kind = "", nodeId = "", message } = concern;
+        const [title, text, remedy] = nodeId ? ofNode(concern) : ofCluster(concern);
+        return (
+          <Item
+            key={title === message ? title : kind + nodeId}
+            icon="warning"
+            tone={GRAVE.includes(kind) ? "bad" : "warn"}
+            title={title}
+            text={text}
+          >
+            {remedy}
+          </Item>
+        );
+      })}
+      {cluster.value.clockUnconfirmed && <ClockItem />}
+    </ul>
+  );
+}
+
+type Told = [title: string, text?: ComponentChildren, remedy?: ComponentChildren];
+
+function ofNode({ kind = "", nodeId: node, message = "" }: Concern): Told {
+  const found = nodes.value.find((each) => each.nodeId === node) ?? {};
+  const titles: Record<string, Sentence> = {
+    offline: "{node} has been offline for {time}",
+    refusing: "{node} takes no new chunks",
+    unwell: "{node} is unhealthy",
+    node_full: "{node} is nearly full",
+    strays: "{node} has too many unknown files, so nothing is deleted there",
+  };
+  const open = <Link class="button" href={`/admin/nodes/${node}`}>{t("Open {node}", { node })}</Link>;
+  return [
+    titles[kind] ? t(titles[kind], { node, time: duration(num(found.heartbeatAgeS)) }) : message,
+    kind === "offline" ? t("Start it again. If the machine is lost, remove it.") : reasonText(found.reason),
+    open,
+  ];
+}
+
+function ofCluster({ kind, message = "" }: Concern): Told {
+  const { chunks = {}, totalChunks, paymentsAttention } = cluster.value;
+  const add = <Act name="Add a node" run={addNode} />;
+  switch (kind) {
+    case "lost": {
+      const remedy = <Act needs="view" name="Check" run={checkCluster} />;
+      return [
+        t("{n} chunks have no good copy", { n: num(chunks.lost) }),
+        t("Start every node that held them. A check names the files."),
+        remedy,
+      ];
+    }
+    case "no_writes":
+      return [t("Uploads need {n} nodes that take data", { n: num(chunks.writeQuorum) }), "", add];
+    case "restored": {
+      const remedy = <Act name="Accept writes" run={reconcile} />;
+      return [t("Nodes and payments are compared with the backup"), "", remedy];
+    }
+    case "few_nodes":
+      return [
+        t("Too few nodes: files keep {n} of {all} copies", { n: chunks.copiesWanted, all: chunks.copiesPromised }),
+        "",
+        add,
+      ];
+    case "missing": {
+      const progress = <Bar isWork name={t("Repair")} part={chunks.whole} all={totalChunks} />;
+      const remedy = <Act name="Repair" run={repair} />;
+      return [
+        t("{n} copies to rebuild", { n: num(chunks.copiesMissing) }) + timeLeft(chunks.repairSecondsLeft),
+        progress,
+        remedy,
+      ];
+    }
+    case "key_unsaved":
+      return [
+        t("If the master key is lost, so is every file"),
+        t("Back it up on the gateway’s machine: {command}", { command: "cloudgrpc secrets backup FILE" }),
+      ];
+    case "certificate":
+      return [t("A certificate expires soon"), message];
+    case "pool_full":
+      return [
+        t("The pool is nearly full"),
+        "",
+        <span key={kind} class="buttons">
+          {add}
+          <Act name="Free space" run={reclaim} />
+        </span>,
+      ];
+    case "promised":
+      return [t("Nearly all storage is promised to accounts"), t("At the limit, nobody can join or buy."), add];
+    case "payments": {
+      const remedy = <Link class="button" href="/admin/payments">{t("Decide")}</Link>;
+      return [t("{n} payments need a decision", { n: num(paymentsAttention) }), "", remedy];
+    }
+    default:
+      return [message];
+  }
+}

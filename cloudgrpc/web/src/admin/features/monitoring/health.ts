@@ -1,0 +1,20 @@
+/** The health of the cluster in one sentence. */
+import type { SystemStatusResponse } from "../../../lib/rpc_types.ts";
+import { num } from "../../lib/api.ts";
+import { t } from "../../lib/texts.ts";
+
+export function healthText(status: SystemStatusResponse): string {
+  const { chunks = {}, concerns = [] } = status;
+  const offline = num(status.totalNodes) - num(status.onlineNodes);
+  if (num(chunks.lost)) return t("Some files cannot be read: no good copy of them is left.");
+  if (num(chunks.unreachable)) return t("Some files cannot be read until an offline node is back.");
+  if (status.mode === "restored") return t("The drive was restored from a backup, and is read-only.");
+  if (!status.canWrite) return t("Nothing can be stored: too few nodes take data.");
+  if (offline) return t("All files can be read, but {n} nodes are offline.", { n: offline });
+  if (num(chunks.missing) || num(chunks.whole) && num(chunks.copiesWanted) < num(chunks.copiesPromised)) {
+    return t("All files can be read, but some have too few copies.");
+  }
+  return t(
+    concerns.length ? "All files have all their copies." : "Nothing needs you. All files have all their copies.",
+  );
+}

@@ -1,0 +1,68 @@
+/** The first page: health, what needs an operator, the last day, the pool, nodes and events. */
+import type { JSX } from "preact";
+import { size } from "../../../lib/format.ts";
+import { Link } from "../../../lib/router.tsx";
+import { num } from "../../lib/api.ts";
+import { Bar, Chart, Pool } from "../../ui/charts.tsx";
+import { Concerns } from "./concerns.tsx";
+import { Feed } from "../events/events.tsx";
+import { healthText } from "./health.ts";
+import { cluster, fault } from "../../lib/live.ts";
+import { NodeTable } from "../nodes/pages.tsx";
+import { Pairs, Titled } from "../../ui/parts.tsx";
+import { count, dated, money, sizeOf, t } from "../../lib/texts.ts";
+
+export function OverviewPage(): JSX.Element {
+  const status = cluster.value;
+  const promised = t("Promised to accounts");
+  return (
+    <>
+      <section class="stack">
+        <h1 class="title" aria-live="polite">
+          {fault.value ? t("The state of the cluster is not known.") : healthText(status)}
+        </h1>
+        <Concerns />
+      </section>
+      <section class="charts">
+        <Traffic title={t("Uploads")} part="upBytes" speed={status.upBytesS} />
+        <Traffic title={t("Downloads")} part="downBytes" speed={status.downBytesS} />
+        <div class="chart">
+          <p class="spread">
+            <b>{promised}</b>
+            <span class="quiet">{sizeOf(status.promisedBytes, status.promisableBytes)}</span>
+          </p>
+          <Bar name={promised} part={status.promisedBytes} all={status.promisableBytes} />
+          <Pairs
+            class="sums"
+            of={[["People", count(status.totalUsers)], ["Files", count(status.totalFiles)], [
+              "Today",
+              money(status.revenueTodayXaf),
+            ]]}
+          />
+        </div>
+      </section>
+      <Pool />
+      <Titled isPart title={t("Nodes")}>
+        <NodeTable />
+      </Titled>
+      <Titled isPart title={t("Events")} acts={<Link class="button plain" href="/admin/events">{t("Show all")}</Link>}>
+        <Feed most={8} />
+      </Titled>
+    </>
+  );
+}
+
+function Traffic(
+  { title, part, speed }: { title: string; part: "upBytes" | "downBytes"; speed?: number },
+): JSX.Element {
+  const spans = cluster.value.day ?? [];
+  const all = size(spans.reduce((sum, span) => sum + num(span[part]), 0));
+  return (
+    <Chart
+      title={title}
+      note={t("{all} in 24 h, now {speed}/s", { all, speed: size(speed) })}
+      points={spans.map((span) => [dated(span.beganAt), num(span[part])])}
+      written={size}
+    />
+  );
+}

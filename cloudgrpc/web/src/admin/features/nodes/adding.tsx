@@ -1,0 +1,121 @@
+/** Add a node: the command for its machine, its join code, and its arrival. */
+import type { JSX } from "preact";
+import { ApiError } from "../../../lib/api.ts";
+import type { InviteNodeResponse, SystemEvent } from "../../../lib/rpc_types.ts";
+import { call, num, operator, stream } from "../../lib/api.ts";
+import { Copyable, Field } from "../../ui/fields.tsx";
+import { cluster, nodes } from "../../lib/live.ts";
+import { question, tell } from "../../ui/questions.tsx";
+import { type Sentence, t } from "../../lib/texts.ts";
+
+const RECENT_EVENTS = 50_000;
+const LOOPBACK = /^(127\.|localhost\b|\[?::1\b)/;
+// These go into a command line, so they contain nothing that a shell interprets.
+const NAME = "[a-z0-9][a-z0-9\\-]{0,62}";
+const HOST = "[A-Za-z0-9:][A-Za-z0-9.:\\-]*";
+
+export async function addNode(): Promise<unknown> {
+  const { authorities, certificates = [] } = await call("ListCertificates", {});
+  const all = nodes.value;
+  const names = [...all, ...certificates, ...await removed()].map((each) => each.nodeId ?? "");
+  const number = 1 + Math.max(0, ...names.map((name) => num(/^node(\d+)$/.exec(name)?.[1])));
+  const isHere = all.every((each) => LOOPBACK.test(each.host ?? ""));
+  return question({
+    title: t("Add a node"),
+    lines: [
+      !authorities &&
+      t("Without certificates, a node runs on the gateway’s machine. For other machines, first run: {command}", {
+        command: "cloudgrpc certs init",
+      }),
+    ],
+    fields: (
+      <div class="two">
+        <Field label={t("Name")} name="node" required pattern={NAME} title="a-z 0-9 -" defaultValue={`node${number}`} />
+        <Field
+          label={t("Capacity in GB")}
+          name="capacity"
+          required
+          type="number"
+          min="0.01"
+          step="any"
+          defaultValue={String(+(num(all.at(-1)?.storageCapacity) / 2 ** 30).toFixed(2) || 100)}
+        />
+        <Field label={t("Its address")} name="host" required pattern={HOST} defaultValue={isHere ? "127.0.0.1" : ""} />
+        <Field
+          label={t("Its port")}
+          name="port"
+          required
+          type="number"
+          min="1"
+          max="65535"
+          defaultValue={String(1 + Math.max(9000, ...all.map((each) => num(each.port))))}
+        />
+        {authorities && (
+          <div class="full">
+            <Field
+              label={t("Where it reaches the gateway (optional)")}
+              name="gateway"
+              placeholder="drive.example.org:50051"
+            />
+          </div>
+        )}
+      </div>
+    ),
+    button: t("Continue"),
+    act: async ({ node, capacity, host, port, gateway }) => {
+      if (isOnline(node)) throw new ApiError("node_online", t("{node} exists and is online.", { node }));
+      const invite = authorities && await call("InviteNode", { nodeId: node, address: gateway.trim() });
+      const command = `cloudgrpc node ${node} ${+port} ${+capacity} --host ${host} ${
+        invite ? "--join -" : operator.value?.nodeOptions
+      }`;
+      return () => tell(t("Add a node"), <Arrival node={node} command={command} invite={invite} />);
+    },
+  });
+}
+
+/** The folder of a removed node cannot join again, so its name is a poor suggestion. */
+async function removed(): Promise<SystemEvent[]> {
+  const afterId = String(Math.max(0, num(cluster.value.lastEventId) - RECENT_EVENTS));
+  const found = [];
+  for await (const events of stream("StreamSystemEvents", { types: ["node.removed"], afterId, stopAtEnd: true })) {
+    found.push(...events);
+  }
+  return found;
+}
+
+function isOnline(node: string): boolean {
+  return nodes.value.some((each) => each.nodeId === node && each.status !== "offline");
+}
+
+function Arrival(
+  { node, command, invite }: { node: string; command: string; invite?: InviteNodeResponse },
+): JSX.Element {
+  const isLate = Date.parse(cluster.value.askedAt ?? "") > Date.parse(invite?.expiresAt ?? "");
+  const [words, tone]: [Sentence, string] = isOnline(node)
+    ? ["{node} has joined", "ok"]
+    : isLate
+    ? ["The code has expired", "bad"]
+    : ["Waiting for {node}", "busy"];
+  return (
+    <>
+      <p>{t(invite ? "Paste this line on the new machine." : "Paste this line on the gateway’s machine.")}</p>
+      <Copyable text={command} button={t("Copy")} />
+      {invite && (
+        <>
+          <p>{t("It asks for this code, which works once, for 15 minutes.")}</p>
+          <Copyable isSecret text={invite.code!} button={t("Copy the code")} />
+          {LOOPBACK.test(invite.address!) && (
+            <p class="note warn">
+              {t("The code leads to {address}, so it works only on the gateway’s machine.", {
+                address: invite.address,
+              })}
+            </p>
+          )}
+        </>
+      )}
+      <p role="status">
+        <span class={`badge ${tone}`}>{t(words, { node })}</span>
+      </p>
+    </>
+  );
+}

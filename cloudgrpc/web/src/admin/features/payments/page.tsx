@@ -1,0 +1,172 @@
+/** Payments: those that need a decision, totals, and the list. Days are those of UTC, as in the gateway's totals. */
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import { pages } from "../../../lib/api.ts";
+import { day, size } from "../../../lib/format.ts";
+import { address } from "../../../lib/router.tsx";
+import type { ListPaymentsRequest, PaymentRecord, PaymentTotalsResponse } from "../../../lib/rpc_types.ts";
+import { language } from "../../../lib/words.ts";
+import { call, num } from "../../lib/api.ts";
+import { Chart } from "../../ui/charts.tsx";
+import { Field, Filters, Select } from "../../ui/fields.tsx";
+import { cluster, useLive } from "../../lib/live.ts";
+import { Badge, Item, Live, Paged, Pairs, Table, Titled } from "../../ui/parts.tsx";
+import { Act, tell } from "../../ui/questions.tsx";
+import { save } from "../../lib/saving.ts";
+import { dated, money, percent, reasonText, type Sentence, t } from "../../lib/texts.ts";
+import { csvOf } from "./csv.ts";
+import { Payment, PaymentActs, paymentLine } from "./payment.tsx";
+
+const DAY_MS = 86_400_000;
+const CHART_DAYS = 30;
+const TOTALS_MS = 60_000; // seldom, because the gateway asks Campay for the balance each time
+const STATES: Record<string, Sentence> = {
+  "": "All",
+  completed: "paid",
+  pending: "begun",
+  processing: "asked",
+  failed: "not paid",
+  cancelled: "cancelled",
+  refunded: "refunded",
+};
+const TONES: Record<string, string> = { completed: "ok", pending: "busy", processing: "busy", failed: "bad" };
+
+export function paymentState({ isUnclear, status = "" }: PaymentRecord): [Sentence, string] {
+  return isUnclear ? ["unclear", "warn"] : [STATES[status], TONES[status] ?? ""];
+}
+
+export function PaymentsPage(): JSX.Element {
+  const first = address.value.query.get("user") ?? "";
+  const [{ user, status, from, to, id }, setFields] = useState<Record<string, string>>({ user: first });
+  const period = {
+    user,
+    since: from && `${from}T00:00:00Z`,
+    until: to && new Date(Date.parse(to) + DAY_MS).toISOString(),
+  };
+  const filter = { ...period, status, paymentId: id?.toLowerCase() };
+  const totals = useLive(() => call("GetPaymentTotals", period), [period, cluster.value.revenueTodayXaf], TOTALS_MS);
+  return (
+    <Titled title={t("Payments")} acts={<Act needs="view" name="Download as CSV" run={() => download(filter)} />}>
+      {cluster.value.paymentsAttention && <Undecided />}
+      <details open={!!first}>
+        <summary>{t("Filter")}</summary>
+        <Filters apply={setFields}>
+          <Field label={t("First day (UTC)")} name="from" type="date" max="2999-12-31" />
+          <Field label={t("Last day")} name="to" type="date" max="2999-12-31" />
+          <Field label={t("E-mail address")} name="user" defaultValue={first} />
+          <Select label={t("State")} name="status" options={STATES} />
+          <Field label={t("Payment ID")} name="id" />
+        </Filters>
+      </details>
+      <Live of={totals}>
+        {(found) => <Totals totals={found} lastDay={to || cluster.value.askedAt!.slice(0, 10)} />}
+      </Live>
+      <Paged filter={filter} read={(pageToken) => call("ListPayments", { ...filter, pageToken, pageSize: 50 })}>
+        {({ payments }) => <PaymentTable payments={payments} />}
+      </Paged>
+    </Titled>
+  );
+}
+
+function Undecided(): JSX.Element {
+  return (
+    <Titled isPart title={t("Needs a decision")}>
+      <Paged
+        filter={cluster.value.paymentsAttention}
+        read={(pageToken) => call("ListPayments", { onlyAttention: true, pageToken, pageSize: 10 })}
+      >
+        {({ payments }) => (
+          <ul class="items">
+            {payments?.map((payment) => (
+              <Item
+                key={payment.paymentId}
+                icon="money"
+                tone="warn"
+                title={reasonText(payment.attention)}
+                text={paymentLine(payment)}
+              >
+                <PaymentActs payment={payment} />
+              </Item>
+            ))}
+          </ul>
+        )}
+      </Paged>
+    </Titled>
+  );
+}
+
+function Totals({ totals, lastDay }: { totals: PaymentTotalsResponse; lastDay: string }): JSX.Element {
+  const revenue = (prefix: string) =>
+    (totals.days ?? []).reduce((sum, each) => sum + (each.day!.startsWith(prefix) ? num(each.amountXaf) : 0), 0);
+  const days = Array.from(
+    { length: CHART_DAYS },
+    (_, back) => new Date(Date.parse(lastDay) - back * DAY_MS).toISOString().slice(0, 10),
+  ).reverse();
+  const today = cluster.value.askedAt!.slice(0, 10);
+  return (
+    <>
+      {totals.mode !== "production" && (
+        <p class="note">
+          {t(
+            totals.mode
+              ? "These are test payments ({mode})."
+              : "Storage cannot be bought: the gateway has no Campay account.",
+            { mode: totals.mode },
+          )}
+        </p>
+      )}
+      <Pairs
+        class="sums"
+        of={[
+          ["Revenue", money(totals.revenueXaf)],
+          ["This month", lastDay >= today && money(revenue(today.slice(0, 7)))],
+          ["Today", lastDay >= today && money(revenue(today))],
+          ["Refunded", money(totals.refundedXaf)],
+          ["Storage sold", size(totals.bytesSold)],
+          ["Success rate", totals.payments && percent(totals.successRate)],
+          ["At Campay", totals.balanceXaf && money(totals.balanceXaf)],
+        ]}
+      />
+      {totals.days && (
+        <Chart
+          title={t("Revenue by day")}
+          note=""
+          points={days.map((each) => [day(`${each}T12:00`), revenue(each)])}
+          written={money}
+        />
+      )}
+    </>
+  );
+}
+
+export function PaymentTable({ payments }: { payments?: PaymentRecord[] }): JSX.Element {
+  return (
+    <Table
+      rows={payments}
+      id="paymentId"
+      columns={[
+        ["Who", (payment) => payment.email ?? "–"],
+        ["Amount", (payment) => money(payment.amountXaf), "num"],
+        ["State", (payment) => <Badge of={paymentState(payment)} />],
+        ["When", (payment) => dated(payment.createdAt)],
+        ["Number", (payment) => payment.phoneNumber],
+        ["", (payment) => (
+          <Act
+            class="plain"
+            needs="view"
+            name="Details"
+            run={() => tell(t("Details"), <Payment known={payment} />)}
+          />
+        ), "num"],
+      ]}
+    />
+  );
+}
+
+async function download(filter: ListPaymentsRequest): Promise<void> {
+  const all = [];
+  for await (const page of pages((pageToken) => call("ListPayments", { ...filter, pageToken, pageSize: 1000 }))) {
+    all.push(...page.payments ?? []);
+  }
+  save(new Blob([csvOf(all, language.value === "fr" ? ";" : ",")], { type: "text/csv" }), "payments", "csv");
+}

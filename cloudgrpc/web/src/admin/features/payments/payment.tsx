@@ -1,0 +1,92 @@
+/** One payment, and what an operator can decide about it. */
+import type { JSX } from "preact";
+import { size } from "../../../lib/format.ts";
+import type { PaymentRecord } from "../../../lib/rpc_types.ts";
+import { call } from "../../lib/api.ts";
+import { Field } from "../../ui/fields.tsx";
+import { useLive } from "../../lib/live.ts";
+import { Badge, Pairs } from "../../ui/parts.tsx";
+import { ReasonField } from "../accounts/actions.tsx";
+import { Act, question } from "../../ui/questions.tsx";
+import { dated, money, reasonText, type Sentence, t } from "../../lib/texts.ts";
+import { paymentState } from "./page.tsx";
+
+export function Payment({ known }: { known: PaymentRecord }): JSX.Element {
+  const payment = useLive(() => call("ListPayments", { paymentId: known.paymentId })).data?.payments?.[0] ?? known;
+  const state = <Badge of={paymentState(payment)} />;
+  return (
+    <>
+      <Pairs
+        of={[
+          ["State", state],
+          [
+            "Why",
+            reasonText(payment.attention) || payment.refundReason || payment.status === "failed" && payment.message,
+          ],
+          ["Who", payment.email],
+          ["Amount", money(payment.amountXaf)],
+          ["Storage", `${size(payment.storageBytes)} · ${payment.tierName}`],
+          ["Number", `${payment.phoneNumber} · ${payment.provider}`],
+          ["When", dated(payment.createdAt)],
+          ["Payment ID", payment.paymentId],
+          ["Campay’s reference", payment.transactionRef],
+          ["Next check", payment.looksAgainAt && dated(payment.looksAgainAt)],
+        ]}
+      />
+      <p class="buttons">
+        <PaymentActs payment={payment} />
+      </p>
+    </>
+  );
+}
+
+export function paymentLine(payment: PaymentRecord): string {
+  return [payment.email, money(payment.amountXaf), payment.phoneNumber, dated(payment.createdAt)].filter(Boolean).join(
+    " · ",
+  );
+}
+
+export function PaymentActs({ payment }: { payment: PaymentRecord }): JSX.Element | null {
+  const { paymentId, status } = payment;
+  const offer = (
+    name: Sentence,
+    text: Sentence,
+    change: (fields: Record<string, string>) => Promise<{ payment?: PaymentRecord }>,
+    fields?: JSX.Element,
+  ) => {
+    const act = async (given: Record<string, string>) =>
+      t("State of the payment: {state}", { state: t(paymentState((await change(given)).payment!)[0]) });
+    return (
+      <Act
+        name={name}
+        run={() => question({ title: t(name), lines: [paymentLine(payment), t(text)], fields, button: t(name), act })}
+      />
+    );
+  };
+  if (status === "refunded") return null;
+  if (status === "completed") {
+    return offer(
+      "Record a refund",
+      "This takes the storage back, and moves no money. Refund the buyer through the mobile operator.",
+      ({ reason }) => call("RefundPayment", { paymentId, reason }),
+      <ReasonField required />,
+    );
+  }
+  return (
+    <>
+      {offer("Ask Campay", "If Campay confirms the payment, the storage is added.", () =>
+        call("ReconcilePayment", { paymentId }))}
+      {!payment.transactionRef &&
+        offer(
+          "Set the reference",
+          "If Campay confirms the payment, the storage is added.",
+          ({ transactionRef }) =>
+            call("SetPaymentReference", { paymentId, transactionRef }),
+          <Field label={t("Campay’s reference")} name="transactionRef" required />,
+        )}
+      {(status === "processing" || payment.attention) &&
+        offer("Close the payment", "No storage is added. If the money arrives later, it still counts.", ({ reason }) =>
+          call("ClosePayment", { paymentId, reason }), <ReasonField required />)}
+    </>
+  );
+}

@@ -1,0 +1,171 @@
+/** Who may join, how the drive presents itself, and prices. */
+import type { ComponentChildren, JSX } from "preact";
+import { useState } from "preact/hooks";
+import { ApiError } from "../../../lib/api.ts";
+import { size } from "../../../lib/format.ts";
+import type { SiteResponse, SiteSettings, TierSetting } from "../../../lib/rpc_types.ts";
+import { call, num } from "../../lib/api.ts";
+import { Field, Lines, listed, Select } from "../../ui/fields.tsx";
+import { useLive } from "../../lib/live.ts";
+import { Item, Live, Titled } from "../../ui/parts.tsx";
+import { Act, question } from "../../ui/questions.tsx";
+import { money, type Sentence, t } from "../../lib/texts.ts";
+
+const MOST_LOGO_BYTES = 128 << 10;
+const RULES: Record<string, Sentence> = {
+  open: "Everybody",
+  invitation: "Invited people",
+  domain: "Certain domains, and invited people",
+  closed: "Nobody",
+};
+
+interface SettingProps {
+  site: SiteResponse;
+  icon: string;
+  title: Sentence;
+  text: ComponentChildren;
+  /** The fields of SiteSettings that it changes, as the proto names them. */
+  names: string[];
+  read?: (fields: Record<string, string>) => SiteSettings | Promise<SiteSettings>;
+  children: ComponentChildren;
+}
+
+/** One row, whose children are the fields of its dialog. */
+function Setting({ site, icon, title, text, names, read = (fields) => fields, children }: SettingProps): JSX.Element {
+  const change = () =>
+    question({
+      title: t(title),
+      fields: children,
+      button: t("Save"),
+      act: async (fields) => call("SetSite", { settings: await read(fields), change: names }),
+    });
+  const reset = () =>
+    question({
+      title: t(title),
+      lines: [t("The gateway’s configuration applies again.")],
+      button: t("Reset"),
+      isLoss: true,
+      act: () => call("SetSite", { reset: names }),
+    });
+  return (
+    <Item icon={icon} title={t(title)} text={text || "–"}>
+      {names.some((name) => site.overridden?.includes(name)) && <Act class="plain" name="Reset" run={reset} />}
+      <Act name="Change" run={change} />
+    </Item>
+  );
+}
+
+export function SettingsPage(): JSX.Element {
+  const site = useLive(() => call("GetSite", {}));
+  return (
+    <Titled title={t("Settings")}>
+      <Live of={site}>{(found) => <Settings site={found} />}</Live>
+    </Titled>
+  );
+}
+
+function Settings({ site }: { site: SiteResponse }): JSX.Element {
+  const { name, text, termsUrl, tiers = [] } = site.settings ?? {};
+  return (
+    <ul class="items">
+      <Joining site={site} />
+      <Setting site={site} icon="rename" title="Name" text={name ?? "CloudGrpc"} names={["name"]}>
+        <Field label={t("Name")} name="name" maxLength={40} defaultValue={name} />
+      </Setting>
+      <Setting
+        site={site}
+        icon="k-picture"
+        title="Logo"
+        text={site.logoPath && <img class="own-logo" src={site.logoPath} alt={name ?? "CloudGrpc"} />}
+        names={["logo"]}
+        read={({ file }) => logoOf(new Blob([file]))}
+      >
+        <Field
+          label={t("PNG, JPEG, WebP or SVG, up to 128 KB")}
+          name="file"
+          type="file"
+          accept=".png,.jpg,.jpeg,.webp,.svg"
+          required
+        />
+      </Setting>
+      <Setting site={site} icon="info" title="Text on the sign-in page" text={text} names={["text"]}>
+        <Lines label={t("Plain text")} name="text" maxLength={1000} defaultValue={text} />
+      </Setting>
+      <Setting site={site} icon="link" title="Link to the terms" text={termsUrl} names={["terms_url"]}>
+        <Field label={t("Address")} name="termsUrl" type="url" defaultValue={termsUrl} />
+      </Setting>
+      <Setting
+        site={site}
+        icon="money"
+        title="Prices"
+        text={tiers.map((tier) => `${tier.name} · ${size(num(tier.storageMb) * 2 ** 20)} · ${money(tier.priceXaf)}`)
+          .join("\n")}
+        names={["tiers"]}
+        read={(fields) => ({ tiers: JSON.parse(fields.tiers) })}
+      >
+        <TierFields first={tiers} />
+      </Setting>
+    </ul>
+  );
+}
+
+export function JoiningNote(): JSX.Element {
+  const site = useLive(() => call("GetSite", {})).data;
+  return <ul class="items">{site && <Joining site={site} />}</ul>;
+}
+
+function Joining({ site }: { site: SiteResponse }): JSX.Element {
+  const { join = "open", domains = [] } = site.settings ?? {};
+  return (
+    <Setting
+      site={site}
+      icon="key"
+      title="Who may join"
+      text={[t(RULES[join]), ...join === "domain" ? domains : []].join(" · ")}
+      names={["join", "domains"]}
+      read={(fields) => ({ join: fields.join, domains: listed(fields.domains) })}
+    >
+      <Select label={t("Who")} name="join" options={RULES} first={join} />
+      <Field
+        label={t("Domains, if you chose them")}
+        name="domains"
+        placeholder="example.org, example.cm"
+        defaultValue={domains.join(", ")}
+      />
+      <p class="hint">{t("Existing accounts are not affected.")}</p>
+    </Setting>
+  );
+}
+
+async function logoOf(file: Blob): Promise<SiteSettings> {
+  if (!file.size || file.size > MOST_LOGO_BYTES) throw new ApiError("logo_size", t("This file is empty or too large."));
+  return {
+    logo: btoa(Array.from(new Uint8Array(await file.arrayBuffer()), (byte) => String.fromCharCode(byte)).join("")),
+  };
+}
+
+function TierFields({ first }: { first: TierSetting[] }): JSX.Element {
+  const [tiers, setTiers] = useState(first);
+  // Numbers stay text as they were typed, which protobuf's JSON accepts.
+  const bound = (at: number, name: keyof TierSetting) => ({
+    value: tiers[at][name] ?? "",
+    onInput: ({ currentTarget: { value } }: { currentTarget: HTMLInputElement }) =>
+      setTiers((last) => last.map((tier, place) => place === at ? { ...tier, [name]: value } : tier)),
+  });
+  return (
+    <>
+      <input type="hidden" name="tiers" value={JSON.stringify(tiers)} />
+      {tiers.map((_, at) => (
+        <fieldset key={at} class="tier-fields">
+          <Field label={t("Name")} required {...bound(at, "name")} />
+          <Field label={t("Storage in MB")} type="number" min="1" required {...bound(at, "storageMb")} />
+          <Field label={t("Price in XAF")} type="number" min="1" required {...bound(at, "priceXaf")} />
+          <Field label={t("ID")} required {...bound(at, "tierId")} />
+          <Field label={t("Description")} {...bound(at, "description")} />
+          <Act class="plain" name="Remove" run={() => setTiers(tiers.filter((_, place) => place !== at))} />
+        </fieldset>
+      ))}
+      <Act name="Add" run={() => setTiers([...tiers, {}])} />
+    </>
+  );
+}

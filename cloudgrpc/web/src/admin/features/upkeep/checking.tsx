@@ -1,0 +1,56 @@
+/** Compare the metadata with the nodes, and show the findings. */
+import type { JSX } from "preact";
+import { useEffect, useState } from "preact/hooks";
+import { useLoaded } from "../../../ui/answers.tsx";
+import { lostLine } from "../../../lib/api.ts";
+import type { CheckSummary } from "../../../lib/rpc_types.ts";
+import { stream } from "../../lib/api.ts";
+import { Badge, Pairs, Some } from "../../ui/parts.tsx";
+import { Fault, tell } from "../../ui/questions.tsx";
+import { count, t } from "../../lib/texts.ts";
+
+const MOST_LISTED = 200;
+
+export function checkCluster(): void {
+  tell(t("Consistency"), <Checking />);
+}
+
+function Checking(): JSX.Element {
+  const [stop] = useState(() => new AbortController());
+  useEffect(() => () => stop.abort(), []);
+  const { data, error } = useLoaded(() => findingsOf(stop.signal));
+  if (!data) return error ? <Fault error={error} /> : <Badge of={["Checking", "busy"]} />;
+  const [summary, findings] = data;
+  const hasProblems = summary.lost || summary.wrong || summary.missing || summary.nodesUnreachable;
+  return (
+    <>
+      <p role="status">
+        <Badge of={hasProblems ? ["Problems found", "bad"] : ["No problems found", "ok"]} />
+      </p>
+      <Pairs
+        of={[
+          ["Files", count(summary.files)],
+          ["Chunks", count(summary.chunks)],
+          ["Lost chunks", summary.lost],
+          ["Chunks with too few copies", summary.missing],
+          ["Errors in the metadata", summary.wrong],
+          ["Nodes that did not answer", summary.nodesUnreachable],
+          ["Unused files on nodes", summary.unknown],
+        ]}
+      />
+      <Some names={findings.slice(0, MOST_LISTED)} all={findings.length} />
+    </>
+  );
+}
+
+async function findingsOf(signal: AbortSignal): Promise<[CheckSummary, string[]]> {
+  const findings = [];
+  for await (const answers of stream("CheckCluster", {}, signal)) {
+    for (const { level = "progress", subject = "", message, summary } of answers) {
+      if (summary) return [summary, findings];
+      const isRoutine = ["note", "missing"].includes(level) && subject.startsWith("chunk ");
+      if (level !== "progress" && !isRoutine) findings.push(`${subject}: ${message}`);
+    }
+  }
+  throw lostLine();
+}

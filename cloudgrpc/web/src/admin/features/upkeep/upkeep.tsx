@@ -1,0 +1,173 @@
+/** Work on the whole cluster: repair, scrub, check, disk space, backups and the clock. */
+import type { JSX } from "preact";
+import { toast } from "../../../ui/dialogs.tsx";
+import { day, size, time } from "../../../lib/format.ts";
+import { go } from "../../../lib/router.tsx";
+import { call, num, post } from "../../lib/api.ts";
+import { checkCluster } from "./checking.tsx";
+import { Check, Field } from "../../ui/fields.tsx";
+import { cluster } from "../../lib/live.ts";
+import { repair, scrub } from "../nodes/actions.tsx";
+import { Item, Pairs, Some, Titled } from "../../ui/parts.tsx";
+import { Act, question } from "../../ui/questions.tsx";
+import { save } from "../../lib/saving.ts";
+import { count, dated, t } from "../../lib/texts.ts";
+
+const CLOCK_TOLERANCE_MS = 600_000; // as on the command line
+
+export function UpkeepPage(): JSX.Element {
+  const status = cluster.value;
+  return (
+    <Titled title={t("Upkeep")}>
+      <ul class="items">
+        <Item
+          icon="copy"
+          title={t("Missing copies")}
+          text={t("Rebuilds missing copies now. The cluster also does this automatically.")}
+        >
+          <Act name="Repair" run={repair} />
+        </Item>
+        <Item icon="retry" title={t("Damaged copies")} text={t("Reads every chunk, and replaces damaged copies.")}>
+          <Act name="Scrub" run={scrub} />
+        </Item>
+        <Item
+          icon="check"
+          title={t("Consistency")}
+          text={t("Compares the metadata with the nodes, and changes nothing.")}
+        >
+          <Act needs="view" name="Check" run={checkCluster} />
+        </Item>
+        <Item icon="trash" title={t("Deleted, not yet freed")} text={size(status.disk?.deletedBytes)}>
+          <Act name="Free space" run={reclaim} />
+        </Item>
+        <Item
+          icon="download"
+          title={t("Backup of the metadata")}
+          text={t("It contains no secrets and no chunks. Only an empty gateway can restore it.")}
+        >
+          {!status.totalUsers && <Act name="Restore" run={restore} />}
+          <Act
+            name="Download"
+            run={async () => save(await (await post("BackupMetadata", {})).blob(), "drive", "backup")}
+          />
+        </Item>
+        <ClockItem />
+      </ul>
+      <Pairs
+        of={[
+          ["Version", status.version],
+          ["Started", dated(status.startedAt)],
+          ["Database", status.database],
+          ["Chunks", count(status.totalChunks)],
+          ["Not encrypted", size(status.chunks?.bytesUnsealed)],
+          ["Sessions", count(status.sessions)],
+          ["Unfinished uploads", count(status.uploads)],
+        ]}
+      />
+    </Titled>
+  );
+}
+
+export function ClockItem(): JSX.Element {
+  const { askedAt, clockUnconfirmed } = cluster.value;
+  return (
+    <Item
+      icon="clock"
+      title={t("Time of the cluster: {time}", { time: fullTime(new Date(askedAt!)) })}
+      text={clockUnconfirmed && t("The clock jumped. Nothing expired is deleted until you confirm it.")}
+    >
+      {clockUnconfirmed && <Act name="Confirm" run={confirmClock} />}
+    </Item>
+  );
+}
+
+function fullTime(date: Date): string {
+  return `${day(date)} ${time(date)}`;
+}
+
+function confirmClock(): Promise<unknown> {
+  const { askedAt, clockFinding } = cluster.value;
+  const theirs = new Date(askedAt!);
+  return question({
+    title: t("Is the cluster’s time right?"),
+    lines: [
+      t("Time of the cluster: {time}", { time: fullTime(theirs) }),
+      t("Time of this device: {time}", { time: fullTime(new Date()) }),
+      clockFinding,
+      t("Trash, closed accounts and unused chunks that have expired by then are deleted permanently."),
+    ],
+    typed: Math.abs(+theirs - Date.now()) > CLOCK_TOLERANCE_MS ? fullTime(theirs) : "",
+    button: t("Confirm"),
+    isLoss: true,
+    act: () => call("ConfirmClock", { time: askedAt }),
+  });
+}
+
+export async function reclaim(): Promise<unknown> {
+  const { diskBytes, backups = [], untilUs = "0" } = await call("ReclaimSpace", { dryRun: true });
+  if (!diskBytes) return toast(t("There is nothing to free."));
+  return question({
+    title: t("Free {size} now?", { size: size(diskBytes) }),
+    lines: [
+      t("No earlier backup can then bring back permanently deleted files. Other files are not affected."),
+      ...backups.map((each) =>
+        t("The backup of {time} loses {size}.", { time: fullTime(new Date(each.madeAt!)), size: size(each.lostBytes) })
+      ),
+    ],
+    button: t("Free space"),
+    isLoss: true,
+    act: async () => {
+      const done = await call("ReclaimSpace", { untilUs });
+      return t("Freed: {size}. Waiting for nodes: {rest}.", {
+        size: size(Math.max(0, num(done.diskBytes) - num(done.waitingBytes))),
+        rest: size(done.waitingBytes),
+      });
+    },
+  });
+}
+
+function restore(): Promise<unknown> {
+  return question({
+    title: t("Restore a backup?"),
+    lines: [
+      t("The gateway needs the earlier secrets and nodes. It will be read-only, and all sessions and named keys end."),
+    ],
+    fields: <Field label={t("Backup of the metadata")} name="file" type="file" required />,
+    button: t("Restore"),
+    act: async ({ file }) => {
+      await post("RestoreMetadata", new Blob([file]));
+      go("/admin");
+    },
+  });
+}
+
+export async function reconcile(): Promise<unknown> {
+  const found = await call("ReconcileCluster", {});
+  return question({
+    title: t("Accept writes again?"),
+    lines: [
+      t("Data on the nodes that is newer than the backup will be deleted."),
+      t("Links, shares and accounts that were ended after the backup work again. To suspend them: {command}", {
+        command: "cloudgrpc admin restored-access --suspend",
+      }),
+    ],
+    fields: (
+      <>
+        <Pairs
+          of={[
+            ["Backup of the metadata", dated(found.backupMadeAt)],
+            ["Nodes to check", found.nodesWaiting?.join(", ") ?? "0"],
+            ["Payments to check", count(found.paymentsWaiting)],
+            ["Known only to Campay", found.paymentsUnknown?.join(", ")],
+            ["Lost files", count(found.filesLost)],
+          ]}
+        />
+        <Some names={found.files} all={num(found.filesLost)} />
+        <Check name="force" label={t("Even if not everything was checked")} />
+      </>
+    ),
+    button: t("Accept writes"),
+    isLoss: true,
+    act: ({ force }) => call("ReconcileCluster", { open: true, force: !!force }),
+  });
+}

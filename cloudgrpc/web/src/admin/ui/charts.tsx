@@ -1,0 +1,99 @@
+/** Bars and small charts. Lengths are SVG attributes, because the page's policy allows no inline style. */
+import type { JSX } from "preact";
+import { size } from "../../lib/format.ts";
+import type { DiskSpace } from "../../lib/rpc_types.ts";
+import { num } from "../lib/api.ts";
+import { cluster } from "../lib/live.ts";
+import { type Sentence, sizeOf, t } from "../lib/texts.ts";
+
+const NEARLY = 90;
+
+/** `isWork`: it shows progress, so a long bar is no warning. */
+export function Bar(
+  { name, part, all, isWork }: { name?: string; part?: string | number; all?: string | number; isWork?: boolean },
+): JSX.Element {
+  const length = Math.min(100, Math.floor(100 * num(part) / Math.max(1, num(all))));
+  return (
+    <svg class={isWork ? "bar stitch" : "bar"} role="progressbar" aria-label={name} aria-valuenow={length}>
+      <line class="rest" x2="100%" y1="50%" y2="50%" />
+      <line class={!isWork && length >= NEARLY ? "warn" : ""} x2={`${length}%`} y1="50%" y2="50%" />
+    </svg>
+  );
+}
+
+export function Chart(
+  { title, note, points, written }: {
+    title: string;
+    note: string;
+    points: [label: string, value: number][];
+    written: (value: number) => string;
+  },
+): JSX.Element {
+  const highest = Math.max(0, ...points.map(([, value]) => value));
+  const most = t("at most {most}", { most: written(highest) });
+  return (
+    <figure class="chart">
+      <figcaption>
+        <b>{title}</b>
+        <span class="quiet">{note}</span>
+      </figcaption>
+      <svg viewBox={`0 0 ${points.length} 100`} preserveAspectRatio="none" role="img" aria-label={`${title}, ${most}`}>
+        {points.map(([label, value], at) =>
+          value > 0 && (
+            <path key={at} d={`M${at + .1} 100v-${Math.max(2, 100 * value / highest)}h.8V100z`}>
+              <title>{label} · {written(value)}</title>
+            </path>
+          )
+        )}
+      </svg>
+      <p class="axis">
+        <span>{points[0]?.[0]}</span>
+        <span>{most}</span>
+        <span>{points.at(-1)?.[0]}</span>
+      </p>
+    </figure>
+  );
+}
+
+const PARTS: [keyof DiskSpace, Sentence, colour: string][] = [
+  ["liveBytes", "Files", "folder"],
+  ["historyBytes", "Older versions and trash", "video"],
+  ["replicaBytes", "Further copies", "sheet"],
+  ["deletedBytes", "Deleted, not yet freed", "archive"],
+  ["otherBytes", "Unfinished and other", "other"],
+  ["freeBytes", "Free", "free"],
+];
+
+/** The disk space of all nodes, by what uses it. */
+export function Pool(): JSX.Element {
+  const { disk = {}, globalCapacityBytes } = cluster.value;
+  const widths = PARTS.map(([part]) => Math.max(0, 100 * num(disk[part]) / Math.max(1, num(globalCapacityBytes))));
+  return (
+    <section class="chart">
+      <p class="spread">
+        <b>{t("Pool")}</b>
+        <span class="quiet">{sizeOf(disk.usedBytes, globalCapacityBytes)}</span>
+      </p>
+      <svg class="bar tall" aria-hidden="true">
+        {PARTS.map(([part, , colour], at) => (
+          <rect
+            key={part}
+            class={colour}
+            x={`${widths.slice(0, at).reduce((sum, width) => sum + width, 0)}%`}
+            width={`${widths[at]}%`}
+            height="100%"
+          />
+        ))}
+      </svg>
+      <ul class="legend">
+        {PARTS.map(([part, name, colour]) => (
+          <li key={part}>
+            <span class={`swatch ${colour}`} />
+            {t(name)}
+            <span class="num">{size(disk[part])}</span>
+          </li>
+        ))}
+      </ul>
+    </section>
+  );
+}

@@ -1,0 +1,100 @@
+/** The fields of the console's forms and filters. */
+import type { ComponentChildren, JSX } from "preact";
+import { useId, useState } from "preact/hooks";
+import { submitted } from "../../ui/forms.ts";
+import { Icon } from "../../ui/parts.tsx";
+import { type Sentence, t } from "../lib/texts.ts";
+
+export function Field({ label, ...rest }: JSX.IntrinsicElements["input"] & { label: string }): JSX.Element {
+  return (
+    <label class="field">
+      <span class="label">{label}</span>
+      <input class="input" autocomplete="off" autocapitalize="off" {...rest} />
+    </label>
+  );
+}
+
+export function Lines({ label, ...rest }: JSX.IntrinsicElements["textarea"] & { label: string }): JSX.Element {
+  const id = useId();
+  return (
+    <div class="field">
+      <label for={id}>{label}</label>
+      <textarea id={id} class="input" rows={4} {...rest} />
+    </div>
+  );
+}
+
+export function Select(
+  { label, name, options, first = "" }: {
+    label: string;
+    name: string;
+    options: Record<string, Sentence>;
+    first?: string;
+  },
+): JSX.Element {
+  const id = useId();
+  const [value, setValue] = useState(first);
+  return (
+    <div class="field">
+      <label for={id}>{label}</label>
+      <select id={id} class="input" name={name} value={value} onInput={(event) => setValue(event.currentTarget.value)}>
+        {Object.entries(options).map(([key, words]) => <option key={key} value={key}>{t(words)}</option>)}
+      </select>
+    </div>
+  );
+}
+
+export function Check({ label, name, isOn }: { label: string; name: string; isOn?: boolean }): JSX.Element {
+  return (
+    <label class="check">
+      <input type="checkbox" name={name} defaultChecked={isOn} />
+      {label}
+    </label>
+  );
+}
+
+/** A row of fields that applies whenever one of them has changed. */
+export function Filters(
+  { apply, children }: { apply: (fields: Record<string, string>) => void; children: ComponentChildren },
+): JSX.Element {
+  const trimmed = submitted((fields) =>
+    apply(Object.fromEntries(Object.entries(fields).map(([name, text]) => [name, text.trim()])))
+  );
+  return (
+    <form class="filters" onChange={(event) => event.currentTarget.requestSubmit()} onSubmit={trimmed}>{children}</form>
+  );
+}
+
+/** Text with a button that copies it. A secret is shown only if the browser refuses to copy. */
+export function Copyable(
+  { text, button, isSecret }: { text: string; button: string; isSecret?: boolean },
+): JSX.Element {
+  const [isCopied, setCopied] = useState<boolean>();
+  const copy = async () => {
+    try {
+      await navigator.clipboard.writeText(text);
+      setCopied(true);
+    } catch {
+      setCopied(false);
+    }
+  };
+  return (
+    <div class="stack near">
+      <code class="input copyable">{isSecret && isCopied !== false ? "•".repeat(24) : text}</code>
+      <p class="buttons">
+        <button type="button" class="button" onClick={copy}>
+          <Icon name="copy" />
+          {button}
+        </button>
+        <span class="small" role="status">
+          {isCopied !== undefined && t(isCopied ? "Copied" : "Select the text and copy it.")}
+        </span>
+      </p>
+    </div>
+  );
+}
+
+/** Split a pasted list of addresses or domains. */
+export function listed(text: string): string[] {
+  return text.split(/[\s,;]+/).filter(Boolean);
+}

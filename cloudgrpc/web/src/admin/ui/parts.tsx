@@ -1,0 +1,162 @@
+/** Headings, tables and lists that the console's pages share. */
+import type { ComponentChildren, JSX } from "preact";
+import { useState } from "preact/hooks";
+import { type Loaded, Waiting } from "../../ui/answers.tsx";
+import { withoutMarks } from "../../lib/marks.ts";
+import { Icon } from "../../ui/parts.tsx";
+import { useLive } from "../lib/live.ts";
+import { Act, Fault } from "./questions.tsx";
+import { type Sentence, t } from "../lib/texts.ts";
+
+/** A page, or with `isPart` a section of one. */
+export function Titled(
+  { title, acts, isPart, children }: {
+    title: string;
+    acts?: ComponentChildren;
+    isPart?: boolean;
+    children: ComponentChildren;
+  },
+): JSX.Element {
+  return (
+    <section class={isPart ? "stack near" : "stack"}>
+      <div class="head">
+        {isPart ? <h2>{title}</h2> : <h1 class="title">{title}</h1>}
+        <span class="buttons">{acts}</span>
+      </div>
+      {children}
+    </section>
+  );
+}
+
+/** The class "titled" repeats the title in the cell where the table is narrow. */
+export type Column<T> = [title: Sentence | "", cell: (row: T) => ComponentChildren, style?: string];
+
+/** The roles are explicit, because narrow tables are laid out as blocks. */
+export function Table<T>({ rows = [], id, columns }: { rows?: T[]; id: keyof T; columns: Column<T>[] }): JSX.Element {
+  if (!rows.length) return <Nothing />;
+  return (
+    <table class="table" role="table">
+      <thead role="rowgroup">
+        <tr role="row">
+          {columns.map(([title, , style]) =>
+            title
+              ? <th key={title} role="columnheader" scope="col" class={style}>{t(title)}</th>
+              : <td key="" role="cell" />
+          )}
+        </tr>
+      </thead>
+      <tbody role="rowgroup">
+        {rows.map((row) => (
+          <tr key={row[id]} role="row">
+            <th role="rowheader" scope="row">{columns[0][1](row)}</th>
+            {columns.slice(1).map(([title, cell, style]) => (
+              <td key={title} role="cell" class={style} data-label={title && style === "titled" ? t(title) : undefined}>
+                {cell(row)}
+              </td>
+            ))}
+          </tr>
+        ))}
+      </tbody>
+    </table>
+  );
+}
+
+export function Nothing(): JSX.Element {
+  return <p class="small quiet">{t("Nothing to show.")}</p>;
+}
+
+/** Data that is loaded again and again. An error stands above what is known. */
+export function Live<T>({ of, children }: { of: Loaded<T>; children: (data: T) => ComponentChildren }): JSX.Element {
+  return (
+    <>
+      <Fault error={of.error} />
+      {of.data !== undefined ? children(of.data) : !of.error && <Waiting />}
+    </>
+  );
+}
+
+interface PagedProps<T> {
+  read: (pageToken: string) => Promise<T>;
+  filter?: unknown;
+  children: (page: T) => ComponentChildren;
+}
+
+/** One page of a long list. Another filter begins at the first page. */
+export function Paged<T extends { nextPageToken?: string }>(
+  { read, filter = "", children }: PagedProps<T>,
+): JSX.Element {
+  const key = JSON.stringify(filter);
+  const [turned, setTurned] = useState({ key, tokens: [""] });
+  const tokens = turned.key === key ? turned.tokens : [""];
+  const page = useLive(() => read(tokens[0]), [key, tokens[0]]);
+  const next = page.data?.nextPageToken;
+  return (
+    <>
+      <Live of={page}>{children}</Live>
+      <p class="buttons">
+        {tokens.length > 1 && (
+          <Act
+            needs="view"
+            name="Previous"
+            run={() => setTurned({ key, tokens: tokens.slice(1) })}
+          />
+        )}
+        {!!next && <Act needs="view" name="Next" run={() => setTurned({ key, tokens: [next, ...tokens] })} />}
+      </p>
+    </>
+  );
+}
+
+/** Names with their values, without the empty ones. */
+export function Pairs(
+  { of, class: style = "pairs" }: { of: [Sentence, ComponentChildren][]; class?: "pairs" | "sums" },
+): JSX.Element {
+  return (
+    <dl class={style}>
+      {of.map(([name, value]) =>
+        !!value && (
+          <div key={name}>
+            <dt>{t(name)}</dt>
+            <dd>{value}</dd>
+          </div>
+        )
+      )}
+    </dl>
+  );
+}
+
+/** A row of `.items`, with its buttons as children. */
+export function Item(
+  { icon, tone = "", title, text, children }: {
+    icon: string;
+    tone?: string;
+    title: string;
+    text?: ComponentChildren;
+    children?: ComponentChildren;
+  },
+): JSX.Element {
+  return (
+    <li>
+      <Icon name={icon} class={tone && `${tone}-ink`} />
+      <div>
+        <b>{title}</b>
+        <small>{text}</small>
+      </div>
+      <span class="buttons">{children}</span>
+    </li>
+  );
+}
+
+export function Badge({ of: [words, tone] }: { of: [Sentence, string] }): JSX.Element {
+  return <span class={`badge ${tone}`}>{t(words)}</span>;
+}
+
+/** Some of `all` things, by name. */
+export function Some({ names = [], all = 0 }: { names?: string[]; all?: number }): JSX.Element {
+  return (
+    <ul class="plain-list small">
+      {names.map((name) => <li key={name}>{withoutMarks(name)}</li>)}
+      {all > names.length && <li>{t("and {n} more", { n: all - names.length })}</li>}
+    </ul>
+  );
+}

@@ -1,0 +1,120 @@
+/** Ask before a change, make it, and say what happened. */
+import type { ComponentChildren, JSX } from "preact";
+import { useRef, useState } from "preact/hooks";
+import { isError } from "../../lib/api.ts";
+import { openDialog, toast } from "../../ui/dialogs.tsx";
+import { submitted, useWork } from "../../ui/forms.ts";
+import { type Operator, operator } from "../lib/api.ts";
+import { Field } from "./fields.tsx";
+import { changed } from "../lib/live.ts";
+import { errorText, type Sentence, t } from "../lib/texts.ts";
+
+export interface Question {
+  title: string;
+  lines?: (string | false | undefined)[];
+  fields?: ComponentChildren;
+  /** What the operator must type, because something is lost permanently. */
+  typed?: string;
+  button: string;
+  isLoss?: boolean;
+  /** Make the change. It may return a sentence to show, or a function that opens the next dialog. */
+  act: (fields: Record<string, string>) => Promise<unknown>;
+}
+
+export function question(asked: Question): Promise<unknown> {
+  return openDialog((close) => <Asking {...asked} close={() => close()} />);
+}
+
+function Asking(
+  { title, lines = [], fields, typed, button, isLoss, act, close }: Question & { close: () => void },
+): JSX.Element {
+  const work = useWork();
+  const [entered, setEntered] = useState("");
+  const answer = async (given: Record<string, string>) => {
+    const result = await act(given).catch(failed).finally(changed);
+    close();
+    if (typeof result === "function") setTimeout(result); // once this dialog has given the focus back
+    else toast(typeof result === "string" ? result : t("Done"));
+  };
+  const form = useRef<HTMLFormElement>(null);
+  const failed = (error: unknown) => {
+    if (!form.current) toast(errorText(error)); // the dialog was closed meanwhile
+    throw error;
+  };
+  return (
+    <form ref={form} onSubmit={submitted((given) => work.run(() => answer(given)))}>
+      <header>
+        <h2>{title}</h2>
+      </header>
+      <div class="body">
+        {lines.map((line) => line && <p key={line}>{line}</p>)}
+        {fields}
+        {typed && (
+          <Field
+            label={t("Type {name} to continue", { name: typed })}
+            onInput={(event) => setEntered(event.currentTarget.value.trim())}
+          />
+        )}
+        <Fault error={work.error} />
+        {isError(work.error, "gateway_unreachable") && <p>{t("The change may have been made anyway.")}</p>}
+      </div>
+      <footer>
+        <button type="button" class="button" onClick={close}>{t(work.isBusy ? "Close" : "Cancel")}</button>
+        <button
+          type="submit"
+          class={isLoss ? "button bad" : "button main"}
+          disabled={!!typed && entered !== typed}
+          aria-disabled={work.isBusy}
+        >
+          {button}
+        </button>
+      </footer>
+    </form>
+  );
+}
+
+/** Show something until it is closed. */
+export function tell(title: string, content: ComponentChildren): void {
+  openDialog((close) => (
+    <>
+      <header>
+        <h2>{title}</h2>
+      </header>
+      <div class="body">{content}</div>
+      <footer>
+        <button type="button" class="button" onClick={() => close()}>{t("Close")}</button>
+      </footer>
+    </>
+  ));
+}
+
+export function Fault({ error }: { error: unknown }): JSX.Element | null {
+  return error ? <p class="error" role="alert">{errorText(error)}</p> : null;
+}
+
+const ROLES = ["view", "operate", "own"] as const;
+
+interface ActProps {
+  name: Sentence;
+  run: () => unknown;
+  class?: string;
+  needs?: Operator["role"];
+}
+
+/** A button that only those see whose role allows it. */
+export function Act({ name, run, class: extra = "", needs = "operate" }: ActProps): JSX.Element | null {
+  const work = useWork();
+  if (ROLES.indexOf(operator.value?.role ?? "view") < ROLES.indexOf(needs)) return null;
+  const pressed = async () => {
+    try {
+      await run();
+    } catch (error) {
+      toast(errorText(error));
+    }
+  };
+  return (
+    <button type="button" class={`button ${extra}`} aria-disabled={work.isBusy} onClick={() => work.run(pressed)}>
+      {t(name)}
+    </button>
+  );
+}

@@ -1,0 +1,263 @@
+/** The person's account: name, address, language, devices, history, export, and closing it. */
+import type { JSX } from "preact";
+import { useEffect, useState } from "preact/hooks";
+import { follow } from "../../files/actions/download.ts";
+import { Shown, useLoaded } from "../../../ui/answers.tsx";
+import { type Answers, call } from "../../../lib/api.ts";
+import { CodeField, codeLabel, NewCode, sendCode, verify } from "../code_form.tsx";
+import { deviceName, isPhone } from "./devices.ts";
+import { openDialog, toast } from "../../../ui/dialogs.tsx";
+import { day, when } from "../../../lib/format.ts";
+import { submitted, useWork } from "../../../ui/forms.ts";
+import { ReopenButton } from "../../../app/frame.tsx";
+import { AccessKeys } from "../keys/keys.tsx";
+import { Icon } from "../../../ui/parts.tsx";
+import { account, refreshAccount, signOut } from "../../../lib/session.ts";
+import { choose, errorText, type Language, language } from "../../../lib/words.ts";
+import { EmailDialog } from "./email_dialog.tsx";
+import { History } from "./history.tsx";
+import { Terms } from "../signin.tsx";
+import { t } from "./words.ts";
+
+export function AccountPage(): JSX.Element {
+  const { email, closesAt } = account.value ?? {};
+  return (
+    <div class="column">
+      <section>
+        <h1 class="title">{t("Account")}</h1>
+        {closesAt && <Closed at={closesAt} />}
+        <Person />
+      </section>
+      <section>
+        <div>
+          <h2>{t("Devices")}</h2>
+          <p class="hint">{t("Signed out automatically after 30 days without use.")}</p>
+        </div>
+        <Devices key={`${email} ${closesAt}`} />
+      </section>
+      {email && !closesAt && <AccessKeys />}
+      {!closesAt && (
+        <section>
+          <h2>{t("History")}</h2>
+          {email && <History />}
+        </section>
+      )}
+      <section>
+        <h2>{t("Your data")}</h2>
+        <Downloads withFiles={!closesAt} />
+        {!closesAt && <Close />}
+      </section>
+      <Terms />
+    </div>
+  );
+}
+
+function Person(): JSX.Element {
+  const { fullName = "", email = "" } = account.value ?? {};
+  const work = useWork();
+  const save = submitted(({ name }) => {
+    if (name.trim() === fullName) return;
+    work.run(async () => {
+      await call("AuthService/ChangeName", { fullName: name.trim() });
+      await refreshAccount();
+      toast(t("Saved"));
+    });
+  });
+  return (
+    <form class="two" onSubmit={save}>
+      <div class="field">
+        <label for="name">{t("Name")}</label>
+        <input
+          key={fullName}
+          class="input"
+          id="name"
+          name="name"
+          autocomplete="name"
+          maxLength={100}
+          required
+          defaultValue={fullName}
+          aria-invalid={!!work.error}
+          aria-describedby="name-error"
+          onBlur={(event) => event.currentTarget.form?.requestSubmit()}
+        />
+        <p class="error" id="name-error" role="alert">{!!work.error && errorText(work.error)}</p>
+      </div>
+      <div class="field">
+        <label for="language">{t("Language")}</label>
+        <select
+          class="input"
+          id="language"
+          value={language.value}
+          onChange={(event) => choose(event.currentTarget.value as Language)}
+        >
+          <option value="en" lang="en">English</option>
+          <option value="fr" lang="fr">Français</option>
+        </select>
+      </div>
+      <div class="field full">
+        <span class="label">{t("E-mail address")}</span>
+        <div class="joined between">
+          <span class="address">{email}</span>
+          {email && !account.value?.closesAt && (
+            <button
+              type="button"
+              class="button plain"
+              onClick={() => openDialog((close) => <EmailDialog close={close} />)}
+            >
+              {t("Change")}
+            </button>
+          )}
+        </div>
+      </div>
+    </form>
+  );
+}
+
+type Session = NonNullable<Answers["AuthService/ListSessions"]["sessions"]>[number];
+
+function Devices(): JSX.Element {
+  const sessions = useLoaded(async () => (await call("AuthService/ListSessions", {})).sessions ?? []);
+  const work = useWork();
+  const end = (which: { sessionId: string } | { others: true }) =>
+    work.run(async () => {
+      const { ended = 0 } = await call("AuthService/EndSession", which);
+      await sessions.reload();
+      toast(t("{n} devices were signed out.", { n: ended }));
+    });
+  return (
+    <Shown of={sessions}>
+      {(all) => (
+        <>
+          <ul class="items">
+            {inOrder(all).map((session) => (
+              <Device
+                key={session.sessionId}
+                session={session}
+                end={() => session.isCurrent ? signOut() : end({ sessionId: session.sessionId ?? "" })}
+              />
+            ))}
+          </ul>
+          {all.length > 2 && (
+            <div class="buttons">
+              <button type="button" class="button" onClick={() => end({ others: true })}>
+                {t("Sign out all other devices")}
+              </button>
+            </div>
+          )}
+          {!!work.error && <p class="error" role="alert">{errorText(work.error)}</p>}
+        </>
+      )}
+    </Shown>
+  );
+}
+
+/** This device first, then by last use. */
+function inOrder(sessions: Session[]): Session[] {
+  const rank = (each: Session) => each.isCurrent ? Infinity : Date.parse(each.lastUsedAt ?? "");
+  return [...sessions].sort((a, b) => rank(b) - rank(a));
+}
+
+function Device({ session, end }: { session: Session; end: () => void }): JSX.Element {
+  const name = deviceName(session.client);
+  return (
+    <li>
+      <Icon name={isPhone(session.client) ? "phone" : "laptop"} />
+      <div>
+        <b>{name}</b>
+        <small>
+          {session.isCurrent ? t("This device") : t("Last used {when}", { when: when(session.lastUsedAt) })}
+        </small>
+      </div>
+      <button type="button" class="button plain" aria-label={`${t("Sign out")}: ${name}`} onClick={end}>
+        {t("Sign out")}
+      </button>
+    </li>
+  );
+}
+
+function Downloads({ withFiles }: { withFiles: boolean }): JSX.Element {
+  // The call comes first, because the browser would report an ended session only as "Failed".
+  const button = (label: string, href: string) => (
+    <button
+      type="button"
+      class="button"
+      onClick={() => refreshAccount().then(() => follow(href), (error) => toast(errorText(error)))}
+    >
+      <Icon name="download" />
+      {label}
+    </button>
+  );
+  return (
+    <>
+      <div class="buttons">
+        {withFiles && button(t("Download all files"), "/zip?id=")}
+        {button(t("Export account data"), "/account.json")}
+      </div>
+      <p class="hint">
+        {t("The export lists your files, shares, links, payments and history as JSON, without the content of files.")}
+      </p>
+    </>
+  );
+}
+
+function Closed({ at }: { at: string }): JSX.Element {
+  return (
+    <div class="note warn">
+      <Icon name="warning" />
+      <p>
+        <b>{t("This account is closed")}.</b>{" "}
+        {t("Its files will be deleted on {day}. Until then you can open it again.", { day: day(at) })}
+      </p>
+      <ReopenButton />
+    </div>
+  );
+}
+
+function Close(): JSX.Element {
+  return (
+    <>
+      <div class="buttons">
+        <button
+          type="button"
+          class="button bad"
+          onClick={() => openDialog((close) => <CloseDialog close={close} />)}
+        >
+          {t("Close the account")}
+        </button>
+      </div>
+      <p class="hint">{t("You can open it again for some time, usually 30 days. Then your files are deleted.")}</p>
+    </>
+  );
+}
+
+/** Closing needs a new code, so that an unlocked phone is not enough. */
+function CloseDialog({ close }: { close: () => void }): JSX.Element {
+  const email = account.value?.email ?? "";
+  const work = useWork();
+  const [nextAt, setNextAt] = useState(0);
+  useEffect(() => work.run(async () => setNextAt(await sendCode(email))), []);
+  const submit = submitted(({ code }) =>
+    work.run(async () => {
+      const verificationToken = await verify(email, code);
+      await call("AuthService/CloseAccount", { verificationToken });
+      await refreshAccount();
+      close();
+    })
+  );
+  return (
+    <form onSubmit={submit}>
+      <header>
+        <h2>{t("Close the account?")}</h2>
+      </header>
+      <div class="body">
+        <p>{t("You can open it again for some time, usually 30 days. Then your files are deleted.")}</p>
+        <CodeField label={codeLabel(email)} error={work.error} />
+        {nextAt > 0 && <NewCode email={email} from={nextAt} />}
+      </div>
+      <footer>
+        <button type="button" class="button" onClick={close}>{t("Cancel")}</button>
+        <button type="submit" class="button bad" aria-disabled={work.isBusy}>{t("Close the account")}</button>
+      </footer>
+    </form>
+  );
+}

@@ -1,0 +1,101 @@
+/** Change the account's address: ask for the new one, then for a code from each. */
+import type { JSX, TargetedInputEvent } from "preact";
+import { useRef, useState } from "preact/hooks";
+import { call, isError } from "../../../lib/api.ts";
+import { toast } from "../../../ui/dialogs.tsx";
+import { submitted, useWork } from "../../../ui/forms.ts";
+import { account, refreshAccount } from "../../../lib/session.ts";
+import { CodeField, codeLabel, FieldError, NewCode, sendCode, verify } from "../code_form.tsx";
+import { t } from "./words.ts";
+
+export function EmailDialog({ close }: { close: () => void }): JSX.Element {
+  const [present] = useState(account.value?.email ?? "");
+  const [wanted, setWanted] = useState("");
+  const [asked, setAsked] = useState<{ email: string; nextAt: number } | undefined>(undefined);
+  // By address. A code works only once, so its proof must outlast a failure of the next step.
+  const proofs = useRef(new Map<string, string>()).current;
+  const work = useWork();
+
+  const advance = async (newEmail: string) => {
+    const email = [present, newEmail].find((each) => !proofs.has(each));
+    if (email) return setAsked({ email, nextAt: await sendCode(email) });
+    const [verificationToken = "", newVerificationToken = ""] = [proofs.get(present), proofs.get(newEmail)];
+    await call("AuthService/ChangeEmail", { newEmail, verificationToken, newVerificationToken });
+    await refreshAccount();
+    toast(t("Your address is now {mail}.", { mail: newEmail }));
+    close();
+  };
+  const submit = submitted(({ email = wanted, code }) =>
+    work.run(async () => {
+      if (asked) proofs.set(asked.email, await verify(asked.email, code));
+      setWanted(stored(email));
+      await advance(stored(email)).catch((error) => {
+        if (isError(error, "proof_missing")) proofs.clear(); // they have expired
+        setAsked(undefined);
+        throw error;
+      });
+    })
+  );
+  const isLast = asked?.email === wanted;
+  return (
+    <form onSubmit={submit}>
+      <header>
+        <h2>{t("Change your e-mail address")}</h2>
+      </header>
+      <div class="body" key={asked?.email}>
+        {asked
+          ? (
+            <>
+              <p>{t(isLast ? "Code 2 of 2: your new address" : "Code 1 of 2: your present address")}</p>
+              <CodeField label={codeLabel(asked.email)} error={work.error} />
+              <NewCode email={asked.email} from={asked.nextAt} />
+            </>
+          )
+          : <AddressStep present={present} wanted={wanted} error={work.error} />}
+      </div>
+      <footer>
+        <button type="button" class="button" onClick={close}>{t("Cancel")}</button>
+        <button type="submit" class="button main" aria-disabled={work.isBusy}>
+          {t(isLast ? "Change the address" : "Continue")}
+        </button>
+      </footer>
+    </form>
+  );
+}
+
+function AddressStep({ present, wanted, error }: { present: string; wanted: string; error: unknown }): JSX.Element {
+  const check = ({ currentTarget: input }: TargetedInputEvent<HTMLInputElement>) =>
+    input.setCustomValidity(stored(input.value) === present ? t("This is your own address.") : "");
+  return (
+    <>
+      <p>
+        {t("You get one code at each address. Your files, links and shares stay. Your other devices are signed out.")}
+      </p>
+      <div class="field">
+        <label for="new-mail">{t("New e-mail address")}</label>
+        <input
+          ref={focus}
+          class="input"
+          id="new-mail"
+          name="email"
+          type="email"
+          autocomplete="email"
+          required
+          defaultValue={wanted}
+          aria-invalid={!!error}
+          aria-describedby="new-mail-error"
+          onInput={check}
+        />
+        <FieldError id="new-mail-error" error={error} />
+      </div>
+    </>
+  );
+}
+
+function focus(input: HTMLInputElement | null): void {
+  input?.focus();
+}
+
+function stored(email: string): string {
+  return email.trim().toLowerCase();
+}

@@ -1,0 +1,69 @@
+/** What happened in the account and its drive, the newest first. */
+import type { JSX } from "preact";
+import { Shown, useLoaded } from "../../../ui/answers.tsx";
+import { type Answers, call } from "../../../lib/api.ts";
+import { moment } from "../../../lib/format.ts";
+import { useWork } from "../../../ui/forms.ts";
+import { account } from "../../../lib/session.ts";
+import { FieldError } from "../code_form.tsx";
+import { deviceName } from "./devices.ts";
+import { sentenceOf } from "./event_texts.ts";
+import { t } from "./words.ts";
+
+type Happened = NonNullable<Answers["HistoryService/ListHistory"]["entries"]>[number];
+
+const FIRST_ROWS = 8;
+const MORE_ROWS = 100;
+
+export function History(): JSX.Element {
+  const { email, fullName } = account.value ?? {};
+  const history = useLoaded(() => call("HistoryService/ListHistory", { pageSize: FIRST_ROWS }), `${email} ${fullName}`);
+  const work = useWork();
+  const more = (shown: Happened[], pageToken: string) =>
+    work.run(async () => {
+      const page = await call("HistoryService/ListHistory", { pageSize: MORE_ROWS, pageToken });
+      history.set({ ...page, entries: [...shown, ...page.entries ?? []] });
+    });
+  return (
+    <Shown of={history}>
+      {({ entries = [], nextPageToken }) => (
+        <>
+          {entries.length
+            ? <dl class="facts history">{entries.map((entry, row) => <Row key={row} {...entry} />)}</dl>
+            : <p class="hint">{t("Nothing has happened lately.")}</p>}
+          {nextPageToken && (
+            <div class="buttons">
+              <button
+                type="button"
+                class="button"
+                aria-disabled={work.isBusy}
+                onClick={() => more(entries, nextPageToken)}
+              >
+                {t("Show more")}
+              </button>
+            </div>
+          )}
+          {!!work.error && <FieldError id="history-error" error={work.error} />}
+        </>
+      )}
+    </Shown>
+  );
+}
+
+function Row({ eventType = "", timestamp = "", message = "", details = "{}", byEmail }: Happened): JSX.Element {
+  const facts = JSON.parse(details);
+  return (
+    <>
+      <dt>{moment(new Date(timestamp))}</dt>
+      <dd>
+        {sentenceOf(eventType, message, facts)}
+        {eventType === "session.started" && (
+          <small>{[deviceName(facts.client), facts.from].filter(Boolean).join(" · ")}</small>
+        )}
+        {byEmail && byEmail !== account.value?.email && (
+          <small>{byEmail === "operator" ? t("by an operator") : t("by {who}", { who: byEmail })}</small>
+        )}
+      </dd>
+    </>
+  );
+}

@@ -1,0 +1,21 @@
+/** The sentences that only the account's page says. */
+import { translator } from "../../../lib/words.ts";
+
+export const t = translator({
+  "History": "Historique",
+  "Nothing has happened lately.": "Rien ne s’est passé récemment.",
+  "by {who}": "par {who}",
+  "by an operator": "par un responsable",
+  "Download all files": "Télécharger tous les fichiers",
+  "Export account data": "Exporter les données du compte",
+  "The export lists your files, shares, links, payments and history as JSON, without the content of files.":
+    "L’export liste vos fichiers, partages, liens, paiements et votre historique en JSON, sans le contenu des fichiers.",
+  "Change your e-mail address": "Changer d’adresse e-mail",
+  "New e-mail address": "Nouvelle adresse e-mail",
+  "You get one code at each address. Your files, links and shares stay. Your other devices are signed out.":
+    "Vous recevez un code à chaque adresse. Vos fichiers, liens et partages restent. Vos autres appareils sont déconnectés.",
+  "Code 1 of 2: your present address": "Code 1 sur 2 : votre adresse actuelle",
+  "Code 2 of 2: your new address": "Code 2 sur 2 : votre nouvelle adresse",
+  "Change the address": "Changer l’adresse",
+  "Your address is now {mail}.": "Votre adresse est maintenant {mail}.",
+});

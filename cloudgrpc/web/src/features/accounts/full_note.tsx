@@ -1,0 +1,50 @@
+/** Say once that the storage is nearly full, and again only after there was room. */
+import type { JSX } from "preact";
+import { useLayoutEffect, useState } from "preact/hooks";
+import { size } from "../../lib/format.ts";
+import { Icon, IconButton } from "../../ui/parts.tsx";
+import { address, Link } from "../../lib/router.tsx";
+import { account, isSelling, storage } from "../../lib/session.ts";
+import { t } from "../../lib/words.ts";
+
+const NEARLY_FULL = 0.9;
+
+/** Return the warning, or "" while there is room. */
+export function shortage(): string {
+  if (!storage.value) return "";
+  const { keptBytes, quotaBytes } = storage.value;
+  if (keptBytes < NEARLY_FULL * quotaBytes) return "";
+  return keptBytes < quotaBytes
+    ? t("Only {size} left. Uploads stop when it is full.", { size: size(quotaBytes - keptBytes) })
+    : t("No storage is left. You can still download and delete.");
+}
+
+export function FullNote(): JSX.Element | null {
+  const [, redraw] = useState({});
+  const key = `nearly full ${account.value?.userId}`;
+  const quota = String(storage.value?.quotaBytes);
+  const text = shortage();
+  const hasOwnNote = address.value.place === "storage";
+  const dismiss = () => {
+    localStorage.setItem(key, quota);
+    redraw({});
+  };
+  useLayoutEffect(() => {
+    if (!storage.value || !account.value) return;
+    if (!text) localStorage.removeItem(key);
+    else if (hasOwnNote) dismiss();
+  }, [key, quota, text, hasOwnNote]);
+  if (!text || !account.value || hasOwnNote || localStorage.getItem(key) === quota) return null;
+  return (
+    <div class="note warn">
+      <Icon name="warning" />
+      <p>{text}</p>
+      <span class="buttons">
+        <Link class="button" href={isSelling.value ? "/buy" : "/storage"} onClick={dismiss}>
+          {t(isSelling.value ? "Buy storage" : "See what uses your storage")}
+        </Link>
+        <IconButton icon="close" name={t("Hide this note")} onClick={dismiss} />
+      </span>
+    </div>
+  );
+}

@@ -1,0 +1,49 @@
+/** How to open the drive by WebDAV, in three steps for each system. */
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import { Option } from "../../../ui/options.tsx";
+import { Copyable } from "./parts.tsx";
+import { t } from "./words.ts";
+
+const inApp = (app: string) => () => t("In an app with WebDAV, such as {app}, add a WebDAV server.", { app });
+const SYSTEMS: Record<string, [agent: RegExp, firstStep: () => string]> = {
+  Windows: [/Windows/, () => t("In File Explorer, right-click This PC and choose Map network drive.")],
+  macOS: [/Macintosh/, () => t("In the Finder, choose Go, then Connect to Server.")],
+  Linux: [/X11/, () => t("In Files, open Network or Other Locations.")],
+  Android: [/Android/, inApp("Material Files")],
+  iOS: [/iPhone|iPad/, inApp("Documents (Readdle)")],
+};
+
+export function Connecting(): JSX.Element {
+  const names = Object.keys(SYSTEMS);
+  const [system, setSystem] = useState(names.find((name) => SYSTEMS[name][0].test(navigator.userAgent)) ?? names[0]);
+  const address = `${location.origin}/dav/`;
+  return (
+    <details class="connecting">
+      <summary>{t("Connect a computer or phone")}</summary>
+      <Option label={t("System")}>
+        {(id) => (
+          <select
+            class="input"
+            id={id}
+            value={system}
+            onChange={(event) => setSystem(event.currentTarget.value)}
+          >
+            {names.map((name) => <option key={name}>{name}</option>)}
+          </select>
+        )}
+      </Option>
+      <ol>
+        <li>{SYSTEMS[system][1]()}</li>
+        <li>
+          {t("Enter this address:")}
+          <Copyable label={t("WebDAV address")} text={system === "Linux" ? address.replace("http", "dav") : address} />
+        </li>
+        <li>{t("Give your e-mail address as the user name, and the key as the password.")}</li>
+      </ol>
+      {system === "Windows" && location.protocol !== "https:" && (
+        <p class="hint">{t("Windows needs HTTPS for this, which this drive does not use.")}</p>
+      )}
+    </details>
+  );
+}

@@ -1,0 +1,83 @@
+/** The person's access keys, as a section of the account's page. */
+import type { JSX } from "preact";
+import { FieldError } from "../code_form.tsx";
+import { Shown, useLoaded } from "../../../ui/answers.tsx";
+import { call } from "../../../lib/api.ts";
+import { ask, openDialog, toast } from "../../../ui/dialogs.tsx";
+import { submitted, useWork } from "../../../ui/forms.ts";
+import { Icon } from "../../../ui/parts.tsx";
+import type { AccessKeyInfo } from "../../../lib/rpc_types.ts";
+import { errorText } from "../../../lib/words.ts";
+import { Connecting } from "./connecting.tsx";
+import { KeyFields, KeyList, optionsOf, showKey } from "./parts.tsx";
+import { t } from "./words.ts";
+
+export function AccessKeys(): JSX.Element {
+  const listed = useLoaded(() => call("AuthService/ListAccessKeys", {}));
+  const end = async ({ keyId, name = "" }: AccessKeyInfo) => {
+    const text = t("Programs that use it stop at once. The files stay.");
+    if (!await ask({ title: t("End the key {name}?", { name }), text, button: t("End the key") })) return;
+    await call("AuthService/EndAccessKey", { keyId }).catch((error) => toast(errorText(error)));
+    await listed.reload();
+  };
+  const button = (key: AccessKeyInfo) => (
+    <button
+      type="button"
+      class="button plain"
+      aria-label={`${t("End the key")}: ${key.name}`}
+      onClick={() => end(key)}
+    >
+      {t("End the key")}
+    </button>
+  );
+  return (
+    <section>
+      <div>
+        <h2>{t("Access keys")}</h2>
+        <p class="hint">{t("A key lets a file manager or a backup program use your files, but not your account.")}</p>
+      </div>
+      <Shown of={listed}>{({ keys }) => <KeyList keys={keys} button={button} />}</Shown>
+      <div class="buttons">
+        <button
+          type="button"
+          class="button"
+          onClick={() => openDialog((close) => <NewKey close={close} reload={listed.reload} />)}
+        >
+          <Icon name="plus" />
+          {t("New key")}
+        </button>
+      </div>
+      <Connecting />
+    </section>
+  );
+}
+
+function NewKey({ close, reload }: { close: () => void; reload: () => unknown }): JSX.Element {
+  const work = useWork();
+  const top = useLoaded(() => call("FileService/ListFiles", { pageSize: 100 }));
+  const submit = submitted((fields) =>
+    work.run(async () => {
+      // Also after a failure: if only the answer was lost, the list shows the key so that it can be ended.
+      const { key } = await call("AuthService/AddAccessKey", { options: optionsOf(fields) }).finally(() =>
+        void reload()
+      );
+      close();
+      setTimeout(() => showKey(key, <Connecting />)); // once this dialog has given the focus back
+    })
+  );
+  return (
+    <form onSubmit={submit}>
+      <header>
+        <h2>{t("New key")}</h2>
+      </header>
+      <div class="body">
+        <KeyFields folders={top.data?.folders?.map((folder) => `/${folder.folderName}`)} />
+        <FieldError id="key-error" error={work.error} />
+      </div>
+      <footer>
+        <button type="button" class="button" onClick={() => close()}>{t("Cancel")}</button>
+        <button type="submit" class="button main" aria-disabled={work.isBusy}>{t("Create the key")}</button>
+      </footer>
+    </form>
+  );
+}

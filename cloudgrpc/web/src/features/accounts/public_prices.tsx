@@ -1,0 +1,24 @@
+/** What storage costs, for visitors of the sign-in page. Nothing appears where nothing is sold. */
+import { Fragment, type JSX } from "preact";
+import { useLoaded } from "../../ui/answers.tsx";
+import { call } from "../../lib/api.ts";
+import { size } from "../../lib/format.ts";
+import { fill, t } from "../../lib/words.ts";
+
+export function PublicPrices(): JSX.Element | null {
+  const { data } = useLoaded(() => call("PaymentService/GetStorageTiers", {}));
+  if (!data?.mode || !data.tiers?.length) return null;
+  return (
+    <details>
+      <summary>{t("Prices of more storage")}</summary>
+      <dl class="facts">
+        {data.tiers.map((tier) => (
+          <Fragment key={tier.tierId}>
+            <dt>{size(tier.storageBytes)}</dt>
+            <dd>{fill("{price}\u00a0XAF", { price: tier.priceXaf })}</dd>
+          </Fragment>
+        ))}
+      </dl>
+    </details>
+  );
+}

@@ -1,0 +1,61 @@
+/** Free the storage that older versions and the trash use: now, or automatically. */
+import type { JSX } from "preact";
+import { call } from "../../../lib/api.ts";
+import { ask, toast } from "../../../ui/dialogs.tsx";
+import { size } from "../../../lib/format.ts";
+import { useWork } from "../../../ui/forms.ts";
+import { refreshStorage, storage } from "../../../lib/session.ts";
+import { errorText, translator } from "../../../lib/words.ts";
+import { french } from "../../files/trash/fr.ts";
+
+const t = translator(french);
+
+export function DeleteOlder({ reload }: { reload: () => unknown }): JSX.Element {
+  const work = useWork();
+  const remove = async () => {
+    const text = t("Each file keeps its current content. This cannot be undone.");
+    if (!await ask({ title: t("Delete all older versions?"), text, button: t("Delete permanently") })) return;
+    work.run(async () => {
+      await call("HistoryService/DeleteOlderVersions", {}).then(
+        ({ bytes }) => toast(t("{size} are free again.", { size: size(bytes) })),
+        (error) => toast(errorText(error)),
+      );
+      await Promise.all([reload(), refreshStorage()]);
+    });
+  };
+  return (
+    <div class="buttons">
+      <button type="button" class="button" aria-disabled={work.isBusy} onClick={remove}>
+        {t("Delete older versions")}
+      </button>
+    </div>
+  );
+}
+
+export function AutoFree(): JSX.Element {
+  const choose = async (box: HTMLInputElement) => {
+    await call("StorageService/SetAutoFree", { enabled: box.checked }).then(refreshStorage).then(
+      () => toast(t("Saved")),
+      (error) => toast(errorText(error)),
+    );
+    box.checked = !!storage.value?.autoFree;
+  };
+  return (
+    <div>
+      <label class="check">
+        <input
+          type="checkbox"
+          checked={storage.value?.autoFree}
+          aria-describedby="auto-free-hint"
+          onChange={(event) => choose(event.currentTarget)}
+        />
+        {t("Make room automatically")}
+      </label>
+      <p class="hint" id="auto-free-hint">
+        {t(
+          "When a file of yours does not fit, the oldest items in the trash and the oldest versions are deleted permanently, until it does.",
+        )}
+      </p>
+    </div>
+  );
+}

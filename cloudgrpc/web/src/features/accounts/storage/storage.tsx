@@ -1,0 +1,136 @@
+/** How much storage is used, and by what. */
+import type { JSX } from "preact";
+import { useEffect } from "preact/hooks";
+import { Shown, useLoaded } from "../../../ui/answers.tsx";
+import { type Answers, call } from "../../../lib/api.ts";
+import { size } from "../../../lib/format.ts";
+import { type Kind, kindOf } from "../../../lib/kinds.ts";
+import { Icon, KindIcon } from "../../../ui/parts.tsx";
+import { AutoFree, DeleteOlder } from "./freeing.tsx";
+import { shortage } from "../full_note.tsx";
+import { History, Prices } from "../../payments/history.tsx";
+import { t } from "../../payments/texts.ts";
+import { Link } from "../../../lib/router.tsx";
+import { isSelling, refreshStorage, storage } from "../../../lib/session.ts";
+import type { Sentence } from "../../../lib/words.ts";
+import { UnfinishedUploads } from "./unfinished.tsx";
+
+type Usage = Answers["StorageService/GetStorageUsage"];
+
+const NAMES: Record<Exclude<Kind, "folder">, Sentence> = {
+  video: "Videos",
+  picture: "Pictures",
+  archive: "Archives",
+  pdf: "PDF",
+  text: "Documents",
+  sheet: "Spreadsheets",
+  audio: "Audio",
+  other: "Other files",
+};
+const GAP = 0.3; // percent of the bar, between two kinds
+
+export function StoragePage(): JSX.Element {
+  const usage = useLoaded(() => call("StorageService/GetStorageUsage", {}));
+  useEffect(() => void refreshStorage().catch(() => {}), []);
+  const reload = () => void Promise.allSettled([usage.reload(), refreshStorage()]);
+  return (
+    <div class="column">
+      <section>
+        <h1 class="title">{t("Storage")}</h1>
+        <Shown of={usage}>{(data) => <Used usage={data} reload={usage.reload} />}</Shown>
+      </section>
+      {Number(usage.data?.reservedBytes ?? 0) > 0 && <UnfinishedUploads onChange={reload} />}
+      <Prices />
+      <History />
+    </div>
+  );
+}
+
+function Used({ usage, reload }: { usage: Usage; reload: () => unknown }): JSX.Element | null {
+  if (!storage.value) return null;
+  const { usedBytes, quotaBytes } = storage.value;
+  const kinds = byKind(usage);
+  return (
+    <>
+      <p class="figure">
+        <b>{size(usedBytes)}</b> {t("of {quota} used", { quota: size(quotaBytes) })}
+      </p>
+      <Bar kinds={kinds} quotaBytes={Math.max(quotaBytes, usedBytes)} />
+      <WayOut />
+      <ul class="legend kinds">
+        {kinds.map(([kind, bytes]) => (
+          <li key={kind}>
+            <KindIcon kind={kind} />
+            {t(NAMES[kind])}
+            <svg class="bar" aria-hidden="true">
+              <rect class={kind} width={`${Math.max(1, 100 * bytes / kinds[0][1])}%`} height="100%" />
+            </svg>
+            <span class="num">{size(bytes)}</span>
+          </li>
+        ))}
+      </ul>
+      <h2>{t("Part of this")}</h2>
+      <ul class="legend">
+        <li>
+          <Icon name="trash" class="other" />
+          <Link href="/trash">{t("Trash")}</Link>
+          <span class="num">{size(usage.trashBytes)}</span>
+        </li>
+        <li>
+          <Icon name="clock" class="other" />
+          {t("Older versions")}
+          <span class="num">{size(usage.versionBytes)}</span>
+        </li>
+        {Number(usage.reservedBytes ?? 0) > 0 && (
+          <li>
+            <Icon name="upload" class="other" />
+            {t("Unfinished uploads")}
+            <span class="num">{size(usage.reservedBytes)}</span>
+          </li>
+        )}
+      </ul>
+      {Number(usage.versionBytes ?? 0) > 0 && <DeleteOlder reload={reload} />}
+      <AutoFree />
+    </>
+  );
+}
+
+function WayOut(): JSX.Element | null {
+  const buy = isSelling.value ? <Link class="button main" href="/buy">{t("Buy storage")}</Link> : null;
+  if (!shortage()) return buy && <div class="buttons">{buy}</div>;
+  return (
+    <div class="note warn">
+      <Icon name="warning" />
+      <p>{shortage()} {!buy && t("Empty the trash or delete files to make room.")}</p>
+      {buy}
+    </div>
+  );
+}
+
+type Share = [kind: Exclude<Kind, "folder">, bytes: number];
+
+/** Add up MIME types by kind, the largest first. */
+export function byKind(usage: Usage): Share[] {
+  const sums = new Map<Share[0], number>();
+  for (const [mime, bytes] of Object.entries(usage.usageByType ?? {})) {
+    const kind = kindOf("", mime) as Share[0];
+    sums.set(kind, (sums.get(kind) ?? 0) + Number(bytes));
+  }
+  return [...sums].filter(([, bytes]) => bytes > 0).sort((a, b) => b[1] - a[1]);
+}
+
+function Bar({ kinds, quotaBytes }: { kinds: Share[]; quotaBytes: number }): JSX.Element {
+  let from = 0;
+  const parts = kinds.map(([kind, bytes]) => {
+    const width = 100 * bytes / quotaBytes;
+    const part = <rect key={kind} class={kind} x={`${from}%`} width={`${Math.max(width - GAP, 0.1)}%`} height="100%" />;
+    from += width;
+    return part;
+  });
+  return (
+    <svg class="bar tall" role="img" aria-label={`${t("Storage used")}: ${Math.round(from)}%`}>
+      <line class="rest" x2="100%" y1="50%" y2="50%" />
+      {parts}
+    </svg>
+  );
+}

@@ -1,0 +1,70 @@
+/** The unfinished uploads that take the account's storage, also those of other people, with a way to discard each. */
+import type { JSX } from "preact";
+import { Shown, useLoaded } from "../../../ui/answers.tsx";
+import { call } from "../../../lib/api.ts";
+import { ask, toast } from "../../../ui/dialogs.tsx";
+import { size, when } from "../../../lib/format.ts";
+import { withoutMarks } from "../../../lib/marks.ts";
+import { Icon } from "../../../ui/parts.tsx";
+import { t } from "../../payments/texts.ts";
+import type { UploadStatus } from "../../../lib/rpc_types.ts";
+import { errorText } from "../../../lib/words.ts";
+
+export function UnfinishedUploads({ onChange }: { onChange: () => void }): JSX.Element {
+  const uploads = useLoaded(inOwnDrive);
+  const discard = async ({ uploadId, filename = "" }: UploadStatus) => {
+    const title = t("Discard the upload of {name}?", { name: withoutMarks(filename) });
+    if (!await ask({ title, text: t("What has arrived so far is lost."), button: t("Discard") })) return;
+    await call("UploadService/CancelUpload", { uploadId }).catch((error) => toast(errorText(error)));
+    await uploads.reload();
+    onChange();
+  };
+  return (
+    <section>
+      <h2>{t("Unfinished uploads")}</h2>
+      <p class="hint">{t("Each takes its full size until it is finished or discarded.")}</p>
+      <Shown of={uploads}>
+        {(found) => (
+          <ul class="items">
+            {found.map((upload) => (
+              <li key={upload.uploadId}>
+                <Icon name="upload" />
+                <div>
+                  <b class="mail">{withoutMarks(upload.filename ?? "")}</b>
+                  <small class="mail">
+                    {[size(upload.fileSize), senderOf(upload), when(upload.createdAt)].join(" · ")}
+                  </small>
+                </div>
+                <button
+                  type="button"
+                  class="button"
+                  aria-label={`${t("Discard")}: ${upload.filename}`}
+                  onClick={() => discard(upload)}
+                >
+                  {t("Discard")}
+                </button>
+              </li>
+            ))}
+          </ul>
+        )}
+      </Shown>
+    </section>
+  );
+}
+
+function senderOf({ senderEmail, isThroughLink }: UploadStatus): string {
+  if (isThroughLink) return t("through a link");
+  return senderEmail ? t("from {email}", { email: senderEmail }) : t("from you");
+}
+
+/** Return them with the largest first. */
+async function inOwnDrive(): Promise<UploadStatus[]> {
+  const found: UploadStatus[] = [];
+  let pageToken = "";
+  do {
+    const page = await call("UploadService/ListUploads", { pageToken, wholeDrive: true });
+    found.push(...(page.uploads ?? []).filter((upload) => !upload.isInOtherDrive));
+    pageToken = page.nextPageToken ?? "";
+  } while (pageToken);
+  return found.sort((a, b) => Number(b.fileSize ?? 0) - Number(a.fileSize ?? 0));
+}

@@ -1,0 +1,47 @@
+/** Create a folder, rename, and delete. */
+import { call } from "../../../lib/api.ts";
+import { hide, refresh } from "../browse/listing.ts";
+import { NOTHING, selection } from "../browse/selection.ts";
+import { toast } from "../../../ui/dialogs.tsx";
+import { askForName } from "../dialogs/name.tsx";
+import type { Entry } from "../entries.ts";
+import { go } from "../../../lib/router.tsx";
+import { currentPlace } from "../../transfers/choosing/choosing.ts";
+import { drive } from "../drive.ts";
+import { t } from "../../../lib/words.ts";
+import { forEach, report } from "./each.ts";
+
+/** Ask for a name, and create a folder in the current one. */
+export async function newFolder(): Promise<void> {
+  const { folderId, path, refusal } = currentPlace();
+  if (refusal) return toast(refusal);
+  const id = await askForName({
+    title: t("New folder"),
+    button: t("Create"),
+    use: (name) => drive.create(folderId, name),
+  });
+  if (!id) return;
+  go(path);
+  await refresh();
+  (document.activeElement as HTMLElement | null)?.blur(); // lets the list take the focus
+  selection.value = { ...NOTHING, current: id };
+}
+
+/** Raises: ApiError. */
+export async function rename(entry: Entry, name: string): Promise<void> {
+  const renameTo = (newName: string) => call("FileService/RenameFile", { fileId: entry.id, newName });
+  await renameTo(name);
+  await report({ done: [entry], failed: [] }, t("Renamed to “{name}”.", { name }), () => renameTo(entry.name));
+}
+
+/** Move to the trash. Only the owner can restore from there. */
+export async function remove(entries: Entry[]): Promise<void> {
+  const outcome = await forEach(entries, ({ id }) => call("FileService/DeleteFile", { fileId: id }));
+  const { done } = outcome;
+  hide(done);
+  if (done.some(({ parent }) => parent.permission !== "own")) return report(outcome, t("Moved to the owner’s trash."));
+  const words = done.length === 1
+    ? t("“{name}” is in the trash.", { name: done[0].name })
+    : t("{n} items are in the trash.", { n: done.length });
+  await report(outcome, words, ({ id }) => call("HistoryService/RestoreFile", { fileId: id, makeRoom: true }));
+}

@@ -1,0 +1,45 @@
+/** Hand downloads to the browser, which shows their progress and resumes them. */
+import { call } from "../../../lib/api.ts";
+import { listing, nameOf } from "../browse/listing.ts";
+import { toast } from "../../../ui/dialogs.tsx";
+import { contentUrl, type Entry } from "../entries.ts";
+import { errorText, t } from "../../../lib/words.ts";
+
+const IDS_IN_ADDRESS = 100; // proxies refuse addresses of more than some kilobytes
+
+/** Download one file as it is, and anything else as zip. */
+export async function download(entries: Entry[]): Promise<void> {
+  const [first] = entries;
+  try {
+    // The browser would report an ended session or a deleted file only as "Failed".
+    await call("FileService/ResolvePath", { folderId: first.id });
+  } catch (error) {
+    return toast(errorText(error));
+  }
+  if (entries.length === 1 && !first.isFolder) return follow(`${contentUrl(first)}&download=1`);
+  const { id, entries: listed } = listing.value;
+  const isWholeFolder = id !== undefined && entries.length > IDS_IN_ADDRESS && entries.length === listed.length;
+  const fields = (isWholeFolder ? [{ id }] : entries).map(({ id }) => ["id", id]);
+  if (entries.length > 1) fields.push(["name", nameOf(listing.value)]);
+  toast(t("Preparing the download"));
+  if (fields.length <= IDS_IN_ADDRESS) follow(`/zip?${new URLSearchParams(fields)}`);
+  else post("/zip", fields);
+}
+
+export function follow(href: string): void {
+  Object.assign(document.createElement("a"), { href, download: "" }).click();
+}
+
+/** The answer goes to a hidden frame, so that the page and its uploads stay. */
+function post(action: string, fields: string[][]): void {
+  const frame = Object.assign(document.createElement("iframe"), { name: `download ${Date.now()}`, hidden: true });
+  const form = Object.assign(document.createElement("form"), { action, method: "post", target: frame.name });
+  for (const [name, value] of fields) {
+    form.append(Object.assign(document.createElement("input"), { type: "hidden", name, value }));
+  }
+  document.body.append(frame, form);
+  frame.onload = () =>
+    frame.contentDocument || toast(t("The download did not start. Select fewer files, or their folder."));
+  form.submit();
+  form.remove();
+}

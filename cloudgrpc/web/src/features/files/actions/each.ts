@@ -1,0 +1,55 @@
+/** Do the same with many files, and say how it went. */
+import { ApiError, isError } from "../../../lib/api.ts";
+import { refresh } from "../browse/listing.ts";
+import { toast } from "../../../ui/dialogs.tsx";
+import type { Entry } from "../entries.ts";
+import { refreshStorage } from "../../../lib/session.ts";
+import { errorText, t } from "../../../lib/words.ts";
+
+export interface Outcome {
+  done: Entry[];
+  failed: { entry: Entry; error: unknown }[];
+}
+export type Work = (entry: Entry) => Promise<unknown>;
+
+const AT_ONCE = 4;
+const PROGRESS_MS = 1000;
+
+/** A refusal of one entry stops no other. Without a connection or a session, the rest is not tried. */
+export async function forEach(entries: Entry[], work: Work): Promise<Outcome> {
+  const outcome: Outcome = { done: [], failed: [] };
+  const left = entries.values();
+  const progress = () => toast(t("{done} of {all}", { done: outcome.done.length, all: entries.length }));
+  const timer = entries.length > 1 ? setInterval(progress, PROGRESS_MS) : 0;
+  const worker = async () => {
+    for (const entry of left) {
+      try {
+        await work(entry);
+        outcome.done.push(entry);
+      } catch (error) {
+        const isHopeless = (error instanceof ApiError && error.isOffline) || isError(error, "session_ended");
+        for (const each of isHopeless ? [entry, ...left] : [entry]) outcome.failed.push({ entry: each, error });
+      }
+    }
+  };
+  await Promise.all(Array.from({ length: AT_ONCE }, worker));
+  clearInterval(timer);
+  return outcome;
+}
+
+/** Say what was done and why the rest was not, then read the list again. `undo` reverses one entry. */
+export async function report({ done, failed }: Outcome, success: string, undo?: Work): Promise<void> {
+  const words = [
+    done.length && success,
+    failed.length && done.length + failed.length > 1 && t("{n} failed:", { n: failed.length }),
+    failed.length && errorText(failed[0].error),
+  ].filter(Boolean).join(" ");
+  if (words) {
+    toast(
+      words,
+      undo && done.length ? async () => report(await forEach(done, undo), t("Undone.")) : undefined,
+    );
+  }
+  refreshStorage().catch(() => {});
+  await refresh();
+}

@@ -1,0 +1,77 @@
+/** What can be done with files: one list for the menu, the selection's bar and the preview. */
+import { listing, shownIds } from "../browse/listing.ts";
+import { all, renaming, selection } from "../browse/selection.ts";
+import { askForName } from "../dialogs/name.tsx";
+import { addressOf, type Entry, isChangeable } from "../entries.ts";
+import { type MenuItem, openMenu, type Point } from "../../../ui/menu.tsx";
+import { FileName, KindIcon } from "../../../ui/parts.tsx";
+import { address, go, pathTo } from "../../../lib/router.tsx";
+import { copyLinkTo } from "../../links/links.ts";
+import { withLater } from "../../../ui/lazy.tsx";
+import { t } from "../../../lib/words.ts";
+import { remove, rename } from "./changes.ts";
+import { download } from "./download.ts";
+import { copy, move } from "./placing.ts";
+
+interface Action extends MenuItem {
+  /** On which screens it has a button in the selection's bar. */
+  bar?: "all" | "wide";
+}
+
+export function offeredFor(entries: Entry[]): Action[][] {
+  const { place } = address.value;
+  const one = entries.length === 1 && entries[0];
+  const [mayChange, isInList] = [entries.every(isChangeable), place !== "preview"];
+  const own = one && one.parent.permission === "own" && one;
+  const groups: (Action | false)[][] = [
+    [
+      { icon: "download", text: t("Download"), bar: "all", act: () => download(entries) },
+      own && { icon: "people", text: t("Share"), bar: "wide", act: () => withLater(({ share }) => share(own)) },
+      own &&
+      {
+        icon: "link",
+        text: t("Copy a public link"),
+        act: () => copyLinkTo(own, () => withLater(({ share }) => share(own))),
+      },
+      one && place === "search" &&
+      { icon: "folder", text: t("Open its folder"), act: () => go(pathTo(one.parent.names, one.parent.base)) },
+    ],
+    [
+      one && mayChange && { icon: "rename", text: t("Rename"), key: "F2", act: () => beginRenaming(one) },
+      mayChange && { icon: "move", text: t("Move"), bar: "all", act: () => move(entries) },
+      { icon: "copy", text: t("Copy"), bar: "wide", act: () => copy(entries) },
+      one && !one.isFolder && isInList &&
+      {
+        icon: "clock",
+        text: t("Details and versions"),
+        act: () => go(`${addressOf(one, listing.value.path)}&details=1`),
+      },
+      isInList &&
+      { icon: "check", text: t("Select all"), act: () => selection.value = all(selection.value, shownIds.value) },
+    ],
+    [mayChange && { icon: "trash", text: t("Delete"), key: t("Del"), bar: "all", act: () => remove(entries) }],
+  ];
+  return groups.map((group) => group.filter((action) => !!action));
+}
+
+export function openActions(place: Element | Point, entries: Entry[]): void {
+  const [{ name, kind, isFolder }, n] = [entries[0], entries.length];
+  const label = n > 1 ? t("{n} selected", { n }) : name;
+  const title = n > 1 ? <span>{label}</span> : (
+    <>
+      <KindIcon kind={kind} />
+      <FileName name={name} isFolder={isFolder} />
+    </>
+  );
+  openMenu(place, label, offeredFor(entries), title);
+}
+
+/** Edit the name in its row, or in a dialog where there is no row. */
+export function beginRenaming(entry: Entry): void {
+  if (address.value.place === "preview") {
+    askForName({ title: t("Rename"), button: t("Rename"), name: entry.name, use: (name) => rename(entry, name) });
+    return;
+  }
+  selection.value = { ...selection.value, current: entry.id }; // the current row is drawn even out of view
+  renaming.value = entry.id;
+}

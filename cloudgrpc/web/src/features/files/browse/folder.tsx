@@ -1,0 +1,108 @@
+/** The page of a folder. */
+import type { JSX } from "preact";
+import { newFolder } from "../actions/changes.ts";
+import { Empty } from "../../../ui/answers.tsx";
+import { isError } from "../../../lib/api.ts";
+import { withoutMarks } from "../../../lib/marks.ts";
+import { Icon, IconButton } from "../../../ui/parts.tsx";
+import { Link, pathTo } from "../../../lib/router.tsx";
+import { chooseFiles } from "../../transfers/choosing/choosing.ts";
+import { errorText, t } from "../../../lib/words.ts";
+import { dropOnCrumb } from "./dragging.ts";
+import { LayoutButtons } from "./heads.tsx";
+import { List } from "./list.tsx";
+import { listing, nameOf, refresh } from "./listing.ts";
+
+const MOST_CRUMBS = 5;
+
+export function FolderPage(): JSX.Element {
+  const { permission, error, path } = listing.value;
+  return (
+    <>
+      <div class="head">
+        <Crumbs />
+        <div class="buttons">
+          {permission !== "read" && !error && (
+            <IconButton icon="folder-new" class="only-wide" name={t("New folder")} onClick={newFolder} />
+          )}
+          {path === "/" && (
+            <Link class="button plain tab-only" href="/trash" aria-label={t("Trash")}>
+              <Icon name="trash" />
+            </Link>
+          )}
+          <LayoutButtons />
+        </div>
+      </div>
+      {error ? <NotOpened error={error} /> : <List name={t("Files in this folder")} empty={<EmptyFolder />} />}
+    </>
+  );
+}
+
+function Crumbs(): JSX.Element {
+  const here = listing.value;
+  const above = here.names.map((_, depth) => ({ ...here, names: here.names.slice(0, depth) }));
+  if (here.top) above.unshift({ ...here, base: "/shared", names: [], top: "" });
+  return (
+    <nav class="crumbs" aria-label={t("Where you are")}>
+      <ol>
+        {above.slice(-MOST_CRUMBS).map((folder) => (
+          <li key={pathTo(folder.names, folder.base)}>
+            <Link
+              href={pathTo(folder.names, folder.base)}
+              title={withoutMarks(nameOf(folder))}
+              {...folder.base === here.base && dropOnCrumb(folder)}
+            >
+              <Icon name="back" class="up turns" />
+              <bdi class="to">{withoutMarks(nameOf(folder))}</bdi>
+            </Link>
+            <Icon name="next" class="s turns" />
+          </li>
+        ))}
+        <li>
+          <h1>
+            <bdi>{withoutMarks(nameOf(here))}</bdi>
+          </h1>
+        </li>
+      </ol>
+    </nav>
+  );
+}
+
+function EmptyFolder(): JSX.Element {
+  return (
+    <Empty icon="folder">
+      <h2>{t("This folder is empty")}</h2>
+      {listing.value.permission === "read" ? <p>{t("You can read this folder, but not change it.")}</p> : (
+        <>
+          <p>{t("Drop files here, paste them, or choose them from your phone.")}</p>
+          <div class="buttons">
+            <button type="button" class="button main" onClick={() => chooseFiles("files")}>
+              <Icon name="plus" />
+              {t("Add files")}
+            </button>
+            <button type="button" class="button" onClick={newFolder}>{t("New folder")}</button>
+          </div>
+        </>
+      )}
+    </Empty>
+  );
+}
+
+function NotOpened({ error }: { error: unknown }): JSX.Element {
+  return (
+    <div role="alert">
+      <Empty icon="warning">
+        <h2>{t("This folder did not open")}</h2>
+        <p>{errorText(error)}</p>
+        {isError(error, "not_found")
+          ? <Link class="button main" href="/">{t("Open my files")}</Link>
+          : (
+            <button type="button" class="button main" onClick={refresh}>
+              <Icon name="retry" />
+              {t("Try again")}
+            </button>
+          )}
+      </Empty>
+    </div>
+  );
+}

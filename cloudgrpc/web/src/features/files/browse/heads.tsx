@@ -1,0 +1,133 @@
+/** What stands above a list: its layout, its order, and the bar of the selection. */
+import type { JSX } from "preact";
+import { offeredFor, openActions } from "../actions/offered.tsx";
+import { size } from "../../../lib/format.ts";
+import { openMenu } from "../../../ui/menu.tsx";
+import { Icon, IconButton } from "../../../ui/parts.tsx";
+import { type Sentence, t } from "../../../lib/words.ts";
+import { isGrid, order } from "./layout.ts";
+import { picked, shownIds } from "./listing.ts";
+import { all, none, selection } from "./selection.ts";
+import { clicked, type Column } from "./sorting.ts";
+
+const COLUMNS: [Column, Sentence][] = [["name", "Name"], ["changed", "Changed"], ["size", "Size"]];
+const ORDERS: [Column, isDown: boolean, Sentence][] = [
+  ["name", false, "A to Z"],
+  ["name", true, "Z to A"],
+  ["changed", true, "Newest first"],
+  ["changed", false, "Oldest first"],
+  ["size", true, "Largest first"],
+  ["size", false, "Smallest first"],
+];
+
+export function LayoutButtons(): JSX.Element {
+  return (
+    <>
+      <IconButton
+        icon="sort"
+        name={t("Sort")}
+        aria-haspopup="menu"
+        onClick={(event) => openOrders(event.currentTarget)}
+      />
+      <div class="pair" role="group" aria-label={t("Layout")}>
+        {[false, true].map((grid) => (
+          <button
+            key={grid}
+            type="button"
+            class="button"
+            aria-label={t(grid ? "As pictures" : "As a list")}
+            aria-current={isGrid.value === grid || undefined}
+            onClick={() => isGrid.value = grid}
+          >
+            <Icon name={grid ? "grid" : "list"} />
+          </button>
+        ))}
+      </div>
+    </>
+  );
+}
+
+function openOrders(beside: Element): void {
+  const items = ORDERS.map(([column, isDown, text]) => ({
+    icon: order.value.column === column && order.value.isDown === isDown ? "check" : "",
+    text: t(text),
+    act: () => order.value = { column, isDown },
+  }));
+  openMenu(beside, t("Sort"), [items]);
+}
+
+export function ColumnHeads(): JSX.Element {
+  const tabIndex = picked.value.length ? -1 : 0; // the selection's bar covers them
+  const isAll = picked.value.length === shownIds.value.length;
+  const direction = order.value.isDown ? "descending" : "ascending";
+  return (
+    <div class="row heads" role="row" aria-rowindex={1}>
+      <div class="pick" role="columnheader">
+        <label class="sr" for="select-all">{t("Select all")}</label>
+        <input
+          id="select-all"
+          type="checkbox"
+          tabIndex={tabIndex}
+          checked={isAll}
+          onChange={() => selection.value = (isAll ? none : all)(selection.value, shownIds.value)}
+        />
+        <span class="box">
+          <Icon name="check" />
+        </span>
+      </div>
+      {COLUMNS.map(([column, name]) => (
+        <div
+          key={column}
+          class={column === "size" ? "num" : ""}
+          role="columnheader"
+          aria-sort={order.value.column === column ? direction : undefined}
+        >
+          <button type="button" tabIndex={tabIndex} onClick={() => order.value = clicked(order.value, column)}>
+            {t(name)}
+            {order.value.column === column && <Icon name="down" class="s" />}
+          </button>
+        </div>
+      ))}
+      <div role="columnheader">
+        <span class="sr">{t("More")}</span>
+      </div>
+    </div>
+  );
+}
+
+export function SelectionBar(): JSX.Element | null {
+  const entries = picked.value;
+  if (!entries.length) return null;
+  const bytes = entries.reduce((sum, entry) => sum + entry.size, 0);
+  return (
+    <div class="picked" role="toolbar" aria-label={t("Selection")}>
+      <button
+        type="button"
+        class="button plain end"
+        aria-label={t("End the selection")}
+        onClick={() => selection.value = none(selection.value)}
+      >
+        <Icon name="close" />
+        <span class="only-small" aria-hidden="true">{entries.length}</span>
+      </button>
+      <span class="count" role="status">
+        {t("{n} selected", { n: entries.length })} {!entries[0].isFolder && <span class="quiet">{size(bytes)}</span>}
+      </span>
+      {offeredFor(entries).flat().filter(({ bar }) => bar).map(({ icon, text, act, bar }) => (
+        <button key={text} type="button" class={`button plain ${bar === "wide" ? "later" : ""}`} onClick={act}>
+          <Icon name={icon} />
+          <span>{text}</span>
+        </button>
+      ))}
+      <button
+        type="button"
+        class="button plain"
+        aria-haspopup="menu"
+        onClick={(event) => openActions(event.currentTarget, entries)}
+      >
+        <Icon name="more" />
+        <span>{t("More")}</span>
+      </button>
+    </div>
+  );
+}

@@ -1,0 +1,170 @@
+/** One file or folder of a list, as a row or as a picture. The list handles its clicks and keys. */
+import type { JSX } from "preact";
+import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { rename } from "../actions/changes.ts";
+import { toast } from "../../../ui/dialogs.tsx";
+import { selectStem } from "../dialogs/name.tsx";
+import { addressOf, type Entry, isChangeable } from "../entries.ts";
+import { size, when } from "../../../lib/format.ts";
+import { withoutMarks } from "../../../lib/marks.ts";
+import { FileName, Icon, IconButton, KindIcon } from "../../../ui/parts.tsx";
+import { address, Link } from "../../../lib/router.tsx";
+import { made, makeMissing, thumbnailUrl } from "../thumbnails.ts";
+import { errorText, t } from "../../../lib/words.ts";
+import { listing, nameOf } from "./listing.ts";
+import { renaming } from "./selection.ts";
+
+interface Props {
+  entry: Entry;
+  /** Its place in the whole list, for screen readers. */
+  number: number;
+  isTile: boolean;
+  isPicked: boolean;
+  isCurrent: boolean;
+  isRenamed: boolean;
+}
+
+const HAS_MOUSE = matchMedia("(pointer: fine)").matches; // a finger's long press selects, so it cannot drag
+const LINGER_MS = 120; // pictures that only fly by while scrolling are not loaded
+
+export function Item({ entry, number, isTile, isPicked, isCurrent, isRenamed }: Props): JSX.Element {
+  const { id, name, kind, isFolder } = entry;
+  const link = {
+    href: addressOf(entry, listing.peek().path),
+    title: withoutMarks(name),
+    tabIndex: -1,
+    draggable: false,
+  };
+  const label = <FileName name={name} isFolder={isFolder} />;
+  const pick = (
+    <div class="pick" role="gridcell">
+      <input type="checkbox" tabIndex={-1} aria-label={t("Select {name}", { name })} checked={isPicked} />
+      {!isTile && <KindIcon kind={kind} />}
+      <span class="box">
+        <Icon name="check" />
+      </span>
+    </div>
+  );
+  const row = {
+    "data-id": id,
+    "aria-rowindex": number,
+    "aria-selected": isPicked,
+    tabIndex: isCurrent ? 0 : -1,
+    draggable: HAS_MOUSE && !isRenamed && isChangeable(entry),
+  };
+  if (isTile) {
+    return (
+      <div class="tile" role="row" {...row}>
+        <div role="gridcell">
+          <Link {...link}>
+            <Look key={entry.version} entry={entry} />
+            <span class="label-row">{label}</span>
+          </Link>
+          {isRenamed && <NameInput entry={entry} />}
+        </div>
+        {pick}
+      </div>
+    );
+  }
+  const [changed, bytes] = [when(entry.modifiedAt), isFolder ? "" : size(entry.size)];
+  const where = address.peek().place === "search" && nameOf(entry.parent);
+  return (
+    <div class="row" role="row" {...row}>
+      {pick}
+      <div class="name" role="gridcell">
+        {isRenamed ? <NameInput entry={entry} /> : (
+          <>
+            <Link {...link}>
+              {label}
+              {entry.isShared && (
+                <>
+                  <Icon name="people" class="s" />
+                  <span class="sr">{t("shared")}</span>
+                </>
+              )}
+              {where && <bdi class="where">{withoutMarks(where)}</bdi>}
+            </Link>
+            <span class="under">{[where, changed, bytes].filter(Boolean).join(" · ")}</span>
+          </>
+        )}
+      </div>
+      <div class="quiet" role="gridcell">{changed}</div>
+      <div class="quiet num" role="gridcell">{bytes}</div>
+      <div class="acts" role="gridcell">
+        <IconButton icon="more" name={t("More for {name}", { name })} aria-haspopup="menu" tabIndex={-1} />
+      </div>
+    </div>
+  );
+}
+
+function Look({ entry }: { entry: Entry }): JSX.Element {
+  const [isWanted, setWanted] = useState(false);
+  const [failed, setFailed] = useState("");
+  const url = thumbnailUrl(entry, made.value);
+  useEffect(() => {
+    const timer = setTimeout(() => setWanted(true), LINGER_MS);
+    return () => clearTimeout(timer);
+  }, []);
+  useEffect(() => failed ? makeMissing(entry) : undefined, [failed]);
+  return (
+    <span class="look">
+      <KindIcon kind={entry.kind} />
+      {isWanted && url && url !== failed && (
+        <img
+          src={url}
+          alt=""
+          loading="lazy"
+          draggable={false}
+          onError={() => setFailed(url)}
+        />
+      )}
+      {entry.kind === "video" && (
+        <span class="length">
+          <Icon name="play" class="s" />
+        </span>
+      )}
+    </span>
+  );
+}
+
+/** Enter and leaving the field rename, Escape does not. After Enter, a refused name stays to be corrected. */
+function NameInput({ entry }: { entry: Entry }): JSX.Element {
+  const input = useRef<HTMLInputElement>(null);
+  const tried = useRef(entry.name);
+  const [isRefused, setRefused] = useState(false);
+  useLayoutEffect(() => selectStem(input.current, entry.isFolder), []);
+  const end = () => {
+    if (renaming.value === entry.id) renaming.value = "";
+  };
+  useLayoutEffect(() => end, []); // the row may vanish while its name is edited
+  const save = async () => {
+    const name = input.current?.value.trim();
+    if (renaming.value !== entry.id || !name || name === tried.current || name === entry.name) return end();
+    tried.current = name;
+    try {
+      await rename(entry, name);
+      end();
+    } catch (error) {
+      toast(errorText(error));
+      setRefused(true);
+      if (document.activeElement !== input.current) end();
+    }
+  };
+  const pressed = (event: KeyboardEvent) => {
+    event.stopPropagation();
+    if (event.key === "Escape") end();
+    if (event.key === "Enter" && !event.isComposing) save();
+  };
+  return (
+    <input
+      ref={input}
+      class="input"
+      defaultValue={entry.name}
+      aria-label={t("New name")}
+      aria-invalid={isRefused}
+      enterKeyHint="done"
+      onKeyDown={pressed}
+      onBlur={save}
+    />
+  );
+}

@@ -1,0 +1,125 @@
+/** A list of files as rows or as pictures. Only what is in view is drawn. */
+import type { JSX, RefObject } from "preact";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { Waiting } from "../../../ui/answers.tsx";
+import { address } from "../../../lib/router.tsx";
+import { t } from "../../../lib/words.ts";
+import { dragging } from "./dragging.ts";
+import { ColumnHeads, SelectionBar } from "./heads.tsx";
+import { Item } from "./item.tsx";
+import { pressed } from "./keyboard.ts";
+import { isGrid } from "./layout.ts";
+import { listing, shown, shownIds } from "./listing.ts";
+import { pointing } from "./pointing.ts";
+import { pieces, rowsInView } from "./rows_in_view.ts";
+import { renaming, selection } from "./selection.ts";
+
+/** How far each list was scrolled, by its address. */
+const scrolled = new Map<string, number>();
+
+export function List({ name, empty }: { name: string; empty: JSX.Element }): JSX.Element {
+  const { entries, isComplete, path } = listing.value;
+  if (!entries.length) return isComplete ? empty : <Waiting />;
+  return (
+    <div class={`files ${selection.value.picked.size ? "picking" : ""}`}>
+      <SelectionBar />
+      {isGrid.value && <p class="row heads tiles-head">{t("{n} items", { n: entries.length })}</p>}
+      <Grid key={`${path} ${isGrid.value}`} name={name} />
+    </div>
+  );
+}
+
+function Grid({ name }: { name: string }): JSX.Element {
+  const body = useRef<HTMLDivElement>(null);
+  const [entries, isTile] = [shown.value, isGrid.value];
+  const { first, end, columns, rowHeight } = useView(body, entries.length);
+  const current = Math.max(0, shownIds.value.indexOf(selection.value.current));
+  useFocus(body, entries[current]?.id, rowHeight > 0);
+  const count = Math.ceil(entries.length / columns);
+  const heads = isTile ? 0 : 1;
+  const drawn = pieces([Math.min(first, count), Math.min(end, count)], count, Math.floor(current / columns));
+  let gaps = 0;
+  return (
+    <div
+      role="grid"
+      aria-label={name}
+      aria-rowcount={entries.length + heads}
+      aria-multiselectable="true"
+      aria-busy={!listing.value.isComplete}
+    >
+      {!isTile && <ColumnHeads />}
+      <div
+        ref={body}
+        role="rowgroup"
+        class={isTile ? "tiles" : ""}
+        onKeyDown={(event) => pressed(event, columns, Math.floor(innerHeight / rowHeight) - 2)}
+        {...pointing}
+        {...dragging}
+      >
+        {drawn.flatMap((piece) =>
+          "gap" in piece
+            ? <div key={gaps++} class="gap" style={{ height: `${piece.gap * rowHeight}px` }} />
+            : entries.slice(piece.row * columns, (piece.row + 1) * columns).map((entry, column) => (
+              <Item
+                key={entry.id}
+                entry={entry}
+                number={piece.row * columns + column + heads + 1}
+                isTile={isTile}
+                isPicked={selection.value.picked.has(entry.id)}
+                isCurrent={entry === entries[current]}
+                isRenamed={renaming.value === entry.id}
+              />
+            ))
+        )}
+      </div>
+    </div>
+  );
+}
+
+/** Follow scrolling and resizing. Sizes are measured, because they depend on the screen and on the size of text. */
+function useView(body: RefObject<HTMLElement | null>, entries: number) {
+  const [view, setView] = useState({ first: 0, end: 1, columns: 1, rowHeight: 0 });
+  const { path } = address.peek();
+  useLayoutEffect(() => {
+    const measure = () => {
+      const row = body.current?.querySelector("[role=row]");
+      if (!body.current || !row) return;
+      const columns = getComputedStyle(body.current).gridTemplateColumns.split(" ").length;
+      // Far down in a list, rectangles lose precision. The computed height does not.
+      const rowHeight = parseFloat(getComputedStyle(row).height);
+      const top = -body.current.getBoundingClientRect().top;
+      const [first, end] = rowsInView(
+        { top, height: innerHeight, rowHeight, count: Math.ceil(entries / columns) },
+        columns,
+      );
+      const next = { first, end, columns, rowHeight };
+      setView((last) => JSON.stringify(last) === JSON.stringify(next) ? last : next);
+    };
+    const scroll = () => {
+      if (address.peek().path === path) scrolled.set(path, scrollY);
+      measure();
+    };
+    measure();
+    addEventListener("scroll", scroll);
+    addEventListener("resize", measure);
+    return () => {
+      removeEventListener("scroll", scroll);
+      removeEventListener("resize", measure);
+    };
+  }, [entries]);
+  useLayoutEffect(() => {
+    if (view.rowHeight) scrollTo(0, scrolled.get(path) ?? 0);
+  }, [view.rowHeight > 0]);
+  return view;
+}
+
+/** Keep the focus on the current row, unless the person is elsewhere on the page. */
+function useFocus(body: RefObject<HTMLElement | null>, id: string | undefined, isMeasured: boolean): void {
+  useLayoutEffect(() => {
+    const active = document.activeElement;
+    if (!isMeasured || renaming.value || !(active?.matches("body, h1") || body.current?.contains(active))) return;
+    const row = body.current?.querySelector<HTMLElement>('[tabindex="0"]');
+    row?.focus({ preventScroll: true });
+    if (selection.value.current === id) row?.scrollIntoView({ block: "nearest" });
+  }, [id, isMeasured, renaming.value, selection.value.current]);
+}

@@ -1,0 +1,74 @@
+/** Read a folder or the results of a search from the server, page by page. */
+import { call, pages } from "../../../lib/api.ts";
+import { type Entry, entryOf, namesIn, OWN, type Parent, type Permission } from "../entries.ts";
+import type { Address } from "../../../lib/router.tsx";
+
+export interface Part {
+  entries: Entry[];
+  /** With the first page of a folder. */
+  about?: Parent & { id: string; stamp: string };
+}
+
+const FIRST_PAGE = 200; // fills a screen at once
+const PAGE = 2000;
+
+/** Return what an address alone says about its folder. */
+export function folderAt({ place, parts }: Address): Parent {
+  if (place !== "shared") return { ...OWN, names: parts };
+  return { base: `/shared/${parts[0]}`, names: parts.slice(1), top: "…", permission: "read" };
+}
+
+export async function* readFolder(address: Address): AsyncGenerator<Part> {
+  const parent = folderAt(address);
+  let folderId = "";
+  if (address.parts.length) {
+    const from = address.place === "shared" ? address.parts[0] : "";
+    const found = await call("FileService/ResolvePath", { folderId: from, path: `/${parent.names.join("/")}` });
+    folderId = found.folder?.folderId ?? found.file?.fileId ?? "";
+    parent.permission = found.permission as Permission;
+    if (from) parent.top = namesIn(found.path).at(-parent.names.length - 1) ?? found.ownerEmail ?? "";
+  }
+  const listed = pages((pageToken) =>
+    call("FileService/ListFiles", {
+      folderId,
+      pageToken,
+      pageSize: pageToken ? PAGE : FIRST_PAGE,
+      withStamp: !pageToken,
+    })
+  );
+  for await (const { folders = [], files = [], stamp } of listed) {
+    const entries = [...folders, ...files].map((found) => entryOf(found, parent));
+    yield { entries, about: stamp ? { ...parent, id: folderId, stamp } : undefined };
+  }
+}
+
+/** Search one's own drive, then what others share. */
+export async function* readResults(words: string): AsyncGenerator<Part> {
+  yield* searchBelow("", words, OWN, 0);
+  const shares = pages((pageToken) => call("FileService/GetSharedFiles", { pageToken, pageSize: 1000 }));
+  for await (const { sharedFiles = [] } of shares) {
+    for (const { fileId = "", filename = "", isFolder, permission } of sharedFiles) {
+      const isFound = filename.normalize().toLowerCase().includes(words.normalize().toLowerCase());
+      if (!isFound && !isFolder) continue;
+      const { file, folder, path } = await call("FileService/ResolvePath", { folderId: fileId });
+      const parent = { base: `/shared/${fileId}`, names: [], top: filename, permission: permission as Permission };
+      const itself = entryOf({ ...file, ...folder, parentFolderId: "" }, { ...parent, base: "/shared", top: "" });
+      if (isFound) yield { entries: [itself] };
+      if (isFolder) yield* searchBelow(fileId, words, parent, namesIn(path).length);
+    }
+  }
+}
+
+/** `depth`: how many names of a result's path lead to the searched folder. */
+async function* searchBelow(folderId: string, words: string, top: Parent, depth: number): AsyncGenerator<Part> {
+  // People type brackets and question marks as parts of names. Only a star makes a pattern.
+  const name = words.includes("*") ? words : `*${words.replace(/[[?]/g, "[$&]")}*`;
+  const results = pages((pageToken) => call("FileService/SearchFiles", { folderId, name, pageToken, pageSize: 1000 }));
+  for await (const { found = [] } of results) {
+    yield {
+      entries: found.map(({ file, folder, path }) =>
+        entryOf({ ...file, ...folder }, { ...top, names: namesIn(path).slice(depth, -1) })
+      ),
+    };
+  }
+}

@@ -1,0 +1,68 @@
+/** The order of files and folders in a list. */
+import type { Entry } from "../entries.ts";
+import type { Language } from "../../../lib/words.ts";
+
+export type Column = "name" | "changed" | "size";
+export interface Order {
+  column: Column;
+  isDown: boolean;
+}
+export type Compare = (one: Entry, other: Entry) => number;
+
+export const BY_NAME: Order = { column: "name", isDown: false };
+
+/** Return the order after a click on the head of a column: its usual direction, then the other one. */
+export function clicked(order: Order, column: Column): Order {
+  return { column, isDown: order.column === column ? !order.isDown : column !== "name" };
+}
+
+/** Folders first, then by name as people of this language expect it: "é" beside "e", 2 before 10. */
+export function comparing(language: Language): Compare {
+  const { compare } = new Intl.Collator(language, { numeric: true });
+  return (one, other) =>
+    Number(other.isFolder) - Number(one.isFolder) || compare(one.name, other.name) || (one.id < other.id ? -1 : 1);
+}
+
+/**
+ * Return new entries in the order of `compare`. `known` is in this order already. Only what is new or has another name
+ * is compared, because comparing 10,000 names takes long enough to be noticed.
+ */
+export function sortedAgain(known: Entry[], fresh: Entry[], compare: Compare): Entry[] {
+  const left = new Map(fresh.map((entry) => [entry.id, entry]));
+  const kept: Entry[] = [];
+  for (const { id, name } of known) {
+    const entry = left.get(id);
+    if (entry?.name !== name) continue;
+    kept.push(entry);
+    left.delete(id);
+  }
+  return merged(kept, [...left.values()].sort(compare), compare);
+}
+
+/** Merge two sorted lists. */
+export function merged(one: Entry[], other: Entry[], compare: Compare): Entry[] {
+  if (!one.length || !other.length) return one.length ? one : other;
+  if (compare(one[one.length - 1], other[0]) < 0) return [...one, ...other];
+  const all: Entry[] = [];
+  let [left, right] = [0, 0];
+  while (left < one.length && right < other.length) {
+    all.push(compare(one[left], other[right]) < 0 ? one[left++] : other[right++]);
+  }
+  return [...all, ...one.slice(left), ...other.slice(right)];
+}
+
+/** Return entries, which are sorted by name, in another order. Folders stay first. */
+export function ordered(byName: Entry[], { column, isDown }: Order): Entry[] {
+  const begin = byName.findIndex((entry) => !entry.isFolder);
+  const files = begin < 0 ? [] : byName.slice(begin);
+  const folders = begin < 0 ? byName : byName.slice(0, begin);
+  // Folders have no size.
+  return [...sorted(folders, column === "size" ? BY_NAME : { column, isDown }), ...sorted(files, { column, isDown })];
+}
+
+function sorted(byName: Entry[], { column, isDown }: Order): Entry[] {
+  if (column === "name") return isDown ? [...byName].reverse() : byName;
+  const value = column === "size" ? (entry: Entry) => entry.size : (entry: Entry) => entry.modifiedAt.getTime();
+  const sign = isDown ? -1 : 1;
+  return [...byName].sort((one, other) => sign * (value(one) - value(other)));
+}

@@ -1,0 +1,125 @@
+/** Ask for the folder to move or copy into. */
+import type { JSX } from "preact";
+import { useRef, useState } from "preact/hooks";
+import { Shown, useLoaded } from "../../../ui/answers.tsx";
+import { call, pages } from "../../../lib/api.ts";
+import { comparing } from "../browse/sorting.ts";
+import { openDialog } from "../../../ui/dialogs.tsx";
+import { type Entry, entryOf, isChangeable, namesIn, OWN } from "../entries.ts";
+import { FileName, Icon, IconButton, KindIcon } from "../../../ui/parts.tsx";
+import { drive } from "../drive.ts";
+import { language, t } from "../../../lib/words.ts";
+import { askForName } from "./name.tsx";
+
+export interface Destination {
+  id: string;
+  name: string;
+}
+interface Opened extends Destination {
+  /** Above a shared folder come one's own files. */
+  above?: Destination;
+  folders: Entry[];
+}
+interface Props {
+  title: string;
+  button: string;
+  entries: Entry[];
+  close: (folder?: Destination) => void;
+}
+
+/** Begin in the folder of `entries`, and do not offer these themselves. */
+export function askForFolder(title: string, button: string, entries: Entry[]): Promise<Destination | undefined> {
+  return openDialog<Destination>((close) => <Chooser title={title} button={button} entries={entries} close={close} />);
+}
+
+async function read(folderId: string): Promise<Opened> {
+  const [{ folder = {}, path, permission }, folders] = await Promise.all([
+    call("FileService/ResolvePath", { folderId }),
+    foldersIn(folderId),
+  ]);
+  const above = { id: folder.parentFolderId ?? "", name: namesIn(path).at(-2) ?? t("Files") };
+  const isTop = !above.id && permission === "own";
+  return {
+    id: folder.folderId ?? "",
+    name: folder.folderName || t("Files"),
+    above: isTop ? undefined : above,
+    folders,
+  };
+}
+
+async function foldersIn(folderId: string): Promise<Entry[]> {
+  const found: Entry[] = [];
+  for await (
+    const page of pages((pageToken) => call("FileService/ListFiles", { folderId, pageToken, pageSize: 200 }))
+  ) {
+    found.push(...(page.folders ?? []).map((folder) => entryOf(folder, OWN)));
+    if (page.files) break; // all folders come before the first file
+  }
+  return found.sort(comparing(language.value));
+}
+
+function Chooser({ title, button, entries, close }: Props): JSX.Element {
+  const [id, setId] = useState(isChangeable(entries[0]) ? entries[0].parentId : "");
+  const opened = useLoaded(() => read(id), id);
+  const body = useRef<HTMLDivElement>(null);
+  const excluded = new Set(entries.map((entry) => entry.id));
+  const enter = (folderId: string) => {
+    body.current?.focus();
+    setId(folderId);
+  };
+  const create = async () => {
+    const made = await askForName({
+      title: t("New folder"),
+      button: t("Create"),
+      use: (name) => drive.create(id, name),
+    });
+    if (made) enter(made);
+  };
+  return (
+    <>
+      <header>
+        <h2>{title}</h2>
+        <IconButton icon="close" name={t("Close")} onClick={() => close()} />
+      </header>
+      <div ref={body} class="body chooser" tabIndex={-1}>
+        <Shown of={opened}>
+          {({ name, above, folders }) => (
+            <>
+              <div class="buttons">
+                {above && (
+                  <button type="button" class="button plain" onClick={() => enter(above.id)}>
+                    <Icon name="back" class="turns" />
+                    <FileName name={above.name} isFolder />
+                  </button>
+                )}
+                <h3 aria-live="polite">
+                  <FileName name={name} isFolder />
+                </h3>
+              </div>
+              <ul>
+                {folders.filter((folder) => !excluded.has(folder.id)).map((folder) => (
+                  <li key={folder.id}>
+                    <button type="button" class="button plain wide" onClick={() => enter(folder.id)}>
+                      <KindIcon kind="folder" />
+                      <FileName name={folder.name} isFolder />
+                      <Icon name="next" class="s turns" />
+                    </button>
+                  </li>
+                ))}
+              </ul>
+            </>
+          )}
+        </Shown>
+      </div>
+      <footer>
+        <button type="button" class="button" onClick={create}>
+          <Icon name="folder-new" />
+          {t("New folder")}
+        </button>
+        <button type="button" class="button main" disabled={!opened.data} onClick={() => close(opened.data)}>
+          {button}
+        </button>
+      </footer>
+    </>
+  );
+}

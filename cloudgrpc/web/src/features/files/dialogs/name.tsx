@@ -1,0 +1,63 @@
+/** Ask for the name of a file or folder. */
+import type { JSX } from "preact";
+import { useEffect, useRef } from "preact/hooks";
+import { FieldError } from "../../accounts/code_form.tsx";
+import { openDialog } from "../../../ui/dialogs.tsx";
+import { submitted, useWork } from "../../../ui/forms.ts";
+import { t } from "../../../lib/words.ts";
+
+interface Question<T> {
+  title: string;
+  button: string;
+  name?: string;
+  /** If this fails, the dialog stays and says why. */
+  use: (name: string) => Promise<T>;
+}
+
+/** Return what `use` returned, or undefined after "Cancel". */
+export function askForName<T>(question: Question<T>): Promise<T | undefined> {
+  return openDialog<T>((close) => <NameForm {...question} close={close} />);
+}
+
+/** Select a name without its ending, so that typing keeps the ending. */
+export function selectStem(input: HTMLInputElement | null, isFolder = false): void {
+  const dot = input?.value.lastIndexOf(".") ?? 0;
+  input?.focus();
+  input?.setSelectionRange(0, dot > 0 && !isFolder ? dot : input.value.length);
+}
+
+function NameForm<T>(
+  { title, button, name = "", use, close }: Question<T> & { close: (result?: T) => void },
+): JSX.Element {
+  const work = useWork();
+  const input = useRef<HTMLInputElement>(null);
+  useEffect(() => void (input.current?.value === name && selectStem(input.current)), []);
+  return (
+    <form onSubmit={submitted((fields) => work.run(async () => close(await use(fields.name.trim()))))}>
+      <header>
+        <h2>{title}</h2>
+      </header>
+      <div class="body">
+        <div class="field">
+          <label for="new-name">{t("Name")}</label>
+          <input
+            ref={input}
+            class="input"
+            id="new-name"
+            name="name"
+            defaultValue={name}
+            autocomplete="off"
+            required
+            aria-invalid={!!work.error}
+            aria-describedby="new-name-error"
+          />
+          <FieldError id="new-name-error" error={work.error} />
+        </div>
+      </div>
+      <footer>
+        <button type="button" class="button" onClick={() => close()}>{t("Cancel")}</button>
+        <button type="submit" class="button main" aria-disabled={work.isBusy}>{button}</button>
+      </footer>
+    </form>
+  );
+}

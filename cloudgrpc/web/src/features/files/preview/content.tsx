@@ -1,0 +1,103 @@
+/** The content of a file, in the way that fits its kind. */
+import type { ComponentChildren, JSX } from "preact";
+import { useState } from "preact/hooks";
+import { download } from "../actions/download.ts";
+import { Failed, Shown, useLoaded } from "../../../ui/answers.tsx";
+import { send } from "../../../lib/api.ts";
+import { contentUrl, type Entry } from "../entries.ts";
+import { size } from "../../../lib/format.ts";
+import { Icon, KindIcon } from "../../../ui/parts.tsx";
+import { makeOfShown } from "../thumbnails.ts";
+import { t } from "../../../lib/words.ts";
+import { Formatted, readMarkdown } from "./formatted.tsx";
+import { Picture } from "./picture.tsx";
+import { decode } from "./text.ts";
+import { viewOf } from "./views.ts";
+
+const TEXT_BYTES = 256 << 10;
+
+export function Content({ entry, step }: { entry: Entry; step: (by: number) => void }): JSX.Element {
+  const [failure, setFailure] = useState<{ error?: unknown } | undefined>(undefined);
+  const [view, src] = [viewOf(entry), contentUrl(entry)];
+  // An element does not say why it failed. If the file can be read, the browser does not know its format.
+  const onError = () => firstBytes(entry, 1).then(() => setFailure({}), (error) => setFailure({ error }));
+  const loaded = () => makeOfShown(entry);
+  if (failure?.error) return <Failed error={failure.error} retry={() => setFailure(undefined)} />;
+  if (failure || view === "none") return <NoPreview entry={entry} />;
+  if (view === "picture") return <Picture src={src} name={entry.name} step={step} onLoad={loaded} onError={onError} />;
+  const player = { src, controls: true, preload: "metadata", "aria-label": entry.name, onError } as const;
+  if (view === "video") return <video {...player} playsInline onPlay={loaded} />;
+  if (view === "audio") {
+    return (
+      <WithIcon entry={entry}>
+        <audio {...player} />
+      </WithIcon>
+    );
+  }
+  if (view !== "pdf") return <Text entry={entry} isMarkdown={view === "markdown"} />;
+  // Phones show no PDF within a page, or only its first sheet.
+  if (navigator.pdfViewerEnabled && matchMedia("(pointer: fine)").matches) {
+    return <iframe src={src} title={entry.name} />;
+  }
+  return (
+    <WithIcon entry={entry}>
+      <a class="button main" href={src} target="_blank">{t("Open the PDF")}</a>
+    </WithIcon>
+  );
+}
+
+function WithIcon({ entry, children }: { entry: Entry; children: ComponentChildren }): JSX.Element {
+  return (
+    <div class="empty">
+      <KindIcon kind={entry.kind} />
+      {children}
+    </div>
+  );
+}
+
+function NoPreview({ entry }: { entry: Entry }): JSX.Element {
+  return (
+    <WithIcon entry={entry}>
+      <p>{t("This kind of file has no preview. Download it.")}</p>
+      <button type="button" class="button main" onClick={() => download([entry])}>
+        <Icon name="download" />
+        {t("Download")}
+      </button>
+    </WithIcon>
+  );
+}
+
+async function firstBytes(entry: Entry, count: number): Promise<Uint8Array> {
+  const answer = await send(contentUrl(entry), { headers: { Range: `bytes=0-${count - 1}` } });
+  return new Uint8Array(await answer.arrayBuffer());
+}
+
+function Text({ entry, isMarkdown }: { entry: Entry; isMarkdown: boolean }): JSX.Element {
+  const loaded = useLoaded(async () => {
+    const bytes = await firstBytes(entry, TEXT_BYTES + 1);
+    const isCut = bytes.length > TEXT_BYTES;
+    const text = decode(bytes.subarray(0, TEXT_BYTES), isCut);
+    return { text, isCut, trees: text && isMarkdown ? await readMarkdown(text).catch(() => undefined) : undefined };
+  });
+  return (
+    <Shown of={loaded}>
+      {({ text, isCut, trees }) =>
+        text === undefined
+          ? <NoPreview entry={entry} />
+          : (
+            <article class="reading" tabIndex={0} dir="auto" aria-label={entry.name}>
+              {isCut && (
+                <p class="quiet small">
+                  {t("These are the first {size}. Download the file to read all of it.", { size: size(TEXT_BYTES) })}
+                </p>
+              )}
+              {trees
+                ? <Formatted trees={trees} />
+                : text
+                ? <pre>{text}</pre>
+                : <p class="quiet">{t("This file is empty.")}</p>}
+            </article>
+          )}
+    </Shown>
+  );
+}

@@ -1,0 +1,128 @@
+/** Facts about a file, and its versions: view, restore, delete. */
+import type { JSX } from "preact";
+import { useEffect, useRef } from "preact/hooks";
+import { Shown, useLoaded } from "../../../ui/answers.tsx";
+import { call } from "../../../lib/api.ts";
+import { nameOf, refresh } from "../browse/listing.ts";
+import { ask, toast } from "../../../ui/dialogs.tsx";
+import { addressOf, type Entry } from "../entries.ts";
+import { moment, size } from "../../../lib/format.ts";
+import { useWork } from "../../../ui/forms.ts";
+import { withoutMarks } from "../../../lib/marks.ts";
+import { IconButton } from "../../../ui/parts.tsx";
+import { address, go, Link, pathTo } from "../../../lib/router.tsx";
+import { refreshStorage } from "../../../lib/session.ts";
+import { errorText, t } from "../../../lib/words.ts";
+
+interface Props {
+  entry: Entry;
+  /** The version that the preview shows. */
+  viewed: number;
+  back: string;
+  changed: () => Promise<void>;
+}
+
+export function Details(props: Props): JSX.Element {
+  const { size: bytes, modifiedAt, linkTarget, parent } = props.entry;
+  const aside = useRef<HTMLElement>(null);
+  useEffect(() => void (address.value.query.has("details") && aside.current?.scrollIntoView()), []);
+  return (
+    <aside ref={aside} aria-label={t("Details")}>
+      <h2>{t("Details")}</h2>
+      <dl class="facts">
+        <dt>{t("Size")}</dt>
+        <dd>{size(bytes)}</dd>
+        <dt>{t("Changed")}</dt>
+        <dd>{moment(modifiedAt)}</dd>
+        {linkTarget && (
+          <>
+            <dt>{t("Link to")}</dt>
+            <dd>
+              <bdi>{withoutMarks(linkTarget)}</bdi>
+            </dd>
+          </>
+        )}
+        <dt>{t("Folder")}</dt>
+        <dd>
+          <Link href={pathTo(parent.names, parent.base)}>
+            <bdi>{withoutMarks(nameOf(parent))}</bdi>
+          </Link>
+        </dd>
+      </dl>
+      <h3>{t("Versions")}</h3>
+      <Versions {...props} />
+    </aside>
+  );
+}
+
+function Versions({ entry, viewed, back, changed }: Props): JSX.Element {
+  const { id: fileId, parent: { permission } } = entry;
+  const loaded = useLoaded(() => call("HistoryService/ListVersions", { fileId }), entry.version);
+  const work = useWork();
+  const view = (version?: number) => {
+    go(addressOf(entry, back) + (version ? `&version=${version}` : ""), { replace: true });
+    scrollTo(0, 0);
+  };
+  const change = (method: "RestoreVersion" | "DeleteVersion", version: number, words: string) =>
+    work.run(async () => {
+      toast(await call(`HistoryService/${method}`, { fileId, version }).then(() => words, errorText));
+      if (address.value.parts[0] === fileId) view();
+      Promise.allSettled([refresh(), changed(), loaded.reload(), refreshStorage()]);
+    });
+  const restore = (n: number) => change("RestoreVersion", n, t("Version {n} is the current one again.", { n }));
+  const remove = async (n: number) => {
+    const question = {
+      title: t("Delete version {n}", { n }),
+      text: t("This cannot be undone."),
+      button: t("Delete permanently"),
+    };
+    if (await ask(question)) change("DeleteVersion", n, t("Version {n} is deleted.", { n }));
+  };
+  return (
+    <Shown of={loaded}>
+      {({ versions = [] }) => (
+        <ul class="items">
+          {versions.map(({ version: n = 0, createdAt, fileSize, isNewest, isExtra }) => (
+            <li key={n} aria-current={n === viewed || undefined}>
+              <div>
+                <b>{moment(new Date(createdAt ?? 0))}</b>
+                <small>
+                  {t("Version {n}", { n })} · {size(fileSize)}
+                  {isNewest && ` · ${t("current")}`}
+                  {isExtra && ` · ${t("kept while storage is free")}`}
+                </small>
+              </div>
+              <span class="buttons">
+                {n !== viewed && (
+                  <button
+                    type="button"
+                    class="button plain"
+                    onClick={() => view(isNewest ? undefined : n)}
+                  >
+                    {t("View")}
+                  </button>
+                )}
+                {!isNewest && permission !== "read" && (
+                  <button
+                    type="button"
+                    class="button plain"
+                    onClick={() => restore(n)}
+                  >
+                    {t("Restore")}
+                  </button>
+                )}
+                {!isNewest && permission === "own" && (
+                  <IconButton
+                    icon="trash"
+                    name={t("Delete version {n}", { n })}
+                    onClick={() => remove(n)}
+                  />
+                )}
+              </span>
+            </li>
+          ))}
+        </ul>
+      )}
+    </Shown>
+  );
+}

@@ -1,0 +1,34 @@
+/** Show Markdown as elements. No text of a file is ever read as HTML, and no picture comes from another site. */
+import { type ComponentChild, h, type JSX } from "preact";
+import { listing } from "../browse/listing.ts";
+import { addressOf, contentUrl } from "../entries.ts";
+import { compared } from "../../../lib/free_names.ts";
+import { Link } from "../../../lib/router.tsx";
+import { linkOf } from "./links.ts";
+import type { Tree } from "./tree.ts";
+
+/** Load the parser with the first Markdown file, so that it is no part of the first visit. */
+export async function readMarkdown(text: string): Promise<Tree[]> {
+  const parser: typeof import("./markdown.ts") = await import(new URL("/static/markdown.js", location.href).href);
+  return parser.parseMarkdown(text);
+}
+
+export function Formatted({ trees }: { trees: Tree[] }): JSX.Element {
+  return <div class="formatted">{trees.map(elementOf)}</div>;
+}
+
+function elementOf(tree: Tree): ComponentChild {
+  if (typeof tree === "string") return tree;
+  const { tag, url, start, align } = tree;
+  const children = tree.children.map(elementOf);
+  if (url === undefined) return h(tag as "ol", { start, class: align }, children);
+  const link = linkOf(url);
+  if (link && "outside" in link) {
+    return <a href={link.outside} target="_blank" rel="noreferrer">{children[0] ? children : url}</a>;
+  }
+  const entry = link && listing.value.entries.find(({ name }) => compared(name) === compared(link.sibling));
+  if (!entry) return children;
+  return tag === "img"
+    ? <img src={contentUrl(entry)} alt={tree.children.join("")} loading="lazy" />
+    : <Link href={addressOf(entry, listing.value.path)}>{children}</Link>;
+}

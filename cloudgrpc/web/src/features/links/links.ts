@@ -1,0 +1,78 @@
+/** Public links: read, describe and copy them. */
+import { call, pages } from "../../lib/api.ts";
+import { refresh } from "../files/browse/listing.ts";
+import { toast } from "../../ui/dialogs.tsx";
+import type { Entry } from "../files/entries.ts";
+import { moment, size } from "../../lib/format.ts";
+import type { LinkInfo } from "../../lib/rpc_types.ts";
+import { errorText, type Sentence, t } from "../../lib/words.ts";
+
+export type Shareable = Pick<Entry, "id" | "name" | "isFolder">;
+
+const STATES: Record<string, Sentence> = {
+  expired: "expired",
+  used_up: "used up",
+  trashed: "in the trash",
+  suspended: "suspended after a restore",
+};
+
+/** Return the links to a file, or all for "", and what the server allows. */
+export async function linksOf(fileId: string): Promise<{ links: LinkInfo[]; enabled: boolean; maxDays: number }> {
+  let found = { links: [] as LinkInfo[], enabled: false, maxDays: 0 };
+  for await (const page of pages((pageToken) => call("SharingService/ListLinks", { fileId, pageToken }))) {
+    found = { ...found, ...page, links: found.links.concat(page.links ?? []) };
+  }
+  return found;
+}
+
+/** Copy a link for downloading, and create it if there is none. `show`: for a browser that refuses to copy. */
+export async function copyLinkTo({ id: fileId }: Shareable, show: () => void): Promise<void> {
+  const link = linksOf(fileId).then(async ({ links, enabled }) =>
+    (enabled && links.find(isPlain)) || (await call("SharingService/CreateLink", { fileId })).link || {}
+  );
+  try {
+    const [isCopied] = await Promise.all([copyLink(link), link]);
+    isCopied ? toast(t("The link is copied.")) : show();
+    refresh();
+  } catch (error) {
+    toast(errorText(error));
+  }
+}
+
+/** A link that was made for somebody or allows more is never handed to the next person unseen. */
+function isPlain({ url, state, access, label, hasPassword, maxDownloads }: LinkInfo): boolean {
+  return !!url && state === "active" && access === "read" && !label && !hasPassword && !maxDownloads;
+}
+
+/** Put a link's address on the clipboard, and return whether the browser allowed it. */
+export async function copyLink(link: LinkInfo | Promise<LinkInfo>): Promise<boolean> {
+  const text = async () => (await link).url || Promise.reject();
+  try {
+    // Safari allows it only within the click, so it gets a promise.
+    if (globalThis.ClipboardItem) {
+      const blob = text().then((url) => new Blob([url], { type: "text/plain" }));
+      blob.catch(() => {});
+      await navigator.clipboard.write([new ClipboardItem({ "text/plain": blob })]);
+    } else await navigator.clipboard.writeText(await text());
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** Return a link's state, limits and use in one line. */
+export function summaryOf(link: LinkInfo): string {
+  const { access, until, maxDownloads } = link;
+  const [state, done] = [STATES[link.state ?? ""], Number(link.downloads ?? 0)];
+  return [
+    state && t(state),
+    access === "drop" && t("upload only"),
+    until && t("until {day}", { day: moment(new Date(until)) }),
+    link.hasPassword && t("with password"),
+    t("opened {n} times", { n: Number(link.visits ?? 0) }),
+    access !== "drop" &&
+    (maxDownloads ? t("{done} of {n} downloads", { done, n: maxDownloads }) : t("{n} downloads", { n: done })),
+    access !== "read" &&
+    t("{size} of {limit} received", { size: size(link.uploadedBytes), limit: size(link.maxUploadBytes) }),
+  ].filter(Boolean).join(" · ");
+}

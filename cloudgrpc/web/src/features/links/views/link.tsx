@@ -1,0 +1,170 @@
+/** One public link in the dialog. Each option is saved when it changes, so that no password is left unsaved. */
+import type { JSX } from "preact";
+import { useRef, useState } from "preact/hooks";
+import { FieldError } from "../../accounts/code_form.tsx";
+import { call } from "../../../lib/api.ts";
+import { ask, toast } from "../../../ui/dialogs.tsx";
+import { Icon } from "../../../ui/parts.tsx";
+import type { LinkInfo, LinkOptions } from "../../../lib/rpc_types.ts";
+import { errorText, t } from "../../../lib/words.ts";
+import { copyLink, summaryOf } from "../links.ts";
+import { End, Option } from "../../../ui/options.tsx";
+
+const MB = 1 << 20;
+
+let saving: Promise<unknown> = Promise.resolve();
+
+/** Wait until all changes have been answered. */
+export function saved(): Promise<unknown> {
+  return saving;
+}
+
+export function LinkPart(
+  { first, maxDays, ended }: { first: LinkInfo; maxDays: number; ended: () => void },
+): JSX.Element {
+  const [link, setLink] = useState(first);
+  const [outcome, setOutcome] = useState<{ done?: string; error?: unknown }>({});
+  const [failures, setFailures] = useState(0);
+  const address = useRef<HTMLInputElement>(null);
+  const { linkId } = link;
+  const fail = (error: unknown) => {
+    setOutcome({ error });
+    setFailures((count) => count + 1); // the fields show again what is in force
+    if (!address.current) toast(errorText(error));
+  };
+  const save = (options: LinkOptions) => {
+    setOutcome({});
+    saving = saving.then(() => call("SharingService/ChangeLink", { linkId, options })).then((answer) => {
+      setLink(answer.link ?? link);
+      setOutcome((last) => last.error ? last : { done: t("Saved") });
+    }, fail);
+  };
+  const copy = async () => {
+    address.current?.select();
+    // Plain HTTP has no clipboard but the old command.
+    if (await copyLink(link) || document.execCommand("copy")) setOutcome((last) => ({ ...last, done: t("Copied") }));
+  };
+  const end = async () => {
+    const question = { title: t("End this link?"), text: t("Nobody can open it again. Your files stay.") };
+    if (await ask({ ...question, button: t("End the link") })) {
+      await call("SharingService/EndLink", { linkId }).then(ended, fail);
+    }
+  };
+  return (
+    <div class="stack near link">
+      <div class="joined">
+        <input
+          ref={address}
+          class="input"
+          readOnly
+          value={link.url}
+          placeholder={t("The address can no longer be shown.")}
+          aria-label={t("Public link")}
+        />
+        <button type="button" class="button main" disabled={!link.url} onClick={copy}>
+          <Icon name={outcome.done === t("Copied") ? "check" : "copy"} />
+          {t("Copy")}
+        </button>
+      </div>
+      <details>
+        <summary>{t("Options")}</summary>
+        <Fields key={failures} link={link} maxDays={maxDays} save={save} end={end} />
+      </details>
+      <p class="hint">
+        {link.label && (
+          <>
+            <bdi>{link.label}</bdi>
+            {" · "}
+          </>
+        )}
+        {summaryOf(link)} <b role="status">{outcome.done && `· ${outcome.done}`}</b>
+      </p>
+      <FieldError id={`error-${linkId}`} error={outcome.error} />
+    </div>
+  );
+}
+
+function Fields(
+  { link, maxDays, save, end }: {
+    end: () => void;
+    link: LinkInfo;
+    maxDays: number;
+    save: (options: LinkOptions) => void;
+  },
+): JSX.Element {
+  const password = useRef<HTMLInputElement>(null);
+  const field = (label: string, options: (value: string) => LinkOptions, attributes: object) => (
+    <Option label={label}>
+      {(id) => (
+        <input
+          class="input"
+          id={id}
+          autocomplete="off"
+          onChange={({ currentTarget }) => currentTarget.reportValidity() && save(options(currentTarget.value))}
+          {...attributes}
+        />
+      )}
+    </Option>
+  );
+  const removePassword = () => {
+    if (password.current) password.current.value = "";
+    save({ password: "" });
+  };
+  const number = { type: "number", min: 1, max: 1e9, inputMode: "numeric" };
+  return (
+    <div class="options">
+      {link.isFolder && (
+        <Option label={t("Visitors can")}>
+          {(id) => (
+            <select
+              class="input"
+              id={id}
+              value={link.access}
+              onChange={(e) => save({ access: e.currentTarget.value })}
+            >
+              <option value="read">{t("download")}</option>
+              <option value="upload">{t("download and upload")}</option>
+              <option value="drop">{t("only upload")}</option>
+            </select>
+          )}
+        </Option>
+      )}
+      <End until={link.until ?? ""} maxDays={maxDays} choose={(until) => save({ until })} />
+      {field(t("Password"), (value) => value ? { password: value } : {}, {
+        ref: password,
+        placeholder: t(link.hasPassword ? "unchanged" : "none"),
+        autocapitalize: "off",
+        spellcheck: false,
+        maxLength: 200,
+      })}
+      {link.access !== "drop" && field(t("Downloads"), (value) => ({ maxDownloads: Number(value) }), {
+        ...number,
+        placeholder: t("no limit"),
+        defaultValue: link.maxDownloads || "",
+      })}
+      {link.access !== "read" &&
+        field(t("Upload limit (MB)"), (value) => ({ maxUploadBytes: String(Number(value) * MB) }), {
+          ...number,
+          required: true,
+          defaultValue: Math.ceil(Number(link.maxUploadBytes) / MB),
+        })}
+      {field(t("Name for you"), (label) => ({ label }), { defaultValue: link.label ?? "", maxLength: 200 })}
+      {link.access !== "read" && (
+        <label class="check">
+          <input
+            type="checkbox"
+            defaultChecked={link.notify}
+            onChange={(e) => save({ notify: e.currentTarget.checked })}
+          />
+          {t("Mail me when files arrive")}
+        </label>
+      )}
+      <div class="buttons">
+        <button type="button" class="button" onClick={end}>{t("End the link")}</button>
+        {link.hasPassword && (
+          <button type="button" class="button" onClick={removePassword}>{t("Remove the password")}</button>
+        )}
+      </div>
+    </div>
+  );
+}

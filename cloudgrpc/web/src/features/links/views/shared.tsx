@@ -1,0 +1,247 @@
+/** What others share with the person, and what the person shares. */
+import type { JSX } from "preact";
+import { Empty, Shown, useLoaded } from "../../../ui/answers.tsx";
+import { type Answers, call, pages } from "../../../lib/api.ts";
+import { ask, toast } from "../../../ui/dialogs.tsx";
+import { namesIn } from "../../files/entries.ts";
+import { when } from "../../../lib/format.ts";
+import { kindOf } from "../../../lib/kinds.ts";
+import { FileName, Icon, KindIcon } from "../../../ui/parts.tsx";
+import { address, Link, pathTo } from "../../../lib/router.tsx";
+import type { LinkInfo } from "../../../lib/rpc_types.ts";
+import { share } from "./dialog.tsx";
+import { copyLink, linksOf, type Shareable, summaryOf } from "../links.ts";
+import { sharesOf } from "./people.tsx";
+import { errorText, t } from "../../../lib/words.ts";
+
+type Received = NonNullable<Answers["FileService/GetSharedFiles"]["sharedFiles"]>[number];
+type Given = NonNullable<Answers["SharingService/ListShares"]["shares"]>[number];
+
+const BY_ME = "/shared?by=me";
+
+export function SharedPage(): JSX.Element {
+  const isByMe = address.value.query.get("by") === "me";
+  return (
+    <>
+      <div class="head">
+        <h1 class="title">{t("Shared")}</h1>
+        <div class="buttons tabs-line">
+          <Link class="button plain" href="/shared" aria-current={isByMe ? undefined : "page"}>{t("With me")}</Link>
+          <Link class="button plain" href={BY_ME} aria-current={isByMe ? "page" : undefined}>{t("By me")}</Link>
+        </div>
+      </div>
+      {isByMe ? <ByMe /> : <WithMe />}
+    </>
+  );
+}
+
+function WithMe(): JSX.Element {
+  const shares = useLoaded(async () => {
+    const rows: Received[] = [];
+    const listed = pages((pageToken) => call("FileService/GetSharedFiles", { pageSize: 1000, pageToken }));
+    for await (const { sharedFiles = [] } of listed) rows.push(...sharedFiles);
+    return rows;
+  });
+  const leave = async ({ shareToken, filename: name = "", sharedByEmail: who = "" }: Received) => {
+    const isSure = await ask({
+      title: t("Remove “{name}” from your list?", { name }),
+      text: t("Only {who} can share it with you again.", { who }),
+      button: t("Remove"),
+    });
+    if (!isSure) return;
+    await call("SharingService/UnshareFile", { shareToken }).catch((error) => toast(errorText(error)));
+    shares.reload();
+  };
+  return (
+    <Shown of={shares}>
+      {(rows) =>
+        rows.length
+          ? (
+            <ul class="items">
+              {rows.map((share) => <ReceivedRow key={share.shareToken} share={share} leave={() => leave(share)} />)}
+            </ul>
+          )
+          : (
+            <Empty icon="people">
+              <h2>{t("Nobody shares anything with you yet.")}</h2>
+            </Empty>
+          )}
+    </Shown>
+  );
+}
+
+function ReceivedRow({ share, leave }: { share: Received; leave: () => void }): JSX.Element {
+  const { fileId = "", filename = "", isFolder = false, sharedByEmail, until, shareName } = share;
+  const inPaths = shareName && shareName !== filename.normalize() &&
+    t("“{name}” in your programs", { name: shareName });
+  const href = isFolder ? `/shared/${fileId}` : `/preview/${fileId}?in=/shared`;
+  return (
+    <li>
+      <KindIcon kind={isFolder ? "folder" : kindOf(filename)} />
+      <Link href={href}>
+        <b class="label-row">
+          <FileName name={filename} isFolder={isFolder} />
+        </b>
+        <small>{listed(sharedByEmail, may(share), until && t("until {day}", { day: when(until) }), inPaths)}</small>
+      </Link>
+      <button type="button" class="button plain" aria-label={`${t("Remove")}: ${filename}`} onClick={leave}>
+        {t("Remove")}
+      </button>
+    </li>
+  );
+}
+
+function ByMe(): JSX.Element {
+  const shares = useLoaded(async () => {
+    const [given, { links }] = await Promise.all([sharesOf(""), linksOf("")]);
+    return byFile(given, links);
+  });
+  const end = async (share: Given) => {
+    const { shareToken, sharedWithEmail: who = "" } = share;
+    try {
+      await call("SharingService/UnshareFile", { shareToken });
+      toast(t("{who} can no longer open “{name}”.", { who, name: nameOf(share) }), async () => {
+        await shareAgain(share);
+        await shares.reload();
+      });
+    } catch (error) {
+      toast(errorText(error));
+    }
+    shares.reload();
+  };
+  return (
+    <Shown of={shares}>
+      {(rows) =>
+        rows.length
+          ? (
+            <ul class="items">
+              {rows.map((file) => <GivenRow key={file.id} file={file} end={end} reload={shares.reload} />)}
+            </ul>
+          )
+          : (
+            <Empty icon="people">
+              <h2>{t("You share nothing yet.")}</h2>
+            </Empty>
+          )}
+    </Shown>
+  );
+}
+
+interface SharedFile extends Shareable {
+  isTrashed: boolean;
+  shares: Given[];
+  links: LinkInfo[];
+}
+
+function byFile(shares: Given[], links: LinkInfo[]): SharedFile[] {
+  const files = new Map<string, SharedFile>();
+  const fileOf = ({ fileId: id = "", isFolder = false, path }: Given, name: string) => {
+    const file = files.get(id) ?? { id, name, isFolder, isTrashed: !path, shares: [], links: [] };
+    files.set(id, file);
+    return file;
+  };
+  for (const link of links) fileOf(link, link.name ?? "").links.push(link);
+  for (const share of shares) fileOf(share, nameOf(share)).shares.push(share);
+  return [...files.values()];
+}
+
+/** A shared file, then its links and the people who can open it. */
+function GivenRow(
+  { file, end, reload }: { file: SharedFile; end: (share: Given) => void; reload: () => void },
+): JSX.Element {
+  const { id, name, isFolder, shares, links } = file;
+  const change = () => share(file).then(reload);
+  const resumeButton = (what: string, resume: () => Promise<unknown>) => (
+    <button
+      type="button"
+      class="button plain"
+      aria-label={`${t("Turn on again")}: ${what}`}
+      onClick={() => resume().then(reload, (error) => toast(errorText(error)))}
+    >
+      {t("Turn on again")}
+    </button>
+  );
+  const label = (
+    <>
+      <b class="label-row">
+        <FileName name={name} isFolder={isFolder} />
+      </b>
+      {shares.length > 0 && <small>{t("with {n} people", { n: shares.length })}</small>}
+    </>
+  );
+  const href = isFolder
+    ? pathTo(namesIn((links[0] ?? shares[0]).path))
+    : `/preview/${id}?in=${encodeURIComponent(BY_ME)}`;
+  return (
+    <li class="shared-file">
+      <KindIcon kind={isFolder ? "folder" : kindOf(name)} />
+      {file.isTrashed ? <div>{label}</div> : <Link href={href}>{label}</Link>}
+      <button type="button" class="button plain" aria-label={`${t("Change")}: ${name}`} onClick={change}>
+        {t("Change")}
+      </button>
+      <ul>
+        {links.map((link) => (
+          <li key={link.linkId}>
+            <Icon name="link" />
+            <div>
+              <bdi>{link.label || t("Public link")}</bdi> <small>{summaryOf(link)}</small>
+            </div>
+            {link.state === "suspended"
+              ? resumeButton(link.label || name, () => call("SharingService/ChangeLink", { linkId: link.linkId }))
+              : (
+                <button
+                  type="button"
+                  class="button plain"
+                  aria-label={`${t("Copy")}: ${link.label || name}`}
+                  onClick={async () => await copyLink(link) ? toast(t("The link is copied.")) : change()}
+                >
+                  {t("Copy")}
+                </button>
+              )}
+          </li>
+        ))}
+        {shares.map((share) => (
+          <li key={share.shareToken}>
+            <Icon name="person" />
+            <div>
+              {share.sharedWithEmail}{" "}
+              <small>
+                {listed(
+                  share.isSuspended ? t("suspended after a restore") : "",
+                  may(share),
+                  share.until && t("until {day}", { day: when(share.until) }),
+                )}
+              </small>
+            </div>
+            {share.isSuspended && resumeButton(share.sharedWithEmail ?? "", () => shareAgain(share))}
+            <button
+              type="button"
+              class="button plain"
+              aria-label={`${t("Stop sharing")}: ${share.sharedWithEmail}`}
+              onClick={() => end(share)}
+            >
+              {t("Stop sharing")}
+            </button>
+          </li>
+        ))}
+      </ul>
+    </li>
+  );
+}
+
+function shareAgain({ fileId, sharedWithEmail, permission, until }: Given): Promise<unknown> {
+  return call("FileService/ShareFile", { fileId, shareWithEmail: sharedWithEmail, permission, until });
+}
+
+/** The path is empty while the file is in the trash. */
+function nameOf({ path }: Given): string {
+  return path?.split("/").pop() || t("in the trash");
+}
+
+function may({ permission }: { permission?: string }): string {
+  return t(permission === "write" ? "can change" : "can read");
+}
+
+function listed(...words: (string | false | undefined)[]): string {
+  return words.filter(Boolean).join(" · ");
+}

@@ -1,0 +1,130 @@
+/** On the storage page: what more storage costs, and the payments so far. */
+import type { JSX } from "preact";
+import { useEffect, useRef } from "preact/hooks";
+import { Shown, useLoaded } from "../../ui/answers.tsx";
+import { call, pages } from "../../lib/api.ts";
+import { size, when } from "../../lib/format.ts";
+import { Icon } from "../../ui/parts.tsx";
+import { Link, pathTo } from "../../lib/router.tsx";
+import type { PaymentRecord } from "../../lib/rpc_types.ts";
+import { isSelling, refreshStorage } from "../../lib/session.ts";
+import { callOnce, ENDED_POLL_MS, isOpen, POLL_MS, usePolling } from "./calls.ts";
+import { answers, forget, keptOrder } from "./order.ts";
+import { more, type OfPayment, OpenNote, operatorOf, xaf } from "./parts.tsx";
+import { t } from "./texts.ts";
+
+const PAGE = 20;
+
+export function Prices(): JSX.Element | null {
+  const offer = useLoaded(() => call("PaymentService/GetStorageTiers", {}));
+  if (!isSelling.value) return null;
+  return (
+    <section>
+      <h2>{t("More storage")}</h2>
+      <Shown of={offer}>
+        {({ tiers = [] }) => (
+          <ul class="legend prices">
+            {tiers.map((tier) => (
+              <li key={tier.tierId}>
+                <Icon name="plus" class="other" />
+                <Link href={pathTo([tier.tierId!], "/buy")} aria-label={more(tier)}>{size(tier.storageBytes)}</Link>
+                <span class="num">{xaf(tier.priceXaf)}</span>
+              </li>
+            ))}
+          </ul>
+        )}
+      </Shown>
+    </section>
+  );
+}
+
+async function readHistory(count: number): Promise<{ payments: PaymentRecord[]; hasMore: boolean }> {
+  const payments: PaymentRecord[] = [];
+  for await (
+    const page of pages((pageToken) => callOnce("PaymentService/GetPaymentHistory", { limit: PAGE, pageToken }))
+  ) {
+    payments.push(...page.payments ?? []);
+    if (page.nextPageToken && payments.length >= count) return { payments, hasMore: true };
+  }
+  return { payments, hasMore: false };
+}
+
+export function History(): JSX.Element | null {
+  const count = useRef(PAGE);
+  const history = useLoaded(() => readHistory(count.current));
+  const payments = history.data?.payments ?? [];
+  const order = keptOrder();
+  const ordered = order && payments.find((each) => answers(each, order.request));
+  usePolling(history.reload, history.error || payments.some(isOpen) ? POLL_MS : ENDED_POLL_MS);
+  useEffect(() => {
+    if (payments.length) refreshStorage().catch(() => {});
+    if (ordered) forget(order.request.requestId);
+  }, [payments.map(({ status }) => status).join(), !ordered]);
+  const showMore = () => {
+    count.current += PAGE;
+    history.reload();
+  };
+  if (!isSelling.value && !payments.length) return null;
+  return (
+    <section>
+      <h2>{t("Payments")}</h2>
+      {order && !ordered && <OpenNote text={t("We do not know yet whether the payment started")} href="/buy" />}
+      <Shown of={history}>
+        {() =>
+          payments.length
+            ? <Table payments={payments} />
+            : <p class="quiet">{t("You have not bought storage yet.")}</p>}
+      </Shown>
+      {history.data?.hasMore && <button type="button" class="button" onClick={showMore}>{t("Show more")}</button>}
+    </section>
+  );
+}
+
+function Table({ payments }: { payments: PaymentRecord[] }): JSX.Element {
+  return (
+    <table role="table" class="table">
+      <thead role="rowgroup">
+        <tr role="row">
+          {[t("What"), t("State"), t("When"), t("Paid with")].map((name) => (
+            <th key={name} role="columnheader" scope="col">{name}</th>
+          ))}
+          <th role="columnheader" scope="col" class="num">{t("Amount")}</th>
+          <td role="cell" />
+        </tr>
+      </thead>
+      <tbody role="rowgroup">{payments.map((payment) => <Row key={payment.paymentId} payment={payment} />)}</tbody>
+    </table>
+  );
+}
+
+function Row({ payment }: OfPayment): JSX.Element {
+  const [colour, state] = badgeOf(payment);
+  const { paymentId, completedAt } = payment;
+  return (
+    <tr role="row">
+      <th role="rowheader" scope="row">{more(payment)}</th>
+      <td role="cell">
+        <span class={`badge ${colour}`}>{state}</span>
+      </td>
+      <td role="cell">{when(completedAt ?? payment.createdAt)}</td>
+      <td role="cell">{operatorOf(payment)}</td>
+      <td role="cell" class="num">{xaf(payment.amountXaf)}</td>
+      <td role="cell" class="num">
+        <Link class="button plain" href={`/payment/${paymentId}${completedAt ? "/receipt" : ""}`}>
+          <Icon name={completedAt ? "print" : "info"} />
+          {t(completedAt ? "Receipt" : "Details")}
+        </Link>
+      </td>
+    </tr>
+  );
+}
+
+function badgeOf(payment: PaymentRecord): [colour: string, state: string] {
+  if (payment.isUnclear) return ["warn", t("unclear")];
+  if (isOpen(payment)) return ["busy", t("waiting")];
+  if (payment.status === "completed") return ["ok", t("paid")];
+  return [
+    "",
+    t(payment.status === "refunded" ? "refunded" : payment.status === "cancelled" ? "cancelled" : "not paid"),
+  ];
+}

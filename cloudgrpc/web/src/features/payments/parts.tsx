@@ -1,0 +1,161 @@
+/** What the steps of a purchase share. */
+import type { ComponentChildren, JSX } from "preact";
+import { useEffect, useRef } from "preact/hooks";
+import { day, size, time } from "../../lib/format.ts";
+import { Icon } from "../../ui/parts.tsx";
+import { Link } from "../../lib/router.tsx";
+import type { PaymentRecord } from "../../lib/rpc_types.ts";
+import { account } from "../../lib/session.ts";
+import { language } from "../../lib/words.ts";
+import { grouped, OPERATORS } from "./phone.ts";
+import { t } from "./texts.ts";
+
+export interface OfPayment {
+  payment: PaymentRecord;
+}
+
+export function xaf(amount = 0): string {
+  return `${amount.toLocaleString(language.value)}\u00a0XAF`;
+}
+
+export function more({ storageBytes }: { storageBytes?: string }): string {
+  return t("{size} more", { size: size(storageBytes) });
+}
+
+export function operatorOf({ provider = "" }: { provider?: string }): string {
+  return OPERATORS[provider] ?? provider;
+}
+
+export function Dot({ provider }: { provider?: string }): JSX.Element {
+  return <span class={`brand-dot ${provider === "mtn_momo" ? "mtn" : "orange"}`} />;
+}
+
+export function Step({ n }: { n: number }): JSX.Element {
+  return (
+    <div class="stack near on-screen">
+      <p class="small quiet">{t("Step {n} of 4", { n })}</p>
+      <svg class="bar thin" aria-hidden="true">
+        {[0, 1, 2, 3].map((at) => (
+          <line
+            key={at}
+            class={at < n ? "" : "rest"}
+            x1={`${25.5 * at}%`}
+            x2={`${25.5 * at + 23.5}%`}
+            y1="50%"
+            y2="50%"
+          />
+        ))}
+      </svg>
+    </div>
+  );
+}
+
+/** A heading that takes the focus, so that a screen reader says each new state. */
+export function Title({ children }: { children: string }): JSX.Element {
+  const heading = useRef<HTMLHeadingElement>(null);
+  useEffect(() => heading.current?.focus({ preventScroll: true }), [children]);
+  return <h1 class="title" tabIndex={-1} ref={heading}>{children}</h1>;
+}
+
+export function WaitLine({ children }: { children: ComponentChildren }): JSX.Element {
+  return (
+    <p class="wait-line">
+      <Icon name="clock" />
+      <span>{children}</span>
+    </p>
+  );
+}
+
+export function DoNotPay(): JSX.Element {
+  return (
+    <div class="note warn" role="alert">
+      <Icon name="warning" />
+      <p>
+        <b>{t("Do not pay again.")}</b>
+      </p>
+    </div>
+  );
+}
+
+export function OpenNote({ text, href }: { text: string; href: string }): JSX.Element {
+  return (
+    <div class="note warn">
+      <Icon name="clock" />
+      <p>{text}</p>
+      <Link class="button" href={href}>{t("View")}</Link>
+    </div>
+  );
+}
+
+export function BackToFiles(): JSX.Element {
+  return <Link class="button wide" href="/">{t("Back to my files")}</Link>;
+}
+
+/** Say so if nothing is really sold. */
+export function ModeNote({ mode }: { mode?: string }): JSX.Element | null {
+  if (mode !== "sandbox" && mode !== "demo") return null;
+  return (
+    <div class="note">
+      <Icon name="info" />
+      <p>
+        {t(
+          mode === "demo"
+            ? "Demo: a small test amount is charged instead of the price."
+            : "Sandbox: payments are simulated with a test amount. No money moves.",
+        )}
+      </p>
+    </div>
+  );
+}
+
+export function Facts({ payment }: OfPayment): JSX.Element {
+  const { completedAt, createdAt = "", refundedAt, transactionRef } = payment;
+  const at = new Date(completedAt ?? createdAt);
+  return (
+    <div class="receipt">
+      {completedAt && <div class="band" />}
+      <dl class="facts">
+        <Fact name={t("For")}>{more(payment)}</Fact>
+        <Fact name={t("Amount")}>{xaf(payment.amountXaf)}</Fact>
+        <Fact name={t(completedAt ? "Paid with" : "Number")}>
+          <Dot provider={payment.provider} />
+          {operatorOf(payment)}, {grouped(payment.phoneNumber ?? "")}
+        </Fact>
+        <Fact name={t("When")}>{day(at)}, {time(at)}</Fact>
+        {refundedAt && (
+          <Fact name={t("Refunded")}>
+            {day(refundedAt)}
+            <br />
+            <bdi>{payment.refundReason}</bdi>
+          </Fact>
+        )}
+        {completedAt && (
+          <Fact name={t("Account")}>
+            <bdi>{account.value?.fullName}</bdi>
+            <br />
+            {account.value?.email}
+          </Fact>
+        )}
+        <Fact name={t("Reference")}>
+          <span class="mono groups">
+            {payment.paymentId?.match(/.{8}/g)?.map((group, at) => <span key={at}>{group}</span>)}
+          </span>
+        </Fact>
+        {transactionRef && (
+          <Fact name="Campay">
+            <span class="mono">{transactionRef}</span>
+          </Fact>
+        )}
+      </dl>
+    </div>
+  );
+}
+
+function Fact({ name, children }: { name: string; children: ComponentChildren }): JSX.Element {
+  return (
+    <>
+      <dt>{name}</dt>
+      <dd>{children}</dd>
+    </>
+  );
+}

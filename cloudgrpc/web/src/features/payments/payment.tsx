@@ -1,0 +1,228 @@
+/** One payment at /payment/ID, always as the gateway last reported it. */
+import type { JSX } from "preact";
+import { useEffect, useRef, useState } from "preact/hooks";
+import { Failed, Waiting } from "../../ui/answers.tsx";
+import { isError, isOnline } from "../../lib/api.ts";
+import { ask } from "../../ui/dialogs.tsx";
+import { size, time } from "../../lib/format.ts";
+import { useWork } from "../../ui/forms.ts";
+import { Icon } from "../../ui/parts.tsx";
+import { address, Link, pathTo } from "../../lib/router.tsx";
+import type { CheckPaymentStatusResponse as Report } from "../../lib/rpc_types.ts";
+import { refreshStorage } from "../../lib/session.ts";
+import { errorText } from "../../lib/words.ts";
+import { typed } from "./buy.tsx";
+import { callOnce, ENDED_POLL_MS, isLost, isOpen, POLL_MS, readPayment, usePolling } from "./calls.ts";
+import { typedNumbers } from "./order.ts";
+import {
+  BackToFiles,
+  DoNotPay,
+  Facts,
+  ModeNote,
+  type OfPayment,
+  operatorOf,
+  Step,
+  Title,
+  WaitLine,
+  xaf,
+} from "./parts.tsx";
+import { grouped } from "./phone.ts";
+import { Receipt } from "./receipt.tsx";
+import { failureText, t } from "./texts.ts";
+
+export function PaymentPage(): JSX.Element {
+  const [id = ""] = address.value.parts;
+  return <Payment key={id} id={id} />;
+}
+
+function Payment({ id }: { id: string }): JSX.Element {
+  const [{ payment, quotaBytes, at, error }, setSeen] = useState<Report & { at?: Date; error?: unknown }>({});
+  const calls = useRef({ begun: 0, shown: 0 });
+  const hadEnded = useRef(false);
+  const look = async () => {
+    const turn = ++calls.current.begun;
+    const news = await readPayment(id).then(
+      ({ payment, quotaBytes }) => ({ payment, quotaBytes, at: new Date(), error: undefined }),
+      (error) => ({ error }),
+    );
+    if (turn < calls.current.shown) return; // a later answer overtook this one
+    calls.current.shown = turn;
+    setSeen((last) => ({ ...last, ...news }));
+  };
+  const isUnknown = isError(error, "payment_unknown");
+  useEffect(() => void look(), []);
+  // Money may still arrive for a payment that failed or was cancelled.
+  usePolling(
+    look,
+    isUnknown || payment?.completedAt ? 0 : !payment || error || isOpen(payment) ? POLL_MS : ENDED_POLL_MS,
+  );
+  useEffect(() => {
+    if (payment?.completedAt) refreshStorage().catch(() => {});
+  }, [payment?.status]);
+
+  if (isUnknown) {
+    return (
+      <section>
+        <Title>{t("This account has no such payment")}</Title>
+        <BackToFiles />
+      </section>
+    );
+  }
+  if (!payment) {
+    return error
+      ? (
+        <>
+          <DoNotPay />
+          <Failed error={error} retry={look} />
+        </>
+      )
+      : <Waiting />;
+  }
+  if (payment.completedAt) {
+    const isNews = payment.status === "completed" && address.value.parts[1] !== "receipt";
+    return (
+      <Receipt payment={payment} newQuota={isNews && quotaBytes ? size(quotaBytes) : ""} isLate={hadEnded.current} />
+    );
+  }
+  hadEnded.current = !isOpen(payment);
+  const isStale = !!error || !isOnline.value;
+  return (
+    <>
+      {isOpen(payment) && !payment.isUnclear && <Step n={3} />}
+      <section>
+        {isStale && (
+          <div class="note warn" role="alert">
+            <Icon name="offline" />
+            <p>{t("No answer from the server. You see this payment as it was at {time}.", { time: time(at!) })}</p>
+          </div>
+        )}
+        {payment.isUnclear
+          ? <Unclear payment={payment} at={at!} />
+          : payment.status === "pending"
+          ? <Unsent payment={payment} />
+          : isOpen(payment)
+          ? <Confirm payment={payment} />
+          : <Unpaid payment={payment} />}
+        {isOpen(payment) && <Cancel paymentId={id} look={look} />}
+      </section>
+    </>
+  );
+}
+
+function phoneOf({ payment }: OfPayment): string {
+  return grouped(typedNumbers.get(payment.requestId) ?? payment.phoneNumber ?? "");
+}
+
+function Unsent({ payment }: OfPayment): JSX.Element {
+  return (
+    <>
+      <Title>{t("Contacting {operator}", { operator: operatorOf(payment) })}</Title>
+      <WaitLine>{t("Your phone was not asked yet. If this takes long, cancel and start again.")}</WaitLine>
+    </>
+  );
+}
+
+function Confirm({ payment }: OfPayment): JSX.Element {
+  const { ussdCode = "" } = payment;
+  const facts = { operator: operatorOf(payment), phone: phoneOf({ payment }), amount: xaf(payment.amountXaf) };
+  return (
+    <>
+      <Title>{t("Confirm on your phone")}</Title>
+      <p>{t("{operator} asks {phone} for {amount}. Enter your secret code there.", facts)}</p>
+      <div class="dial">
+        <div>
+          <p class="small quiet">{t("Nothing on the phone? Dial")}</p>
+          <strong>{ussdCode}</strong>
+        </div>
+        <a class="button" href={`tel:${encodeURIComponent(ussdCode)}`}>
+          <Icon name="phone" />
+          {t("Dial")}
+        </a>
+      </div>
+      <WaitLine>{t("Waiting for your confirmation")}</WaitLine>
+      <p class="hint">{t("You may close this page. The storage is added as soon as you have paid.")}</p>
+      <ModeNote mode={payment.mode} />
+    </>
+  );
+}
+
+/** Nothing here leads to paying. A payment that is unclear although Campay knows it waits for an operator. */
+function Unclear({ payment, at }: OfPayment & { at: Date }): JSX.Element {
+  return (
+    <>
+      <DoNotPay />
+      <Title>
+        {t(payment.transactionRef ? "This payment must be checked" : "We do not know yet whether you paid")}
+      </Title>
+      {payment.transactionRef
+        ? (
+          <p>
+            {t(
+              "{operator} gave no answer that fits your order, so no storage was added yet. If money left your phone, give the reference below to the operator of this drive.",
+              { operator: operatorOf(payment) },
+            )}
+          </p>
+        )
+        : (
+          <>
+            <p>
+              {t("{operator} has not answered. We keep asking, and this page shows the answer.", {
+                operator: operatorOf(payment),
+              })}
+            </p>
+            <ul class="plain-list">
+              <li>{t("If the money left your phone, the storage is added without further steps.")}</li>
+              <li>
+                {t(
+                  isOpen(payment)
+                    ? "If you are sure that it did not, cancel the purchase. Then you can buy again."
+                    : "You cancelled the purchase. Buy again only if you are sure that no money left your phone.",
+                )}
+              </li>
+            </ul>
+          </>
+        )}
+      <Facts payment={payment} />
+      <WaitLine>{t("Last asked at {time}", { time: time(at) })}</WaitLine>
+      <BackToFiles />
+    </>
+  );
+}
+
+function Unpaid({ payment }: OfPayment): JSX.Element {
+  const [title, text] = failureText(payment, phoneOf({ payment }));
+  const again = pathTo([payment.tierId!], "/buy");
+  return (
+    <>
+      <Title>{title}</Title>
+      <p>{text}</p>
+      {payment.transactionRef && <p>{t("Should money still arrive, the storage is added.")}</p>}
+      <Facts payment={payment} />
+      <Link class="button main wide" href={again}>{t("Try again")}</Link>
+      <Link class="button wide" href={again} onClick={() => typed.value = ""}>{t("Use another number")}</Link>
+    </>
+  );
+}
+
+function Cancel({ paymentId, look }: { paymentId: string; look: () => Promise<void> }): JSX.Element {
+  const work = useWork();
+  const cancel = async () => {
+    const text = t("If you have confirmed on the phone, keep it: with a new purchase you would pay twice.");
+    if (!await ask({ title: t("Cancel the purchase?"), text, button: t("Cancel the purchase"), back: t("Keep it") })) {
+      return;
+    }
+    await callOnce("PaymentService/CancelPayment", { paymentId }).finally(look);
+  };
+  return (
+    <>
+      <button type="button" class="button wide" aria-disabled={work.isBusy} onClick={() => work.run(cancel)}>
+        {t("Cancel the purchase")}
+      </button>
+      {!!work.error && (
+        <p class="error" role="alert">
+          {isLost(work.error) ? t("The server did not answer. The purchase may still be open.") : errorText(work.error)}
+        </p>
+      )}
+    </>
+  );
+}

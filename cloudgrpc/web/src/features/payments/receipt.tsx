@@ -1,0 +1,40 @@
+/** The receipt of a payment, for the screen and for paper. */
+import type { JSX } from "preact";
+import { Brand } from "../../app/frame.tsx";
+import { Icon } from "../../ui/parts.tsx";
+import { Link } from "../../lib/router.tsx";
+import { Facts, ModeNote, type OfPayment, Step, Title } from "./parts.tsx";
+import { t } from "./texts.ts";
+
+/** `newQuota`: given as the last step of a purchase. `isLate`: the page had shown the payment as not paid. */
+export function Receipt({ payment, newQuota, isLate }: OfPayment & { newQuota: string; isLate: boolean }): JSX.Element {
+  const title = t(payment.refundedAt ? "This payment was refunded" : "Receipt");
+  return (
+    <>
+      {newQuota && <Step n={4} />}
+      <section>
+        <div class="on-paper">
+          <Brand />
+          <p class="quiet">{location.host}</p>
+          <h2>{title}</h2>
+        </div>
+        <div class="on-screen">
+          <Title>{newQuota ? t("You have {quota} now", { quota: newQuota }) : title}</Title>
+          {newQuota && (
+            <p class="quiet">{t(isLate ? "The money arrived after all." : "Thank you. Your payment has arrived.")}</p>
+          )}
+          {payment.refundedAt && <p class="quiet">{t("Its storage was taken back.")}</p>}
+        </div>
+        <Facts payment={payment} />
+        <ModeNote mode={payment.mode} />
+        <div class="buttons">
+          <Link class="button main" href="/">{t("Back to my files")}</Link>
+          <button type="button" class="button" onClick={() => print()}>
+            <Icon name="print" />
+            {t("Print or save")}
+          </button>
+        </div>
+      </section>
+    </>
+  );
+}

@@ -1,0 +1,69 @@
+/** Let a person choose files on their device. */
+import { toast } from "../../../ui/dialogs.tsx";
+import { listing, nameOf } from "../../files/browse/listing.ts";
+import { parse } from "../../../lib/router.tsx";
+import { t } from "../../../lib/words.ts";
+import { momentName } from "../names.ts";
+import { addFiles } from "../queue.ts";
+import type { Target, UploadItem } from "../upload.ts";
+
+export type Kind = "files" | "folder" | "camera";
+
+export interface Place extends Target {
+  /** What people call it. */
+  name: string;
+  /** Why nothing can be added now; "" if it can. */
+  refusal: string;
+}
+
+/** Where files go that are given now: into the folder that is shown, or else into one's own. */
+export function currentPlace(): Place {
+  const { id, path, permission, error } = listing.value;
+  if (!path || parse(path).place === "search") return { folderId: "", path: "/", name: t("Files"), refusal: "" };
+  const unknown = id === undefined && t(error ? "This folder did not open" : "The folder is opening");
+  const refusal = unknown || (permission === "read" ? t("You can read this folder, but not change it.") : "");
+  return { folderId: id ?? "", path, name: nameOf(listing.value), refusal };
+}
+
+/** Let the person choose files, a folder or a photo for the current folder. */
+export async function chooseFiles(kind: Kind): Promise<void> {
+  const place = currentPlace();
+  if (place.refusal) return toast(place.refusal);
+  const files = await chosen(kind);
+  if (files.length) addFiles(files.map(itemOf), place);
+}
+
+/** Ask for one file again that has changed since. */
+export async function chooseAgain(name: string): Promise<File | undefined> {
+  const [file] = await chosen("files", false);
+  if (file && file.name !== name) toast(t("This is “{name}”, another file.", { name: file.name }));
+  return file?.name === name ? file : undefined;
+}
+
+export function itemOf(file: File): UploadItem {
+  const at = new Date(file.lastModified);
+  return { file, path: file.webkitRelativePath || momentName(file.name, at) };
+}
+
+/** Open the device's own dialog. Returns nothing if the person cancels it. */
+export function chosen(kind: Kind, isMultiple = true): Promise<File[]> {
+  const input = document.createElement("input");
+  input.type = "file";
+  input.hidden = true;
+  input.multiple = isMultiple && kind !== "camera";
+  if (kind === "folder") input.webkitdirectory = true;
+  if (kind === "camera") {
+    input.accept = "image/*";
+    input.setAttribute("capture", "environment");
+  }
+  document.body.append(input); // Safari forgets inputs that are nowhere
+  return new Promise((resolve) => {
+    const done = () => {
+      input.remove();
+      resolve([...input.files ?? []]);
+    };
+    input.onchange = done;
+    input.addEventListener("cancel", done);
+    input.click();
+  });
+}

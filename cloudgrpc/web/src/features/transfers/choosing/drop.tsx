@@ -1,0 +1,68 @@
+/** Files that are dropped on the page, or pasted into it. */
+import { signal } from "@preact/signals";
+import type { JSX } from "preact";
+import { useEffect } from "preact/hooks";
+import { toast } from "../../../ui/dialogs.tsx";
+import { Icon } from "../../../ui/parts.tsx";
+import { t } from "../../../lib/words.ts";
+import { currentPlace } from "./choosing.ts";
+import { collect, entriesOf } from "./dropped.ts";
+import { addFiles } from "../queue.ts";
+
+const isOver = signal(false);
+
+/** Shows where files go while they are held over the page. */
+export function DropPlace(): JSX.Element | null {
+  useEffect(watch, []);
+  if (!isOver.value) return null;
+  const { name, refusal } = currentPlace();
+  return (
+    <div class="drop anywhere" role="status">
+      <Icon name={refusal ? "info" : "upload"} />
+      <span>
+        {refusal || t("Drop to upload to {folder}", { folder: name })}
+      </span>
+    </div>
+  );
+}
+
+function watch(): () => void {
+  let timer = 0;
+  const over = (event: DragEvent) => {
+    if (!event.dataTransfer?.types.includes("Files")) return;
+    event.preventDefault();
+    event.dataTransfer.dropEffect = currentPlace().refusal ? "none" : "copy";
+    isOver.value = true;
+    // Browsers repeat this event while something is held over the page, but tell nobody when it has left.
+    clearTimeout(timer);
+    timer = setTimeout(() => isOver.value = false, 600);
+  };
+  const drop = (event: DragEvent) => {
+    if (!event.dataTransfer?.types.includes("Files")) return;
+    event.preventDefault();
+    isOver.value = false;
+    take(event.dataTransfer);
+  };
+  const paste = (event: ClipboardEvent) => {
+    const isText = (event.target as Element).closest?.("input, textarea, dialog, [contenteditable]");
+    if (isText || !event.clipboardData?.types.includes("Files")) return;
+    event.preventDefault();
+    take(event.clipboardData);
+  };
+  addEventListener("dragover", over);
+  addEventListener("drop", drop);
+  addEventListener("paste", paste);
+  return () => {
+    removeEventListener("dragover", over);
+    removeEventListener("drop", drop);
+    removeEventListener("paste", paste);
+  };
+}
+
+async function take(data: DataTransfer): Promise<void> {
+  const [place, entries] = [currentPlace(), entriesOf(data)];
+  if (place.refusal) return toast(place.refusal);
+  const { items, emptyFolders, unreadable } = await collect(entries);
+  if (unreadable.length) toast(t("“{name}” could not be read.", { name: unreadable[0] }));
+  if (items.length || emptyFolders.length) addFiles(items, place, emptyFolders);
+}

@@ -1,0 +1,58 @@
+/** Read what was dropped or pasted: files, and folders with everything in them. */
+import { joined, momentName } from "../names.ts";
+import type { UploadItem } from "../upload.ts";
+
+export interface Dropped {
+  items: UploadItem[];
+  /** Paths of folders without anything in them. */
+  emptyFolders: string[];
+  /** Names of what the browser may not read. */
+  unreadable: string[];
+}
+
+/** Browsers empty the data after the event, so this must not wait for anything. */
+export function entriesOf({ items, files }: DataTransfer): (FileSystemEntry | File)[] {
+  const entries = [...items].filter(({ kind }) => kind === "file").map((item) =>
+    item.webkitGetAsEntry?.() ?? item.getAsFile()
+  );
+  return entries.length ? entries.filter((each) => each !== null) : [...files];
+}
+
+export async function collect(entries: (FileSystemEntry | File)[]): Promise<Dropped> {
+  const found: Dropped = { items: [], emptyFolders: [], unreadable: [] };
+  const read = async (entry: FileSystemEntry, folder: string): Promise<void> => {
+    const path = joined(folder, entry.name);
+    try {
+      if (entry.isFile) {
+        const renew = () => fileOf(entry as FileSystemFileEntry);
+        found.items.push({ file: await renew(), path, renew });
+        return;
+      }
+      const children = await childrenOf(entry as FileSystemDirectoryEntry);
+      if (!children.length) found.emptyFolders.push(path);
+      for (const child of children) await read(child, path);
+    } catch {
+      found.unreadable.push(entry.name);
+    }
+  };
+  for (const each of entries) {
+    if (each instanceof File) {
+      found.items.push({ file: each, path: momentName(each.name, new Date(each.lastModified)) });
+    } else await read(each, "");
+  }
+  return found;
+}
+
+function fileOf(entry: FileSystemFileEntry): Promise<File> {
+  return new Promise((resolve, reject) => entry.file(resolve, reject));
+}
+
+async function childrenOf(folder: FileSystemDirectoryEntry): Promise<FileSystemEntry[]> {
+  const reader = folder.createReader();
+  const all: FileSystemEntry[] = [];
+  while (true) { // a browser may give them a hundred at a time
+    const some = await new Promise<FileSystemEntry[]>((resolve, reject) => reader.readEntries(resolve, reject));
+    if (!some.length) return all;
+    all.push(...some);
+  }
+}

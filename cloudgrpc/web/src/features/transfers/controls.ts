@@ -1,0 +1,78 @@
+/** What a person can do with uploads on the list: pause, continue, try again, remove. */
+import { toast } from "../../ui/dialogs.tsx";
+import { t } from "../../lib/words.ts";
+import { chooseAgain } from "./choosing/choosing.ts";
+import { FileChanged } from "./failures.ts";
+import { list, listed, unlist } from "./list.ts";
+import { forget, remember } from "./resuming/memory.ts";
+import { begin, halt, next } from "./queue.ts";
+import { keyOf, rememberedOf } from "./sending/sending.ts";
+import { transmitter } from "./sending/transmit.ts";
+import { cancelTus } from "./sending/tus.ts";
+import { newUpload, type Upload } from "./upload.ts";
+
+const UNDO_MS = 9000; // a little longer than the toast with "Undo" stays
+
+export function pause(uploads: readonly Upload[]): void {
+  for (const upload of uploads) {
+    if (upload.state !== "running" && upload.state !== "waiting") continue;
+    halt(upload);
+    upload.state = "paused";
+  }
+  next();
+}
+
+export function resume(uploads: readonly Upload[]): void {
+  for (const upload of uploads) if (upload.state === "paused") upload.state = "waiting";
+  next();
+}
+
+/** Try a failed upload again, with the file as it is now. */
+export async function retry(upload: Upload): Promise<void> {
+  const { batch, path, renew } = upload;
+  let again = upload;
+  if (upload.error instanceof FileChanged) {
+    const file = await renew?.().catch(() => undefined) ?? await chooseAgain(upload.name);
+    if (!file) return;
+    discard([upload]);
+    again = newUpload({ file, path, renew }, batch);
+    unlist([upload]);
+    list([again]);
+  }
+  Object.assign(again, { state: "preparing", tries: 0, retryAt: 0 });
+  await forget([keyOf(again)]); // or its name would not be looked at again
+  await begin(batch, [again]);
+}
+
+/** Take uploads off the list. This can be undone for some seconds. */
+export function remove(uploads: readonly Upload[]): void {
+  for (const upload of uploads) {
+    halt(upload);
+    upload.state = "paused";
+  }
+  unlist(uploads);
+  forget(uploads.map(keyOf));
+  const timer = setTimeout(() => discard(uploads), UNDO_MS);
+  const undo = () => {
+    clearTimeout(timer);
+    remember(uploads.map(rememberedOf));
+    list([...uploads]);
+    resume(uploads);
+    return Promise.resolve();
+  };
+  const [{ name }, n] = [uploads[0], uploads.length];
+  toast(n > 1 ? t("{n} uploads removed.", { n }) : t("“{name}” is no longer uploaded.", { name }), undo);
+  next();
+}
+
+/** Take finished uploads off the list. */
+export function clear(): void {
+  unlist(listed().filter(({ state }) => state === "done"));
+}
+
+/** Forget what was begun, also on the server. */
+function discard(uploads: readonly Upload[]): void {
+  forget(uploads.map(keyOf));
+  const transmit = transmitter(new AbortController().signal);
+  for (const { url } of uploads) if (url) cancelTus(url, transmit).catch(() => {});
+}

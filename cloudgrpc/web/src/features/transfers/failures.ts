@@ -1,0 +1,24 @@
+/** What can be wrong with an upload, in words. */
+import { ApiError } from "../../lib/api.ts";
+import { errorText, t } from "../../lib/words.ts";
+
+/** The file on this device changed, was moved or deleted since it was given. */
+export class FileChanged extends Error {}
+
+export function failureText(error: unknown): string {
+  if (error instanceof FileChanged) return t("The file changed while it was sent.");
+  if (!(error instanceof ApiError)) return t("This file could not be sent.");
+  if (error.code === "not_found") return t("This folder was deleted on another device.");
+  if (error.code === "version_moved") return t("“{name}” exists here already.", { name: String(error.facts.name) });
+  return errorText(error);
+}
+
+/** Browsers refuse to read a file that is no longer as it was when it was given. */
+export async function isReadable(file: File): Promise<boolean> {
+  try {
+    await file.slice(0, 1).arrayBuffer();
+    return true;
+  } catch {
+    return false;
+  }
+}

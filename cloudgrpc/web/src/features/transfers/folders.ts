@@ -1,0 +1,102 @@
+/** The folders that a batch of uploads goes to: which exist, what is in them, and how the others are made. */
+import { ApiError } from "../../lib/api.ts";
+import { compared, numbered } from "../../lib/free_names.ts";
+import { folderOf, joined, nameOf, takeName } from "./names.ts";
+
+/** Something that exists on the server. */
+export interface Existing {
+  id: string;
+  isFolder: boolean;
+  version: number;
+}
+
+/** What this module needs of the server. */
+export interface Drive {
+  /** Return at least what begins with one of the names in a folder, as they are compared. */
+  find(folderId: string, names: string[]): Promise<Map<string, Existing>>;
+  /** Return the ID of a new folder. */
+  create(folderId: string, name: string): Promise<string>;
+}
+
+export class Folders {
+  private readonly ids = new Map<string, Promise<string>>();
+
+  constructor(readonly rootId: string, private readonly drive: Drive) {}
+
+  /**
+   * Return what exists at the places of the files, by path. Folders that exist are used, so they do not count.
+   * `emptyFolders`: paths of folders without files.
+   */
+  async survey(files: Iterable<string>, emptyFolders: Iterable<string> = []): Promise<Map<string, Existing>> {
+    const names = namesByFolder([...files, ...emptyFolders]);
+    const isWantedFolder = (path: string) => names.has(path);
+    for (const path of emptyFolders) names.set(path, names.get(path) ?? new Set());
+    const taken = new Map<string, Existing>();
+    const look = async (folder: string, id: string): Promise<void> => {
+      const wanted = [...names.get(folder) ?? []];
+      const found = wanted.length ? await this.drive.find(id, wanted) : new Map<string, Existing>();
+      await Promise.all(wanted.map((name) => {
+        const [path, existing] = [joined(folder, name), found.get(compared(name))];
+        if (!existing) return;
+        if (!isWantedFolder(path)) taken.set(path, existing);
+        else if (existing.isFolder) {
+          this.ids.set(path, Promise.resolve(existing.id));
+          return look(path, existing.id);
+        }
+      }));
+    };
+    await look("", this.rootId);
+    return taken;
+  }
+
+  /** Return names that nothing in a folder has yet, for files whose own names are taken. */
+  async freeNames(folder: string, names: string[]): Promise<string[]> {
+    const begins = names.map((name) => numbered(name, 2).replace(/2\)[^)]*$/, ""));
+    const found = await this.drive.find(await this.idOf(folder), begins);
+    const taken = new Set([...found.keys(), ...names.map(compared)]);
+    return names.map((name) => takeName(name, taken));
+  }
+
+  /** Return the ID of a folder below the root. It is made if it does not exist. */
+  idOf(path: string): Promise<string> {
+    if (!path) return Promise.resolve(this.rootId);
+    const known = this.ids.get(path);
+    if (known) return known;
+    const made = this.idOf(folderOf(path)).then((parentId) => this.make(parentId, nameOf(path)));
+    this.ids.set(path, made);
+    made.catch(() => this.ids.delete(path));
+    return made;
+  }
+
+  /** Look for a folder and those above it again: somebody may have deleted them. */
+  forget(path: string): void {
+    for (let each = path; each; each = folderOf(each)) this.ids.delete(each);
+  }
+
+  private async make(parentId: string, name: string): Promise<string> {
+    for (let number = 1;; number++) {
+      const free = number > 1 ? numbered(name, number) : name;
+      try {
+        return await this.drive.create(parentId, free);
+      } catch (error) {
+        if (!(error instanceof ApiError) || error.code !== "name_taken") throw error;
+      }
+      const existing = (await this.drive.find(parentId, [free])).get(compared(free));
+      if (existing?.isFolder) return existing.id; // otherwise a file has this name
+    }
+  }
+}
+
+/** Return the names in each folder, for all paths and the folders that they are in. */
+function namesByFolder(paths: Iterable<string>): Map<string, Set<string>> {
+  const names = new Map<string, Set<string>>();
+  for (const path of paths) {
+    for (let each = path; each; each = folderOf(each)) {
+      const folder = folderOf(each);
+      const known = names.get(folder);
+      if (known?.has(nameOf(each))) break;
+      names.set(folder, (known ?? new Set()).add(nameOf(each)));
+    }
+  }
+  return names;
+}

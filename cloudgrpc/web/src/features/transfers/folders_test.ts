@@ -1,0 +1,76 @@
+import { ApiError } from "../../lib/api.ts";
+import { assertEquals } from "../../lib/testing.ts";
+import { type Drive, type Existing, Folders } from "./folders.ts";
+
+/** A server with folders and files: paths with a slash at the end are folders. */
+function driveWith(...paths: string[]): Drive & { calls: string[]; paths: Set<string> } {
+  const known = new Set(paths);
+  const calls: string[] = [];
+  return {
+    calls,
+    paths: known,
+    find(folderId, names) {
+      calls.push(`find ${folderId || "/"}`);
+      const inFolder = [...known].filter((id) =>
+        /^[^/]+\/?$/.test(id.slice(folderId.length)) && id.startsWith(folderId)
+      );
+      const found = inFolder.filter((id) => names.some((name) => id.startsWith(folderId + name)));
+      return Promise.resolve(
+        new Map(found.map((id): [string, Existing] => {
+          const isFolder = id.endsWith("/");
+          return [id.slice(folderId.length).replace("/", ""), { id, isFolder, version: isFolder ? 0 : 3 }];
+        })),
+      );
+    },
+    create(folderId, name) {
+      calls.push(`create ${folderId}${name}`);
+      const id = `${folderId}${name}/`;
+      if (known.has(id) || known.has(`${folderId}${name}`)) return Promise.reject(new ApiError("name_taken", "taken"));
+      known.add(id);
+      return Promise.resolve(id);
+    },
+  };
+}
+
+Deno.test("only existing folders are looked into, once each, and only files count as taken", async () => {
+  const drive = driveWith("a/", "a/x.txt", "a/b/", "y.txt");
+  const folders = new Folders("", drive);
+  const taken = await folders.survey(["a/x.txt", "a/new.txt", "a/b/z.txt", "c/d/e.txt", "y.txt"], ["empty", "a/b"]);
+  assertEquals([...taken.keys()].sort(), ["a/x.txt", "y.txt"]);
+  assertEquals(taken.get("y.txt"), { id: "y.txt", isFolder: false, version: 3 });
+  assertEquals(drive.calls, ["find /", "find a/", "find a/b/"]);
+  assertEquals(await folders.idOf("a/b"), "a/b/");
+  assertEquals(drive.calls.length, 3);
+});
+
+Deno.test("a folder is made once, after those above it", async () => {
+  const drive = driveWith();
+  const folders = new Folders("", drive);
+  await Promise.all([folders.idOf("a/b"), folders.idOf("a/b"), folders.idOf("a/c"), folders.idOf("a")]);
+  assertEquals(drive.calls, ["create a", "create a/b", "create a/c"]);
+});
+
+Deno.test("a folder that somebody else has just made is used", async () => {
+  const folders = new Folders("", driveWith("a/"));
+  assertEquals(await folders.idOf("a/b"), "a/b/");
+});
+
+Deno.test("beside a file of the same name, the folder gets a number", async () => {
+  const folders = new Folders("", driveWith("a"));
+  assertEquals(await folders.idOf("a"), "a (2)/");
+});
+
+Deno.test("a deleted folder is made again after it was forgotten", async () => {
+  const drive = driveWith("a/", "a/b/");
+  const folders = new Folders("", drive);
+  await folders.survey(["a/b/x.txt"]);
+  drive.paths.clear();
+  folders.forget("a/b");
+  assertEquals(await folders.idOf("a/b"), "a/b/");
+  assertEquals([...drive.paths], ["a/", "a/b/"]);
+});
+
+Deno.test("files whose names are taken get the next free numbers", async () => {
+  const folders = new Folders("", driveWith("a.txt", "a (2).txt", "b", "b (2)/"));
+  assertEquals(await folders.freeNames("", ["a.txt", "b", "a.txt"]), ["a (3).txt", "b (3)", "a (4).txt"]);
+});

@@ -1,0 +1,132 @@
+/** Before files are sent: find out what was begun earlier, which names exist, and what should happen to those. */
+import { isOnline } from "../../lib/api.ts";
+import { askAboutEachName, type NameChoices } from "../files/dialogs/names.tsx";
+import { account } from "../../lib/session.ts";
+import { t } from "../../lib/words.ts";
+import type { Existing } from "./folders.ts";
+import { touch } from "./list.ts";
+import { recall, remember, type Remembered, TAB } from "./resuming/memory.ts";
+import { folderOf, takeName } from "./names.ts";
+import { recoveryFrom } from "./sending/recovery.ts";
+import { rememberedOf } from "./sending/sending.ts";
+import { type Batch, randomId, type Upload } from "./upload.ts";
+
+/**
+ * Make the uploads of a batch ready, and return those that are not to be sent. Raises: ApiError.
+ *
+ * `emptyFolders`: paths of folders without files.
+ */
+export async function prepare(batch: Batch, uploads: Upload[], emptyFolders: string[] = []): Promise<Upload[]> {
+  const known = await recallFor(batch);
+  const fresh = uploads.filter((upload) => !continues(upload, known.get(upload.fingerprint)));
+  const taken = await persistently(() => batch.folders.survey(fresh.map(({ path }) => path), emptyFolders));
+  const open = fresh.filter((upload) => {
+    // Done before a reload, or by another tab. Who gives a file twice in one tab wants to be asked.
+    const { stored, tab } = known.get(upload.fingerprint) ?? {};
+    const existing = taken.get(upload.path);
+    const isDone = stored && tab !== TAB && stored.fileId === existing?.id && stored.version === existing.version;
+    if (isDone) Object.assign(upload, { stored, state: "done" });
+    return !isDone;
+  });
+  const clashing = open.filter(({ path }) => taken.has(path));
+  const choices = clashing.length ? await askInTurn(clashing.map(({ path }) => path), open.length) : undefined;
+  const left = clashing.length && !choices ? open : await decide(batch, clashing, taken, choices);
+  const gone = new Set(left);
+  const ready = uploads.filter((upload) => upload.state === "preparing" && !gone.has(upload));
+  tellApart(ready.filter(({ path }) => !taken.has(path)));
+  await remember(ready.map(rememberedOf));
+  for (const upload of ready) upload.state = "waiting";
+  touch();
+  if (!clashing.length || choices) {
+    await Promise.all(emptyFolders.map((path) => persistently(() => batch.folders.idOf(path))));
+  }
+  return left;
+}
+
+/** What this browser remembers of uploads to the same folder, by fingerprint. */
+async function recallFor({ target }: Batch): Promise<Map<string, Remembered>> {
+  const all = await recall(account.value?.userId ?? "");
+  return new Map(all.filter((each) => each.folderId === target.folderId).map((each) => [each.fingerprint, each]));
+}
+
+/** Continue what was begun before a reload, or in another tab, if it was. */
+function continues(upload: Upload, earlier: Remembered | undefined): boolean {
+  if (!earlier || earlier.stored) return false;
+  const { name, requestId, expectedVersion, url } = earlier;
+  Object.assign(upload, { name, requestId, expectedVersion, url });
+  return true;
+}
+
+/** Do with taken names what was chosen. Returns the uploads that are skipped. */
+async function decide(
+  batch: Batch,
+  clashing: Upload[],
+  taken: Map<string, Existing>,
+  choices: NameChoices | undefined,
+): Promise<Upload[]> {
+  const choiceOf = ({ path }: Upload) => {
+    const choice = choices?.each.get(path) ?? choices?.all;
+    return choice === "version" && taken.get(path)?.isFolder ? "both" : choice;
+  };
+  for (const [folder, uploads] of byFolder(clashing.filter((each) => choiceOf(each) === "both"))) {
+    const free = await persistently(() => batch.folders.freeNames(folder, uploads.map(({ name }) => name)));
+    uploads.forEach((upload, at) => Object.assign(upload, { name: free[at], requestId: randomId() }));
+  }
+  for (const upload of clashing) if (choiceOf(upload) === "version") upload.expectedVersion = undefined;
+  return clashing.filter((upload) => choiceOf(upload) === "skip");
+}
+
+/** Number files that were given with the same name, as some phones do with photos. */
+function tellApart(uploads: Upload[]): void {
+  for (const [, alike] of byFolder(uploads)) {
+    const names = new Set<string>();
+    for (const upload of alike) upload.name = takeName(upload.name, names);
+  }
+}
+
+function byFolder(uploads: Upload[]): Map<string, Upload[]> {
+  const groups = new Map<string, Upload[]>();
+  for (const upload of uploads) {
+    const folder = folderOf(upload.path);
+    const group = groups.get(folder);
+    if (group) group.push(upload);
+    else groups.set(folder, [upload]);
+  }
+  return groups;
+}
+
+let lastAnswer: Promise<unknown> = Promise.resolve();
+
+/** Ask one question after another. */
+function askInTurn(taken: string[], all: number): Promise<NameChoices | undefined> {
+  const others = all - taken.length;
+  const skipHint = others ? t("The other {n} are uploaded.", { n: others }) : "";
+  const answer = lastAnswer.then(() => askAboutEachName({ taken, all, button: t("Upload"), skipHint }));
+  lastAnswer = answer;
+  return answer;
+}
+
+/** Do something as soon as the server can, however long that takes. */
+async function persistently<T>(work: () => Promise<T>): Promise<T> {
+  for (let tries = 0;; tries++) {
+    try {
+      return await work();
+    } catch (error) {
+      const next = recoveryFrom(error, tries);
+      if (next.how === "offline") await online();
+      else if (next.how === "later") await new Promise((resolve) => setTimeout(resolve, next.afterS * 1000));
+      else throw error;
+    }
+  }
+}
+
+function online(): Promise<void> {
+  return new Promise((resolve) => {
+    const stop = isOnline.subscribe((is) =>
+      is && setTimeout(() => {
+        stop();
+        resolve();
+      }, 1000)
+    );
+  });
+}

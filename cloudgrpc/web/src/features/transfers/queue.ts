@@ -1,0 +1,176 @@
+/** Send files one after another, whatever page is shown. */
+import { ApiError, isOnline } from "../../lib/api.ts";
+import { toast } from "../../ui/dialogs.tsx";
+import { listing, refresh } from "../files/browse/listing.ts";
+import { refreshStorage } from "../../lib/session.ts";
+import { makeOfUpload } from "../files/thumbnails.ts";
+import { t } from "../../lib/words.ts";
+import { drive } from "../files/drive.ts";
+import { failureText, FileChanged, isReadable } from "./failures.ts";
+import { Folders } from "./folders.ts";
+import { list, listed, said, speed, touch, unlist } from "./list.ts";
+import { forget, remember } from "./resuming/memory.ts";
+import { folderOf } from "./names.ts";
+import { prepare } from "./preparing.ts";
+import { recoveryFrom } from "./sending/recovery.ts";
+import { isSmall, mayStart } from "./sending/scheduling.ts";
+import { keyOf, rememberedOf, sendUpload } from "./sending/sending.ts";
+import { summarize } from "./summary.ts";
+import { chooseTogether, sendTogether } from "./sending/together.ts";
+import type { Stored } from "./sending/tus.ts";
+import { type Batch, isActive, newUpload, type Target, type Upload, type UploadItem } from "./upload.ts";
+
+export { chooseFiles } from "./choosing/choosing.ts";
+export type { Target, UploadItem };
+
+const REFRESH_MS = 300;
+const MS_PER_ENTRY = 10; // reading a long list again and again would take the line from the uploads
+const OTHER_TABS_MS = 10_000;
+
+/** Upload files into a folder. `emptyFolders`: paths of folders without files. */
+export function addFiles(items: UploadItem[], target: Target, emptyFolders: string[] = []): void {
+  if (listed().every(({ state }) => state === "done")) unlist(listed());
+  const batch: Batch = { target, folders: new Folders(target.folderId, drive) };
+  const uploads = items.map((item) => newUpload(item, batch));
+  list(uploads);
+  if (uploads.length) said.value = t("Uploading {n} files", { n: uploads.length });
+  begin(batch, uploads, emptyFolders);
+}
+
+/** Look at the places of uploads that are "preparing", then send them. */
+export async function begin(batch: Batch, uploads: Upload[], emptyFolders: string[] = []): Promise<void> {
+  try {
+    unlist(await prepare(batch, uploads, emptyFolders));
+  } catch (error) {
+    if (!uploads.length) toast(failureText(error));
+    for (const upload of uploads) if (upload.state === "preparing") fail(upload, error);
+  }
+  if (emptyFolders.length) refreshIfShown(batch);
+  next();
+}
+
+/** Start as many waiting uploads as make sense. */
+export function next(): void {
+  touch();
+  if (!isOnline.peek()) return;
+  const now = Date.now();
+  const waiting = new Set(listed().filter(({ state, retryAt }) => state === "waiting" && retryAt <= now));
+  const running = [...underWay];
+  const refused = new Set<boolean>(); // small ones, large ones
+  for (const upload of waiting) {
+    const isLarge = !isSmall(upload.file.size);
+    if (refused.has(isLarge)) continue;
+    const group = chooseTogether(upload, waiting, speed.perSecond());
+    const size = group.reduce((sum, { file }) => sum + file.size, 0);
+    if (mayStart(size, running, speed.perSecond())) {
+      running.push(size);
+      for (const each of group) waiting.delete(each);
+      run(group, size);
+    } else if (refused.add(isLarge).size === 2) return;
+  }
+}
+
+/** Stop sending a file. What the server has confirmed is kept. */
+export function halt(upload: Upload): void {
+  const { stop } = upload;
+  upload.stop = undefined;
+  upload.sent = upload.kept;
+  stop?.abort();
+}
+
+/** The sizes of all requests that are under way. */
+const underWay: number[] = [];
+
+async function run(uploads: Upload[], size: number): Promise<void> {
+  const stop = new AbortController();
+  for (const upload of uploads) Object.assign(upload, { state: "running", stop, error: undefined });
+  underWay.push(size);
+  const outcomes = await outcomesOf(uploads, stop.signal);
+  underWay.splice(underWay.indexOf(size), 1);
+  uploads.forEach((upload, at) => {
+    if (upload.stop !== stop) return; // paused or removed in the meantime
+    const outcome = outcomes[at];
+    upload.stop = undefined;
+    if (!(outcome instanceof Error)) finish(upload, outcome);
+    else if (stop.signal.aborted) upload.state = "waiting"; // because of another one in its group
+    else settle(upload, outcome, uploads.length > 1);
+  });
+  remember(uploads.filter(({ state }) => state === "done").map(rememberedOf));
+  next();
+  if (!listed().some(isActive)) rest();
+}
+
+async function outcomesOf(uploads: Upload[], signal: AbortSignal): Promise<(Stored | Error)[]> {
+  try {
+    return uploads.length > 1 ? await sendTogether(uploads, signal) : [await sendUpload(uploads[0], signal)];
+  } catch (error) {
+    const cause = uploads.length > 1 || await isReadable(uploads[0].file) ? error as Error : new FileChanged();
+    return uploads.map(() => cause);
+  }
+}
+
+function finish(upload: Upload, stored: Stored): void {
+  upload.state = "done";
+  upload.stored = stored;
+  refreshIfShown(upload.batch);
+  makeOfUpload(upload.file, stored.fileId, stored.version);
+}
+
+/** Decide how an upload goes on after an error. */
+function settle(upload: Upload, error: unknown, wasInGroup: boolean): void {
+  upload.sent = upload.kept;
+  upload.state = "waiting";
+  const recovery = recoveryFrom(error, upload.tries++);
+  if (wasInGroup && recovery.how === "failed") {
+    upload.isAlone = true; // the server explains errors better for single files
+    return;
+  }
+  if (recovery.how === "offline") isOnline.value = false;
+  else if (recovery.how === "later") {
+    upload.retryAt = Date.now() + recovery.afterS * 1000;
+    setTimeout(next, recovery.afterS * 1000 + 10);
+  } else if (recovery.how === "full" && isOwn(upload)) {
+    upload.state = "full";
+    refreshStorage().catch(() => {});
+  } else if (error instanceof ApiError && error.code === "not_found") loseFolder(upload, error);
+  else fail(upload, error);
+}
+
+function fail(upload: Upload, error: unknown): void {
+  upload.state = "failed";
+  upload.error = error;
+  said.value = `${upload.name}: ${failureText(error)}`;
+}
+
+/** A folder below the target is made again. If the target itself is gone, nothing of the batch can be sent. */
+function loseFolder(upload: Upload, error: unknown): void {
+  upload.batch.folders.forget(folderOf(upload.path));
+  if (upload.tries < 2 && folderOf(upload.path)) return;
+  for (const each of listed()) if (each.batch === upload.batch && each.state === "waiting") fail(each, error);
+}
+
+/** Whether its storage is the person's own, which they can make free or buy. */
+function isOwn({ batch }: Upload): boolean {
+  return !batch.target.path.startsWith("/shared");
+}
+
+/** Nothing moves any more: say how it went, and forget what is complete. */
+function rest(): void {
+  const { all, done } = summarize(listed());
+  if (done === all) said.value = t("{n} files uploaded", { n: all });
+  refreshStorage().catch(() => {});
+  const open = new Set(listed().filter(({ state }) => state !== "done").map(({ batch }) => batch));
+  const complete = listed().filter(({ batch }) => !open.has(batch)).map(keyOf);
+  // Another tab that was given the same files still looks there.
+  setTimeout(() => forget(complete), OTHER_TABS_MS);
+}
+
+let refreshing = 0;
+
+function refreshIfShown({ target }: Batch): void {
+  if (refreshing || listing.peek().id !== target.folderId) return;
+  refreshing = setTimeout(async () => {
+    await refresh();
+    refreshing = 0;
+  }, REFRESH_MS + listing.peek().entries.length * MS_PER_ENTRY);
+}

@@ -1,0 +1,221 @@
+/** The list of uploads at the edge of every page, and what else belongs to giving files. */
+import { signal } from "@preact/signals";
+import type { JSX } from "preact";
+import { useEffect } from "preact/hooks";
+import { isOnline } from "../../lib/api.ts";
+import { useLoaded } from "../../ui/answers.tsx";
+import { call } from "../../lib/api.ts";
+import { duration, size } from "../../lib/format.ts";
+import { kindOf } from "../../lib/kinds.ts";
+import { FileName, Icon, IconButton, KindIcon } from "../../ui/parts.tsx";
+import { Link } from "../../lib/router.tsx";
+import { isSelling, storage } from "../../lib/session.ts";
+import { language, type Sentence, t } from "../../lib/words.ts";
+import { clear, pause, remove, resume, retry } from "./controls.ts";
+import { DropPlace } from "./choosing/drop.tsx";
+import { failureText } from "./failures.ts";
+import { changed, listed, pace, said, speed } from "./list.ts";
+import { summarize, type Summary, worthSeeing } from "./summary.ts";
+import type { State, Upload } from "./upload.ts";
+import { watchUploads } from "./watching.ts";
+
+const MOST_ROWS = 60;
+
+type Openness = "auto" | "yes" | "no";
+const openness = signal<Openness>("auto");
+
+export function Queue(): JSX.Element {
+  useEffect(watchUploads, []);
+  return (
+    <>
+      <p class="sr" role="status">{said.value}</p>
+      {/* Uploads change in place, and a component is drawn again only if its properties differ. */}
+      {changed.value >= 0 && listed().length > 0 && <List uploads={[...listed()]} />}
+      <DropPlace />
+    </>
+  );
+}
+
+function List({ uploads }: { uploads: readonly Upload[] }): JSX.Element {
+  const sum = summarize(uploads);
+  const isOpen = openness.value === "auto" ? matchMedia("(min-width: 56rem)").matches : openness.value === "yes";
+  const rows = worthSeeing(uploads, MOST_ROWS);
+  return (
+    <section class="queue" data-open={openness.value} aria-label={t("Uploads")}>
+      <header>
+        <Headline sum={sum} />
+        <ForAll sum={sum} uploads={uploads} />
+        <button
+          type="button"
+          class={`button plain ${isOpen ? "" : "turned"}`}
+          aria-label={t("Show or hide the list")}
+          aria-expanded={isOpen}
+          onClick={() => openness.value = isOpen ? "no" : "yes"}
+        >
+          <Icon name="down" />
+        </button>
+      </header>
+      {sum.full > 0 && !sum.active && <Past key={storage.value?.usedBytes} />}
+      {sum.full > 0 && !sum.active && (
+        isSelling.value
+          ? <Link class="button main wide" href={`/buy?need=${missingBytes(sum)}`}>{t("Buy storage")}</Link>
+          : <Link class="button main wide" href="/storage">{t("See what uses your storage")}</Link>
+      )}
+      {sum.done < sum.all && <Stitches kept={sum.kept} sent={sum.sent} isWaiting={!sum.active} />}
+      <ul tabIndex={0} aria-label={t("Uploads")}>
+        {rows.map((upload) => <Row key={upload.id} upload={upload} state={upload.state} text={stateText(upload)} />)}
+        {uploads.length > rows.length && (
+          <li class="rest">
+            <small>{t("and {n} more", { n: uploads.length - rows.length })}</small>
+          </li>
+        )}
+      </ul>
+    </section>
+  );
+}
+
+/** Name what trash and older versions hold, because they can make room without a purchase. */
+function Past(): JSX.Element | null {
+  const { trashBytes, versionBytes } = useLoaded(() => call("StorageService/GetStorageUsage", {})).data ?? {};
+  if (!Number(trashBytes ?? 0) && !Number(versionBytes ?? 0)) return null;
+  return (
+    <p class="past small">
+      <Link href="/storage">
+        {t("The trash holds {trash}, and older versions hold {versions}.", {
+          trash: size(trashBytes),
+          versions: size(versionBytes),
+        })}
+      </Link>
+    </p>
+  );
+}
+
+function Headline({ sum }: { sum: Summary }): JSX.Element {
+  const [title, text] = headline(sum);
+  return (
+    <p>
+      <b>{title}</b>
+      <span>{text}</span>
+    </p>
+  );
+}
+
+function headline(sum: Summary): [title: string, text: string] {
+  const { all, done, failed, full, active } = sum;
+  const kept = t("{done} is kept and will not be sent again.", { done: percent(sum.kept) });
+  if (active && !isOnline.value) return [t("Uploads wait for the connection"), kept];
+  if (active) return [t("Uploading {n} of {all}", { n: done + 1, all }), pacing(sum)];
+  if (full) {
+    return [
+      t("Your storage is full"),
+      t("{n} files are waiting. You need {size} more.", { n: full, size: size(missingBytes(sum)) }),
+    ];
+  }
+  if (sum.paused) return [t("Paused"), kept];
+  if (failed) return [t("{n} files were not uploaded", { n: failed }), t("{done} of {all}", { done, all })];
+  return [t("{n} files uploaded", { n: done }), ""];
+}
+
+function missingBytes({ fullBytes }: Summary): number {
+  const { quotaBytes = 0, keptBytes = 0 } = storage.value ?? {};
+  return Math.max(1, fullBytes + keptBytes - quotaBytes);
+}
+
+/** 64% · 0.4 MB/s · 3 min left. Without the rest until it is known. */
+function pacing({ kept, left, running }: Summary): string {
+  const perSecond = pace.perSecond();
+  if (!perSecond || !running) return percent(kept);
+  return t("{done} · {speed}/s · {time} left", {
+    done: percent(kept),
+    speed: size(speed.perSecond()),
+    time: duration(left / perSecond),
+  });
+}
+
+function percent(share: number): string {
+  return new Intl.NumberFormat(language.value, { style: "percent" }).format(Math.floor(share * 100) / 100);
+}
+
+/** The buttons for all uploads at once. */
+function ForAll({ sum, uploads }: { sum: Summary; uploads: readonly Upload[] }): JSX.Element {
+  if (sum.active) return <Act icon="pause" name="Pause all" onClick={() => pause(uploads)} />;
+  if (sum.done === sum.all) return <Act icon="close" name="Close" onClick={clear} />;
+  return (
+    <>
+      {sum.paused > 0 && <Act icon="play" name="Continue all" onClick={() => resume(uploads)} />}
+      <Act icon="close" name="Remove all" onClick={() => remove(uploads.filter(({ state }) => state !== "done"))} />
+    </>
+  );
+}
+
+function Act(
+  { icon, name, of, onClick }: { icon: string; name: Sentence; of?: string; onClick: () => void },
+): JSX.Element {
+  return <IconButton icon={icon} name={of ? `${t(name)}: ${of}` : t(name)} onClick={onClick} />;
+}
+
+function Row({ upload, state, text }: { upload: Upload; state: State; text: string }): JSX.Element {
+  const { name, file, kept, sent } = upload;
+  const isPart = state !== "done" && (kept > 0 || sent > 0);
+  return (
+    <li>
+      <KindIcon kind={kindOf(name, file.type)} />
+      <div>
+        <span class="line">
+          <FileName name={name} />
+        </span>
+        {isPart && <Stitches kept={kept / file.size} sent={sent / file.size} name={name} />}
+        <small class={state === "failed" ? "error" : ""}>{text}</small>
+      </div>
+      <span class="acts">
+        <RowActs upload={upload} state={state} />
+      </span>
+    </li>
+  );
+}
+
+function stateText({ state, kept, sent, file, error }: Upload): string {
+  if (state === "failed") return failureText(error);
+  if (state === "done") return t("Done");
+  if (state === "full") return t("Needs {size}", { size: size(file.size) });
+  const done = t("{done} of {all}", { done: size(Math.max(kept, sent)), all: size(file.size) });
+  if (state === "paused") return kept ? `${t("Paused")} · ${done}` : t("Paused");
+  if (!isOnline.value) return t("Waits for the connection");
+  return state === "running" && sent ? done : t("Waiting");
+}
+
+function RowActs({ upload, state }: { upload: Upload; state: State }): JSX.Element {
+  const { name } = upload;
+  if (state === "done") {
+    return (
+      <span class="button plain ok" aria-hidden="true">
+        <Icon name="check" />
+      </span>
+    );
+  }
+  return (
+    <>
+      {state === "running" && <Act icon="pause" name="Pause" of={name} onClick={() => pause([upload])} />}
+      {state === "paused" && <Act icon="play" name="Continue" of={name} onClick={() => resume([upload])} />}
+      {state === "failed" && <Act icon="retry" name="Try again" of={name} onClick={() => retry(upload)} />}
+      {state !== "running" && <Act icon="close" name="Remove" of={name} onClick={() => remove([upload])} />}
+    </>
+  );
+}
+
+/** Dark stitches are on the server, pale ones on their way. */
+function Stitches(
+  { kept, sent, name, isWaiting = false }: { kept: number; sent: number; name?: string; isWaiting?: boolean },
+): JSX.Element {
+  const [dark, pale] = [kept, sent].map((share) => `${Math.min(100, Math.round(share * 100))}%`);
+  const meaning = name ? { role: "progressbar" as const, "aria-label": name, "aria-valuenow": parseInt(dark) } : {
+    "aria-hidden": true,
+  };
+  return (
+    <svg class="bar thin stitch" {...meaning}>
+      <line class="rest" x2="100%" y1="50%" y2="50%" />
+      <line class="sent" x2={pale} y1="50%" y2="50%" />
+      <line class={isWaiting ? "warn" : ""} x2={dark} y1="50%" y2="50%" />
+    </svg>
+  );
+}

@@ -1,0 +1,90 @@
+/** Uploads that this browser remembers in IndexedDB, so that they continue after a reload with the same files. */
+import type { Stored } from "../sending/tus.ts";
+import { randomId } from "../upload.ts";
+
+export interface Remembered {
+  /** The person, the target and the fingerprint. */
+  key: string;
+  userId: string;
+  /** The tab that sends it. */
+  tab: string;
+  folderId: string;
+  folderPath: string;
+  path: string;
+  name: string;
+  size: number;
+  time: number;
+  fingerprint: string;
+  requestId: string;
+  expectedVersion: number | undefined;
+  url: string | undefined;
+  /** Set when it is done, until all that was given with it is done, too. */
+  stored: Stored | undefined;
+  at: number;
+}
+
+export const TAB = randomId();
+const STORE = "uploads";
+const FORGET_MS = 7 * 86_400_000;
+
+let opened: Promise<IDBDatabase> | undefined;
+
+function open(): Promise<IDBDatabase> {
+  opened ??= new Promise((resolve, reject) => {
+    const request = indexedDB.open("cloudgrpc", 1);
+    request.onupgradeneeded = () => request.result.createObjectStore(STORE, { keyPath: "key" });
+    request.onsuccess = () => resolve(request.result);
+    request.onerror = () => reject(request.error);
+  });
+  return opened;
+}
+
+/** Do something in one transaction. Some browsers have no storage in private windows: then nothing is remembered. */
+async function inStore<T>(mode: IDBTransactionMode, work: (store: IDBObjectStore) => IDBRequest<T> | void) {
+  try {
+    const transaction = (await open()).transaction(STORE, mode);
+    const request = work(transaction.objectStore(STORE));
+    return await new Promise<T | undefined>((resolve, reject) => {
+      transaction.oncomplete = () => resolve(request ? request.result : undefined);
+      transaction.onerror = transaction.onabort = () => reject(transaction.error);
+    });
+  } catch {
+    return undefined;
+  }
+}
+
+export async function remember(uploads: Remembered[]): Promise<void> {
+  await inStore("readwrite", (store) => uploads.forEach((each) => store.put(each)));
+}
+
+export async function forget(keys: string[]): Promise<void> {
+  await inStore("readwrite", (store) => keys.forEach((key) => store.delete(key)));
+}
+
+export async function recallOne(key: string): Promise<Remembered | undefined> {
+  return await inStore<Remembered>("readonly", (store) => store.get(key));
+}
+
+/** Return what is remembered of a person's uploads. */
+export async function recall(userId: string): Promise<Remembered[]> {
+  const all = await inStore<Remembered[]>("readonly", (store) => store.getAll()) ?? [];
+  const isOld = ({ at }: Remembered) => Date.now() - at > FORGET_MS;
+  await forget(all.filter(isOld).map(({ key }) => key));
+  return all.filter((each) => each.userId === userId && !isOld(each));
+}
+
+/** Let other tabs see that this one is open, for as long as it is. */
+export function showTab(): void {
+  navigator.locks?.request(`tab ${TAB}`, () => new Promise(() => {}));
+}
+
+/** Return the tabs that are open. On plain HTTP browsers have no locks, so only this one is known. */
+export async function openTabs(): Promise<Set<string>> {
+  const { held = [] } = await navigator.locks?.query() ?? {};
+  return new Set([TAB, ...held.map(({ name = "" }) => name.replace("tab ", ""))]);
+}
+
+/** Do something that only one tab may do at a time. */
+export function alone<T>(name: string, signal: AbortSignal, work: () => Promise<T>): Promise<T> {
+  return navigator.locks ? navigator.locks.request(name, { signal }, work) : work();
+}

@@ -1,0 +1,90 @@
+/** Send one file, small or large, and remember how far it got. */
+import { account } from "../../../lib/session.ts";
+import { modifiedNsOf } from "./file_time.ts";
+import { pace, speed, touch } from "../list.ts";
+import { alone, recallOne, remember, type Remembered, TAB } from "../resuming/memory.ts";
+import { folderOf } from "../names.ts";
+import { isSmall } from "./scheduling.ts";
+import { FILE_COST } from "../summary.ts";
+import { transmitter } from "./transmit.ts";
+import { sendByTus, type Stored, type Transmit } from "./tus.ts";
+import type { Upload } from "../upload.ts";
+
+/** Raises: ApiError, and what `signal` was aborted with. */
+export async function sendUpload(upload: Upload, signal: AbortSignal): Promise<Stored> {
+  const parentId = await upload.batch.folders.idOf(folderOf(upload.path));
+  const stored = await alone(`upload ${upload.requestId}`, signal, async () => {
+    const byOtherTab = (await recallOne(keyOf(upload)))?.stored;
+    if (byOtherTab) return byOtherTab;
+    const transmit = transmitter(signal);
+    return isSmall(upload.file.size)
+      ? await put(upload, parentId, transmit)
+      : await sendLarge(upload, parentId, transmit);
+  });
+  pace.add(FILE_COST);
+  return stored;
+}
+
+/** Return what identifies an upload in this browser's memory. */
+export function keyOf({ batch, fingerprint }: Upload): string {
+  return [account.value?.userId, batch.target.folderId, fingerprint].join(" ");
+}
+
+export function rememberedOf(upload: Upload): Remembered {
+  const { batch, file, path, name, fingerprint, requestId, expectedVersion, url, stored } = upload;
+  return {
+    key: keyOf(upload),
+    userId: account.value?.userId ?? "",
+    tab: TAB,
+    folderId: batch.target.folderId,
+    folderPath: batch.target.path,
+    path,
+    name,
+    size: file.size,
+    time: file.lastModified,
+    fingerprint,
+    requestId,
+    expectedVersion,
+    url,
+    stored,
+    at: Date.now(),
+  };
+}
+
+async function put(upload: Upload, parent: string, transmit: Transmit): Promise<Stored> {
+  const { file, name, requestId, expectedVersion } = upload;
+  const query = new URLSearchParams({ parent, name, request_id: requestId, modified_ns: modifiedNsOf(file) ?? "" });
+  query.set("only_if_changed", "1");
+  if (expectedVersion !== undefined) query.set("expected_version", String(expectedVersion));
+  const answer = await transmit("PUT", `/files?${query}`, {
+    headers: { "Content-Type": file.type || "application/octet-stream" },
+    body: file,
+    onSent: (bytes) => move(upload, 0, bytes),
+  });
+  return await answer.json();
+}
+
+function sendLarge(upload: Upload, parentId: string, transmit: Transmit): Promise<Stored> {
+  const { file: content, name, fingerprint, expectedVersion, url } = upload;
+  const modifiedNs = modifiedNsOf(content);
+  const file = { content, name, parentId, mime: content.type, modifiedNs, fingerprint, expectedVersion, url };
+  return sendByTus(file, transmit, {
+    begun: (url) => {
+      upload.url = url;
+      remember([rememberedOf(upload)]);
+    },
+    moved: (kept, sent) => move(upload, kept, sent),
+  });
+}
+
+function move(upload: Upload, kept: number, sent: number): void {
+  const left = sent - Math.max(kept, upload.sent);
+  if (left > 0) {
+    speed.add(left);
+    pace.add(left);
+  }
+  if (kept > upload.kept) upload.tries = 0;
+  upload.kept = kept;
+  upload.sent = sent;
+  touch();
+}

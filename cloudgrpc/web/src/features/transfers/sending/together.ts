@@ -1,0 +1,79 @@
+/** Send many tiny files with one request: a thousand requests take a minute, and these take seconds. */
+import { type Answers, ApiError, bodyOf, send } from "../../../lib/api.ts";
+import { FileChanged } from "../failures.ts";
+import { modifiedNsOf } from "./file_time.ts";
+import { pace, speed } from "../list.ts";
+import { folderOf } from "../names.ts";
+import { FILE_COST } from "../summary.ts";
+import type { Stored } from "./tus.ts";
+import type { Upload } from "../upload.ts";
+
+const MOST_FILES = 64;
+const MOST_BYTES = 600 << 10; // the server takes 1 MiB of JSON, in which content is a third longer
+const LEAST_BYTES = 16 << 10;
+const AHEAD_S = 0.15;
+
+/**
+ * Return the uploads to send with the first one, in their order. On a slow line, only the smallest are worth it,
+ * because their content gets a third longer.
+ */
+export function chooseTogether(first: Upload, waiting: Iterable<Upload>, bytesPerS: number): Upload[] {
+  const most = Math.min(MOST_BYTES / 4, Math.max(LEAST_BYTES, bytesPerS * AHEAD_S));
+  const isFit = (upload: Upload) => !upload.isAlone && upload.file.size <= most;
+  const group = [first];
+  if (!isFit(first)) return group;
+  const limit = Math.min(MOST_BYTES, Math.max(most * 4, bytesPerS));
+  let bytes = first.file.size;
+  for (const upload of waiting) {
+    if (group.length === MOST_FILES) break;
+    if (upload === first || !isFit(upload) || bytes + upload.file.size > limit) continue;
+    bytes += upload.file.size;
+    group.push(upload);
+  }
+  return group;
+}
+
+/** Return what became of each file. Raises: ApiError if nothing is known about any of them. */
+export async function sendTogether(uploads: Upload[], signal: AbortSignal): Promise<(Stored | Error)[]> {
+  const packed = await Promise.all(uploads.map((upload) => packedOf(upload).catch((error: Error) => error)));
+  const files = packed.filter((each) => !(each instanceof Error));
+  const answer = files.length && await send("/api/FileService/UploadFiles", {
+    method: "POST",
+    headers: { "Content-Type": "application/json" },
+    body: JSON.stringify({ files }),
+    signal,
+  });
+  const { outcomes = [] } = answer ? await bodyOf<Answers["FileService/UploadFiles"]>(answer) : {};
+  const bytes = uploads.reduce((sum, { file }) => sum + file.size, 0);
+  speed.add(bytes);
+  pace.add(bytes + uploads.length * FILE_COST);
+  return packed.map((each) => {
+    if (each instanceof Error) return each;
+    const { errorCode, message = "", fileId, version = 1 } = outcomes.shift() ?? {};
+    return fileId ? { fileId, version } : new ApiError(errorCode || "internal", message);
+  });
+}
+
+async function packedOf({ batch, path, file, name, requestId, expectedVersion }: Upload): Promise<object> {
+  const parentFolderId = await batch.folders.idOf(folderOf(path));
+  const metadata = {
+    filename: name,
+    fileSize: String(file.size),
+    mimeType: file.type,
+    parentFolderId,
+    requestId,
+    expectedVersion,
+    onlyIfChanged: true,
+    attributes: { modifiedNs: modifiedNsOf(file) },
+  };
+  return { metadata, content: await base64(file) };
+}
+
+function base64(file: File): Promise<string> {
+  return new Promise((resolve, reject) => {
+    const reader = new FileReader();
+    reader.onload = () => resolve(String(reader.result).replace(/^[^,]*,?/, ""));
+    reader.onerror = () => reject(new FileChanged());
+    reader.readAsDataURL(file);
+  });
+}

@@ -1,0 +1,71 @@
+/** Requests with a body whose progress can be watched, which `fetch` cannot do. */
+import { ApiError, errorOf, isOnline, lostLine, send, signInAgain } from "../../../lib/api.ts";
+import type { Transmit } from "./tus.ts";
+
+const SILENCE_MS = 60_000; // a line that moves nothing for this long is dead
+const ANSWER_MS = 300_000; // after the last byte: the server may read a large file back before it confirms it
+
+/** Return a way to send requests that ends when `signal` does. When the session has ended, the person signs in. */
+export function transmitter(signal: AbortSignal): Transmit {
+  return async (method, url, { headers, body, onSent }) => {
+    while (true) {
+      try {
+        if (!body) return await send(url, { method, headers, signal });
+        const answer = await transmit(method, url, headers, body, signal, onSent);
+        if (answer.ok) return answer;
+        throw await errorOf(answer);
+      } catch (error) {
+        // The answer to HEAD has no body that names the error.
+        if (!(error instanceof ApiError && /^(session_ended|http_401)$/.test(error.code))) throw error;
+        await signInAgain();
+      }
+    }
+  };
+}
+
+function transmit(
+  method: string,
+  url: string,
+  headers: Record<string, string>,
+  body: Blob,
+  signal: AbortSignal,
+  onSent?: (bytes: number) => void,
+): Promise<Response> {
+  return new Promise((resolve, reject) => {
+    signal.throwIfAborted();
+    const request = new XMLHttpRequest();
+    const stop = () => request.abort();
+    let timer = 0;
+    const expect = (ms: number) => {
+      clearTimeout(timer);
+      timer = setTimeout(stop, ms);
+    };
+    request.open(method, url);
+    for (const [name, value] of Object.entries(headers)) request.setRequestHeader(name, value);
+    request.upload.onprogress = ({ loaded }) => {
+      expect(SILENCE_MS);
+      onSent?.(loaded);
+    };
+    request.upload.onload = () => expect(ANSWER_MS);
+    request.onload = () => {
+      isOnline.value = true;
+      resolve(responseOf(request));
+    };
+    request.onerror = request.onabort = () => reject(signal.aborted ? signal.reason : lostLine());
+    request.onloadend = () => {
+      clearTimeout(timer);
+      signal.removeEventListener("abort", stop);
+    };
+    signal.addEventListener("abort", stop);
+    expect(SILENCE_MS);
+    request.send(body);
+  });
+}
+
+function responseOf(request: XMLHttpRequest): Response {
+  const headers = request.getAllResponseHeaders().trim().split("\r\n").filter(Boolean).map((line) => {
+    const colon = line.indexOf(":");
+    return [line.slice(0, colon), line.slice(colon + 1).trim()] as [string, string];
+  });
+  return new Response(request.response || null, { status: request.status, headers });
+}

@@ -1,0 +1,79 @@
+import { ApiError } from "../../../lib/api.ts";
+import { assertEquals } from "../../../lib/testing.ts";
+import { CHUNK_BYTES, pieceBytes, sendByTus, type Transmit, type TusFile } from "./tus.ts";
+
+const MB = 1 << 20;
+const file = (url?: string): TusFile => ({
+  content: new Blob([new Uint8Array(10 * MB)]),
+  name: "Été.mp4",
+  parentId: "f1",
+  mime: "video/mp4",
+  fingerprint: "web-1",
+  expectedVersion: 0,
+  url,
+});
+
+/** A server that keeps whole chunks, and whose line can be cut. */
+class Server {
+  kept = 0;
+  calls: string[] = [];
+  cutAfter = Infinity;
+  isForgotten = false;
+
+  transmit: Transmit = (method, url, { headers, body }) => {
+    this.calls.push(`${method} ${url} ${headers["Upload-Offset"] ?? headers["Upload-Length"] ?? ""}`.trim());
+    if (method === "HEAD" && this.isForgotten) return Promise.reject(new ApiError("http_404", ""));
+    if (method === "PATCH" && body) {
+      const arrived = Math.min(this.kept + body.size, this.cutAfter);
+      const isCut = arrived < this.kept + body.size;
+      this.kept = arrived === 10 * MB ? arrived : arrived - arrived % CHUNK_BYTES;
+      if (isCut) return Promise.reject(new ApiError("gateway_unreachable", "", {}, 0, true));
+    }
+    const done = this.kept === 10 * MB && { "Cloudgrpc-File-Id": "id1", "Cloudgrpc-Version": "2" };
+    const answer = { Location: "/uploads/u1?expected_version=0", "Upload-Offset": String(this.kept), ...done };
+    return Promise.resolve(new Response(null, { status: 204, headers: answer }));
+  };
+}
+
+Deno.test("a file arrives in pieces, and progress never shows more than was confirmed as kept", async () => {
+  const [server, moves, begun] = [new Server(), [] as number[], [] as string[]];
+  const stored = await sendByTus(file(), server.transmit, {
+    begun: (url) => begun.push(url),
+    moved: (kept) => moves.push(kept / MB),
+  });
+  assertEquals(stored, { fileId: "id1", version: 2 });
+  assertEquals(begun, ["/uploads/u1?expected_version=0"]);
+  assertEquals(moves[0], 0);
+  assertEquals(moves.at(-1), 10);
+  assertEquals(server.calls[0], `POST /uploads ${10 * MB}`);
+});
+
+Deno.test("after a cut, only what is missing is sent", async () => {
+  const server = new Server();
+  const progress = { begun: () => {}, moved: () => {} };
+  server.cutAfter = 9 * MB;
+  const failed = await sendByTus(file(), server.transmit, progress).catch((error) => error.code);
+  assertEquals([failed, server.kept], ["gateway_unreachable", 8 * MB]);
+  server.cutAfter = Infinity;
+  server.calls = [];
+  await sendByTus(file("/uploads/u1"), server.transmit, progress);
+  assertEquals(server.calls, ["HEAD /uploads/u1", `PATCH /uploads/u1 ${8 * MB}`]);
+});
+
+Deno.test("an upload whose last answer was lost is found finished", async () => {
+  const server = new Server();
+  server.kept = 10 * MB;
+  const stored = await sendByTus(file("/uploads/u1"), server.transmit, { begun: () => {}, moved: () => {} });
+  assertEquals([stored.fileId, server.calls.length], ["id1", 1]);
+});
+
+Deno.test("an upload that the server has deleted begins again", async () => {
+  const server = new Server();
+  server.isForgotten = true;
+  await sendByTus(file("/uploads/old"), server.transmit, { begun: () => {}, moved: () => {} });
+  assertEquals(server.calls.slice(0, 2), ["HEAD /uploads/old", `POST /uploads ${10 * MB}`]);
+});
+
+Deno.test("pieces are whole chunks, more of them on a fast line", () => {
+  assertEquals([0, 50_000, 2 * MB, 1000 * MB].map((speed) => pieceBytes(speed) / CHUNK_BYTES), [1, 1, 4, 16]);
+});

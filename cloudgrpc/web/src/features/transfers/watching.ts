@@ -1,0 +1,78 @@
+/** What happens around the uploads: the connection, storage, the screen, and people who close the page. */
+import { effect } from "@preact/signals";
+import { isOnline, send } from "../../lib/api.ts";
+import { account, refreshStorage, storage } from "../../lib/session.ts";
+import { findCutOff } from "./resuming/cut_off.ts";
+import { changed, listed } from "./list.ts";
+import { showTab } from "./resuming/memory.ts";
+import { next } from "./queue.ts";
+import { isActive } from "./upload.ts";
+
+const LOOK_MS = 5000;
+const STORAGE_LOOKS = 4; // look for free storage at every fourth look
+
+/** Watch until the returned function is called. */
+export function watchUploads(): () => void {
+  let looks = 0;
+  showTab();
+  const timer = setInterval(() => {
+    if (!isOnline.value && document.hidden && isBusy()) look();
+    if (++looks % STORAGE_LOOKS === 0 && listed().some(({ state }) => state === "full")) {
+      refreshStorage().catch(() => {});
+    }
+  }, LOOK_MS);
+  const stops = [
+    effect(() => {
+      if (isOnline.value) next();
+    }),
+    effect(() => {
+      if (storage.value) useStorage(storage.value.quotaBytes - storage.value.keptBytes);
+    }),
+    effect(() => {
+      if (account.value) findCutOff().catch(() => {});
+    }),
+    effect(() => {
+      if (changed.value) keepAwake(isBusy());
+    }),
+  ];
+  addEventListener("beforeunload", askBeforeLeaving);
+  return () => {
+    clearInterval(timer);
+    for (const stop of stops) stop();
+    removeEventListener("beforeunload", askBeforeLeaving);
+  };
+}
+
+function isBusy(): boolean {
+  return listed().some(isActive);
+}
+
+/** The page itself looks for the connection only while somebody sees it. */
+function look(): void {
+  send("/static/mark.svg", { method: "HEAD" }).catch(() => {});
+}
+
+/** Continue the uploads that fit into the free storage now. */
+function useStorage(freeBytes: number): void {
+  let left = freeBytes;
+  for (const upload of listed()) {
+    if (upload.state !== "full" || upload.file.size > left) continue;
+    left -= upload.file.size;
+    upload.state = "waiting";
+  }
+  next();
+}
+
+function askBeforeLeaving(event: BeforeUnloadEvent): void {
+  if (isBusy()) event.preventDefault();
+}
+
+let awake: Promise<WakeLockSentinel | undefined> | undefined;
+
+/** A phone that falls asleep stops sending. */
+function keepAwake(isNeeded: boolean): void {
+  if (isNeeded && !awake && !document.hidden) {
+    awake = navigator.wakeLock?.request("screen").catch(() => undefined);
+    awake?.then((lock) => lock?.addEventListener("release", () => awake = undefined));
+  } else if (!isNeeded) awake?.then((lock) => lock?.release());
+}

@@ -1,0 +1,124 @@
+/** Dialogs and toasts: shown by the frame, asked for from anywhere. */
+import { signal } from "@preact/signals";
+import { Fragment, type JSX } from "preact";
+import { useLayoutEffect, useRef } from "preact/hooks";
+import { errorText, t } from "../lib/words.ts";
+
+interface Open {
+  id: number;
+  element: JSX.Element;
+  close: (result?: unknown) => void;
+}
+interface Toast {
+  text: string;
+  undo?: (() => Promise<void>) | undefined;
+}
+
+const TOAST_MS = 8000;
+const dialogs = signal<Open[]>([]);
+const shown = signal<Toast | undefined>(undefined);
+let count = 0;
+let timer = 0;
+
+/** Show a dialog, and return its result, or undefined after Escape. `render` gives header, .body and footer. */
+export function openDialog<T>(render: (close: (result?: T) => void) => JSX.Element): Promise<T | undefined> {
+  return new Promise((resolve) => {
+    const id = ++count;
+    const close = (result?: unknown) => {
+      dialogs.value = dialogs.value.filter((each) => each.id !== id);
+      resolve(result as T | undefined);
+    };
+    dialogs.value = [...dialogs.value, { id, element: render(close), close }];
+  });
+}
+
+/** Ask before something is lost. `button` names it, `back` the way out. */
+export async function ask(
+  { title, text = "", button, back = t("Cancel") }: { title: string; text?: string; button: string; back?: string },
+): Promise<boolean> {
+  const answer = await openDialog<boolean>((close) => (
+    <form
+      onSubmit={(event) => {
+        event.preventDefault();
+        close(true);
+      }}
+    >
+      <header>
+        <h2>{title}</h2>
+      </header>
+      <div class="body">
+        <p>{text}</p>
+      </div>
+      <footer>
+        <button type="button" class="button" onClick={() => close()}>{back}</button>
+        <button type="submit" class="button bad">{button}</button>
+      </footer>
+    </form>
+  ));
+  return answer ?? false;
+}
+
+/** Say for 8 seconds what was done, with a way back if there is one. */
+export function toast(text: string, undo?: () => Promise<void>): void {
+  shown.value = { text, undo };
+  leave();
+}
+
+function keep(): void {
+  clearTimeout(timer);
+}
+
+function leave(): void {
+  keep();
+  timer = setTimeout(() => shown.value = undefined, TOAST_MS);
+}
+
+export function Dialogs(): JSX.Element {
+  return <>{dialogs.value.map((each) => <Modal key={each.id} {...each} />)}</>;
+}
+
+function Modal({ id, element, close }: Open): JSX.Element {
+  const dialog = useRef<HTMLDialogElement>(null);
+  useLayoutEffect(() => {
+    const before = document.activeElement as HTMLElement | null;
+    const heading = dialog.current?.querySelector("h2");
+    if (heading) heading.id = `dialog-${id}`;
+    dialog.current?.showModal();
+    const opened = dialog.current;
+    return () => {
+      opened?.close(); // until then, nothing behind it can take the focus
+      before?.focus({ preventScroll: true });
+    };
+  }, []);
+  return (
+    <dialog
+      class="dialog"
+      ref={dialog}
+      aria-labelledby={`dialog-${id}`}
+      onCancel={(event) => {
+        event.preventDefault();
+        close();
+      }}
+    >
+      {element}
+    </dialog>
+  );
+}
+
+export function Toasts(): JSX.Element {
+  const now = shown.value;
+  const undo = () => {
+    shown.value = undefined;
+    now?.undo?.().catch((error) => toast(errorText(error)));
+  };
+  return (
+    <div role="status">
+      {now && (
+        <div class="toast" onFocusIn={keep} onFocusOut={leave} onMouseEnter={keep} onMouseLeave={leave}>
+          <span>{now.text}</span>
+          {now.undo ? <button type="button" class="button plain" onClick={undo}>{t("Undo")}</button> : <Fragment />}
+        </div>
+      )}
+    </div>
+  );
+}

@@ -1,0 +1,63 @@
+/** Rows with a name and a field, for links and for people. */
+import type { JSX } from "preact";
+import { useId, useState } from "preact/hooks";
+import { localInput } from "../lib/format.ts";
+import { t } from "../lib/words.ts";
+
+const DAY_MS = 86_400_000;
+
+export function Option({ label, children }: { label: string; children: (id: string) => JSX.Element }): JSX.Element {
+  const id = useId();
+  return (
+    <div class="option">
+      <label class="check" for={id}>{label}</label>
+      {children(id)}
+    </div>
+  );
+}
+
+/** Choose an end in local time. `until`: the first value, in UTC or "" for never. `maxDays`: 0 for no limit. */
+export function End(
+  { until, maxDays = 0, choose }: { until: string; maxDays?: number; choose: (until: string) => void },
+): JSX.Element {
+  const [chosen, setChosen] = useState(until && localInput(Date.parse(until)));
+  const set = (value: string) => {
+    setChosen(value);
+    choose(value && new Date(value).toISOString());
+  };
+  const suggested = () => localInput(Date.now() + Math.min(7, maxDays || 7) * DAY_MS);
+  return (
+    <>
+      <Option label={t("Ends")}>
+        {(id) => (
+          <select
+            class="input"
+            id={id}
+            value={chosen && "date"}
+            onChange={({ currentTarget }) => set(currentTarget.value && suggested())}
+          >
+            <option value="" disabled={maxDays > 0}>{t("never")}</option>
+            <option value="date">{t("on a date")}</option>
+          </select>
+        )}
+      </Option>
+      {chosen && (
+        <Option label={t("Date and hour")}>
+          {(id) => (
+            <input
+              class="input"
+              id={id}
+              type="datetime-local"
+              required
+              defaultValue={chosen}
+              min={localInput(Date.now())}
+              max={localInput(Date.now() + (maxDays || 36_500) * DAY_MS)}
+              onChange={({ currentTarget }) => currentTarget.checkValidity() && set(currentTarget.value)}
+              onBlur={({ currentTarget }) => currentTarget.value = chosen}
+            />
+          )}
+        </Option>
+      )}
+    </>
+  );
+}

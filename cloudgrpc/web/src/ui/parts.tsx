@@ -1,0 +1,50 @@
+/** Small parts that many views share. */
+import type { ComponentChildren, JSX } from "preact";
+import type { Kind } from "../lib/kinds.ts";
+import { withoutMarks } from "../lib/marks.ts";
+
+/** An icon of icons.svg. `class`: "s" for a small one, or a colour such as "bad-ink". */
+export function Icon({ name, class: extra = "" }: { name: string; class?: string }): JSX.Element {
+  return (
+    <svg class={`icon ${extra}`} aria-hidden="true">
+      {name && <use href={`/static/icons.svg#${name}`} />}
+    </svg>
+  );
+}
+
+/** A button that shows only an icon. `name`: for screen readers and the mouse. */
+export function IconButton(
+  { icon, name, class: extra = "", ...rest }: JSX.IntrinsicElements["button"] & { icon: string; name: string },
+): JSX.Element {
+  return (
+    <button type="button" class={`button plain ${extra}`} aria-label={name} title={name} {...rest}>
+      <Icon name={icon} />
+    </button>
+  );
+}
+
+/** The coloured icon of a kind of file. */
+export function KindIcon({ kind }: { kind: Kind }): JSX.Element {
+  return <Icon name={`k-${kind}`} class={`kind ${kind}`} />;
+}
+
+/** A name whose middle is cut where it is narrow, never its ending. */
+export function FileName({ name: stored, isFolder = false }: { name: string; isFolder?: boolean }): JSX.Element {
+  const name = withoutMarks(stored);
+  const dot = isFolder ? -1 : name.lastIndexOf(".");
+  const cut = dot > 0 && name.length - dot <= 8 ? dot : name.length;
+  return (
+    <bdi class="file">
+      <span class="stem">{name.slice(0, cut)}</span>
+      <span class="ext">{name.slice(cut)}</span>
+    </bdi>
+  );
+}
+
+/** A sentence with an element in one of its places, such as "{mail}". */
+export function Filled(
+  { sentence, place, children }: { sentence: string; place: string; children: ComponentChildren },
+): JSX.Element {
+  const [before, after] = sentence.split(place);
+  return <>{before}{children}{after}</>;
+}
