@@ -194,7 +194,7 @@ function Used(): JSX.Element | null {
   const { usedBytes, quotaBytes } = storage.value;
   const percent = Math.min(100, Math.round(100 * usedBytes / Math.max(quotaBytes, 1)));
   return (
-    <div class="room">
+    <div class="rail-foot">
       <svg class="bar thin" role="progressbar" aria-label={t("Storage used")} aria-valuenow={percent}>
         <line class="rest" x2="100%" y1="50%" y2="50%" />
         <line x2={`${percent}%`} y1="50%" y2="50%" />

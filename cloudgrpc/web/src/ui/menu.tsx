@@ -7,7 +7,7 @@ import { Icon } from "./parts.tsx";
 export interface MenuItem {
   icon: string;
   text: string;
-  act: () => void;
+  run: () => void;
   /** The key that does the same, such as F2. */
   key?: string | undefined;
 }
@@ -33,13 +33,13 @@ export function openMenu(place: Element | Point, name: string, groups: MenuGroup
   addEventListener("popstate", closeUnasked);
   closeLast = closeUnasked;
 
-  function close(act?: () => void): void {
+  function close(run?: () => void): void {
     closeLast = () => {};
     removeEventListener("resize", closeUnasked);
     removeEventListener("popstate", closeUnasked);
     remove();
     before?.focus({ preventScroll: true });
-    act?.();
+    run?.();
   }
 }
 
@@ -48,7 +48,7 @@ interface Props {
   name: string;
   groups: MenuGroup[];
   title: JSX.Element | undefined;
-  close: (act?: () => void) => void;
+  close: (run?: () => void) => void;
 }
 
 function Menu({ place, name, groups, title, close }: Props): JSX.Element {
@@ -87,7 +87,7 @@ function Menu({ place, name, groups, title, close }: Props): JSX.Element {
                 type="button"
                 role="menuitem"
                 tabIndex={-1}
-                onClick={() => close(item.act)}
+                onClick={() => close(item.run)}
               >
                 <Icon name={item.icon} />
                 {item.text}
@@ -120,7 +120,7 @@ function pressed(event: TargetedKeyboardEvent<HTMLElement>, close: () => void): 
   event.stopPropagation();
 }
 
-/** Place the menu below the element or point, or above it where there is no room below. */
+/** Place the menu below the element or point, or above it if it does not fit. */
 function put(menu: HTMLElement, place: Element | Point): void {
   const { width, height } = menu.getBoundingClientRect();
   const at = place instanceof Element

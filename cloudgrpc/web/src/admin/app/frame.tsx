@@ -17,7 +17,7 @@ import { Titled } from "../ui/parts.tsx";
 import { PaymentsPage } from "../features/payments/page.tsx";
 import { LinksPage } from "../features/links/links.tsx";
 import { PeoplePage, PersonPage } from "../features/accounts/pages.tsx";
-import { Act } from "../ui/questions.tsx";
+import { ActionButton } from "../ui/questions.tsx";
 import { SettingsPage } from "../features/settings/settings.tsx";
 import { UpkeepPage } from "../features/upkeep/upkeep.tsx";
 import { dated, errorText, type Sentence, t } from "../lib/texts.ts";
@@ -84,7 +84,7 @@ export function Frame(): JSX.Element {
             </li>
           ))}
         </ul>
-        <div class="room">
+        <div class="rail-foot">
           <Session />
         </div>
       </nav>
@@ -124,7 +124,7 @@ function Session(): JSX.Element {
   return (
     <>
       <span class="quiet">{role === "own" ? t("The gateway’s own key") : `${name} ${t(ROLE_NAMES[role!])}`}</span>
-      <Act needs="view" name="Sign out" run={() => call("SignOut", {}).then(() => location.reload())} />
+      <ActionButton needs="view" name="Sign out" run={() => call("SignOut", {}).then(() => location.reload())} />
     </>
   );
 }

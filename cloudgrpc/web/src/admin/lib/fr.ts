@@ -1,6 +1,6 @@
 /** The console's sentences with their French. English is the key, so a missing sentence is a type error. */
 export const french = {
-  "at most {most}": "au plus {most}",
+  "at most {max}": "au plus {max}",
   "Older versions and trash": "Versions et corbeille",
   "Further copies": "Autres copies",
   "Deleted, not yet freed": "Supprimé, à libérer",

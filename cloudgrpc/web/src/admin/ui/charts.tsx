@@ -30,14 +30,19 @@ export function Chart(
   },
 ): JSX.Element {
   const highest = Math.max(0, ...points.map(([, value]) => value));
-  const most = t("at most {most}", { most: written(highest) });
+  const ceiling = t("at most {max}", { max: written(highest) });
   return (
     <figure class="chart">
       <figcaption>
         <b>{title}</b>
         <span class="quiet">{note}</span>
       </figcaption>
-      <svg viewBox={`0 0 ${points.length} 100`} preserveAspectRatio="none" role="img" aria-label={`${title}, ${most}`}>
+      <svg
+        viewBox={`0 0 ${points.length} 100`}
+        preserveAspectRatio="none"
+        role="img"
+        aria-label={`${title}, ${ceiling}`}
+      >
         {points.map(([label, value], at) =>
           value > 0 && (
             <path key={at} d={`M${at + .1} 100v-${Math.max(2, 100 * value / highest)}h.8V100z`}>
@@ -48,7 +53,7 @@ export function Chart(
       </svg>
       <p class="axis">
         <span>{points[0]?.[0]}</span>
-        <span>{most}</span>
+        <span>{ceiling}</span>
         <span>{points.at(-1)?.[0]}</span>
       </p>
     </figure>

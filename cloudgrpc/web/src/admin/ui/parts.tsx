@@ -5,14 +5,14 @@ import { type Loaded, Waiting } from "../../ui/answers.tsx";
 import { withoutMarks } from "../../lib/marks.ts";
 import { Icon } from "../../ui/parts.tsx";
 import { useLive } from "../lib/live.ts";
-import { Act, Fault } from "./questions.tsx";
+import { ActionButton, Fault } from "./questions.tsx";
 import { type Sentence, t } from "../lib/texts.ts";
 
 /** A page, or with `isPart` a section of one. */
 export function Titled(
-  { title, acts, isPart, children }: {
+  { title, actions, isPart, children }: {
     title: string;
-    acts?: ComponentChildren;
+    actions?: ComponentChildren;
     isPart?: boolean;
     children: ComponentChildren;
   },
@@ -21,7 +21,7 @@ export function Titled(
     <section class={isPart ? "stack near" : "stack"}>
       <div class="head">
         {isPart ? <h2>{title}</h2> : <h1 class="title">{title}</h1>}
-        <span class="buttons">{acts}</span>
+        <span class="buttons">{actions}</span>
       </div>
       {children}
     </section>
@@ -95,13 +95,13 @@ export function Paged<T extends { nextPageToken?: string }>(
       <Live of={page}>{children}</Live>
       <p class="buttons">
         {tokens.length > 1 && (
-          <Act
+          <ActionButton
             needs="view"
             name="Previous"
             run={() => setTurned({ key, tokens: tokens.slice(1) })}
           />
         )}
-        {!!next && <Act needs="view" name="Next" run={() => setTurned({ key, tokens: [next, ...tokens] })} />}
+        {!!next && <ActionButton needs="view" name="Next" run={() => setTurned({ key, tokens: [next, ...tokens] })} />}
       </p>
     </>
   );

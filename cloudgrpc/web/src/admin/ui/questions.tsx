@@ -18,7 +18,7 @@ export interface Question {
   button: string;
   isLoss?: boolean;
   /** Make the change. It may return a sentence to show, or a function that opens the next dialog. */
-  act: (fields: Record<string, string>) => Promise<unknown>;
+  submit: (fields: Record<string, string>) => Promise<unknown>;
 }
 
 export function question(asked: Question): Promise<unknown> {
@@ -26,12 +26,12 @@ export function question(asked: Question): Promise<unknown> {
 }
 
 function Asking(
-  { title, lines = [], fields, typed, button, isLoss, act, close }: Question & { close: () => void },
+  { title, lines = [], fields, typed, button, isLoss, submit, close }: Question & { close: () => void },
 ): JSX.Element {
   const work = useWork();
   const [entered, setEntered] = useState("");
   const answer = async (given: Record<string, string>) => {
-    const result = await act(given).catch(failed).finally(changed);
+    const result = await submit(given).catch(failed).finally(changed);
     close();
     if (typeof result === "function") setTimeout(result); // once this dialog has given the focus back
     else toast(typeof result === "string" ? result : t("Done"));
@@ -94,7 +94,7 @@ export function Fault({ error }: { error: unknown }): JSX.Element | null {
 
 const ROLES = ["view", "operate", "own"] as const;
 
-interface ActProps {
+interface ActionButtonProps {
   name: Sentence;
   run: () => unknown;
   class?: string;
@@ -102,7 +102,9 @@ interface ActProps {
 }
 
 /** A button that only those see whose role allows it. */
-export function Act({ name, run, class: extra = "", needs = "operate" }: ActProps): JSX.Element | null {
+export function ActionButton(
+  { name, run, class: extra = "", needs = "operate" }: ActionButtonProps,
+): JSX.Element | null {
   const work = useWork();
   if (ROLES.indexOf(operator.value?.role ?? "view") < ROLES.indexOf(needs)) return null;
   const pressed = async () => {

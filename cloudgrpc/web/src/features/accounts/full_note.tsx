@@ -1,4 +1,4 @@
-/** Say once that the storage is nearly full, and again only after there was room. */
+/** Say once that the storage is nearly full, and again only after enough was free. */
 import type { JSX } from "preact";
 import { useLayoutEffect, useState } from "preact/hooks";
 import { size } from "../../lib/format.ts";
@@ -9,7 +9,7 @@ import { t } from "../../lib/words.ts";
 
 const NEARLY_FULL = 0.9;
 
-/** Return the warning, or "" while there is room. */
+/** Return the warning, or "" while enough is free. */
 export function shortage(): string {
   if (!storage.value) return "";
   const { keptBytes, quotaBytes } = storage.value;

@@ -6,8 +6,8 @@ import { kindOf } from "../../lib/kinds.ts";
 type Stored = Pick<Entry, "id" | "version" | "kind" | "size">;
 
 const [WIDTH, HEIGHT] = [480, 360];
-const MOST_BYTES = 32 << 10; // as the server allows
-const SMALL_BYTES = 4 * MOST_BYTES; // a picture up to this size is its own thumbnail
+const MAX_BYTES = 32 << 10; // as the server allows
+const SMALL_BYTES = 4 * MAX_BYTES; // a picture up to this size is its own thumbnail
 const FETCHED_BYTES = 20 << 20;
 const PATIENCE_MS = 30_000;
 
@@ -65,7 +65,7 @@ async function make(file: Stored, source: string): Promise<void> {
   const canvas = await draw(source, file.kind === "video");
   for (const quality of [.7, .5, .3, .1]) {
     const body = await new Promise<Blob | null>((resolve) => canvas.toBlob(resolve, "image/jpeg", quality));
-    if (!body || body.size > Math.min(MOST_BYTES, file.size / 4)) continue;
+    if (!body || body.size > Math.min(MAX_BYTES, file.size / 4)) continue;
     if ((await fetch(urlOf(file), { method: "PUT", body })).ok) made.value = new Set(made.value).add(urlOf(file));
     return;
   }

@@ -19,7 +19,7 @@ import { summarize, type Summary, worthSeeing } from "./summary.ts";
 import type { State, Upload } from "./upload.ts";
 import { watchUploads } from "./watching.ts";
 
-const MOST_ROWS = 60;
+const MAX_ROWS = 60;
 
 type Openness = "auto" | "yes" | "no";
 const openness = signal<Openness>("auto");
@@ -39,7 +39,7 @@ export function Queue(): JSX.Element {
 function List({ uploads }: { uploads: readonly Upload[] }): JSX.Element {
   const sum = summarize(uploads);
   const isOpen = openness.value === "auto" ? matchMedia("(min-width: 56rem)").matches : openness.value === "yes";
-  const rows = worthSeeing(uploads, MOST_ROWS);
+  const rows = worthSeeing(uploads, MAX_ROWS);
   return (
     <section class="queue" data-open={openness.value} aria-label={t("Uploads")}>
       <header>
@@ -74,7 +74,7 @@ function List({ uploads }: { uploads: readonly Upload[] }): JSX.Element {
   );
 }
 
-/** Name what trash and older versions hold, because they can make room without a purchase. */
+/** Name what trash and older versions hold, because deleting them frees storage without a purchase. */
 function Past(): JSX.Element | null {
   const { trashBytes, versionBytes } = useLoaded(() => call("StorageService/GetStorageUsage", {})).data ?? {};
   if (!Number(trashBytes ?? 0) && !Number(versionBytes ?? 0)) return null;
@@ -138,17 +138,21 @@ function percent(share: number): string {
 
 /** The buttons for all uploads at once. */
 function ForAll({ sum, uploads }: { sum: Summary; uploads: readonly Upload[] }): JSX.Element {
-  if (sum.active) return <Act icon="pause" name="Pause all" onClick={() => pause(uploads)} />;
-  if (sum.done === sum.all) return <Act icon="close" name="Close" onClick={clear} />;
+  if (sum.active) return <RowButton icon="pause" name="Pause all" onClick={() => pause(uploads)} />;
+  if (sum.done === sum.all) return <RowButton icon="close" name="Close" onClick={clear} />;
   return (
     <>
-      {sum.paused > 0 && <Act icon="play" name="Continue all" onClick={() => resume(uploads)} />}
-      <Act icon="close" name="Remove all" onClick={() => remove(uploads.filter(({ state }) => state !== "done"))} />
+      {sum.paused > 0 && <RowButton icon="play" name="Continue all" onClick={() => resume(uploads)} />}
+      <RowButton
+        icon="close"
+        name="Remove all"
+        onClick={() => remove(uploads.filter(({ state }) => state !== "done"))}
+      />
     </>
   );
 }
 
-function Act(
+function RowButton(
   { icon, name, of, onClick }: { icon: string; name: Sentence; of?: string; onClick: () => void },
 ): JSX.Element {
   return <IconButton icon={icon} name={of ? `${t(name)}: ${of}` : t(name)} onClick={onClick} />;
@@ -167,8 +171,8 @@ function Row({ upload, state, text }: { upload: Upload; state: State; text: stri
         {isPart && <Stitches kept={kept / file.size} sent={sent / file.size} name={name} />}
         <small class={state === "failed" ? "error" : ""}>{text}</small>
       </div>
-      <span class="acts">
-        <RowActs upload={upload} state={state} />
+      <span class="actions">
+        <RowActions upload={upload} state={state} />
       </span>
     </li>
   );
@@ -184,7 +188,7 @@ function stateText({ state, kept, sent, file, error }: Upload): string {
   return state === "running" && sent ? done : t("Waiting");
 }
 
-function RowActs({ upload, state }: { upload: Upload; state: State }): JSX.Element {
+function RowActions({ upload, state }: { upload: Upload; state: State }): JSX.Element {
   const { name } = upload;
   if (state === "done") {
     return (
@@ -195,10 +199,10 @@ function RowActs({ upload, state }: { upload: Upload; state: State }): JSX.Eleme
   }
   return (
     <>
-      {state === "running" && <Act icon="pause" name="Pause" of={name} onClick={() => pause([upload])} />}
-      {state === "paused" && <Act icon="play" name="Continue" of={name} onClick={() => resume([upload])} />}
-      {state === "failed" && <Act icon="retry" name="Try again" of={name} onClick={() => retry(upload)} />}
-      {state !== "running" && <Act icon="close" name="Remove" of={name} onClick={() => remove([upload])} />}
+      {state === "running" && <RowButton icon="pause" name="Pause" of={name} onClick={() => pause([upload])} />}
+      {state === "paused" && <RowButton icon="play" name="Continue" of={name} onClick={() => resume([upload])} />}
+      {state === "failed" && <RowButton icon="retry" name="Try again" of={name} onClick={() => retry(upload)} />}
+      {state !== "running" && <RowButton icon="close" name="Remove" of={name} onClick={() => remove([upload])} />}
     </>
   );
 }

@@ -42,9 +42,9 @@ export function summarize(uploads: Iterable<Pick<Upload, "state" | "kept" | "sen
 const ORDER = ["running", "failed", "full", "paused", "waiting", "preparing", "done"];
 
 /** Return the uploads worth seeing, first those that move or need somebody, and the latest of those that are done. */
-export function worthSeeing<T extends Pick<Upload, "state" | "id">>(uploads: readonly T[], most: number): T[] {
+export function worthSeeing<T extends Pick<Upload, "state" | "id">>(uploads: readonly T[], limit: number): T[] {
   const groups = new Map<string, T[]>(ORDER.map((state) => [state, []]));
   for (const upload of uploads) groups.get(upload.state)?.push(upload);
   groups.get("done")?.reverse();
-  return [...groups.values()].flat().slice(0, most);
+  return [...groups.values()].flat().slice(0, limit);
 }

@@ -6,7 +6,7 @@ import { Check, Field } from "../../ui/fields.tsx";
 import { showKey } from "./admin_keys.tsx";
 import { useLive } from "../../lib/live.ts";
 import { Live, Table, Titled } from "../../ui/parts.tsx";
-import { Act, question } from "../../ui/questions.tsx";
+import { ActionButton, question } from "../../ui/questions.tsx";
 import { dated, t } from "../../lib/texts.ts";
 
 export function AccessKeys({ user }: { user: UserInfo }): JSX.Element {
@@ -15,7 +15,7 @@ export function AccessKeys({ user }: { user: UserInfo }): JSX.Element {
     <Titled
       isPart
       title={t("Access keys")}
-      acts={!user.lastLogin && <Act needs="own" name="Create a key" run={() => add(user)} />}
+      actions={!user.lastLogin && <ActionButton needs="own" name="Create a key" run={() => add(user)} />}
     >
       <Live of={list}>
         {({ keys }) => (
@@ -35,7 +35,7 @@ export function AccessKeys({ user }: { user: UserInfo }): JSX.Element {
               ],
               ["Ends", (key) => dated(key.until), "titled"],
               ["Last used", (key) => dated(key.lastUsedAt), "titled"],
-              ["", (key) => <Act class="plain" name="Revoke" run={() => end(user, key)} />, "num"],
+              ["", (key) => <ActionButton class="plain" name="Revoke" run={() => end(user, key)} />, "num"],
             ]}
           />
         )}
@@ -56,7 +56,7 @@ function add(user: UserInfo): Promise<unknown> {
       </>
     ),
     button: t("Create"),
-    act: async ({ name, folder, last, readOnly }) => {
+    submit: async ({ name, folder, last, readOnly }) => {
       const options = { name, folder, readOnly: !!readOnly, until: last && new Date(`${last}T23:59:59`).toISOString() };
       const { key } = await call("AddUserKey", { user: user.userId, options });
       return () => showKey(name, key!);
@@ -70,6 +70,6 @@ function end(user: UserInfo, { name, keyId }: AccessKeyInfo): Promise<unknown> {
     lines: [user.email],
     button: t("Revoke"),
     isLoss: true,
-    act: () => call("EndUserKey", { user: user.userId, keyId }),
+    submit: () => call("EndUserKey", { user: user.userId, keyId }),
   });
 }

@@ -25,7 +25,7 @@ export function inviteUsers(): Promise<unknown> {
       </>
     ),
     button: t("Invite"),
-    act: async ({ emails, notify }) => {
+    submit: async ({ emails, notify }) => {
       const { invited = [], enrolled = [] } = await call("InviteUsers", { emails: listed(emails), notify: !!notify });
       return t("Invited: {n}. Had an account already: {known}.", { n: invited.length, known: enrolled.length });
     },
@@ -37,7 +37,7 @@ export function revokeInvitation(email?: string): Promise<unknown> {
     title: t("Revoke the invitation?"),
     lines: [email],
     button: t("Revoke"),
-    act: () => call("RevokeInvitation", { email }),
+    submit: () => call("RevokeInvitation", { email }),
   });
 }
 
@@ -52,7 +52,7 @@ export function createUser(): Promise<unknown> {
       </>
     ),
     button: t("Create"),
-    act: async ({ email, fullName, quota, notify }) => {
+    submit: async ({ email, fullName, quota, notify }) => {
       const { user } = await call("CreateUser", {
         email,
         fullName,
@@ -79,7 +79,7 @@ export function renameUser(user: UserInfo): Promise<unknown> {
     lines: [t("A new address ends all sessions, and gives the files to its owner.")],
     fields: <NameFields user={user} />,
     button: t("Rename"),
-    act: ({ email, fullName }) =>
+    submit: ({ email, fullName }) =>
       call("RenameUser", { user: user.userId, fullName, newEmail: email === user.email ? "" : email }),
   });
 }
@@ -91,7 +91,7 @@ export function changeQuota(user: UserInfo): Promise<unknown> {
     lines: [summary(user)],
     fields: <QuotaField user={user} />,
     button: t("Change the quota"),
-    act: ({ quota }) =>
+    submit: ({ quota }) =>
       call("SetQuota", {
         user: user.userId,
         quotaBytes: String(quotaOf(quota, before)),
@@ -143,7 +143,7 @@ export function disable(user: UserInfo): Promise<unknown> {
     fields: <ReasonField />,
     button: t("Disable"),
     isLoss: true,
-    act: ({ reason }) => call("SetUserDisabled", { user: user.userId, disabled: true, reason }),
+    submit: ({ reason }) => call("SetUserDisabled", { user: user.userId, disabled: true, reason }),
   });
 }
 
@@ -156,7 +156,7 @@ export function enable(user: UserInfo): Promise<unknown> {
     title: t("Enable the account again?"),
     lines: [summary(user), user.disabledReason],
     button: t("Enable"),
-    act: () => call("SetUserDisabled", { user: user.userId, disabled: false }),
+    submit: () => call("SetUserDisabled", { user: user.userId, disabled: false }),
   });
 }
 
@@ -167,7 +167,7 @@ export function removeUser(user: UserInfo): Promise<unknown> {
     typed: user.email,
     button: t("Delete"),
     isLoss: true,
-    act: async () => {
+    submit: async () => {
       await call("RemoveUser", { user: user.userId, confirmation: user.email });
       go("/admin/people", { replace: true });
     },

@@ -4,7 +4,7 @@ import { call } from "../../lib/api.ts";
 import { Copyable, Field, Select } from "../../ui/fields.tsx";
 import { useLive } from "../../lib/live.ts";
 import { Badge, Live, Table, Titled } from "../../ui/parts.tsx";
-import { Act, question, tell } from "../../ui/questions.tsx";
+import { ActionButton, question, tell } from "../../ui/questions.tsx";
 import { dated, type Sentence, t } from "../../lib/texts.ts";
 
 export const ROLE_NAMES: Record<string, Sentence> = { view: "can view", operate: "can operate" };
@@ -12,7 +12,7 @@ export const ROLE_NAMES: Record<string, Sentence> = { view: "can view", operate:
 export function KeysPage(): JSX.Element {
   const list = useLive(() => call("ListAdminKeys", {}));
   return (
-    <Titled title={t("Keys")} acts={<Act class="main" needs="own" name="Create a key" run={add} />}>
+    <Titled title={t("Keys")} actions={<ActionButton class="main" needs="own" name="Create a key" run={add} />}>
       <p class="small quiet">
         {t("Give each operator a key, so that events show who acted. Only the gateway’s own key manages keys.")}
       </p>
@@ -28,7 +28,15 @@ export function KeysPage(): JSX.Element {
               ["Last used", (key) => dated(key.lastUsedAt), "titled"],
               [
                 "",
-                (key) => !key.revokedAt && <Act class="plain" needs="own" name="Revoke" run={() => revoke(key.name)} />,
+                (key) =>
+                  !key.revokedAt && (
+                    <ActionButton
+                      class="plain"
+                      needs="own"
+                      name="Revoke"
+                      run={() => revoke(key.name)}
+                    />
+                  ),
                 "num",
               ],
             ]}
@@ -49,7 +57,7 @@ function add(): Promise<unknown> {
       </>
     ),
     button: t("Create"),
-    act: async ({ name, role }) => {
+    submit: async ({ name, role }) => {
       const { key } = await call("AddAdminKey", { name: name.trim(), role });
       return () => showKey(name, key!);
     },
@@ -72,6 +80,6 @@ function revoke(name?: string): Promise<unknown> {
     lines: [t("It stops working at once. Its name cannot be used again.")],
     button: t("Revoke"),
     isLoss: true,
-    act: () => call("RevokeAdminKey", { name }),
+    submit: () => call("RevokeAdminKey", { name }),
   });
 }

@@ -10,7 +10,7 @@ import { EventList } from "../events/events.tsx";
 import { useLive } from "../../lib/live.ts";
 import { Badge, Live, Paged, Pairs, Table, Titled } from "../../ui/parts.tsx";
 import { PaymentTable } from "../payments/page.tsx";
-import { Act } from "../../ui/questions.tsx";
+import { ActionButton } from "../../ui/questions.tsx";
 import { JoiningNote } from "../settings/settings.tsx";
 import { count, dated, type Sentence, sizeOf, t } from "../../lib/texts.ts";
 import { AccessKeys } from "./access_keys.tsx";
@@ -38,10 +38,10 @@ export function PeoplePage(): JSX.Element {
     <>
       <Titled
         title={t("People")}
-        acts={
+        actions={
           <>
-            <Act name="Create an account" run={createUser} />
-            <Act class="main" name="Invite" run={inviteUsers} />
+            <ActionButton name="Create an account" run={createUser} />
+            <ActionButton class="main" name="Invite" run={inviteUsers} />
           </>
         }
       >
@@ -84,7 +84,7 @@ export function PeoplePage(): JSX.Element {
                   ["Who", (each) => each.email],
                   ["When", (each) => dated(each.createdAt)],
                   ["", (each) => (
-                    <Act
+                    <ActionButton
                       class="plain"
                       name="Revoke"
                       run={() => revokeInvitation(each.email)}
@@ -110,19 +110,19 @@ function Person({ user = {}, ...details }: UserDetailsResponse): JSX.Element {
     <Link class="button plain" href={`/admin/${place}?user=${encodeURIComponent(user.email!)}`}>{t("Show all")}</Link>
   );
   const state = <Badge of={stateOf(user)} />;
-  const acts = (
+  const actions = (
     <>
-      <Act name="Change the quota" run={() => changeQuota(user)} />
-      <Act name="Rename" run={() => renameUser(user)} />
+      <ActionButton name="Change the quota" run={() => changeQuota(user)} />
+      <ActionButton name="Rename" run={() => renameUser(user)} />
       {user.disabledAt
-        ? <Act name="Enable" run={() => enable(user)} />
-        : <Act name="Disable" run={() => disable(user)} />}
-      <Act class="bad" name="Delete" run={() => removeUser(user)} />
+        ? <ActionButton name="Enable" run={() => enable(user)} />
+        : <ActionButton name="Disable" run={() => disable(user)} />}
+      <ActionButton class="bad" name="Delete" run={() => removeUser(user)} />
     </>
   );
   return (
     <>
-      <Titled title={user.name ?? user.email!} acts={acts}>
+      <Titled title={user.name ?? user.email!} actions={actions}>
         <Bar name={t("Used")} part={user.storageUsed} all={user.storageAllocated} />
         <Pairs
           of={[
@@ -138,7 +138,7 @@ function Person({ user = {}, ...details }: UserDetailsResponse): JSX.Element {
           ]}
         />
       </Titled>
-      <Titled isPart title={t("Payments")} acts={all("payments")}>
+      <Titled isPart title={t("Payments")} actions={all("payments")}>
         <PaymentTable payments={details.payments} />
       </Titled>
       <Titled isPart title={t("Public links")}>
@@ -167,7 +167,7 @@ function Person({ user = {}, ...details }: UserDetailsResponse): JSX.Element {
           ]]}
         />
       </Titled>
-      <Titled isPart title={t("Events")} acts={all("events")}>
+      <Titled isPart title={t("Events")} actions={all("events")}>
         <EventList events={details.events} />
       </Titled>
     </>

@@ -9,7 +9,7 @@ import { language } from "../../../lib/words.ts";
 import { follow } from "./feed.ts";
 import { Field, Filters, listed, Select } from "../../ui/fields.tsx";
 import { Nothing, Titled } from "../../ui/parts.tsx";
-import { Act, Fault } from "../../ui/questions.tsx";
+import { ActionButton, Fault } from "../../ui/questions.tsx";
 import { frenchEvents } from "../../lib/server_fr.ts";
 import { dated, type Sentence, t } from "../../lib/texts.ts";
 
@@ -31,13 +31,13 @@ const TOPICS: Record<string, Sentence> = {
 export function EventsPage(): JSX.Element {
   const first = address.value.query.get("user") ?? "";
   const [{ topic = "", user }, setFields] = useState<Record<string, string>>({ user: first });
-  const [most, setMost] = useState(STEP);
+  const [limit, setLimit] = useState(STEP);
   const [isPaused, setPaused] = useState(false);
   return (
     <Titled
       title={t("Events")}
-      acts={
-        <Act
+      actions={
+        <ActionButton
           needs="view"
           name={isPaused ? "Continue" : "Pause"}
           run={() => setPaused(!isPaused)}
@@ -53,9 +53,9 @@ export function EventsPage(): JSX.Element {
         <Select label={t("Topic")} name="topic" options={TOPICS} />
         <Field label={t("E-mail address")} name="user" defaultValue={first} />
       </Filters>
-      <Feed key={topic + user} filter={{ types: listed(topic), user }} most={most} isPaused={isPaused}>
+      <Feed key={topic + user} filter={{ types: listed(topic), user }} limit={limit} isPaused={isPaused}>
         <p>
-          <Act needs="view" name="Show older events" run={() => setMost(most * 2)} />
+          <ActionButton needs="view" name="Show older events" run={() => setLimit(limit * 2)} />
         </p>
       </Feed>
     </Titled>
@@ -64,9 +64,9 @@ export function EventsPage(): JSX.Element {
 
 /** `children` follow a list that may have older events. */
 export function Feed(
-  { filter = {}, most, isPaused, children }: {
+  { filter = {}, limit, isPaused, children }: {
     filter?: StreamEventsRequest;
-    most: number;
+    limit: number;
     isPaused?: boolean;
     children?: ComponentChildren;
   },
@@ -74,14 +74,14 @@ export function Feed(
   const [{ events, error }, setState] = useState<{ events?: SystemEvent[]; error?: unknown }>({});
   useEffect(() => {
     const stop = new AbortController();
-    if (!isPaused) follow(filter, most, stop.signal, (events, error) => setState({ events, error }));
+    if (!isPaused) follow(filter, limit, stop.signal, (events, error) => setState({ events, error }));
     return () => stop.abort();
-  }, [most, isPaused]);
+  }, [limit, isPaused]);
   return (
     <>
       <Fault error={error} />
       {events ? <EventList events={[...events].reverse()} /> : !error && <Waiting />}
-      {events?.length === most && !isPaused && children}
+      {events?.length === limit && !isPaused && children}
     </>
   );
 }

@@ -7,10 +7,10 @@ import { cluster, pause } from "../../lib/live.ts";
 const RETRY_MS = 2000;
 const SILENCE_MS = 50_000; // a line can die without a sign, so each stream is replaced after this time
 
-/** Report the newest `most` events, the oldest first, until `stop`. */
+/** Report the newest `limit` events, the oldest first, until `stop`. */
 export async function follow(
   filter: StreamEventsRequest,
-  most: number,
+  limit: number,
   stop: AbortSignal,
   report: (events?: SystemEvent[], error?: unknown) => void,
 ): Promise<void> {
@@ -22,13 +22,13 @@ export async function follow(
     stop.addEventListener("abort", cut, { signal: line.signal });
     document.addEventListener("visibilitychange", cut, { signal: line.signal });
     try {
-      known ??= await newest(filter, most, line.signal);
+      known ??= await newest(filter, limit, line.signal);
       report(known.events);
       setTimeout(cut, SILENCE_MS);
       for await (
         const events of stream("StreamSystemEvents", { ...filter, afterId: String(known.lastId) }, line.signal)
       ) {
-        known = extended(known, events, most);
+        known = extended(known, events, limit);
         report(known.events);
       }
     } catch (error) {
@@ -46,20 +46,20 @@ interface Known {
   lastId: number;
 }
 
-function extended(known: Known, events: SystemEvent[], most: number): Known {
+function extended(known: Known, events: SystemEvent[], limit: number): Known {
   return {
-    events: [...known.events, ...events].slice(-most),
+    events: [...known.events, ...events].slice(-limit),
     lastId: Math.max(known.lastId, num(events.at(-1)?.eventId)),
   };
 }
 
 /** The stream only runs forward, so search ever longer ranges until enough events match. */
-async function newest(filter: StreamEventsRequest, most: number, signal: AbortSignal): Promise<Known> {
+async function newest(filter: StreamEventsRequest, limit: number, signal: AbortSignal): Promise<Known> {
   const lastId = num(cluster.peek().lastEventId);
-  for (let back = most;; back *= 8) {
+  for (let back = limit;; back *= 8) {
     let known: Known = { events: [], lastId };
     const request = { ...filter, afterId: String(Math.max(0, lastId - back)), stopAtEnd: true };
-    for await (const events of stream("StreamSystemEvents", request, signal)) known = extended(known, events, most);
-    if (known.events.length >= most || back >= lastId) return known;
+    for await (const events of stream("StreamSystemEvents", request, signal)) known = extended(known, events, limit);
+    if (known.events.length >= limit || back >= lastId) return known;
   }
 }

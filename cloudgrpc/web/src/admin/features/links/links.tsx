@@ -6,7 +6,7 @@ import type { EndLinksRequest, LinkInfo } from "../../../lib/rpc_types.ts";
 import { call } from "../../lib/api.ts";
 import { Field, Filters } from "../../ui/fields.tsx";
 import { Badge, Paged, Table, Titled } from "../../ui/parts.tsx";
-import { Act, question } from "../../ui/questions.tsx";
+import { ActionButton, question } from "../../ui/questions.tsx";
 import { count, dated, type Sentence, t } from "../../lib/texts.ts";
 
 const STATES: Record<string, [Sentence, string]> = {
@@ -54,7 +54,7 @@ export function LinkList({ user, link }: EndLinksRequest): JSX.Element {
               ["Downloads", (each) => count(each.downloads), "titled"],
               ["Uploads", (each) => count(each.uploads), "titled"],
               ["", (each) => (
-                <Act
+                <ActionButton
                   class="plain"
                   name="End"
                   run={() => end({ link: each.linkId }, `${nameOf(each)} · ${each.ownerEmail}`)}
@@ -64,7 +64,7 @@ export function LinkList({ user, link }: EndLinksRequest): JSX.Element {
           />
           {links && user && !link && (
             <p>
-              <Act name="End all links of this account" run={() => end({ user }, user)} />
+              <ActionButton name="End all links of this account" run={() => end({ user }, user)} />
             </p>
           )}
         </>
@@ -83,6 +83,6 @@ function end(request: EndLinksRequest, what: string): Promise<unknown> {
     lines: [what],
     button: t("End"),
     isLoss: true,
-    act: () => call("EndLinks", request),
+    submit: () => call("EndLinks", request),
   });
 }

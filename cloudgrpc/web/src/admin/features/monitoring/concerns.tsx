@@ -11,7 +11,7 @@ import { repair } from "../nodes/actions.tsx";
 import { addNode } from "../nodes/adding.tsx";
 import { timeLeft } from "../nodes/pages.tsx";
 import { Item } from "../../ui/parts.tsx";
-import { Act } from "../../ui/questions.tsx";
+import { ActionButton } from "../../ui/questions.tsx";
 import { ClockItem, reclaim, reconcile } from "../upkeep/upkeep.tsx";
 import { reasonText, type Sentence, t } from "../../lib/texts.ts";
 
@@ -61,10 +61,10 @@ function ofNode({ kind = "", nodeId: node, message = "" }: Concern): Told {
 
 function ofCluster({ kind, message = "" }: Concern): Told {
   const { chunks = {}, totalChunks, paymentsAttention } = cluster.value;
-  const add = <Act name="Add a node" run={addNode} />;
+  const add = <ActionButton name="Add a node" run={addNode} />;
   switch (kind) {
     case "lost": {
-      const remedy = <Act needs="view" name="Check" run={checkCluster} />;
+      const remedy = <ActionButton needs="view" name="Check" run={checkCluster} />;
       return [
         t("{n} chunks have no good copy", { n: num(chunks.lost) }),
         t("Start every node that held them. A check names the files."),
@@ -74,7 +74,7 @@ function ofCluster({ kind, message = "" }: Concern): Told {
     case "no_writes":
       return [t("Uploads need {n} nodes that take data", { n: num(chunks.writeQuorum) }), "", add];
     case "restored": {
-      const remedy = <Act name="Accept writes" run={reconcile} />;
+      const remedy = <ActionButton name="Accept writes" run={reconcile} />;
       return [t("Nodes and payments are compared with the backup"), "", remedy];
     }
     case "few_nodes":
@@ -85,7 +85,7 @@ function ofCluster({ kind, message = "" }: Concern): Told {
       ];
     case "missing": {
       const progress = <Bar isWork name={t("Repair")} part={chunks.whole} all={totalChunks} />;
-      const remedy = <Act name="Repair" run={repair} />;
+      const remedy = <ActionButton name="Repair" run={repair} />;
       return [
         t("{n} copies to rebuild", { n: num(chunks.copiesMissing) }) + timeLeft(chunks.repairSecondsLeft),
         progress,
@@ -105,7 +105,7 @@ function ofCluster({ kind, message = "" }: Concern): Told {
         "",
         <span key={kind} class="buttons">
           {add}
-          <Act name="Free space" run={reclaim} />
+          <ActionButton name="Free space" run={reclaim} />
         </span>,
       ];
     case "promised":

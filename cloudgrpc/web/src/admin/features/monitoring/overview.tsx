@@ -45,8 +45,12 @@ export function OverviewPage(): JSX.Element {
       <Titled isPart title={t("Nodes")}>
         <NodeTable />
       </Titled>
-      <Titled isPart title={t("Events")} acts={<Link class="button plain" href="/admin/events">{t("Show all")}</Link>}>
-        <Feed most={8} />
+      <Titled
+        isPart
+        title={t("Events")}
+        actions={<Link class="button plain" href="/admin/events">{t("Show all")}</Link>}
+      >
+        <Feed limit={8} />
       </Titled>
     </>
   );

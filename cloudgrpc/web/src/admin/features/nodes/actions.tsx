@@ -23,7 +23,7 @@ export function drain({ nodeId: node }: NodeInfo, before = ""): Promise<unknown>
       t("Too few nodes: files keep {n} of {all} copies", { n: others.length, all: copiesPromised }),
     ],
     button: t("Drain {node}", { node }),
-    act: () => call("DrainNode", { nodeId: node }),
+    submit: () => call("DrainNode", { nodeId: node }),
   });
 }
 
@@ -32,7 +32,7 @@ export function undrain({ nodeId: node }: NodeInfo): Promise<unknown> {
     title: t("Stop draining {node}?", { node }),
     lines: [t("It takes data again, and copies move back to it.")],
     button: t("Stop draining"),
-    act: () => call("DrainNode", { nodeId: node, undrain: true }),
+    submit: () => call("DrainNode", { nodeId: node, undrain: true }),
   });
 }
 
@@ -59,7 +59,7 @@ export async function removeNode(info: NodeInfo): Promise<unknown> {
     typed: loss.chunksLost && node,
     button: t("Remove {node}", { node }),
     isLoss: true,
-    act: async () => {
+    submit: async () => {
       // Another node may have failed while the question was open.
       if (num((await preview()).chunksLost) > num(loss.chunksLost)) {
         throw new ApiError("loss_grew", t("More would be lost now. Cancel, and begin again."));
@@ -77,7 +77,7 @@ export function revokeNode(node?: string): Promise<unknown> {
     lines: [t("The gateway then refuses the node, and rebuilds its copies from the others.")],
     button: t("Revoke"),
     isLoss: true,
-    act: () => call("RevokeNode", { nodeId: node }),
+    submit: () => call("RevokeNode", { nodeId: node }),
   });
 }
 
@@ -87,7 +87,7 @@ export function repair(): Promise<unknown> {
     lines: [t("Rebuilds missing copies now. The cluster also does this automatically.")],
     fields: <Check name="now" label={t("Do not wait for nodes that just went offline")} />,
     button: t("Repair"),
-    act: async ({ now }) => {
+    submit: async ({ now }) => {
       const found = await call("StartRepair", { now: !!now });
       return t("Repair started. Chunks with too few copies: {n}. Without any: {lost}.", {
         n: num(found.chunksMissing),
@@ -102,7 +102,7 @@ export function scrub(node = ""): Promise<unknown> {
     title: t(node ? "Scrub {node}?" : "Scrub all nodes?", { node }),
     lines: [t("Reads every chunk, and replaces damaged copies.")],
     button: t("Scrub"),
-    act: async () => {
+    submit: async () => {
       await call("StartScrub", { nodeId: node });
       return t("The scrub has started. Each node’s page shows the result.");
     },

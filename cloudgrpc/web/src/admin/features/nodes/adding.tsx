@@ -62,7 +62,7 @@ export async function addNode(): Promise<unknown> {
       </div>
     ),
     button: t("Continue"),
-    act: async ({ node, capacity, host, port, gateway }) => {
+    submit: async ({ node, capacity, host, port, gateway }) => {
       if (isOnline(node)) throw new ApiError("node_online", t("{node} exists and is online.", { node }));
       const invite = authorities && await call("InviteNode", { nodeId: node, address: gateway.trim() });
       const command = `cloudgrpc node ${node} ${+port} ${+capacity} --host ${host} ${

@@ -7,7 +7,7 @@ import { call, num } from "../../lib/api.ts";
 import { Bar } from "../../ui/charts.tsx";
 import { nodes, useLive } from "../../lib/live.ts";
 import { Badge, Item, Pairs, Table, Titled } from "../../ui/parts.tsx";
-import { Act } from "../../ui/questions.tsx";
+import { ActionButton } from "../../ui/questions.tsx";
 import { count, dated, percent, reasonText, type Sentence, sizeOf, t } from "../../lib/texts.ts";
 import { drain, removeNode, revokeNode, scrub, undrain } from "./actions.tsx";
 import { addNode } from "./adding.tsx";
@@ -37,18 +37,18 @@ function latency({ latencyMs = 0, status }: NodeInfo): string {
   return latencyMs < 0 || status === "offline" ? "–" : `${count(Math.ceil(latencyMs))}\u00a0ms`;
 }
 
-function NodeActs({ node, class: style }: { node: NodeInfo; class?: string }): JSX.Element {
+function NodeActions({ node, class: style }: { node: NodeInfo; class?: string }): JSX.Element {
   return (
     <span class="buttons end">
       {node.drainingSince
-        ? <Act class={style} name="Stop draining" run={() => undrain(node)} />
-        : <Act class={style} name="Drain" run={() => drain(node)} />}
-      <Act class={style} name="Remove" run={() => removeNode(node)} />
+        ? <ActionButton class={style} name="Stop draining" run={() => undrain(node)} />
+        : <ActionButton class={style} name="Drain" run={() => drain(node)} />}
+      <ActionButton class={style} name="Remove" run={() => removeNode(node)} />
     </span>
   );
 }
 
-export function NodeTable({ hasActs }: { hasActs?: boolean }): JSX.Element {
+export function NodeTable({ hasActions }: { hasActions?: boolean }): JSX.Element {
   return (
     <Table
       rows={nodes.value}
@@ -60,7 +60,7 @@ export function NodeTable({ hasActs }: { hasActs?: boolean }): JSX.Element {
         ["Used", (node) => sizeOf(node.storageUsed, node.storageCapacity), "num"],
         ["Latency", latency, "num"],
         ["Why", (node) => why(node) || null, "quiet full"],
-        ["", (node) => hasActs && <NodeActs node={node} class="plain" />],
+        ["", (node) => hasActions && <NodeActions node={node} class="plain" />],
       ]}
     />
   );
@@ -69,8 +69,8 @@ export function NodeTable({ hasActs }: { hasActs?: boolean }): JSX.Element {
 export function NodesPage(): JSX.Element {
   const trust = useLive(() => call("ListCertificates", {}), nodes.value.length);
   return (
-    <Titled title={t("Nodes")} acts={<Act class="main" name="Add a node" run={addNode} />}>
-      <NodeTable hasActs />
+    <Titled title={t("Nodes")} actions={<ActionButton class="main" name="Add a node" run={addNode} />}>
+      <NodeTable hasActions />
       <ul class="items">
         {trust.data?.invites?.map(({ nodeId: node, createdAt, expiresAt }) => (
           <Item
@@ -79,7 +79,7 @@ export function NodesPage(): JSX.Element {
             title={t("Waiting for {node}", { node })}
             text={t("The code ends: {time}", { time: dated(expiresAt) })}
           >
-            <Act class="plain" name="Revoke" run={() => revokeNode(node)} />
+            <ActionButton class="plain" name="Revoke" run={() => revokeNode(node)} />
           </Item>
         ))}
       </ul>
@@ -96,14 +96,14 @@ export function NodePage({ id }: { id: string }): JSX.Element {
   return (
     <Titled
       title={id}
-      acts={
+      actions={
         <>
-          <Act
+          <ActionButton
             name="Scrub"
             run={() => scrub(id)}
           />
-          {certificate && <Act name="Revoke" run={() => revokeNode(id)} />}
-          <NodeActs node={node} />
+          {certificate && <ActionButton name="Revoke" run={() => revokeNode(id)} />}
+          <NodeActions node={node} />
         </>
       }
     >

@@ -11,11 +11,11 @@ import { Chart } from "../../ui/charts.tsx";
 import { Field, Filters, Select } from "../../ui/fields.tsx";
 import { cluster, useLive } from "../../lib/live.ts";
 import { Badge, Item, Live, Paged, Pairs, Table, Titled } from "../../ui/parts.tsx";
-import { Act, tell } from "../../ui/questions.tsx";
+import { ActionButton, tell } from "../../ui/questions.tsx";
 import { save } from "../../lib/saving.ts";
 import { dated, money, percent, reasonText, type Sentence, t } from "../../lib/texts.ts";
 import { csvOf } from "./csv.ts";
-import { Payment, PaymentActs, paymentLine } from "./payment.tsx";
+import { Payment, PaymentActions, paymentLine } from "./payment.tsx";
 
 const DAY_MS = 86_400_000;
 const CHART_DAYS = 30;
@@ -46,7 +46,16 @@ export function PaymentsPage(): JSX.Element {
   const filter = { ...period, status, paymentId: id?.toLowerCase() };
   const totals = useLive(() => call("GetPaymentTotals", period), [period, cluster.value.revenueTodayXaf], TOTALS_MS);
   return (
-    <Titled title={t("Payments")} acts={<Act needs="view" name="Download as CSV" run={() => download(filter)} />}>
+    <Titled
+      title={t("Payments")}
+      actions={
+        <ActionButton
+          needs="view"
+          name="Download as CSV"
+          run={() => download(filter)}
+        />
+      }
+    >
       {cluster.value.paymentsAttention && <Undecided />}
       <details open={!!first}>
         <summary>{t("Filter")}</summary>
@@ -85,7 +94,7 @@ function Undecided(): JSX.Element {
                 title={reasonText(payment.attention)}
                 text={paymentLine(payment)}
               >
-                <PaymentActs payment={payment} />
+                <PaymentActions payment={payment} />
               </Item>
             ))}
           </ul>
@@ -151,7 +160,7 @@ export function PaymentTable({ payments }: { payments?: PaymentRecord[] }): JSX.
         ["When", (payment) => dated(payment.createdAt)],
         ["Number", (payment) => payment.phoneNumber],
         ["", (payment) => (
-          <Act
+          <ActionButton
             class="plain"
             needs="view"
             name="Details"

@@ -7,7 +7,7 @@ import { Field } from "../../ui/fields.tsx";
 import { useLive } from "../../lib/live.ts";
 import { Badge, Pairs } from "../../ui/parts.tsx";
 import { ReasonField } from "../accounts/actions.tsx";
-import { Act, question } from "../../ui/questions.tsx";
+import { ActionButton, question } from "../../ui/questions.tsx";
 import { dated, money, reasonText, type Sentence, t } from "../../lib/texts.ts";
 import { paymentState } from "./page.tsx";
 
@@ -34,7 +34,7 @@ export function Payment({ known }: { known: PaymentRecord }): JSX.Element {
         ]}
       />
       <p class="buttons">
-        <PaymentActs payment={payment} />
+        <PaymentActions payment={payment} />
       </p>
     </>
   );
@@ -46,7 +46,7 @@ export function paymentLine(payment: PaymentRecord): string {
   );
 }
 
-export function PaymentActs({ payment }: { payment: PaymentRecord }): JSX.Element | null {
+export function PaymentActions({ payment }: { payment: PaymentRecord }): JSX.Element | null {
   const { paymentId, status } = payment;
   const offer = (
     name: Sentence,
@@ -54,12 +54,13 @@ export function PaymentActs({ payment }: { payment: PaymentRecord }): JSX.Elemen
     change: (fields: Record<string, string>) => Promise<{ payment?: PaymentRecord }>,
     fields?: JSX.Element,
   ) => {
-    const act = async (given: Record<string, string>) =>
+    const submit = async (given: Record<string, string>) =>
       t("State of the payment: {state}", { state: t(paymentState((await change(given)).payment!)[0]) });
     return (
-      <Act
+      <ActionButton
         name={name}
-        run={() => question({ title: t(name), lines: [paymentLine(payment), t(text)], fields, button: t(name), act })}
+        run={() =>
+          question({ title: t(name), lines: [paymentLine(payment), t(text)], fields, button: t(name), submit })}
       />
     );
   };

@@ -8,10 +8,10 @@ import { call, num } from "../../lib/api.ts";
 import { Field, Lines, listed, Select } from "../../ui/fields.tsx";
 import { useLive } from "../../lib/live.ts";
 import { Item, Live, Titled } from "../../ui/parts.tsx";
-import { Act, question } from "../../ui/questions.tsx";
+import { ActionButton, question } from "../../ui/questions.tsx";
 import { money, type Sentence, t } from "../../lib/texts.ts";
 
-const MOST_LOGO_BYTES = 128 << 10;
+const MAX_LOGO_BYTES = 128 << 10;
 const RULES: Record<string, Sentence> = {
   open: "Everybody",
   invitation: "Invited people",
@@ -37,7 +37,7 @@ function Setting({ site, icon, title, text, names, read = (fields) => fields, ch
       title: t(title),
       fields: children,
       button: t("Save"),
-      act: async (fields) => call("SetSite", { settings: await read(fields), change: names }),
+      submit: async (fields) => call("SetSite", { settings: await read(fields), change: names }),
     });
   const reset = () =>
     question({
@@ -45,12 +45,12 @@ function Setting({ site, icon, title, text, names, read = (fields) => fields, ch
       lines: [t("The gateway’s configuration applies again.")],
       button: t("Reset"),
       isLoss: true,
-      act: () => call("SetSite", { reset: names }),
+      submit: () => call("SetSite", { reset: names }),
     });
   return (
     <Item icon={icon} title={t(title)} text={text || "–"}>
-      {names.some((name) => site.overridden?.includes(name)) && <Act class="plain" name="Reset" run={reset} />}
-      <Act name="Change" run={change} />
+      {names.some((name) => site.overridden?.includes(name)) && <ActionButton class="plain" name="Reset" run={reset} />}
+      <ActionButton name="Change" run={change} />
     </Item>
   );
 }
@@ -138,7 +138,7 @@ function Joining({ site }: { site: SiteResponse }): JSX.Element {
 }
 
 async function logoOf(file: Blob): Promise<SiteSettings> {
-  if (!file.size || file.size > MOST_LOGO_BYTES) throw new ApiError("logo_size", t("This file is empty or too large."));
+  if (!file.size || file.size > MAX_LOGO_BYTES) throw new ApiError("logo_size", t("This file is empty or too large."));
   return {
     logo: btoa(Array.from(new Uint8Array(await file.arrayBuffer()), (byte) => String.fromCharCode(byte)).join("")),
   };
@@ -162,10 +162,10 @@ function TierFields({ first }: { first: TierSetting[] }): JSX.Element {
           <Field label={t("Price in XAF")} type="number" min="1" required {...bound(at, "priceXaf")} />
           <Field label={t("ID")} required {...bound(at, "tierId")} />
           <Field label={t("Description")} {...bound(at, "description")} />
-          <Act class="plain" name="Remove" run={() => setTiers(tiers.filter((_, place) => place !== at))} />
+          <ActionButton class="plain" name="Remove" run={() => setTiers(tiers.filter((_, place) => place !== at))} />
         </fieldset>
       ))}
-      <Act name="Add" run={() => setTiers([...tiers, {}])} />
+      <ActionButton name="Add" run={() => setTiers([...tiers, {}])} />
     </>
   );
 }

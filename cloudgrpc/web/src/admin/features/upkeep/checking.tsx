@@ -9,7 +9,7 @@ import { Badge, Pairs, Some } from "../../ui/parts.tsx";
 import { Fault, tell } from "../../ui/questions.tsx";
 import { count, t } from "../../lib/texts.ts";
 
-const MOST_LISTED = 200;
+const MAX_LISTED = 200;
 
 export function checkCluster(): void {
   tell(t("Consistency"), <Checking />);
@@ -38,7 +38,7 @@ function Checking(): JSX.Element {
           ["Unused files on nodes", summary.unknown],
         ]}
       />
-      <Some names={findings.slice(0, MOST_LISTED)} all={findings.length} />
+      <Some names={findings.slice(0, MAX_LISTED)} all={findings.length} />
     </>
   );
 }

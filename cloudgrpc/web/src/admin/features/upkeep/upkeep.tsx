@@ -9,7 +9,7 @@ import { Check, Field } from "../../ui/fields.tsx";
 import { cluster } from "../../lib/live.ts";
 import { repair, scrub } from "../nodes/actions.tsx";
 import { Item, Pairs, Some, Titled } from "../../ui/parts.tsx";
-import { Act, question } from "../../ui/questions.tsx";
+import { ActionButton, question } from "../../ui/questions.tsx";
 import { save } from "../../lib/saving.ts";
 import { count, dated, t } from "../../lib/texts.ts";
 
@@ -25,28 +25,28 @@ export function UpkeepPage(): JSX.Element {
           title={t("Missing copies")}
           text={t("Rebuilds missing copies now. The cluster also does this automatically.")}
         >
-          <Act name="Repair" run={repair} />
+          <ActionButton name="Repair" run={repair} />
         </Item>
         <Item icon="retry" title={t("Damaged copies")} text={t("Reads every chunk, and replaces damaged copies.")}>
-          <Act name="Scrub" run={scrub} />
+          <ActionButton name="Scrub" run={scrub} />
         </Item>
         <Item
           icon="check"
           title={t("Consistency")}
           text={t("Compares the metadata with the nodes, and changes nothing.")}
         >
-          <Act needs="view" name="Check" run={checkCluster} />
+          <ActionButton needs="view" name="Check" run={checkCluster} />
         </Item>
         <Item icon="trash" title={t("Deleted, not yet freed")} text={size(status.disk?.deletedBytes)}>
-          <Act name="Free space" run={reclaim} />
+          <ActionButton name="Free space" run={reclaim} />
         </Item>
         <Item
           icon="download"
           title={t("Backup of the metadata")}
           text={t("It contains no secrets and no chunks. Only an empty gateway can restore it.")}
         >
-          {!status.totalUsers && <Act name="Restore" run={restore} />}
-          <Act
+          {!status.totalUsers && <ActionButton name="Restore" run={restore} />}
+          <ActionButton
             name="Download"
             run={async () => save(await (await post("BackupMetadata", {})).blob(), "drive", "backup")}
           />
@@ -76,7 +76,7 @@ export function ClockItem(): JSX.Element {
       title={t("Time of the cluster: {time}", { time: fullTime(new Date(askedAt!)) })}
       text={clockUnconfirmed && t("The clock jumped. Nothing expired is deleted until you confirm it.")}
     >
-      {clockUnconfirmed && <Act name="Confirm" run={confirmClock} />}
+      {clockUnconfirmed && <ActionButton name="Confirm" run={confirmClock} />}
     </Item>
   );
 }
@@ -99,7 +99,7 @@ function confirmClock(): Promise<unknown> {
     typed: Math.abs(+theirs - Date.now()) > CLOCK_TOLERANCE_MS ? fullTime(theirs) : "",
     button: t("Confirm"),
     isLoss: true,
-    act: () => call("ConfirmClock", { time: askedAt }),
+    submit: () => call("ConfirmClock", { time: askedAt }),
   });
 }
 
@@ -116,7 +116,7 @@ export async function reclaim(): Promise<unknown> {
     ],
     button: t("Free space"),
     isLoss: true,
-    act: async () => {
+    submit: async () => {
       const done = await call("ReclaimSpace", { untilUs });
       return t("Freed: {size}. Waiting for nodes: {rest}.", {
         size: size(Math.max(0, num(done.diskBytes) - num(done.waitingBytes))),
@@ -134,7 +134,7 @@ function restore(): Promise<unknown> {
     ],
     fields: <Field label={t("Backup of the metadata")} name="file" type="file" required />,
     button: t("Restore"),
-    act: async ({ file }) => {
+    submit: async ({ file }) => {
       await post("RestoreMetadata", new Blob([file]));
       go("/admin");
     },
@@ -168,6 +168,6 @@ export async function reconcile(): Promise<unknown> {
     ),
     button: t("Accept writes"),
     isLoss: true,
-    act: ({ force }) => call("ReconcileCluster", { open: true, force: !!force }),
+    submit: ({ force }) => call("ReconcileCluster", { open: true, force: !!force }),
   });
 }

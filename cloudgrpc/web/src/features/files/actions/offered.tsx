@@ -25,31 +25,31 @@ export function offeredFor(entries: Entry[]): Action[][] {
   const own = one && one.parent.permission === "own" && one;
   const groups: (Action | false)[][] = [
     [
-      { icon: "download", text: t("Download"), bar: "all", act: () => download(entries) },
-      own && { icon: "people", text: t("Share"), bar: "wide", act: () => withLater(({ share }) => share(own)) },
+      { icon: "download", text: t("Download"), bar: "all", run: () => download(entries) },
+      own && { icon: "people", text: t("Share"), bar: "wide", run: () => withLater(({ share }) => share(own)) },
       own &&
       {
         icon: "link",
         text: t("Copy a public link"),
-        act: () => copyLinkTo(own, () => withLater(({ share }) => share(own))),
+        run: () => copyLinkTo(own, () => withLater(({ share }) => share(own))),
       },
       one && place === "search" &&
-      { icon: "folder", text: t("Open its folder"), act: () => go(pathTo(one.parent.names, one.parent.base)) },
+      { icon: "folder", text: t("Open its folder"), run: () => go(pathTo(one.parent.names, one.parent.base)) },
     ],
     [
-      one && mayChange && { icon: "rename", text: t("Rename"), key: "F2", act: () => beginRenaming(one) },
-      mayChange && { icon: "move", text: t("Move"), bar: "all", act: () => move(entries) },
-      { icon: "copy", text: t("Copy"), bar: "wide", act: () => copy(entries) },
+      one && mayChange && { icon: "rename", text: t("Rename"), key: "F2", run: () => beginRenaming(one) },
+      mayChange && { icon: "move", text: t("Move"), bar: "all", run: () => move(entries) },
+      { icon: "copy", text: t("Copy"), bar: "wide", run: () => copy(entries) },
       one && !one.isFolder && isInList &&
       {
         icon: "clock",
         text: t("Details and versions"),
-        act: () => go(`${addressOf(one, listing.value.path)}&details=1`),
+        run: () => go(`${addressOf(one, listing.value.path)}&details=1`),
       },
       isInList &&
-      { icon: "check", text: t("Select all"), act: () => selection.value = all(selection.value, shownIds.value) },
+      { icon: "check", text: t("Select all"), run: () => selection.value = all(selection.value, shownIds.value) },
     ],
-    [mayChange && { icon: "trash", text: t("Delete"), key: t("Del"), bar: "all", act: () => remove(entries) }],
+    [mayChange && { icon: "trash", text: t("Delete"), key: t("Del"), bar: "all", run: () => remove(entries) }],
   ];
   return groups.map((group) => group.filter((action) => !!action));
 }

@@ -13,7 +13,7 @@ import { LayoutButtons } from "./heads.tsx";
 import { List } from "./list.tsx";
 import { listing, nameOf, refresh } from "./listing.ts";
 
-const MOST_CRUMBS = 5;
+const MAX_CRUMBS = 5;
 
 export function FolderPage(): JSX.Element {
   const { permission, error, path } = listing.value;
@@ -45,7 +45,7 @@ function Crumbs(): JSX.Element {
   return (
     <nav class="crumbs" aria-label={t("Where you are")}>
       <ol>
-        {above.slice(-MOST_CRUMBS).map((folder) => (
+        {above.slice(-MAX_CRUMBS).map((folder) => (
           <li key={pathTo(folder.names, folder.base)}>
             <Link
               href={pathTo(folder.names, folder.base)}

@@ -51,7 +51,7 @@ function openOrders(beside: Element): void {
   const items = ORDERS.map(([column, isDown, text]) => ({
     icon: order.value.column === column && order.value.isDown === isDown ? "check" : "",
     text: t(text),
-    act: () => order.value = { column, isDown },
+    run: () => order.value = { column, isDown },
   }));
   openMenu(beside, t("Sort"), [items]);
 }
@@ -113,8 +113,8 @@ export function SelectionBar(): JSX.Element | null {
       <span class="count" role="status">
         {t("{n} selected", { n: entries.length })} {!entries[0].isFolder && <span class="quiet">{size(bytes)}</span>}
       </span>
-      {offeredFor(entries).flat().filter(({ bar }) => bar).map(({ icon, text, act, bar }) => (
-        <button key={text} type="button" class={`button plain ${bar === "wide" ? "later" : ""}`} onClick={act}>
+      {offeredFor(entries).flat().filter(({ bar }) => bar).map(({ icon, text, run, bar }) => (
+        <button key={text} type="button" class={`button plain ${bar === "wide" ? "later" : ""}`} onClick={run}>
           <Icon name={icon} />
           <span>{text}</span>
         </button>

@@ -90,7 +90,7 @@ export function Item({ entry, number, isTile, isPicked, isCurrent, isRenamed }: 
       </div>
       <div class="quiet" role="gridcell">{changed}</div>
       <div class="quiet num" role="gridcell">{bytes}</div>
-      <div class="acts" role="gridcell">
+      <div class="actions" role="gridcell">
         <IconButton icon="more" name={t("More for {name}", { name })} aria-haspopup="menu" tabIndex={-1} />
       </div>
     </div>

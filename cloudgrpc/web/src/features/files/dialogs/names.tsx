@@ -36,7 +36,7 @@ export function askAboutEachName(names: TakenNames): Promise<NameChoices | undef
   return openDialog<NameChoices>((close) => <Names {...names} hasEach close={close} />);
 }
 
-const MOST_EACH = 200;
+const MAX_ASKED_EACH = 200;
 
 function Names(
   { taken, all, button, choices = ["version", "both", "skip"], skipHint = "", hasEach = false, close }:
@@ -76,7 +76,7 @@ function Names(
         <details hidden={all === 1}>
           <summary>{t("Which ones?")}</summary>
           {hasEach
-            ? <EachName names={taken.slice(0, MOST_EACH)} choices={choices} each={each} setEach={setEach} />
+            ? <EachName names={taken.slice(0, MAX_ASKED_EACH)} choices={choices} each={each} setEach={setEach} />
             : <p class="small quiet">{taken.join(", ")}</p>}
         </details>
       </div>

@@ -1,7 +1,7 @@
 /** A picture that wheel, double click and two fingers enlarge. A swipe goes to its neighbour. */
 import type { JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
-import { FIT, mostOf, moved, type Point, type Sizes, zoomed } from "./zoom.ts";
+import { FIT, maxScaleOf, moved, type Point, type Sizes, zoomed } from "./zoom.ts";
 
 interface Props {
   src: string;
@@ -22,7 +22,7 @@ export function Picture({ src, name, step, onLoad, onError }: Props): JSX.Elemen
   const sizes = (): Sizes => {
     const { width, height, naturalWidth } = image.current!;
     const { clientWidth: stageWidth, clientHeight: stageHeight } = stage.current!;
-    return { width, height, stageWidth, stageHeight, most: mostOf(naturalWidth, width) };
+    return { width, height, stageWidth, stageHeight, maxScale: maxScaleOf(naturalWidth, width) };
   };
   const pointOf = ({ clientX, clientY }: MouseEvent): Point => {
     const { left, top, width, height } = stage.current!.getBoundingClientRect();

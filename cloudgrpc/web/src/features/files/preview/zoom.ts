@@ -18,14 +18,14 @@ export interface Sizes {
   stageWidth: number;
   stageHeight: number;
   /** The largest scale. */
-  most: number;
+  maxScale: number;
 }
 
 export const FIT: Zoom = { scale: 1, x: 0, y: 0 };
 
 /** Enlarge by a factor. What is at `point`, seen from the centre of the stage, stays there. */
 export function zoomed(zoom: Zoom, factor: number, point: Point, sizes: Sizes): Zoom {
-  const scale = Math.min(Math.max(zoom.scale * factor, 1), sizes.most);
+  const scale = Math.min(Math.max(zoom.scale * factor, 1), sizes.maxScale);
   const ratio = scale / zoom.scale;
   return within({ scale, x: point.x - (point.x - zoom.x) * ratio, y: point.y - (point.y - zoom.y) * ratio }, sizes);
 }
@@ -39,11 +39,11 @@ function within({ scale, x, y }: Zoom, { width, height, stageWidth, stageHeight 
   return { scale, x: clamp(x, (width * scale - stageWidth) / 2), y: clamp(y, (height * scale - stageHeight) / 2) };
 }
 
-function clamp(value: number, most: number): number {
-  return most <= 0 ? 0 : Math.min(Math.max(value, -most), most);
+function clamp(value: number, max: number): number {
+  return max <= 0 ? 0 : Math.min(Math.max(value, -max), max);
 }
 
 /** How far enlarging is useful: to twice the picture's own pixels, but at least four times. */
-export function mostOf(naturalWidth: number, width: number): number {
+export function maxScaleOf(naturalWidth: number, width: number): number {
   return Math.max(4, 2 * naturalWidth / Math.max(width, 1));
 }

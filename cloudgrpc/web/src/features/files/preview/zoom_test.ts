@@ -1,7 +1,7 @@
 import { assertEquals } from "../../../lib/testing.ts";
-import { FIT, mostOf, moved, zoomed } from "./zoom.ts";
+import { FIT, maxScaleOf, moved, zoomed } from "./zoom.ts";
 
-const SIZES = { width: 300, height: 200, stageWidth: 300, stageHeight: 400, most: 8 };
+const SIZES = { width: 300, height: 200, stageWidth: 300, stageHeight: 400, maxScale: 8 };
 
 Deno.test("what is under the finger stays there", () => {
   const zoom = zoomed(FIT, 4, { x: 100, y: 0 }, SIZES);
@@ -11,7 +11,7 @@ Deno.test("what is under the finger stays there", () => {
 
 Deno.test("a picture is never smaller than the stage, nor larger than useful", () => {
   assertEquals([zoomed(FIT, .1, FIT, SIZES).scale, zoomed(FIT, 100, FIT, SIZES).scale], [1, 8]);
-  assertEquals([mostOf(4000, 400), mostOf(100, 100)], [20, 4]);
+  assertEquals([maxScaleOf(4000, 400), maxScaleOf(100, 100)], [20, 4]);
 });
 
 Deno.test("a picture cannot be moved out of the stage", () => {

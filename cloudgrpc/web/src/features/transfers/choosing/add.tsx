@@ -5,13 +5,13 @@ import { t } from "../../../lib/words.ts";
 import { chooseFiles } from "../queue.ts";
 
 export function openAddMenu(beside: HTMLElement): void {
-  const photo: MenuItem = { icon: "phone", text: t("Take a photo"), act: () => chooseFiles("camera") };
+  const photo: MenuItem = { icon: "phone", text: t("Take a photo"), run: () => chooseFiles("camera") };
   openMenu(beside, t("Add"), [
     [
-      { icon: "upload", text: t("Photos and files"), act: () => chooseFiles("files") },
-      { icon: "folder", text: t("A whole folder"), act: () => chooseFiles("folder") },
+      { icon: "upload", text: t("Photos and files"), run: () => chooseFiles("files") },
+      { icon: "folder", text: t("A whole folder"), run: () => chooseFiles("folder") },
       ...matchMedia("(pointer: coarse)").matches ? [photo] : [],
     ],
-    [{ icon: "folder-new", text: t("New folder"), act: newFolder }],
+    [{ icon: "folder-new", text: t("New folder"), run: newFolder }],
   ]);
 }

@@ -4,7 +4,7 @@ import { Icon } from "../../../ui/parts.tsx";
 import { t } from "../../../lib/words.ts";
 import { continueCutOff, cutOff, dropCutOff, namesOf } from "./cut_off.ts";
 
-const MOST_NAMES = 3;
+const MAX_NAMES = 3;
 
 export function CutOffNote(): JSX.Element | null {
   const uploads = cutOff.value;
@@ -16,7 +16,7 @@ export function CutOffNote(): JSX.Element | null {
       <p>
         {t("{n} uploads were cut off. Choose the same files again, and they continue where they stopped.", {
           n: uploads.length,
-        })} <span class="quiet">{names.slice(0, MOST_NAMES).join(", ")}{names.length > MOST_NAMES && " …"}</span>
+        })} <span class="quiet">{names.slice(0, MAX_NAMES).join(", ")}{names.length > MAX_NAMES && " …"}</span>
       </p>
       <button type="button" class="button" onClick={continueCutOff}>{t("Choose files")}</button>
       <button type="button" class="button plain" aria-label={t("Remove")} onClick={dropCutOff}>

@@ -10,7 +10,7 @@ Deno.test("troubles that pass are retried ever more slowly, and then a person de
   assertEquals(recoveryFrom(error("too_many_slow"), 6), { how: "failed" });
 });
 
-Deno.test("the server's own wish to wait counts", () => {
+Deno.test("the server's own Retry-After counts", () => {
   assertEquals(recoveryFrom(error("too_many_calls", 7), 0), { how: "later", afterS: 7 });
 });
 

@@ -8,9 +8,9 @@ import { FILE_COST } from "../summary.ts";
 import type { Stored } from "./tus.ts";
 import type { Upload } from "../upload.ts";
 
-const MOST_FILES = 64;
-const MOST_BYTES = 600 << 10; // the server takes 1 MiB of JSON, in which content is a third longer
-const LEAST_BYTES = 16 << 10;
+const MAX_FILES = 64;
+const MAX_BYTES = 600 << 10; // the server takes 1 MiB of JSON, in which content is a third longer
+const MIN_BYTES = 16 << 10;
 const AHEAD_S = 0.15;
 
 /**
@@ -18,14 +18,14 @@ const AHEAD_S = 0.15;
  * because their content gets a third longer.
  */
 export function chooseTogether(first: Upload, waiting: Iterable<Upload>, bytesPerS: number): Upload[] {
-  const most = Math.min(MOST_BYTES / 4, Math.max(LEAST_BYTES, bytesPerS * AHEAD_S));
-  const isFit = (upload: Upload) => !upload.isAlone && upload.file.size <= most;
+  const maxFileBytes = Math.min(MAX_BYTES / 4, Math.max(MIN_BYTES, bytesPerS * AHEAD_S));
+  const isFit = (upload: Upload) => !upload.isAlone && upload.file.size <= maxFileBytes;
   const group = [first];
   if (!isFit(first)) return group;
-  const limit = Math.min(MOST_BYTES, Math.max(most * 4, bytesPerS));
+  const limit = Math.min(MAX_BYTES, Math.max(maxFileBytes * 4, bytesPerS));
   let bytes = first.file.size;
   for (const upload of waiting) {
-    if (group.length === MOST_FILES) break;
+    if (group.length === MAX_FILES) break;
     if (upload === first || !isFit(upload) || bytes + upload.file.size > limit) continue;
     bytes += upload.file.size;
     group.push(upload);

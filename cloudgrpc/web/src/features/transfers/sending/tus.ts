@@ -36,7 +36,7 @@ export interface Progress {
 }
 
 export const CHUNK_BYTES = 4 << 20; // the server keeps whole chunks
-const MOST_CHUNKS = 16; // some proxies refuse requests of more than 100 MB
+const MAX_CHUNKS = 16; // some proxies refuse requests of more than 100 MB
 const PIECE_S = 8;
 const TUS = { "Tus-Resumable": "1.0.0" };
 
@@ -73,7 +73,7 @@ export async function cancelTus(url: string, transmit: Transmit): Promise<void> 
 /** How much to send at once: some seconds' worth, so that what is kept grows visibly, and few pauses in between. */
 export function pieceBytes(bytesPerS: number): number {
   const chunks = Math.floor(bytesPerS * PIECE_S / CHUNK_BYTES);
-  return CHUNK_BYTES * Math.min(MOST_CHUNKS, Math.max(1, chunks));
+  return CHUNK_BYTES * Math.min(MAX_CHUNKS, Math.max(1, chunks));
 }
 
 /** Ask how much of an upload is kept. Returns undefined if the server no longer knows it. */
