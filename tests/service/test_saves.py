@@ -122,11 +122,16 @@ def document(calm: Cluster) -> Document:
     return Document(calm)
 
 
-@pytest.mark.parametrize("writer", ["owner", "guest of the file"])
-@pytest.mark.parametrize("recording", RECORDINGS, ids=lambda path: path.stem)
+def recordings_for(writer: str) -> list[Path]:
+    """Leave out rclone's retry for the guest of a file, whose DELETE is refused. rclone tries again all the same."""
+    return [one for one in RECORDINGS if (one.stem, writer) != ("rclone-retry", "guest of the file")]
+
+
+@pytest.mark.parametrize(
+    ("recording", "writer"),
+    [pytest.param(one, writer, id=f"{one.stem}-{writer}") for writer in WRITERS[::2] for one in recordings_for(writer)],
+)
 def test_the_requests_of_a_program_keep_the_file(calm: Cluster, recording: Path, writer: str) -> None:
-    if (recording.stem, writer) == ("rclone-retry", "guest of the file"):
-        pytest.skip("rclone gets 403 for its DELETE, and tries again all the same")
     document = Document(calm, writer)
     for _ in document.play(recording):
         assert document.by_link() != b""
@@ -136,17 +141,13 @@ def test_the_requests_of_a_program_keep_the_file(calm: Cluster, recording: Path,
 
 def test_random_saves_in_all_styles_keep_content_links_and_shares(calm_on_either: Cluster) -> None:
     chance = random.Random(34)
-    styles = [one for one in RECORDINGS if one.stem != "rclone-retry"]
 
     def saving(document: Document, recordings: list[Path]) -> Iterator[None]:
         for recording in recordings:
             yield from document.play(recording)
             document.check()
 
-    players = [
-        saving(Document(calm_on_either, writer), chance.sample(styles if "file" in writer else RECORDINGS, 3))
-        for writer in WRITERS
-    ]
+    players = [saving(Document(calm_on_either, writer), chance.sample(recordings_for(writer), 3)) for writer in WRITERS]
     while players:
         player = chance.choice(players)
         if next(player, "end") == "end":
@@ -227,6 +228,20 @@ def test_other_new_files_get_nothing_of_the_old_one(document: Document, differen
     (Dav(owner) if difference == "another key" else dav)("MOVE", "/other", 201, to=document.path)
     assert owner.resolve(document.path).file.file_id == other_id
     assert (document.by_link(), trashed(owner)) == (None, [NAME])
+
+
+def test_a_key_for_backups_continues_nothing(document: Document) -> None:
+    dav = Dav(document.owner, for_backups=True)
+    dav("MOVE", document.path, 201, to=f"{document.path}.bak")
+    dav("PUT", document.path, 201, b"new")
+    assert document.by_link() == b"original"
+
+
+def test_a_guest_cannot_get_the_owners_new_file_past_the_trash(calm: Cluster) -> None:
+    document = Document(calm, "guest of the folder")
+    document.owner.upload("draft", b"draft", folder=document.folder_id)
+    document.dav("MOVE", f"{document.folder}/draft", 204, to=document.path)
+    assert (document.by_link(), trashed(document.owner)) == (b"draft", ["draft"])
 
 
 def test_a_persons_files_go_to_the_trash_whatever_their_names(document: Document) -> None:

@@ -22,6 +22,7 @@ from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.files import auto_free, changes, copying, digests, scratch_files, tree, vacated_names, versions
 from cloudgrpc.meta.files.vacated_names import MOMENT_US
 from cloudgrpc.meta.models import DATABASE, Copy, Entry, Extent, Version
+from cloudgrpc.meta.prepared import Prepared, blank
 from cloudgrpc.meta.webdav import properties
 
 if TYPE_CHECKING:
@@ -43,23 +44,26 @@ class Writing:
     only_if_changed: bool = False  # it is no version of its own if the file had this content already
 
 
-def settle(person: Person, file_id: str, how: Writing) -> tuple[str, int]:
+def settle(person: Person, owner_id: str, file_id: str, how: Writing) -> tuple[str, int]:
     """Fit a file's new version into its history. Return the file's ID and the version's number, which may both change.
 
     The caller must have locked the drive, and calls `prune` next.
     """
+    if owner_id != person.account_id:
+        vacated_names.forget(file_id)  # see `webdav.shared_files`
+    sizes = _SIZES.column(entry_id=file_id)
+    if len(sizes) == 2 and sizes[1] not in {0, sizes[0]}:  # the usual case: no placeholder, truncation or repetition
+        return file_id, versions.newest_number(file_id)
     file, filled_at = Entry.get_by_id(file_id), how.began_at or now()
     newest, *older = _newest(file_id)
     if older and scratch_files.is_placeholder(file_id, older[0].version_id):
         filled_at = older[0].created_at
-        changes.discard(file.account_id, [older.pop(0).version_id])
-    if older and file.account_id != person.account_id:
-        vacated_names.forget(file_id)  # see `webdav.shared_files`
+        changes.discard(owner_id, [older.pop(0).version_id])
     if not older and person.key:
         scratch_files.mark(person, file_id, file.name, newest.version_id if how.is_placeholder else "")
         file_id = _continue_name(person, file, filled_at, may_revive=not how.is_placeholder)
     if how.only_if_changed:
-        _drop_repeated(person, file.account_id, file_id)
+        _drop_repeated(person, owner_id, file_id)
     return file_id, versions.newest_number(file_id)
 
 
@@ -67,10 +71,10 @@ def prune(person: Person, owner_id: str, file_id: str, path: str, *, number: int
     """Delete the versions that the newest one has pushed out or made pointless."""
     # This comes first, because the quota has counted on what it frees.
     versions.prune(owner_id, file_id, path, number, versions.limit_for(person, owner_id, keep))
-    if how.only_if_changed and number > 1:
-        for earlier in _newest(file_id)[1:2]:
-            if _is_truncation(person, earlier):
-                changes.discard(owner_id, [earlier.version_id])
+    if how.only_if_changed and number > 1 and _SIZES.column(entry_id=file_id)[1:] == [0]:
+        earlier = _newest(file_id)[1]
+        if _is_truncation(person, earlier):
+            changes.discard(owner_id, [earlier.version_id])
 
 
 def move(person: Person, entry_id: str, to: changes.Move, limits: Limits, *, only_if_changed: bool = False) -> str:
@@ -155,8 +159,8 @@ def _only_carries_content(person: Person, file: Reached, new_name: str) -> bool:
 
 
 def _finish(person: Person, file_id: str, limits: Limits, how: Writing) -> str:
-    file_id, number = settle(person, file_id, how)
     file = tree.reach(person, file_id)
+    file_id, number = settle(person, file.owner_id, file_id, how)
     prune(person, file.owner_id, file_id, file.owner_path, number=number, keep=limits.keep_versions, how=how)
     auto_free.repay(person, file.owner_id, file.owner_path)
     return file_id
@@ -265,3 +269,13 @@ def _newest(file_id: str) -> list[Version]:
 def _paths(entry: Reached) -> tuple[str, str]:
     """Return the path for the owner, and for the person."""
     return entry.owner_path, entry.seen_path
+
+
+_SIZES = Prepared(
+    lambda: (
+        Version.select(Version.size_bytes)
+        .where(Version.entry == blank("entry_id"))
+        .order_by(Version.number.desc())
+        .limit(2)
+    )
+)

@@ -312,7 +312,7 @@ def _settle(checked: _Checked, file_id: str, number: int, has_vacated: Callable[
         upload.key_id and (is_temporary(upload.name) or has_vacated(upload.key_id))
     )
     if checked.target.existing_id or is_step:
-        file_id, number = saves.settle(upload, file_id, checked.writing)
+        file_id, number = saves.settle(upload, upload.owner_id, file_id, checked.writing)
     return Answer(file_id, len(checked.chunks), checked.digest, number)
 
 
