@@ -193,7 +193,7 @@ def _cell(words: str) -> str:
 
 
 def targets() -> str:
-    from bench import LIMITS
+    from bench.main import LIMITS
 
     return _table(
         ("measurement", "figure", "target"), [(op, name, f"{sign} {bound:g}") for op, name, sign, bound in LIMITS]
