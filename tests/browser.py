@@ -20,6 +20,7 @@ class Browser(requests.Session):
 
     def __init__(self, user: User, port: int | None = None) -> None:
         super().__init__()
+        self.cluster = user.cluster
         self.port = port or int(str(user.cluster.settings["web_port"]))
         self.address = f"http://{HOST}:{self.port}"
         self.trust_env = False

@@ -499,6 +499,7 @@ class Upload(Table):
     created_at = BigIntegerField()
     is_resumable = BooleanField(default=False)  # the client may disconnect and continue later
     fingerprint = TextField(default="")  # lets the client recognize the local file that it was uploading
+    metadata = TextField(default="")  # Upload-Metadata of tus, which the client gets back
     expected_version = IntegerField(null=True)  # required newest version at the commit; 0: no file; null: any
     entry_id = TextField(null=True)  # the commit sets this column and the next three, which are the reply
     chunks_stored = IntegerField(default=0)
@@ -534,6 +535,19 @@ class UploadChunk(Table):
     class Meta:
         table_name = "upload_chunk"
         indexes = ((("upload", "position"), True),)
+
+
+class UploadTail(Table):
+    """A page of the bytes that follow the last whole chunk of an open upload. An upload's pages have no gaps."""
+
+    upload = ForeignKeyField(Upload, on_delete="CASCADE", index=False)
+    start_bytes = BigIntegerField()  # in the file
+    length = IntegerField()
+    content = TextField()  # in Base64, encrypted with the upload's data key if it has one
+
+    class Meta:
+        table_name = "upload_tail"
+        primary_key = CompositeKey("upload", "start_bytes")
 
 
 class Receipt(Table):

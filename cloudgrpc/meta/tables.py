@@ -34,6 +34,7 @@ from cloudgrpc.meta.models import (
     Thumbnail,
     Upload,
     UploadChunk,
+    UploadTail,
     Version,
 )
 from cloudgrpc.meta.payment_models import JoinedRequest, Payment, StorageGrant
@@ -79,6 +80,7 @@ TABLES: list[type[Table]] = [
     Stray,
     Upload,
     UploadChunk,
+    UploadTail,
     Receipt,
     Payment,
     JoinedRequest,

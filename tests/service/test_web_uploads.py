@@ -12,6 +12,7 @@ import requests
 
 from browser import Browser
 from cloudgrpc.api.http.tus import SILENCE_S
+from cloudgrpc.meta.transfers.upload_tails import MAX_TAILS
 from cluster_harness import CALM
 from program import PATIENCE_S, free_port
 from service.files_fixture import CHUNK, MIB, arrived, content, digest, limit_quota, nothing_kept, someone, versions_of
@@ -41,6 +42,7 @@ class Upload:
 
     def __init__(self, browser: Browser, data: bytes, name: str = "a.bin", **about: object) -> None:
         self.browser = browser
+        self.cluster = browser.cluster
         self.data = data
         self.about = {"filename": name, "fingerprint": digest(data), **about}
         self.path = self.begin().headers["Location"]
@@ -138,18 +140,68 @@ def test_nothing_is_kept_of_a_small_file_that_breaks_off(user: User, browser: Br
 def test_a_large_file_arrives_in_parts_of_any_size(user: User, browser: Browser) -> None:
     upload = Upload(browser, content(5 * CHUNK + 7), "é.bin", parent=user.mkdir("folder"), mime="video/mp4")
     answer = upload.send(0, 2 * CHUNK + 99)
-    assert (answer.status_code, answer.headers["Upload-Offset"]) == (204, str(2 * CHUNK))
+    assert (answer.status_code, answer.headers["Upload-Offset"]) == (204, str(2 * CHUNK + 99))
     until = email.utils.parsedate_to_datetime(answer.headers["Upload-Expires"])
     assert until.timestamp() > time.time() + 86400
-    assert upload.send(2 * CHUNK, data=iter([upload.data[2 * CHUNK : 4 * CHUNK]])).headers["Upload-Offset"] == str(
-        4 * CHUNK
-    )
+    answer = upload.send(2 * CHUNK + 99, data=iter([upload.data[2 * CHUNK + 99 : 4 * CHUNK]]))
+    assert answer.headers["Upload-Offset"] == str(4 * CHUNK)
     answer = upload.finish()
     assert answer.headers["Cloudgrpc-Version"] == "1"
     (file,) = user.ls(user.resolve("/folder").folder.folder_id).files
     assert (file.filename, file.mime_type) == ("é.bin", "video/mp4")
     again = upload.call("HEAD")
     assert (again.headers["Upload-Offset"], again.headers["Cloudgrpc-File-Id"]) == (str(len(upload.data)), file.file_id)
+
+
+def tails(upload: Upload) -> list[tuple[Any, ...]]:
+    upload_id = upload.path.rpartition("/")[2][:32]
+    return upload.cluster.rows(f"SELECT content FROM upload_tail WHERE upload_id = '{upload_id}'")
+
+
+@pytest.mark.parametrize("has_length", [True, False])
+def test_every_byte_of_a_part_of_any_length_is_acknowledged(calm_on_either: Cluster, has_length: bool) -> None:
+    upload, offset = Upload(Browser(someone(calm_on_either)), content(4 * CHUNK + 700)), 0
+    for end in (
+        1,
+        2,
+        40_000,
+        65_536,
+        MIB + 1,
+        CHUNK - 1,
+        CHUNK,
+        CHUNK + 5,
+        3 * CHUNK + MIB,
+        4 * CHUNK + 1,
+        4 * CHUNK + 9,
+    ):
+        answer = upload.send(offset, end, None if has_length else iter([upload.data[offset:end]]))
+        assert (answer.status_code, answer.headers.get("Upload-Offset"), upload.offset()) == (204, str(end), end)
+        offset = end
+    assert len(tails(upload)) == 1
+    assert upload.send(offset - 1).status_code == 409
+    upload.finish()
+    assert tails(upload) == []
+
+
+def test_the_database_holds_a_short_part_encrypted(browser: Browser) -> None:
+    upload = Upload(browser, b"a secret " * 100)
+    upload.send(0, 600)
+    ((stored,),) = tails(upload)
+    assert b"secret" not in base64.urlsafe_b64decode(stored + "==")
+
+
+def test_only_so_many_uploads_of_a_drive_end_within_a_chunk(browser: Browser) -> None:
+    first, *others, last = (Upload(browser, b"abc", f"{number}") for number in range(MAX_TAILS + 1))
+    assert all(upload.send(0, 1).ok for upload in (first, *others))
+    assert (last.send(0, 1).status_code, last.offset()) == (429, 0)
+    assert first.send(1, 2).ok
+    first.finish()
+    assert last.send(0, 1).ok
+
+
+def test_head_returns_the_metadata_as_it_was_sent(browser: Browser) -> None:
+    upload = Upload(browser, b"a", "é.bin", of_the_app="x")
+    assert upload.call("HEAD").headers["Upload-Metadata"] == upload.begin().request.headers["Upload-Metadata"]
 
 
 def test_an_upload_can_begin_with_its_content(browser: Browser) -> None:
@@ -184,7 +236,6 @@ def test_wrong_requests_change_nothing(calm: Cluster, browser: Browser) -> None:
 
     at = {"Upload-Offset": "0"}
     assert refusal("PATCH", data=upload.data[CHUNK:], **{"Upload-Offset": str(CHUNK)}) == (409, "upload_moved")
-    assert refusal("PATCH", data=upload.data[: CHUNK - 1], **at) == (400, "invalid_field")
     assert refusal("PATCH", data=upload.data + b"1", **at) == (400, "invalid_field")
     assert refusal("PATCH", data=upload.data) == (400, "invalid_field")
     assert refusal("PATCH", data=upload.data, **at, **{"Content-Type": "text/plain"}) == (415, "invalid_field")
@@ -215,11 +266,13 @@ def test_options_tell_the_protocol(browser: Browser) -> None:
 
 def test_a_cancelled_upload_gives_its_storage_back(user: User, browser: Browser) -> None:
     upload = Upload(browser, content(2 * CHUNK))
-    upload.send(0, CHUNK)
+    upload.send(0, CHUNK + 5)
+    assert tails(upload)
     assert arrived(user)[0] == 2 * CHUNK
     assert upload.call("POST", **{"X-HTTP-Method-Override": "DELETE"}).status_code == 204
     assert arrived(user)[0] == 0
-    assert upload.call("HEAD").status_code == 409
+    assert [upload.call("HEAD").status_code, upload.send(CHUNK + 5).status_code] == [410, 410]
+    assert tails(upload) == []
 
 
 def test_a_full_quota_is_told_before_anything_is_sent(user: User, browser: Browser) -> None:
@@ -245,11 +298,12 @@ def test_an_upload_continues_after_signing_in_again(user: User, browser: Browser
 def test_a_file_that_changed_meanwhile_is_replaced_only_on_demand(browser: Browser) -> None:
     upload = Upload(browser, content(2 * CHUNK), expected_version=0)
     browser.upload("a.bin", b"another")
-    answer = upload.send(0)
+    upload.send(0, CHUNK + 5)
+    answer = upload.send(CHUNK + 5)
     assert (answer.status_code, answer.json()["error"]) == (409, "version_moved")
     upload.about["expected_version"] = 1
     upload.path = upload.begin().headers["Location"]
-    assert upload.offset() == CHUNK
+    assert upload.offset() == CHUNK + 5
     assert upload.finish().headers["Cloudgrpc-Version"] == "2"
 
 
@@ -293,6 +347,10 @@ def test_an_upload_survives_a_killed_gateway(make_cluster: Callable[..., Cluster
         cluster.kill_gateway()
     cluster.start_gateway()
     assert upload.offset() == 2 * CHUNK
+    assert upload.send(2 * CHUNK, 2 * CHUNK + 1000).ok
+    cluster.kill_gateway()
+    cluster.start_gateway()
+    assert upload.offset() == 2 * CHUNK + 1000
     upload.finish()
 
 

@@ -56,7 +56,7 @@ class UploadSessions:
         self._parts = parts
         self._db = parts.db
         self._downloads = downloads
-        self._lease_us = int(settings.upload_days * 86400 * 1_000_000)
+        self.lease_us = int(settings.upload_days * 86400 * 1_000_000)
         self._keep = settings.keep_versions
         self._limits = limits_of(settings)
         self._contents = Contents()
@@ -66,13 +66,13 @@ class UploadSessions:
 
         `is_resumed`: continue an unfinished upload of the same file, which `fingerprint` identifies.
         """
-        upload_id, quorum = secrets.token_hex(16), await self._quorum()
+        upload_id, quorum = secrets.token_hex(16), await self.quorum()
         return await self._db.run(
             sessions.begin,
             upload_id,
             request,
             fingerprint,
-            self._lease_us,
+            self.lease_us,
             self._limits,
             quorum=quorum,
             is_resumed=is_resumed,
@@ -88,7 +88,7 @@ class UploadSessions:
         chunk_range = self._chunk_range(person, session, first, count)
         read = rechecked(self._db, person, session.parent_id, read)
         planned = chunk_range.plan()
-        await self._db.run(uploads.receive, upload_id, [], planned, self._lease_us)
+        await self._db.run(uploads.receive, upload_id, [], planned, self.lease_us)
         content = self._contents.take_up(upload_id, first)
         note = functools.partial(self._contents.note, upload_id)
         intake = Intake(self._parts, chunk_range, planned, read, seal=session.seal, content=content, note=note)
@@ -103,7 +103,7 @@ class UploadSessions:
 
     async def find(self, person: Person, upload_id: str) -> Session:
         """Return the state of an upload. Raises: Missing, UploadEnded."""
-        return await self._db.read(sessions.find, person, upload_id, await self._quorum())
+        return await self._db.read(sessions.find, person, upload_id, await self.quorum())
 
     async def list(
         self, person: Person, page_size: int, page_token: str, *, whole_drive: bool = False
@@ -112,7 +112,7 @@ class UploadSessions:
         size = check_page_size(page_size, PAGE_MOST, PAGE_MOST)
         (after,) = read_token(page_token, str) or ("",)
         found = await self._db.read(
-            sessions.page, person, after, size + 1, await self._quorum(), whole_drive=whole_drive
+            sessions.page, person, after, size + 1, await self.quorum(), whole_drive=whole_drive
         )
         fitting = how_many_fit(SESSION_BYTES + SPAN_BYTES * len(session.stored) for session in found[:size])
         return found[:fitting], write_token(found[fitting - 1].upload_id) if len(found) > fitting else ""
@@ -167,7 +167,7 @@ class UploadSessions:
         *,
         attributes: Attributes,
     ) -> Answer:
-        quorum = await self._quorum()
+        quorum = await self.quorum()
         session = await self._db.read(sessions.check_finishable, person, upload_id, quorum, expected_version)
         if isinstance(content, ReportedContent) and (session.seal is None or session.size_bytes <= DIRECT_BYTES):
             content = Content()  # such an upload gets no tickets
@@ -204,10 +204,10 @@ class UploadSessions:
                     await asyncio.to_thread(content.add, piece.chunk_id, chunk)
                     self._contents.note(session.upload_id, content)
                     if loop.time() >= renew_at:
-                        await self._db.run(uploads.receive, session.upload_id, [], [], self._lease_us)
+                        await self._db.run(uploads.receive, session.upload_id, [], [], self.lease_us)
                         renew_at = loop.time() + RENEW_S
         except DataLost as error:
-            await self._db.run(sessions.lose, session.upload_id, content.position, self._lease_us)
+            await self._db.run(sessions.lose, session.upload_id, content.position, self.lease_us)
             raise UploadUnfinished(name=session.name, missing=1, total=session.chunk_count) from error
 
     async def _find_open(self, person: Person, upload_id: str) -> Session:
@@ -227,11 +227,11 @@ class UploadSessions:
             person.account_id,
             session.size_bytes,
             range(first, first + count),
-            self._lease_us,
+            self.lease_us,
             is_kept=True,
             wrong_size=PartSizeWrong,
         )
 
-    async def _quorum(self) -> int:
+    async def quorum(self) -> int:
         _, quorum = await self._parts.nodes.copies()
         return quorum

@@ -5,8 +5,8 @@ HEAD /uploads/{id}     how much is stored
 PATCH /uploads/{id}    send more; the one that sends the last chunk finishes the upload
 DELETE /uploads/{id}   cancel
 
-The gateway keeps whole chunks only. So an offset is a multiple of the chunk size, and the rest of a PATCH that ends
-within a chunk has to be sent again. https://tus.io/protocols/resumable-upload explains the headers.
+A PATCH may have any length. If its connection breaks, the bytes after the last whole chunk may have to be sent again.
+https://tus.io/protocols/resumable-upload explains the headers.
 """
 
 from __future__ import annotations
@@ -27,8 +27,7 @@ from cloudgrpc.api.http.http_calls import error_response
 from cloudgrpc.api.http.request_body import RequestBody, length_of
 from cloudgrpc.api.services import upload_stream
 from cloudgrpc.api.services.upload import valid_fingerprint, valid_upload_id
-from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, chunk_count
-from cloudgrpc.errors import InvalidField, PartSizeWrong, UploadInUse, UploadMoved
+from cloudgrpc.errors import InvalidField, UploadEnded, UploadInUse, UploadMoved
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
@@ -36,11 +35,12 @@ if TYPE_CHECKING:
 
     from starlette.types import Message, Receive, Scope, Send
 
-    from cloudgrpc.actions.transfers.upload_sessions import UploadSessions
+    from cloudgrpc.actions.transfers.ordered_uploads import OrderedUploads
     from cloudgrpc.api.http.http_calls import HttpCalls
+    from cloudgrpc.errors import CloudError
     from cloudgrpc.meta.accounts.accounts import Caller
     from cloudgrpc.meta.transfers.upload_sessions import Session
-    from cloudgrpc.meta.transfers.uploads import Answer
+    from cloudgrpc.meta.transfers.upload_tails import Progress
 
 PATH = "/uploads"
 VERSION = "1.0.0"
@@ -49,10 +49,11 @@ CONTENT = "application/offset+octet-stream"
 # A phone that changes its network continues on a new connection, while the old one still seems to be open. So a sender
 # that is silent for this long makes way for the next one.
 SILENCE_S = 3.0
+METADATA_LETTERS = 2048  # that are kept for HEAD
 
 
-def routes(calls: HttpCalls, sessions: UploadSessions) -> list[Route]:
-    uploads = TusUploads(calls, sessions)
+def routes(calls: HttpCalls, ordered: OrderedUploads) -> list[Route]:
+    uploads = TusUploads(calls, ordered)
     begin = _Endpoint(calls, {"POST": ("UploadService/BeginUpload", uploads.begin)})
     one = _Endpoint(
         calls,
@@ -102,7 +103,7 @@ class _Endpoint:
             await response(scope, receive, marked)
         else:
             method, answer = self._verbs[verb]
-            await self._calls.run(request, method, answer, marked)
+            await self._calls.run(request, method, answer, marked, _report)
 
 
 @dataclass(frozen=True)
@@ -110,13 +111,14 @@ class _Sender:
     """The connection that sends an upload."""
 
     body: RequestBody
-    work: asyncio.Task[Answer | None]
+    work: asyncio.Task[Progress]
 
 
 class TusUploads:
-    def __init__(self, calls: HttpCalls, sessions: UploadSessions) -> None:
+    def __init__(self, calls: HttpCalls, uploads: OrderedUploads) -> None:
         self._calls = calls
-        self._sessions = sessions
+        self._uploads = uploads
+        self._sessions = uploads.sessions
         self._senders: dict[str, _Sender] = {}  # by upload
 
     async def begin(self, request: Request) -> Response:
@@ -135,19 +137,23 @@ class TusUploads:
         )
         fingerprint = valid_fingerprint(about.get("fingerprint", ""))
         session = await self._sessions.begin(upload_stream.wish(caller, metadata), fingerprint, is_resumed=True)
-        answer = None
+        await self._uploads.describe(session.upload_id, _kept(request.headers.get("upload-metadata", "")))
         if not session.size_bytes:
-            answer = await self._sessions.finish(caller, session.upload_id, "")
-        elif request.headers.get("content-type") == CONTENT:
-            session, answer = await self._receive(request, caller, session, 0, expected_version)
+            await self._sessions.finish(caller, session.upload_id, "")
+        progress = await self._uploads.find(caller, session.upload_id)
+        # If the upload is continued, its beginning is of use only together with all the rest.
+        is_of_use = not progress.offset or length_of(request) == session.size_bytes
+        if request.headers.get("content-type") == CONTENT and session.size_bytes and is_of_use:
+            progress = await self._receive(request, caller, progress.session, 0, expected_version)
         # An upload that is continued may have begun with another expectation, so the address holds the new one.
         query = f"?expected_version={expected}" if expected else ""
-        return _response(201, session, answer, Location=f"{PATH}/{session.upload_id}{query}")
+        return _response(201, progress, Location=f"{PATH}/{session.upload_id}{query}")
 
     async def report(self, request: Request) -> Response:
         caller = await self._calls.caller_of(request)
-        session = await self._find(request, caller)
-        return _response(200, session, session.answer, **{"Upload-Length": str(session.size_bytes)})
+        progress = await self._find(request, caller)
+        metadata = {"Upload-Metadata": progress.metadata} if progress.metadata else {}
+        return _response(200, progress, **{"Upload-Length": str(progress.session.size_bytes)}, **metadata)
 
     async def receive(self, request: Request) -> Response:
         caller = await self._calls.caller_of(request)
@@ -155,64 +161,55 @@ class TusUploads:
             error = error_response(InvalidField(field="Content-Type", reason=f"must be {CONTENT}"))
             error.status_code = 415
             return error
-        session, offset = await self._find(request, caller), _bytes(request, "Upload-Offset")
-        if offset != _offset(session):
-            raise UploadMoved(offset=_offset(session), sent=offset)
-        if session.answer:
-            return _response(204, session, session.answer)
-        expected_version = parameters.number(request, "expected_version")
-        return _response(204, *await self._receive(request, caller, session, offset, expected_version))
+        progress, offset = await self._find(request, caller), _bytes(request, "Upload-Offset")
+        if offset != progress.offset:
+            raise UploadMoved(offset=progress.offset, sent=offset)
+        if not progress.session.answer:
+            expected_version = parameters.number(request, "expected_version")
+            progress = await self._receive(request, caller, progress.session, offset, expected_version)
+        return _response(204, progress)
 
     async def cancel(self, request: Request) -> Response:
         caller = await self._calls.caller_of(request)
         await self._sessions.cancel(caller, valid_upload_id(request.path_params["upload_id"]))
         return Response(status_code=204)
 
-    async def _find(self, request: Request, caller: Caller) -> Session:
+    async def _find(self, request: Request, caller: Caller) -> Progress:
         """Return the upload that a request names, after ending a connection that no longer sends it."""
         upload_id = valid_upload_id(request.path_params["upload_id"])
-        session = await self._sessions.find(caller, upload_id)  # first, so that only its owner ends a connection
+        progress = await self._uploads.find(caller, upload_id)  # first, so that only its owner ends a connection
         sender = self._senders.get(upload_id)
         if sender is None or sender.body.silence_s <= SILENCE_S:
-            return session
+            return progress
         del self._senders[upload_id]
         sender.work.cancel()
         await asyncio.wait([sender.work])  # it keeps the chunks that have arrived
-        return await self._sessions.find(caller, upload_id)
+        return await self._uploads.find(caller, upload_id)
 
     async def _receive(
         self, request: Request, caller: Caller, session: Session, offset: int, expected_version: int | None
-    ) -> tuple[Session, Answer | None]:
+    ) -> Progress:
         """Store the content that a request brings, and finish the upload if that was the last.
 
-        Raises: UploadInUse, InvalidField, and what `UploadSessions.put` and `finish` raise.
+        Raises: UploadInUse, InvalidField, and what `OrderedUploads.put` and `UploadSessions.finish` raise.
         """
         left, length = session.size_bytes - offset, length_of(request)
-        count = chunk_count(left) if length is None or length == left else length // CHUNK_BYTES
-        if not count or (length or 0) > left:
-            reason = f"must be {left}, the rest of the file, or less but at least {CHUNK_BYTES}"
-            raise InvalidField(field="Content-Length", reason=reason)
+        if (length or 0) > left:
+            raise InvalidField(field="Content-Length", reason=f"must be at most {left}, the rest of the file")
         if session.upload_id in self._senders:
             raise UploadInUse
-        body = RequestBody(request, min(count * CHUNK_BYTES, left))
+        body = RequestBody(request, left)
 
-        async def work() -> Answer | None:
-            nonlocal session
-            ended_early: PartSizeWrong | None = None
-            try:
-                await self._sessions.put(caller, session.upload_id, offset // CHUNK_BYTES, count, body.read)
-            except PartSizeWrong as error:
-                ended_early = error
-            before, session = session, await self._sessions.find(caller, session.upload_id)
-            if ended_early and _offset(session) == _offset(before):
-                raise ended_early
-            if session.stored_bytes < session.size_bytes:
-                return None
-            return await self._sessions.finish(caller, session.upload_id, "", expected_version)
+        async def work() -> Progress:
+            progress = await self._uploads.put(caller, session, offset, length, body.read_unbroken)
+            if progress.session.stored_bytes < session.size_bytes:
+                return progress
+            await self._sessions.finish(caller, session.upload_id, "", expected_version)
+            return await self._uploads.find(caller, session.upload_id)
 
         sender = self._senders[session.upload_id] = _Sender(body, asyncio.create_task(work()))
         try:
-            answer = await sender.work
+            progress = await sender.work
         except asyncio.CancelledError:
             if self._senders.get(session.upload_id) is sender:
                 raise
@@ -221,24 +218,21 @@ class TusUploads:
             if self._senders.get(session.upload_id) is sender:
                 del self._senders[session.upload_id]
         await body.skip_rest()
-        return session, answer
+        return progress
 
 
-def _offset(session: Session) -> int:
-    """Return the byte at which the client has to continue.
-
-    Clients take an upload for finished if all bytes are stored. So the last chunk counts only once the file exists.
-    """
-    if session.answer:
-        return session.size_bytes
-    count = session.stored[0].count if session.stored and not session.stored[0].first else 0
-    return max(0, min(count, session.chunk_count - 1)) * CHUNK_BYTES
+def _report(error: CloudError) -> Response:
+    response = error_response(error)
+    if isinstance(error, UploadEnded):
+        response.status_code = 410  # by which clients know to begin again
+    return response
 
 
-def _response(status: int, session: Session, answer: Answer | None, **headers: str) -> Response:
-    """Return a response with the state of an upload. `answer`: of the finished one."""
-    state = {"Upload-Offset": str(_offset(session)), "Upload-Expires": _date(session.ends_at)}
-    if answer is not None:
+def _response(status: int, progress: Progress, **headers: str) -> Response:
+    """Return a response with the state of an upload."""
+    session = progress.session
+    state = {"Upload-Offset": str(progress.offset), "Upload-Expires": _date(session.ends_at)}
+    if answer := session.answer:
         state = {
             "Upload-Offset": str(session.size_bytes),
             "Cloudgrpc-File-Id": answer.file_id,
@@ -257,6 +251,11 @@ def _bytes(request: Request, header: str) -> int:
     if not (text.isascii() and text.isdigit() and len(text) < 19):
         raise InvalidField(field=header, reason="must be a number of bytes")
     return int(text)
+
+
+def _kept(metadata: str) -> str:
+    """Return as many of the first pairs as fit into METADATA_LETTERS."""
+    return metadata if len(metadata) <= METADATA_LETTERS else metadata[:METADATA_LETTERS].rpartition(",")[0].rstrip()
 
 
 def _metadata(header: str) -> dict[str, str]:

@@ -39,6 +39,7 @@ ACCOUNT_KEYS = 4096  # how many unwrapped account keys are kept in memory
 _NONCE_BYTES = 12
 _POSITION = struct.Struct(">Q")
 _DIGESTS = b"cloudgrpc digest"
+_TAIL = b"tail"
 _THUMBNAIL = b"thumbnail"  # authenticated with a thumbnail, so that it cannot pass for a digest
 
 
@@ -116,6 +117,17 @@ class Seal:
             return self._digests.decrypt(_decoded(text, "a thumbnail"), [_THUMBNAIL])
         except InvalidTag as error:
             raise KeyDamaged(what="a thumbnail") from error
+
+    def close_tail(self, offset: int, data: bytes) -> str:
+        """Encrypt bytes of an unfinished upload that begin at `offset`. They may be encrypted again with more."""
+        return _encoded(self._digests.encrypt(data, [_TAIL, _POSITION.pack(offset)]))
+
+    def open_tail(self, offset: int, text: str) -> bytes:
+        """Raises: KeyDamaged."""
+        try:
+            return self._digests.decrypt(_decoded(text, "an upload"), [_TAIL, _POSITION.pack(offset)])
+        except InvalidTag as error:
+            raise KeyDamaged(what="an upload") from error
 
     @functools.cached_property
     def _chunks(self) -> AESGCM:

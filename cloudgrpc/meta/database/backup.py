@@ -29,6 +29,7 @@ from cloudgrpc.meta.models import (
     Stray,
     Table,
     Thumbnail,
+    UploadTail,
 )
 from cloudgrpc.meta.tables import TABLES
 
@@ -41,8 +42,24 @@ BATCH = 2_000  # how many rows are in memory at once
 # limits. Strays are unknown files on nodes. The next inventory of each node finds them again. Browsers make
 # thumbnails again, which would be most of a backup. What is known about the clock and other backups would be outdated.
 # Waiting mails would be sent twice. An access key may have been ended since the backup, because it was stolen.
+# A restore abandons unfinished uploads, so their tails are of no use.
 LEFT_OUT: frozenset[type[Table]] = frozenset(
-    {Pace, Lease, Invite, OtpChallenge, Proof, Session, AccessKey, Stray, Thumbnail, MailedCode, Clock, Backup, Notice}
+    {
+        Pace,
+        Lease,
+        Invite,
+        OtpChallenge,
+        Proof,
+        Session,
+        AccessKey,
+        Stray,
+        Thumbnail,
+        UploadTail,
+        MailedCode,
+        Clock,
+        Backup,
+        Notice,
+    }
 )
 KEPT = [table for table in TABLES if table not in LEFT_OUT]
 

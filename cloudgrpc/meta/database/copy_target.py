@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.database.sqlite_source import Heading, Row, Source
 
 BATCH = 10_000  # how many rows are in memory at once
-THUMBNAIL_BATCH = 200  # each has up to 44 kB
+WIDE_BATCH = 200  # of thumbnails and pages of tails, which have up to 44 kB
 TURN_WAIT = "15s"  # how long to wait for the lock, which the connection of a killed command may still hold
 SOURCE, TABLE, LATER = "source", "table", "later"  # the kinds of rows in `database_copy`
 # All tables and views in the database, except those of PostgreSQL itself and of extensions.
@@ -106,7 +106,7 @@ def begin(source: Source, database: str, *, anew: bool) -> Begun:
 
 def batch_rows(heading: Heading) -> int:
     """Return how many rows of a table to hold in memory at once."""
-    return THUMBNAIL_BATCH if heading.table == "thumbnail" else BATCH
+    return WIDE_BATCH if heading.table in {"thumbnail", "upload_tail"} else BATCH
 
 
 def fill(source: Source, heading: Heading) -> int:

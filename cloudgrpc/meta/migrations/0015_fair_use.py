@@ -19,6 +19,10 @@ STATEMENTS: list[str] = [
     "CREATE INDEX chunk_of_account ON chunk (account_id, unreferenced_at) WHERE account_id IS NOT NULL",
     "ALTER TABLE link ADD COLUMN is_suspended BOOLEAN NOT NULL DEFAULT FALSE",
     "ALTER TABLE share ADD COLUMN is_suspended BOOLEAN NOT NULL DEFAULT FALSE",
+    "ALTER TABLE upload ADD COLUMN metadata TEXT NOT NULL DEFAULT ''",
+    """CREATE TABLE upload_tail (
+        upload_id TEXT NOT NULL REFERENCES upload (upload_id) ON DELETE CASCADE, start_bytes BIGINT NOT NULL,
+        length INTEGER NOT NULL, content TEXT NOT NULL, PRIMARY KEY (upload_id, start_bytes))""",
     "ALTER TABLE share ADD COLUMN name TEXT NOT NULL DEFAULT ''",
     """CREATE TABLE share_name (
         email TEXT NOT NULL, owner TEXT NOT NULL, entry_id TEXT NOT NULL, name TEXT NOT NULL, loose_key TEXT NOT NULL,

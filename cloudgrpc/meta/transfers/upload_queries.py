@@ -6,7 +6,7 @@ from typing import Any
 
 from peewee import fn
 
-from cloudgrpc.meta.models import Chunk, Copy, Entry, Extent, Node, Receipt, Upload, UploadChunk, Version
+from cloudgrpc.meta.models import Chunk, Copy, Entry, Extent, Node, Receipt, Upload, UploadChunk, UploadTail, Version
 from cloudgrpc.meta.prepared import Prepared, blank, some
 
 OPEN = Prepared(
@@ -128,6 +128,7 @@ NEW_EXTENT = Prepared(
 )
 
 
+FORGET_TAIL = Prepared(lambda: UploadTail.delete().where(UploadTail.upload == blank("upload_id")))
 FORGET_CHUNKS_OF_ALL = Prepared(lambda: UploadChunk.delete().where(UploadChunk.upload.in_(some("ids"))))
 COMMITTED = Prepared(
     lambda: Upload.update(

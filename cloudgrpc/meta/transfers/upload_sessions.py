@@ -20,7 +20,7 @@ from cloudgrpc.meta.models import Account, Receipt, Upload, UploadChunk
 from cloudgrpc.meta.prepared import Prepared, Records, blank
 from cloudgrpc.meta.replication import unused
 from cloudgrpc.meta.transfers import beginning, committing, uploads
-from cloudgrpc.meta.transfers.upload_queries import receipts_of_chunk
+from cloudgrpc.meta.transfers.upload_queries import FORGET_TAIL, receipts_of_chunk
 from cloudgrpc.meta.transfers.upload_targets import find_target
 from cloudgrpc.meta.transfers.uploads import UploadRow, only
 
@@ -217,6 +217,7 @@ def finish(
         if not content.is_of(chunk_id for (chunk_id,) in _IDS.all(upload_id=upload_id)):
             raise UploadBusy
         _set_attributes(upload_id, attributes)
+        FORGET_TAIL.run(upload_id=upload_id)
     digest = session.answer.digest if session.answer else content.digest
     if checksum not in {"", digest}:
         raise UploadDiffers(name=session.name)

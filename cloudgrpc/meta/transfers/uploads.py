@@ -171,6 +171,7 @@ def abandon(upload_id: str) -> bool:
     Upload.update(state="abandoned", request_id=None).where(Upload.upload_id == upload_id).execute()
     quota.unreserve(upload.account_id, upload.size_bytes)
     unused.discard(upload_id)
+    queries.FORGET_TAIL.run(upload_id=upload_id)
     actor_id = upload.actor_id if upload.actor_id != upload.account_id else ""
     events.record(
         "upload.abandoned",

@@ -65,6 +65,7 @@ from cloudgrpc.actions.transfers.direct_downloads import DirectDownloads
 from cloudgrpc.actions.transfers.direct_uploads import DirectUploads
 from cloudgrpc.actions.transfers.downloads import Downloads
 from cloudgrpc.actions.transfers.intake import Parts
+from cloudgrpc.actions.transfers.ordered_uploads import OrderedUploads
 from cloudgrpc.actions.transfers.small_downloads import SmallDownloads
 from cloudgrpc.actions.transfers.small_uploads import SmallUploads
 from cloudgrpc.actions.transfers.storing import Storing
@@ -158,6 +159,7 @@ class GatewayComponents:
     small_uploads: SmallUploads
     small_downloads: SmallDownloads
     sessions: UploadSessions
+    ordered_uploads: OrderedUploads
     downloads: Downloads
     checksums: ContentChecksums
     resources: Resources
@@ -288,6 +290,7 @@ def build_components(
         settings=config.database,
         warners=[clock.warnings, accounts.warnings],
     )
+    sessions = UploadSessions(parts, downloads, config.drive)
     return GatewayComponents(
         limiter=PeerLimiter(config.limits.peer_calls_per_second),
         accounts=accounts,
@@ -308,7 +311,8 @@ def build_components(
         uploads=uploads,
         small_downloads=SmallDownloads(parts),
         small_uploads=SmallUploads(parts, config.drive, partial(audit.refused, UPLOAD_FILES)),
-        sessions=UploadSessions(parts, downloads, config.drive),
+        sessions=sessions,
+        ordered_uploads=OrderedUploads(parts, sessions),
         downloads=downloads,
         checksums=checksums,
         resources=Resources(database, config.drive),

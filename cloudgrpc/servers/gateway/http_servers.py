@@ -150,7 +150,7 @@ def _page_listener(
             *uploads.routes(calls, components.uploads),
             *thumbnails.routes(calls, components.thumbnails),
             *account_export.routes(calls, components.accounts, components.care),
-            *tus.routes(calls, components.sessions),
+            *tus.routes(calls, components.ordered_uploads),
             *zip_downloads.routes(calls, components.archiving, components.downloads),
             *_console_routes(config, components, calls),
         ],
