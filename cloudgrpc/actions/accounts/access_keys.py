@@ -9,7 +9,6 @@ from cloudgrpc.core.accounts.access_keys import KEY_BYTES, PREFIX
 from cloudgrpc.core.nodes.peers import VISITOR
 from cloudgrpc.meta.accounts import access_keys
 from cloudgrpc.meta.events.events import OPERATOR
-from cloudgrpc.meta.transfers import lapsed
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -41,8 +40,7 @@ class AccessKeys:
 
     async def end(self, user: str, name: str, operator: str = "") -> None:
         """End the key with this ID or name. Raises: UserUnknown, AccessKeyUnknown."""
-        account_id = await self._db.run(access_keys.end, user, name, **_cause(operator))
-        await self._db.run(lapsed.end, account_id)
+        await self._db.run(access_keys.end, user, name, **_cause(operator))
 
 
 def _cause(operator: str) -> dict[str, Any]:

@@ -91,15 +91,13 @@ def list_all(user: str) -> list[ListedKey]:
     return [_view(account, key) for key in _of(account.account_id)]
 
 
-def end(user: str, name: str, **cause: Any) -> str:
-    """End the key with this ID or name, and return its account's ID. Raises: UserUnknown, AccessKeyUnknown."""
-    account_id: str = users.find(user).account_id
-    keys = _of(account_id)
+def end(user: str, name: str, **cause: Any) -> None:
+    """End the key with this ID or name. Raises: UserUnknown, AccessKeyUnknown."""
+    keys = _of(users.find(user).account_id)
     key = ({key.name: key for key in keys} | {key.key_id: key for key in keys}).get(name.strip())
     if key is None:
         raise AccessKeyUnknown(name=name)
     _end(key, cause)
-    return account_id
 
 
 def end_all(account_id: str, **cause: Any) -> None:
