@@ -386,15 +386,17 @@ class QuotaExceeded(Limit):
     code = "quota_exceeded"
     words = "{name} needs {needed}, but only {left} of the {quota} quota is left."
     hint = (
-        "Free some with trash empty, versions rm / --older or rm --permanent (cloudgrpc shell storage shows what uses"
-        " it), or buy more with: cloudgrpc pay buy"
+        "Free some with trash empty, versions rm / --older, uploads drop or rm --permanent (cloudgrpc shell storage"
+        " shows what uses it), or buy more with: cloudgrpc pay buy"
     )
 
     def __init__(self, **facts: object) -> None:
-        """Only the drive's owner gets the facts `trash` and `versions`, and only if they hold something."""
+        """Only the drive's owner gets the facts `trash`, `versions` and `uploads`, and only if they hold something."""
         super().__init__(**facts)
         if "trash" in facts:
             self.args = (f"{self} The trash holds {facts['trash']}, and older versions hold {facts['versions']}.",)
+        if "uploads" in facts:
+            self.args = (f"{self} Unfinished uploads hold {facts['uploads']}.",)
 
 
 class TooManyItems(Limit):

@@ -143,3 +143,11 @@ def test_upkeep_frees_the_quota_that_a_guest_held_before_leaving(make_cluster: C
     guest.begin("film", SIZE, folder_id)
     guest.unshare(share_id)
     cluster.wait(lambda: cluster.used_bytes(owner.email) == (0, 0), what="the upload ending")
+
+
+def test_a_refusal_tells_only_the_owner_what_unfinished_uploads_hold(owner: User, guest: User, folder: str) -> None:
+    guest.begin("film", SIZE, folder)
+    for user, is_told in ((owner, True), (guest, False)):
+        with refused("RESOURCE_EXHAUSTED", "quota_exceeded") as errors:
+            user.begin("large", owner.quota(), folder)
+        assert ("Unfinished uploads hold 10.0 MB." in str(errors[0])) == is_told

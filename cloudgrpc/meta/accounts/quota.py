@@ -145,7 +145,7 @@ def clear(owner_id: str) -> None:
 def refusal(person: Person, owner_id: str, name: str, needed: str, left_bytes: int) -> QuotaExceeded:
     """Return the error for content of unknown size that has outgrown `left_bytes`."""
     held = past.measure(owner_id) if person.account_id == owner_id else None
-    return _error(name, needed, left_bytes, balance_of(owner_id).quota_bytes, held)
+    return _error(name, needed, left_bytes, balance_of(owner_id), held)
 
 
 def admit(additions: Sequence[Addition]) -> list[CloudError | None]:
@@ -211,11 +211,13 @@ def _exceeded(
     balance: Balance, claim: Claim, needed_bytes: int, measure: Callable[[str], Past] = past.measure
 ) -> QuotaExceeded:
     held = measure(claim.owner_id) if claim.is_by_owner else None
-    return _error(claim.name, format_size(needed_bytes), balance.left_bytes, balance.quota_bytes, held)
+    return _error(claim.name, format_size(needed_bytes), balance.left_bytes, balance, held)
 
 
-def _error(name: str, needed: str, left_bytes: int, quota_bytes: int, held: Past | None) -> QuotaExceeded:
-    sizes = {"left": max(0, left_bytes), "quota": quota_bytes}
+def _error(name: str, needed: str, left_bytes: int, balance: Balance, held: Past | None) -> QuotaExceeded:
+    sizes = {"left": max(0, left_bytes), "quota": balance.quota_bytes}
+    if held is not None and balance.reserved_bytes:
+        sizes["uploads"] = balance.reserved_bytes
     if held and held.total_bytes:
         sizes |= {"trash": held.trash_bytes, "versions": held.version_bytes}
     return QuotaExceeded(name=name, needed=needed, **{fact: format_size(size) for fact, size in sizes.items()})

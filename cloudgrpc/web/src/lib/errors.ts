@@ -42,8 +42,9 @@ export function errorText(error: unknown): string {
   if (language.value === "en" && !code.startsWith("http_")) return withoutMarks(message);
   if (!frenchErrors[code]) return t("The server refused this ({code}).", { code });
   const past = "trash" in facts ? ` ${t("The trash holds {trash}, and older versions hold {versions}.")}` : "";
+  const unfinished = "uploads" in facts ? ` ${t("Unfinished uploads hold {uploads}.")}` : "";
   return fill(
-    frenchErrors[code] + past,
+    frenchErrors[code] + past + unfinished,
     Object.fromEntries(Object.entries(facts).map(([name, fact]) => [name, inFrench(fact)])),
   );
 }

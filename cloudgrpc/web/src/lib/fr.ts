@@ -162,6 +162,7 @@ export const french = {
   "Audio": "Audio",
   "The trash holds {trash}, and older versions hold {versions}.":
     "La corbeille occupe {trash}, les anciennes versions {versions}.",
+  "Unfinished uploads hold {uploads}.": "Les envois inachevés occupent {uploads}.",
   "Older versions": "Anciennes versions",
   "of {quota} used": "sur {quota} utilisés",
   "Only {size} left. Uploads stop when it is full.":
