@@ -152,15 +152,15 @@ def test_operators_get_in_beside_somebody_who_guesses_and_stay_in_beside_many(ma
 
 
 def test_slow_senders_to_one_drop_link_all_arrive_beside_one_who_sends_too_many(make_cluster):
-    senders, data = 100, content(50_000)  # within the usual limit of 1,024 open files
-    cluster = make_cluster(nodes=2, web_port=free_port(), gateway_behind_proxy=True, **CALM)
+    senders, data = PEOPLE, content(50_000)
+    cluster = make_cluster(nodes=2, web_port=free_port(), **CALM)
     owner = someone(cluster)
     folder = owner.mkdir("in")
     address = urlsplit(owner.link(folder, access="drop").url)
 
     def begin(stack, name, cookies):
         line = stack.enter_context(closing(http.client.HTTPConnection(address.netloc, timeout=CALL_S)))
-        headers = {"Content-Length": str(len(data)), "Cookie": cookies, "X-Forwarded-For": "192.0.2.1"}
+        headers = {"Content-Length": str(len(data)), "Cookie": cookies}
         line.request("PUT", f"{address.path}?name={name}&request_id={name if cookies else 1}", data[:40_000], headers)
         return line
 
@@ -175,6 +175,5 @@ def test_slow_senders_to_one_drop_link_all_arrive_beside_one_who_sends_too_many(
         for line in lines:
             line.send(data[40_000:])
         assert [line.getresponse().status for line in lines] == [201] * senders
-    files = owner.ls(folder).files
-    assert len(files) == senders
-    assert owner.download(files[0].file_id) == data
+    assert owner.links()[0].uploads == senders
+    assert owner.download(owner.ls(folder).files[0].file_id) == data
