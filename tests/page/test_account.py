@@ -12,6 +12,7 @@ from operating import admin
 from program import ROOT, free_port
 from sandbox import SandboxServer
 from service.files_fixture import someone
+from smtp import Certificate, MailServer
 
 
 def test_a_person_moves_exports_closes_and_reopens_the_account(visit, user):
@@ -36,6 +37,18 @@ def test_a_person_moves_exports_closes_and_reopens_the_account(visit, user):
     assert link.url.rpartition("/")[2].encode() not in path.read_bytes()
     tab.page.locator(".note button").click()
     tab.sees("Account opened again")
+
+
+def test_a_newcomer_learns_that_only_accounts_get_a_mail_now(visit, make_cluster, tmp_path):
+    with MailServer(Certificate.make(tmp_path)) as server:
+        settings = {**CALM, **server.variables(), "limits_code_reserve_percent": 100}
+        tab = visit(make_cluster(nodes=0, web_port=free_port(), **settings), "/", "phone", "fr")
+        tab.page.locator("input[type=email]").fill("new@example.org")
+        tab.keys("Enter")
+        tab.sees(
+            "Code sent to {mail} if it has an account. New accounts get none for some hours.", mail="new@example.org"
+        )
+        assert not server.received
 
 
 def test_the_history_is_in_french_and_names_other_people(visit, user):

@@ -118,7 +118,8 @@ def proxied(make_cluster, tmp_path):
 def test_the_page_works_behind_nginx_and_outlasts_its_bad_gateway(visit, proxied, tmp_path):
     tab = visit(proxied, base_url=proxied.settings["web_public_url"], ignore_https_errors=True)
     tab.enrol("aicha@example.org")
-    assert [(one["name"], one["secure"]) for one in tab.context.cookies()] == [("__Host-cloudgrpc", True)]
+    cookies = {one["name"]: one["secure"] for one in tab.context.cookies()}
+    assert cookies == {"__Host-cloudgrpc": True, "__Host-cloudgrpc-device": True}
     (tmp_path / "film.bin").write_bytes(data := content(2 * CHUNK + 1))
     proxied.kill_gateway()
     tab.give(tmp_path / "film.bin")

@@ -10,26 +10,21 @@ import { errorText, t } from "../../lib/words.ts";
 /** The gateway sends the next code after this time, unless it says otherwise. */
 const RESEND_S = 30;
 
-/** Whether the gateway sends no mail, and prints codes in its own output. */
-export const isCodePrinted = signal(false);
+const PRINTED = "This server sends no mail. The code for {mail} is in its terminal or log.";
+const FOR_ACCOUNTS = "Code sent to {mail} if it has an account. New accounts get none for some hours.";
 
-/** Whether few mails are left today, so that only existing accounts get one. */
-const isForAccountsOnly = signal(false);
+/** What to say about the last code if it was not simply mailed. */
+export const codeCaveat = signal<typeof PRINTED | typeof FOR_ACCOUNTS | undefined>(undefined);
 
 export function codeLabel(mail: string): string {
-  if (isForAccountsOnly.value) {
-    return t("Code sent to {mail} if it has an account. New accounts get none for some hours.", { mail });
-  }
-  return isCodePrinted.value
-    ? t("This server sends no mail. The code for {mail} is in its terminal or log.", { mail })
-    : t("Code sent to {mail}", { mail });
+  return t(codeCaveat.value ?? "Code sent to {mail}", { mail });
 }
 
 /** Send a code, and return when the next one can be sent. A code that was sent just now still counts. */
 export async function sendCode(email: string): Promise<number> {
   const sent = await call("AuthService/SendOTP", { email, acceptRecent: true });
-  isCodePrinted.value = !!sent.isPrinted;
-  if (!sent.waitS) isForAccountsOnly.value = !!sent.accountsOnly;
+  if (sent.isPrinted) codeCaveat.value = PRINTED;
+  else if (!sent.waitS) codeCaveat.value = sent.accountsOnly ? FOR_ACCOUNTS : undefined;
   return Date.now() + (sent.waitS ?? RESEND_S) * 1000;
 }
 

@@ -2,7 +2,7 @@
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { ApiError, call } from "../../lib/api.ts";
-import { CodeField, codeLabel, FieldError, isCodePrinted, NewCode, sendCode, verify } from "./code_form.tsx";
+import { codeCaveat, CodeField, codeLabel, FieldError, NewCode, sendCode, verify } from "./code_form.tsx";
 import { openDialog } from "../../ui/dialogs.tsx";
 import { size } from "../../lib/format.ts";
 import { submitted, useWork } from "../../ui/forms.ts";
@@ -101,9 +101,7 @@ function CodeStep({ email, nextAt, back }: { email: string; nextAt: number; back
     })
   );
   const { error } = work;
-  const where = isCodePrinted.value
-    ? t("This server sends no mail. The code for {mail} is in its terminal or log.")
-    : t("We sent six digits to {mail}.");
+  const where = t(codeCaveat.value ?? "We sent six digits to {mail}.");
   return (
     <form onSubmit={submit}>
       <h1>{t("Enter the code")}</h1>
