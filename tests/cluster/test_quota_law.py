@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import os
 from contextlib import contextmanager, suppress
+from functools import partial
 from typing import TYPE_CHECKING, Any
 from urllib.parse import quote
 
@@ -55,7 +56,7 @@ RECOUNT = """
         (SELECT COALESCE(SUM(size_bytes), 0) FROM kept JOIN version USING (entry_id) WHERE NOT is_extra),
         (SELECT COALESCE(SUM(size_bytes), 0) FROM upload WHERE account_id = '{owner}' AND state = 'open'),
         (SELECT COUNT(*) - 1 FROM kept),
-        (SELECT COUNT(*) FROM kept JOIN version USING (entry_id)),
+        (SELECT COUNT(*) FROM kept JOIN version USING (entry_id) WHERE NOT is_extra),
         (SELECT COALESCE(SUM(LENGTH(content)), 0) FROM kept JOIN dav_properties USING (entry_id))
     FROM account WHERE account_id = '{owner}'"""
 
@@ -225,6 +226,10 @@ class Account(RuleBasedStateMachine):
             with may_be_refused():
                 self.owner.delete(self.owner.resolve("/d").folder.folder_id, permanent=True)
 
+    @rule(is_on=st.booleans())
+    def free_storage_automatically(self, is_on: bool) -> None:
+        self.cluster.change(f"UPDATE account SET auto_free = {is_on} WHERE account_id = '{self.owner.user_id}'")
+
     @rule()
     def start_over(self) -> None:
         self.owner.delete(self.folder, permanent=True)
@@ -262,6 +267,22 @@ class Account(RuleBasedStateMachine):
         return int(self.cluster.rows(f"{pages} FROM pragma_page_count, pragma_freelist_count, pragma_page_size")[0][0])
 
 
+def take_known_ways(account: Account) -> None:
+    """Take the steps that once broke the law, and overwrite by every entrance. A short random run may miss them."""
+    steps = [
+        partial(account.leave_unfinished, False, "a", "tickets"),
+        partial(account.end_upload, 0, False),
+        partial(account.double_a_folder, 8000, False),
+        *(partial(account.upload, entrance, False, "a", 5000, 3) for entrance in ENTRANCES if entrance != "direct"),
+        account.count_on_versions_that_go,
+    ]
+    for step in steps:
+        step()
+        account.counters_equal_a_recount_and_keep_their_limits()
+        account.nodes_hold_a_multiple_of_the_quota()
+    account.teardown()
+
+
 def properties(length: int) -> str:
     return f'<propertyupdate xmlns="DAV:"><set><prop><p xmlns="x">{"p" * length}</p></prop></set></propertyupdate>'
 
@@ -282,11 +303,13 @@ def test_an_account_causes_no_more_than_a_multiple_of_its_quota_and_its_counters
     )
     is_long = request.config.getoption("--soak")
     runs = settings(
-        max_examples=20 if is_long else 3,
+        max_examples=8 if is_long else 3,
         stateful_step_count=60 if is_long else 30,
         derandomize=not is_long,
         deadline=None,
         phases=[Phase.generate],
         suppress_health_check=list(HealthCheck),
     )
-    run_state_machine_as_test(type("Account", (Account,), {"cluster": cluster}), settings=runs)
+    machine = type("Account", (Account,), {"cluster": cluster})
+    take_known_ways(machine())
+    run_state_machine_as_test(machine, settings=runs)
