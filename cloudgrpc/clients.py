@@ -54,8 +54,8 @@ MOVED = {
     "clients.transfer": "client.transfers.transfer",
     "clients.transfer.PAGE": "client.uploads.PAGE",
     "clients.tree": "client.transfers.folder_upload",
-    "clients.trusting": "console.trusted_gateways",
-    "clients.trusting.connected": "console.trusted_gateways.connect",
+    "clients.trusting": "client.trusted_gateways",
+    "clients.trusting.connected": "client.trusted_gateways.connect",
     "rpc": "network.rpc",
     "rpc.told_error": "network.rpc.reported_error",
 }

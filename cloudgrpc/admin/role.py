@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING
 from cloudgrpc.admin.client import AdminClient
 from cloudgrpc.admin.key import admin_key
 from cloudgrpc.admin.views import selection
+from cloudgrpc.client.gateway_choice import gateway_address
+from cloudgrpc.client.trusted_gateways import connect
 from cloudgrpc.console import render
-from cloudgrpc.console.gateway_choice import gateway_address
-from cloudgrpc.console.trusted_gateways import connect
 from cloudgrpc.errors import CloudError, Exit, UsageWrong
 
 if TYPE_CHECKING:

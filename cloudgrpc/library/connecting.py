@@ -8,11 +8,11 @@ from pathlib import Path
 
 from cloudgrpc import config
 from cloudgrpc.client.access_key import given_key
+from cloudgrpc.client.gateway_choice import gateway_address, usual_address
 from cloudgrpc.client.outages import Outages, chosen_retry_s
 from cloudgrpc.client.patient_session import PatientSession
 from cloudgrpc.client.session import Session, SessionStore, config_folder
-from cloudgrpc.console.gateway_choice import gateway_address, usual_address
-from cloudgrpc.console.trusted_gateways import connect
+from cloudgrpc.client.trusted_gateways import connect
 from cloudgrpc.errors import InvalidField
 
 log = logging.getLogger("cloudgrpc")

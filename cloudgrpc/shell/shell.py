@@ -16,16 +16,16 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc import text_files
 from cloudgrpc.client.access_key import given_key
+from cloudgrpc.client.gateway_choice import gateway_address, usual_address
 from cloudgrpc.client.outages import DEFAULT_RETRY_S, Outages, chosen_retry_s
 from cloudgrpc.client.patient_session import PatientSession
 from cloudgrpc.client.session import Gateway, Session, SessionStore, SignIn, config_folder
+from cloudgrpc.client.trusted_gateways import connect
 from cloudgrpc.console import render
 from cloudgrpc.console.completion_hints import COMMAND
-from cloudgrpc.console.gateway_choice import gateway_address, usual_address
 from cloudgrpc.console.parser import Command, Parser
 from cloudgrpc.console.sign_in import SignInFlow
 from cloudgrpc.console.terminal import AtStdin, can_ask
-from cloudgrpc.console.trusted_gateways import connect
 from cloudgrpc.errors import (
     CallTooSlow,
     CloudError,

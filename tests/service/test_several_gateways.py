@@ -16,7 +16,7 @@ import requests
 import direct_way
 from cloudgrpc import Drive, cli, config
 from cloudgrpc.client.session import Gateway
-from cloudgrpc.console.trusted_gateways import connect
+from cloudgrpc.client.trusted_gateways import connect
 from cloudgrpc.errors import Exit, GatewayUnreachable, PlaintextCall, TlsExpected
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb

@@ -13,7 +13,7 @@ import pytest
 
 from cloudgrpc import cli
 from cloudgrpc.client.session import Gateway, SignIn
-from cloudgrpc.console.trusted_gateways import KnownGateways
+from cloudgrpc.client.trusted_gateways import KnownGateways
 from cloudgrpc.errors import Exit
 from cloudgrpc.shell.shell import Shell
 from operating import admin, admin_json

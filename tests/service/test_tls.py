@@ -23,8 +23,8 @@ from cloudgrpc.chunks.base import Chunk, checksum_of
 from cloudgrpc.chunks.remote import AGED, TRIES, RemoteStore
 from cloudgrpc.client.session import Gateway, Session
 from cloudgrpc.client.transfers.transfer import Transfers
+from cloudgrpc.client.trusted_gateways import connect
 from cloudgrpc.config import Cluster, Config, Data
-from cloudgrpc.console.trusted_gateways import connect
 from cloudgrpc.errors import (
     CertificateOver,
     CertificateRefused,

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from cloudgrpc.client.trusted_gateways import KnownGateways
 from cloudgrpc.console import render
 from cloudgrpc.console.parser import Command, Parser
 from cloudgrpc.console.subcommands import Actions, run_action
-from cloudgrpc.console.trusted_gateways import KnownGateways
 from cloudgrpc.errors import GatewayUnknown
 
 if TYPE_CHECKING:

@@ -23,7 +23,7 @@ def usual_address(store: SessionStore, default: str, *, is_terminal: bool) -> st
             return last
     except LocalFile:  # commands that need a session report this
         return default
-    print(f"Using {default}. For the gateway of your last sign-in, add --gateway {last}", file=sys.stderr)
+    print(f"Using {default}. For the gateway of your last sign-in, add --gateway {last}", file=sys.stderr)  # noqa: T201
     return default
 
 

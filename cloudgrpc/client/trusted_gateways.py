@@ -113,7 +113,7 @@ def connect(config: Config, address: str, *, wants_system: bool = False, remembe
         try:
             known.remember(address, used)
         except LocalFile as error:  # only warn, because the call itself succeeded
-            print(f"That {address} speaks TLS is not remembered: {error}", file=sys.stderr)
+            print(f"That {address} speaks TLS is not remembered: {error}", file=sys.stderr)  # noqa: T201
 
     return Gateway(
         address, Tls(b"", b"", used.encode()), on_met=remember_gateway if remembers else lambda: None, way_out=way_out
