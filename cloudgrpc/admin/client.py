@@ -10,9 +10,9 @@ from typing import TYPE_CHECKING, Any
 
 import grpc
 
+from cloudgrpc.client.payments import named
 from cloudgrpc.errors import NodeUnknown
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.shell.payments.payments import named
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import pytest
 
+from cloudgrpc.client.payments import named
 from cloudgrpc.console import countdown
+from cloudgrpc.console.money import mode_words, xaf
 from cloudgrpc.errors import (
     CloudError,
     Exit,
@@ -18,9 +20,7 @@ from cloudgrpc.errors import (
 )
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.shell.payments.buying import PurchaseOptions, chosen_tier, known_operator
-from cloudgrpc.shell.payments.money import mode_words, xaf
 from cloudgrpc.shell.payments.paying import poll, raise_unless_paid
-from cloudgrpc.shell.payments.payments import named
 
 OFFERS = pb.GetStorageTiersResponse(
     mode="production", tiers=[pb.StorageTier(tier_id="starter"), pb.StorageTier(tier_id="2")]

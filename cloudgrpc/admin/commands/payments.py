@@ -7,13 +7,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.console import render, terminal
+from cloudgrpc.client.payments import short
+from cloudgrpc.console import receipt, render, terminal
 from cloudgrpc.console.parser import Parser
 from cloudgrpc.console.subcommands import Actions
 from cloudgrpc.core.payments.payment_states import OPEN
 from cloudgrpc.core.units import format_size
-from cloudgrpc.shell.payments import receipt
-from cloudgrpc.shell.payments.payments import short
 
 if TYPE_CHECKING:
     import argparse

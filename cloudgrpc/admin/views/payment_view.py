@@ -8,14 +8,13 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.client import PaymentFilter
 from cloudgrpc.admin.views import revenue
-from cloudgrpc.console import dates, render
+from cloudgrpc.client.payments import short
+from cloudgrpc.console import dates, receipt, render
+from cloudgrpc.console.money import NO_SALE, xaf
 from cloudgrpc.console.stream_table import StreamTable, terminal_width
 from cloudgrpc.core.payments.payment_states import OPEN, State
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import UsageWrong
-from cloudgrpc.shell.payments import receipt
-from cloudgrpc.shell.payments.money import NO_SALE, xaf
-from cloudgrpc.shell.payments.payments import short
 
 if TYPE_CHECKING:
     import argparse

@@ -4,19 +4,19 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from cloudgrpc.client.payments import Payments, short
 from cloudgrpc.client.session import Session
-from cloudgrpc.console import render, terminal
+from cloudgrpc.console import receipt, render, terminal
 from cloudgrpc.console.completion_hints import PAYMENT, TIER
+from cloudgrpc.console.money import PROVIDERS
 from cloudgrpc.console.parser import Command, Parser, whole_number
 from cloudgrpc.console.subcommands import Actions, run_action
 from cloudgrpc.core.payments.payment_states import OPEN
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import NotSignedIn, SessionEnded, UsageWrong
-from cloudgrpc.shell.payments import offers, receipt
+from cloudgrpc.shell.payments import offers
 from cloudgrpc.shell.payments.buying import PurchaseOptions
-from cloudgrpc.shell.payments.money import PROVIDERS
 from cloudgrpc.shell.payments.paying import WAIT_S
-from cloudgrpc.shell.payments.payments import Payments, short
 from cloudgrpc.shell.payments.purchase import Purchase
 
 if TYPE_CHECKING:

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.config import Payments as PaymentSettings
 from cloudgrpc.console import terminal
+from cloudgrpc.console.money import PROVIDERS, operator, tier_title, xaf
 from cloudgrpc.core.payments.phone import OPERATORS, normalised, operator_of
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import (
@@ -22,7 +23,6 @@ from cloudgrpc.errors import (
     UsageWrong,
 )
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.shell.payments.money import PROVIDERS, operator, tier_title, xaf
 from cloudgrpc.shell.payments.offers import choice_words, money_words, tier_of
 
 if TYPE_CHECKING:

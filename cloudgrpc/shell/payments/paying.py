@@ -5,6 +5,7 @@ from __future__ import annotations
 import time
 from typing import TYPE_CHECKING
 
+from cloudgrpc.client.payments import short
 from cloudgrpc.console.countdown import counting_down
 from cloudgrpc.core.payments.payment_states import OPEN, State
 from cloudgrpc.errors import (
@@ -18,13 +19,12 @@ from cloudgrpc.errors import (
     TooSlow,
     Unavailable,
 )
-from cloudgrpc.shell.payments.payments import short
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+    from cloudgrpc.client.payments import Payments
     from cloudgrpc.pb import cloud_storage_pb2 as pb
-    from cloudgrpc.shell.payments.payments import Payments
 
 POLL_S = 2.0
 WAIT_S = 120

@@ -7,17 +7,17 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.console import render, terminal
+from cloudgrpc.client.payments import Payments, short
+from cloudgrpc.console import receipt, render, terminal
 from cloudgrpc.core.payments.payment_states import OPEN, State
 from cloudgrpc.core.payments.phone import masked, normalised
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import PaymentEnded
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.shell.files import storage_bar
-from cloudgrpc.shell.payments import offers, receipt
+from cloudgrpc.shell.payments import offers
 from cloudgrpc.shell.payments.buying import Buying, NothingBought
 from cloudgrpc.shell.payments.paying import raise_unless_paid, wait_for
-from cloudgrpc.shell.payments.payments import Payments, short
 
 if TYPE_CHECKING:
     from cloudgrpc.client.session import Session

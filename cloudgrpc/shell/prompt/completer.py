@@ -19,11 +19,11 @@ from cloudgrpc.client.places import PAGE, sure_start
 from cloudgrpc.console import render
 from cloudgrpc.console.completion_hints import Completes, mark_of
 from cloudgrpc.console.home_paths import expand_home
+from cloudgrpc.console.money import tier_title
 from cloudgrpc.core.files.paths import loose_key, name_key
 from cloudgrpc.errors import CloudError
 from cloudgrpc.letters import is_one_line
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.shell.payments.money import tier_title
 from cloudgrpc.shell.prompt.expected import expected
 from cloudgrpc.shell.prompt.typed import continued, typed
 

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from cloudgrpc.client.payments import short
 from cloudgrpc.console import render
+from cloudgrpc.console.money import NO_SALE, operator, xaf
 from cloudgrpc.core.payments.payment_states import OPEN, State
 from cloudgrpc.core.payments.phone import USSD
 from cloudgrpc.core.units import format_size
-from cloudgrpc.shell.payments.money import NO_SALE, operator, xaf
-from cloudgrpc.shell.payments.payments import short
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
