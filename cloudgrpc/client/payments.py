@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import uuid
 from itertools import islice
 from typing import TYPE_CHECKING
 
@@ -12,7 +13,7 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
-    from cloudgrpc.client.session import Session
+    from cloudgrpc.client.session import Gateway, Session
 
 SHOWN_ID = 12  # digits of a payment ID to show, enough to tell payments apart
 LEAST_ID = 6  # a user must type at least so many digits of a payment ID
@@ -73,6 +74,23 @@ class Payments:
         """Cancel a payment, and return its new state. Raises: PaymentUnknown, PaymentEnded."""
         request = pb.CancelPaymentRequest(session_token=self._session.token, payment_id=payment_id)
         return self._session.call(self._service.CancelPayment, request).payment
+
+
+def tiers(gateway: Gateway, token: str) -> pb.GetStorageTiersResponse:
+    """Return the tiers on sale. `token`: of the user's session; "" returns only public data."""
+    return gateway.call(gateway.payments.GetStorageTiers, pb.GetStorageTiersRequest(session_token=token))
+
+
+def order(session: Session, tier: pb.StorageTier, provider: str, phone: str) -> pb.InitiatePaymentRequest:
+    """Return the request for one purchase. Sending it again charges nothing more."""
+    return pb.InitiatePaymentRequest(
+        session_token=session.token,
+        tier_id=tier.tier_id,
+        provider=provider,
+        phone_number=phone,
+        request_id=uuid.uuid4().hex,
+        expected_amount_xaf=tier.amount_xaf,
+    )
 
 
 def named(beginning: str, payments: Iterable[pb.PaymentRecord]) -> pb.PaymentRecord:

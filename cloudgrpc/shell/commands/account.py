@@ -7,13 +7,13 @@ import sys
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from cloudgrpc.client import account
 from cloudgrpc.client.session import write_private
 from cloudgrpc.console import render
 from cloudgrpc.console.parser import Command, Parser
 from cloudgrpc.console.subcommands import Actions, run_action
 from cloudgrpc.core.accounts.otp import check_email
 from cloudgrpc.errors import AccountClosed, InvalidField, LocalFile, NameTaken
-from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
     import argparse
@@ -21,6 +21,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.client.session import Session
     from cloudgrpc.console.sign_in import SignInFlow, SignInPrompts
+    from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 CLOSING = (
     "This closes the account of {email}:",
@@ -84,7 +85,7 @@ class AccountCommands:
 
     def _show(self, args: argparse.Namespace) -> None:
         session = self._session()
-        me = self._me(session)
+        me = account.who_am_i(session)
         if args.json:
             render.print_json(_facts(me, session.gateway.address))
             return
@@ -99,14 +100,12 @@ class AccountCommands:
             print(f"closed: the files are deleted on {render.local_time(me.closes_at)}; to keep them: account reopen")
 
     def _rename(self, args: argparse.Namespace) -> None:
-        session = self._session()
-        request = pb.ChangeNameRequest(session_token=session.token, full_name=" ".join(args.full_name))
-        reply = session.call(session.gateway.auth.ChangeName, request)
-        print(f"Your name is now {render.printable(reply.full_name)}.")
+        name = account.rename(self._session(), " ".join(args.full_name))
+        print(f"Your name is now {render.printable(name)}.")
 
     def _change_email(self, args: argparse.Namespace) -> None:
         session, email = self._session(), check_email(args.email)
-        me = self._me(session)
+        me = account.who_am_i(session)
         if me.closes_at:
             raise AccountClosed(closes_at=render.local_time(me.closes_at))
         if email == me.email:
@@ -116,43 +115,32 @@ class AccountCommands:
 
     def _export(self, args: argparse.Namespace) -> None:
         if args.file is None:
-            _print_export(self._exported())
+            _print_export(account.export(self._session()))
             return
         path = Path(args.file)
         _check_target(path, may_replace=args.force)
         try:
-            write_private(path, self._exported())
+            write_private(path, account.export(self._session()))
         except OSError as error:
             raise LocalFile(path=path, reason=error.strerror or error) from error
         print(f"Wrote {render.printable(str(path))}")
 
-    def _exported(self) -> Iterator[bytes]:
-        session = self._session()
-        request = pb.ExportAccountRequest(session_token=session.token)
-        for reply in session.gateway.stream(session.gateway.auth.ExportAccount, request):
-            yield reply.data
-
     def _close(self, _: argparse.Namespace) -> None:
         session = self._session()
-        me = self._me(session)
+        me = account.who_am_i(session)
         if me.closes_at:
             raise AccountClosed(closes_at=render.local_time(me.closes_at))
         for line in CLOSING:
             self._user.tell(line.format(email=me.email))
-        request = pb.CloseAccountRequest(session_token=session.token, verification_token=self._sign_in.prove(me.email))
-        reply = session.call(session.gateway.auth.CloseAccount, request)
+        closes_at = account.close(session, self._sign_in.prove(me.email))
         print(
-            f"Your account is closed. Its files are deleted on {render.local_time(reply.closes_at)}."
+            f"Your account is closed. Its files are deleted on {render.local_time(closes_at)}."
             " To keep them: account reopen"
         )
 
     def _reopen(self, _: argparse.Namespace) -> None:
-        session = self._session()
-        session.call(session.gateway.auth.ReopenAccount, pb.ReopenAccountRequest(session_token=session.token))
+        account.reopen(self._session())
         print("Your account is open again.")
-
-    def _me(self, session: Session) -> pb.WhoAmIResponse:
-        return session.call(session.gateway.auth.WhoAmI, pb.WhoAmIRequest(session_token=session.token))
 
 
 def _facts(me: pb.WhoAmIResponse, gateway: str) -> dict[str, object]:

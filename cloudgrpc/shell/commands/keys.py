@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from cloudgrpc.client import account
 from cloudgrpc.console import key_text, render
 from cloudgrpc.console.parser import Command, Parser
 from cloudgrpc.console.subcommands import Actions, run_action
-from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
     import argparse
@@ -40,17 +40,13 @@ class KeyCommands:
         return [Command("Manage access keys for programs.", parser, run_action)]
 
     def _list(self, args: argparse.Namespace) -> None:
-        session = self._session()
-        found = session.call(session.gateway.auth.ListAccessKeys, pb.ListAccessKeysRequest(session_token=session.token))
+        found = account.keys(self._session())
         key_text.print_all(found.keys, "You have no access keys. Create one with: keys add NAME", is_json=args.json)
 
     def _add(self, args: argparse.Namespace) -> None:
         session = self._session()
-        request = pb.AddAccessKeyRequest(session_token=session.token, options=key_text.options(args, session.now))
-        key_text.print_added(session.call(session.gateway.auth.AddAccessKey, request), is_json=args.json)
+        key_text.print_added(account.add_key(session, key_text.options(args, session.now)), is_json=args.json)
 
     def _end(self, args: argparse.Namespace) -> None:
-        session = self._session()
-        request = pb.EndAccessKeyRequest(session_token=session.token, key_id=args.name)
-        session.call(session.gateway.auth.EndAccessKey, request)
+        account.end_key(self._session(), args.name)
         print(f"Ended the access key {render.printable(args.name)}.")

@@ -5,17 +5,18 @@ from __future__ import annotations
 import json
 from typing import TYPE_CHECKING
 
+from cloudgrpc.client import account
 from cloudgrpc.client.history import event_pages
 from cloudgrpc.client.storage import set_auto_free, storage_info, storage_usage
 from cloudgrpc.console import render
 from cloudgrpc.console.parser import Command, Parser, whole_number
-from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
     import argparse
     from collections.abc import Callable, Iterator
 
     from cloudgrpc.client.session import Session
+    from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 LINES = 20
 
@@ -87,7 +88,7 @@ class OverviewCommands:
 def _show(session: Session, pages: Iterator[list[pb.HistoryEntry]]) -> None:
     from cloudgrpc.console.stream_table import StreamTable
 
-    me = session.call(session.gateway.auth.WhoAmI, pb.WhoAmIRequest(session_token=session.token)).email
+    me = account.who_am_i(session).email
     table = StreamTable(["When", "What"])
     for page in pages:
         table.add([(render.local_time(entry.timestamp), _words(entry, me)) for entry in page])

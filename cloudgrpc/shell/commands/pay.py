@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.client.payments import Payments, short
+from cloudgrpc.client.payments import Payments, short, tiers
 from cloudgrpc.client.session import Session
 from cloudgrpc.console import receipt, render, terminal
 from cloudgrpc.console.completion_hints import PAYMENT, TIER
@@ -125,10 +125,10 @@ class PayCommands:
         known = self._store.known(self._gateway.address)
         if known:
             try:
-                return offers.offers(self._gateway, known.session_token), True
+                return tiers(self._gateway, known.session_token), True
             except NotSignedIn:
                 pass
-        return offers.offers(self._gateway, ""), False
+        return tiers(self._gateway, ""), False
 
     def _buy(self, args: argparse.Namespace) -> None:
         session = self._session_of(args.email) if args.email else self._session()

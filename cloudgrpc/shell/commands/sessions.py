@@ -6,12 +6,13 @@ import json
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
+from cloudgrpc.client import account
+from cloudgrpc.client.session import Session
 from cloudgrpc.console import render
 from cloudgrpc.console.client_names import client_name
 from cloudgrpc.console.parser import Command, Parser
 from cloudgrpc.console.subcommands import Actions, run_action
 from cloudgrpc.errors import NotSignedIn, SessionUnknown, SignInLeft, UsageWrong
-from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
     import argparse
@@ -19,6 +20,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.client.session import Gateway, SessionStore
     from cloudgrpc.console.sign_in import SignInFlow, SignInPrompts
+    from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 SHOWN_ID = 8  # digits of a session ID to show, enough to tell a user's sessions apart
 
@@ -103,12 +105,12 @@ class SessionCommands:
         sign_in = self._store.signed_in(self._gateway.address)
         # An expired session raises NotSignedIn. The user is signed out then, too.
         with suppress(NotSignedIn):
-            self._gateway.call(self._gateway.auth.Logout, pb.LogoutRequest(session_token=sign_in.session_token))
+            account.sign_out(self._session())
         self._store.forget(self._gateway.address)
         print(f"{render.printable(sign_in.email)} is signed out.")
 
     def _list(self, args: argparse.Namespace) -> None:
-        sessions = self._sessions()
+        sessions = account.sessions(self._session())
         if args.json:
             print(json.dumps([_facts(session) for session in sessions], indent=2))
         else:
@@ -116,25 +118,19 @@ class SessionCommands:
             render.print_table(["ID", "Since", "Last used", "From", "Client"], rows)
 
     def _end(self, args: argparse.Namespace) -> None:
-        request = pb.EndSessionRequest(session_token=self._token(), others=args.others)
         if args.others:
-            ended = self._gateway.call(self._gateway.auth.EndSession, request).ended
+            ended = account.end_sessions(self._session(), None)
             print(f"Ended {render.count(ended, 'other session')}.")
             return
-        session = _named(args.session_id, self._sessions())
-        request.session_id = session.session_id
-        self._gateway.call(self._gateway.auth.EndSession, request)
+        session = _named(args.session_id, account.sessions(self._session()))
+        account.end_sessions(self._session(), session.session_id)
         print(f"Ended session {_short(session)}.")
         if session.is_current:
             self._store.forget(self._gateway.address)
             print("This was your current session, so you are signed out.")
 
-    def _sessions(self) -> Sequence[pb.SessionInfo]:
-        request = pb.ListSessionsRequest(session_token=self._token())
-        return self._gateway.call(self._gateway.auth.ListSessions, request).sessions
-
-    def _token(self) -> str:
-        return self._store.signed_in(self._gateway.address).session_token
+    def _session(self) -> Session:
+        return Session(self._gateway, self._store.signed_in(self._gateway.address).session_token)
 
     def _usual_email(self) -> str:
         known = self._store.known(self._gateway.address)

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import time
-import uuid
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from cloudgrpc.client.payments import order
 from cloudgrpc.config import Payments as PaymentSettings
 from cloudgrpc.console import terminal
 from cloudgrpc.console.money import PROVIDERS, operator, tier_title, xaf
@@ -22,7 +22,6 @@ from cloudgrpc.errors import (
     TierUnknown,
     UsageWrong,
 )
-from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.shell.payments.offers import choice_words, money_words, tier_of
 
 if TYPE_CHECKING:
@@ -30,6 +29,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.client.session import Session
     from cloudgrpc.console.sign_in import SignInPrompts
+    from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 BEGIN_TIMEOUT_S = 60.0  # long, because the gateway waits for Campay during this call
 RETRY_PAUSE_S = 1.0
@@ -112,15 +112,7 @@ class Buying:
         elif not terminal.confirm(f"{charged} Continue?"):
             raise NothingBought
         self._user.tell("Contacting Campay ...")
-        request = pb.InitiatePaymentRequest(
-            session_token=self._session.token,
-            tier_id=tier.tier_id,
-            provider=provider,
-            phone_number=phone,
-            request_id=uuid.uuid4().hex,
-            expected_amount_xaf=tier.amount_xaf,
-        )
-        return self._initiate(request)
+        return self._initiate(order(self._session, tier, provider, phone))
 
     def _phone(self, given: str | None) -> str:
         if given is not None:

@@ -9,17 +9,11 @@ from cloudgrpc.console import render
 from cloudgrpc.console.money import mode_words, tier_title, xaf
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import TierUnknown
-from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
-    from cloudgrpc.client.session import Gateway
+    from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 NOTHING_NOW = "Storage cannot be bought here now. For information, these are the tiers:"
-
-
-def offers(gateway: Gateway, token: str) -> pb.GetStorageTiersResponse:
-    """Return the tiers on sale. `token`: of the user's session; "" returns only public data."""
-    return gateway.call(gateway.payments.GetStorageTiers, pb.GetStorageTiersRequest(session_token=token))
 
 
 def tier_of(offer: pb.GetStorageTiersResponse, tier_id: str) -> pb.StorageTier:

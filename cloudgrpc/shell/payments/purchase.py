@@ -7,21 +7,21 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.client.payments import Payments, short
+from cloudgrpc.client.payments import Payments, short, tiers
+from cloudgrpc.client.storage import storage_info, storage_usage
 from cloudgrpc.console import receipt, render, terminal
 from cloudgrpc.core.payments.payment_states import OPEN, State
 from cloudgrpc.core.payments.phone import masked, normalised
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import PaymentEnded
-from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.shell.files import storage_bar
-from cloudgrpc.shell.payments import offers
 from cloudgrpc.shell.payments.buying import Buying, NothingBought
 from cloudgrpc.shell.payments.paying import raise_unless_paid, wait_for
 
 if TYPE_CHECKING:
     from cloudgrpc.client.session import Session
     from cloudgrpc.console.sign_in import SignInPrompts
+    from cloudgrpc.pb import cloud_storage_pb2 as pb
     from cloudgrpc.shell.payments.buying import PurchaseOptions
 
 
@@ -57,7 +57,7 @@ class Purchase:
             print(f"Payment {short(payment)} is still open. See its status with: pay status")
 
     def _start(self, options: PurchaseOptions) -> pb.PaymentRecord:
-        offer = offers.offers(self._session.gateway, self._session.token)
+        offer = tiers(self._session.gateway, self._session.token)
         buying = Buying(self._session, self._user)
         tier = buying.choose(offer, options)
         known = self._under_way(tier.open_payment_id)
@@ -103,10 +103,7 @@ class Purchase:
         print(f"\nPaid. {format_size(payment.storage_added)} of storage was added.\n")
         receipt.show(payment)
         print()
-        storage, token = self._session.gateway.storage, self._session.token
-        info = self._session.call(storage.GetStorageInfo, pb.StorageInfoRequest(session_token=token))
-        usage = self._session.call(storage.GetStorageUsage, pb.StorageUsageRequest(session_token=token))
-        storage_bar.show_bar(info, usage)
+        storage_bar.show_bar(storage_info(self._session), storage_usage(self._session))
 
 
 def _may_replace(payment: pb.PaymentRecord, options: PurchaseOptions) -> bool:

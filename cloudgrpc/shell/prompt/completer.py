@@ -15,6 +15,8 @@ from itertools import islice
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.address import SHARED
+from cloudgrpc.client.history import trash_pages
+from cloudgrpc.client.payments import Payments, tiers
 from cloudgrpc.client.places import PAGE, sure_start
 from cloudgrpc.console import render
 from cloudgrpc.console.completion_hints import Completes, mark_of
@@ -23,7 +25,6 @@ from cloudgrpc.console.money import tier_title
 from cloudgrpc.core.files.paths import loose_key, name_key
 from cloudgrpc.errors import CloudError
 from cloudgrpc.letters import is_one_line
-from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.shell.prompt.expected import expected
 from cloudgrpc.shell.prompt.typed import continued, typed
 
@@ -146,25 +147,21 @@ class Completer:
     def _trash(self, word: str) -> Iterator[Candidate]:
         """Offer only the newest items in the trash, because users rarely restore old ones."""
         session, start = self._places().session, name_key(word)
-        request = pb.ListTrashRequest(session_token=session.token, page_size=SHOWN)
-        for entry in session.call(session.gateway.history.ListTrash, request).entries:
+        for entry in next(trash_pages(session, SHOWN)):
             key = name_key(entry.name)
             if key.startswith(start):
                 yield Candidate(key[len(start) :], render.printable(entry.name), f"was {render.printable(entry.path)}")
 
     def _tiers(self, word: str) -> Iterable[Candidate]:
         session = self._places().session
-        request = pb.GetStorageTiersRequest(session_token=session.token)
-        tiers = session.call(session.gateway.payments.GetStorageTiers, request).tiers
+        offered = tiers(session.gateway, session.token).tiers
         return _with_prefix(
-            ((tier.tier_id, render.printable(f"{tier_title(tier)}, {tier.price_xaf:,} XAF")) for tier in tiers), word
+            ((tier.tier_id, render.printable(f"{tier_title(tier)}, {tier.price_xaf:,} XAF")) for tier in offered), word
         )
 
     def _payments(self, word: str) -> Iterable[Candidate]:
         """Offer the IDs of the newest payments."""
-        session = self._places().session
-        request = pb.GetPaymentHistoryRequest(session_token=session.token, limit=PAYMENTS)
-        payments = session.call(session.gateway.payments.GetPaymentHistory, request).payments
+        payments = next(Payments(self._places().session).pages(PAYMENTS))
         return _with_prefix(
             ((each.payment_id, render.printable(f"{each.tier_name}, {each.status}")) for each in payments), word
         )

@@ -1,0 +1,66 @@
+"""Read and change the account that is signed in, its sessions and its access keys."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from cloudgrpc.client.session import Session
+
+
+def who_am_i(session: Session) -> pb.WhoAmIResponse:
+    return session.call(session.gateway.auth.WhoAmI, pb.WhoAmIRequest(session_token=session.token))
+
+
+def rename(session: Session, full_name: str) -> str:
+    """Change the person's name, and return it as it was stored."""
+    request = pb.ChangeNameRequest(session_token=session.token, full_name=full_name)
+    return session.call(session.gateway.auth.ChangeName, request).full_name
+
+
+def export(session: Session) -> Iterator[bytes]:
+    """Yield everything that is stored about the person, as pieces of one JSON text."""
+    request = pb.ExportAccountRequest(session_token=session.token)
+    return (reply.data for reply in session.gateway.stream(session.gateway.auth.ExportAccount, request))
+
+
+def close(session: Session, verification_token: str) -> str:
+    """Close the account, and return when its files will be deleted."""
+    request = pb.CloseAccountRequest(session_token=session.token, verification_token=verification_token)
+    return session.call(session.gateway.auth.CloseAccount, request).closes_at
+
+
+def reopen(session: Session) -> None:
+    session.call(session.gateway.auth.ReopenAccount, pb.ReopenAccountRequest(session_token=session.token))
+
+
+def sign_out(session: Session) -> None:
+    session.call(session.gateway.auth.Logout, pb.LogoutRequest(session_token=session.token))
+
+
+def sessions(session: Session) -> Sequence[pb.SessionInfo]:
+    return session.call(session.gateway.auth.ListSessions, pb.ListSessionsRequest(session_token=session.token)).sessions
+
+
+def end_sessions(session: Session, session_id: str | None) -> int:
+    """End one session, or with None all but this one. Return how many have ended."""
+    request = pb.EndSessionRequest(session_token=session.token, session_id=session_id or "", others=session_id is None)
+    return session.call(session.gateway.auth.EndSession, request).ended
+
+
+def keys(session: Session) -> pb.ListAccessKeysResponse:
+    return session.call(session.gateway.auth.ListAccessKeys, pb.ListAccessKeysRequest(session_token=session.token))
+
+
+def add_key(session: Session, options: pb.AccessKeyOptions) -> pb.AddAccessKeyResponse:
+    request = pb.AddAccessKeyRequest(session_token=session.token, options=options)
+    return session.call(session.gateway.auth.AddAccessKey, request)
+
+
+def end_key(session: Session, name_or_id: str) -> None:
+    request = pb.EndAccessKeyRequest(session_token=session.token, key_id=name_or_id)
+    session.call(session.gateway.auth.EndAccessKey, request)
