@@ -68,6 +68,7 @@ def checks(against: Path) -> dict[str, list[str]]:
         "generated code": [str(environment.PYTHON), "scripts/generate.py", "--check"],
         "page bundle": [str(environment.PYTHON), "scripts/page.py", "--check"],
         "page types": [deno, "check", *page, "cloudgrpc/web/src"],
+        "page layers": [str(environment.PYTHON), "scripts/page_layers.py"],
         "page lint": [deno, "lint", *page],
         "page format": [deno, "fmt", "--check", *page],
         "page tests": [deno, "test", "--no-check", *page],  # "page types" checks them, too

@@ -43,9 +43,20 @@ SCREENS: dict[str, dict[str, Any]] = {
     "phone": {"viewport": {"width": 390, "height": 844}, "is_mobile": True, "has_touch": True},
 }
 SOURCES = ROOT / "cloudgrpc" / "web" / "src"
-CONSOLE_WORDS = SOURCES / "admin" / "lib" / "fr.ts"
-SENTENCES = "".join(path.read_text(encoding="utf-8") for path in SOURCES.rglob("fr.ts") if path != CONSOLE_WORDS)
-FRENCH: dict[str, str] = dict(re.findall(r'^  "(.*)":\s*"(.*)",$', SENTENCES, re.MULTILINE))
+SENTENCE = re.compile(r'^  "(.*)":\s*"(.*)",$', re.MULTILINE)
+TITLE = re.compile(r'title: \["(.*?)", "(.*?)"\]')
+
+
+def french_in(*folders: str) -> dict[str, str]:
+    """Return the French of the sentences and of the routes' titles in folders of the page's sources."""
+    found: dict[str, str] = {}
+    for folder in folders:
+        for path in sorted((SOURCES / folder).rglob("*.ts*")):
+            found.update((SENTENCE if path.name == "words.ts" else TITLE).findall(path.read_text(encoding="utf-8")))
+    return found
+
+
+FRENCH = french_in("lib", "features", "app")
 
 
 def find_chromium() -> str | None:

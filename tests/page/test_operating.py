@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import csv
 import os
-import re
 import shlex
 
 import pytest
@@ -14,12 +13,11 @@ from cluster_harness import CALM, PATIENT, Cluster
 from operating import admin_key
 from program import free_port
 from sandbox import SandboxServer
-from tab import CONSOLE_WORDS, FRENCH, Tab
+from tab import FRENCH, Tab, french_in
 from tls_cluster import TlsCluster
 from user import refused
 
-SENTENCES = CONSOLE_WORDS.read_text(encoding="utf-8")
-CONSOLE_FRENCH = FRENCH | dict(re.findall(r'^  "(.*)":\s*"(.*)",$', SENTENCES, re.MULTILINE))
+CONSOLE_FRENCH = FRENCH | french_in("admin")
 HEALTHY = "All files have all their copies."
 
 

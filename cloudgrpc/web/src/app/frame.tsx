@@ -1,24 +1,26 @@
 /** What surrounds every page: top bar, places, storage, notes, toasts and dialogs. */
 import type { ComponentChildren, JSX, TargetedKeyboardEvent } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
-import { BrandMarks, isBranded, siteName } from "../ui/brand.tsx";
-import { Empty } from "../ui/answers.tsx";
-import { call, isOnline, isReadOnly } from "../lib/api.ts";
-import { Dialogs, toast, Toasts } from "../ui/dialogs.tsx";
-import { confirmedAt, refresh } from "../features/files/browse/listing.ts";
-import { day, size, time } from "../lib/format.ts";
-import { submitted, useWork } from "../ui/forms.ts";
+import { isOnline, isReadOnly } from "../lib/api.ts";
+import { size, time } from "../lib/format.ts";
+import { inLanguage } from "../lib/language.ts";
+import { address, go, pathTo } from "../lib/router.ts";
+import { account, isSelling, storage } from "../lib/session.ts";
+import { Brand } from "../ui/brand.tsx";
+import { Dialogs, Toasts } from "../ui/dialogs.tsx";
+import { submitted } from "../ui/forms.ts";
+import { LanguageSwitch } from "../ui/language_switch.tsx";
+import { Link } from "../ui/link.tsx";
 import { Icon } from "../ui/parts.tsx";
-import { FullNote } from "../features/accounts/full_note.tsx";
-import { address, go, Link, type Place } from "../lib/router.tsx";
-import { account, isSelling, refreshAccount, refreshSelling, refreshStorage, storage } from "../lib/session.ts";
-import { openAddMenu } from "../features/transfers/choosing/add.tsx";
-import { CutOffNote } from "../features/transfers/resuming/cut_off_note.tsx";
-import { Queue } from "../features/transfers/queue_view.tsx";
-import { choose, errorText, language, type Sentence, t } from "../lib/words.ts";
+import { Closed, FullNote } from "../features/accounts/index.ts";
+import { confirmedAt } from "../features/files/index.ts";
+import { CutOffNote, openAddMenu, Queue } from "../features/transfers/index.ts";
+import { currentRoute, ROUTES } from "./routes.tsx";
+import { t } from "./words.ts";
 
 export function Frame({ children }: { children: ComponentChildren }): JSX.Element {
   const { place } = address.value;
+  const { frame } = currentRoute();
   const closesAt = account.value?.closesAt;
   const content = closesAt && place !== "account" ? <Closed at={closesAt} /> : children;
   const lastPlace = useRef(place);
@@ -29,7 +31,7 @@ export function Frame({ children }: { children: ComponentChildren }): JSX.Elemen
   }, [place]);
   return (
     <>
-      {place === "preview" ? children : !hasPlaces(place) ? <Purchase>{content}</Purchase> : (
+      {frame === "none" ? children : frame === "purchase" ? <Purchase>{content}</Purchase> : (
         <>
           <a class="skip" href="#main">{t("Skip to the content")}</a>
           <TopBar />
@@ -44,23 +46,6 @@ export function Frame({ children }: { children: ComponentChildren }): JSX.Elemen
       <Toasts />
       <Dialogs />
     </>
-  );
-}
-
-export function Brand(): JSX.Element {
-  return (
-    <Link class={isBranded ? "brand own" : "brand"} href="/" aria-label={siteName}>
-      <BrandMarks />
-    </Link>
-  );
-}
-
-export function LanguageSwitch(): JSX.Element {
-  const [next, name] = language.value === "en" ? ["fr", "Français"] as const : ["en", "English"] as const;
-  return (
-    <button type="button" class="button plain who" lang={next} aria-label={name} onClick={() => choose(next)}>
-      {next.toUpperCase()}
-    </button>
   );
 }
 
@@ -79,11 +64,6 @@ function focusHeading(): () => void {
   observer.observe(document.body, { childList: true, subtree: true });
   look();
   return () => observer.disconnect();
-}
-
-/** A preview and a purchase have the screen to themselves. */
-export function hasPlaces(place: Place): boolean {
-  return place !== "preview" && place !== "buy" && place !== "payment";
 }
 
 function Purchase({ children }: { children: ComponentChildren }): JSX.Element {
@@ -125,25 +105,6 @@ function TopBar(): JSX.Element {
   );
 }
 
-export const PLACE_NAMES: Record<Place, Sentence> = {
-  files: "Files",
-  shared: "Shared",
-  trash: "Trash",
-  storage: "Storage",
-  buy: "Buy storage",
-  payment: "Payment",
-  account: "Account",
-  search: "Results",
-  preview: "Details",
-};
-const PLACES: [place: Place, href: string, icon: string][] = [
-  ["files", "/", "folder"],
-  ["shared", "/shared", "people"],
-  ["trash", "/trash", "trash"],
-  ["storage", "/storage", "storage"],
-  ["account", "/account", "person"],
-];
-
 function Places(): JSX.Element {
   return (
     <nav class="places" aria-label={t("Places")}>
@@ -151,14 +112,16 @@ function Places(): JSX.Element {
         <li class="add">
           <AddButton />
         </li>
-        {PLACES.map(([place, href, icon]) => (
-          <li key={place} class={place === "trash" ? "rail-only" : ""}>
-            <Link href={href} aria-current={place === address.value.place ? "page" : undefined}>
-              <Icon name={icon} />
-              <span>{t(PLACE_NAMES[place])}</span>
-            </Link>
-          </li>
-        ))}
+        {Object.entries(ROUTES).map(([place, { title, icon, isRailOnly }]) =>
+          icon && (
+            <li key={place} class={isRailOnly ? "rail-only" : ""}>
+              <Link href={pathTo([], `/${place}`)} aria-current={place === address.value.place ? "page" : undefined}>
+                <Icon name={icon} />
+                <span>{inLanguage(title)}</span>
+              </Link>
+            </li>
+          )
+        )}
       </ul>
       <Used />
     </nav>
@@ -233,34 +196,5 @@ function Note({ icon, children }: { icon: string; children: ComponentChildren })
       <Icon name={icon} />
       <p>{children}</p>
     </div>
-  );
-}
-
-/** In the place of every page that needs an open account. */
-function Closed({ at }: { at: string }): JSX.Element {
-  return (
-    <Empty icon="info">
-      <h1 class="title">{t("This account is closed")}</h1>
-      <p>{t("Its files will be deleted on {day}. Until then you can open it again.", { day: day(at) })}</p>
-      <ReopenButton />
-    </Empty>
-  );
-}
-
-export function ReopenButton(): JSX.Element {
-  const work = useWork();
-  const reopen = async () => {
-    await call("AuthService/ReopenAccount", {});
-    await refreshAccount();
-    await Promise.all([refreshStorage(), refreshSelling(), refresh()]);
-    toast(t("Your account is open again."));
-  };
-  return (
-    <>
-      <button type="button" class="button main" aria-disabled={work.isBusy} onClick={() => work.run(reopen)}>
-        {t("Open it again")}
-      </button>
-      {!!work.error && <p class="error" role="alert">{errorText(work.error)}</p>}
-    </>
   );
 }

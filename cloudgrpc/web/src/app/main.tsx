@@ -1,36 +1,24 @@
-/** The start of the page. docs/CONTRIBUTING.md says where its parts are. */
+/** The start of the drive's page. routes.tsx lists its views. */
 import { effect, untracked } from "@preact/signals";
 import { type JSX, render } from "preact";
-import { showLogoInTab, siteName } from "../ui/brand.tsx";
 import { askForSignInBy, isOnline, watchConnection } from "../lib/api.ts";
-import { refresh, watchListing } from "../features/files/browse/listing.ts";
-import { FolderPage } from "../features/files/browse/folder.tsx";
-import { Frame, hasPlaces, PLACE_NAMES } from "./frame.tsx";
-import { Lazy } from "../ui/lazy.tsx";
+import { inLanguage, language } from "../lib/language.ts";
 import { withoutMarks } from "../lib/marks.ts";
-import { PreviewPage } from "../features/files/preview/preview.tsx";
-import { address, followHistory, type Place } from "../lib/router.tsx";
-import { SearchPage } from "../features/files/browse/search.tsx";
+import { address, followHistory } from "../lib/router.ts";
 import { account, isSignedIn, refreshAccount, refreshSelling, refreshStorage } from "../lib/session.ts";
-import { signInByDialog, SignInPage } from "../features/accounts/signin.tsx";
-import { language, t } from "../lib/words.ts";
+import { showLogoInTab, siteName } from "../ui/brand.tsx";
+import { signInByDialog, SignInPage } from "../features/accounts/index.ts";
+import { offerSharing, refresh, watchListing } from "../features/files/index.ts";
+import { sharingActions } from "../features/links/index.ts";
+import { Frame } from "./frame.tsx";
+import { currentRoute, ROUTES } from "./routes.tsx";
+import { t } from "./words.ts";
 
 const LOOK_AGAIN_MS = 5000;
-const PAGES: Record<Place, () => JSX.Element> = {
-  files: FolderPage,
-  shared: () => address.value.parts.length ? <FolderPage /> : <Lazy page="SharedPage" />,
-  preview: PreviewPage,
-  search: SearchPage,
-  trash: () => <Lazy page="TrashPage" />,
-  storage: () => <Lazy page="StoragePage" />,
-  buy: () => <Lazy page="BuyPage" />,
-  payment: () => <Lazy page="PaymentPage" />,
-  account: () => <Lazy page="AccountPage" />,
-};
 
 function App(): JSX.Element {
   if (!isSignedIn.value) return <SignInPage />;
-  const Page = PAGES[address.value.place];
+  const Page = currentRoute().view;
   return (
     <Frame>
       <Page />
@@ -51,22 +39,24 @@ function lookUntilKnown(): void {
 }
 
 askForSignInBy(signInByDialog);
+offerSharing(sharingActions);
 showLogoInTab();
-followHistory();
+followHistory(Object.keys(ROUTES));
 watchConnection();
 watchListing();
 effect(() => {
   document.documentElement.lang = language.value;
 });
 effect(() => {
-  document.body.className = isSignedIn.value && hasPlaces(address.value.place) ? "app" : "";
+  document.body.className = isSignedIn.value && !currentRoute().frame ? "app" : "";
 });
 effect(() => {
   if (isSignedIn.value) untracked(lookUntilKnown);
 });
 effect(() => {
   const { place, parts } = address.value;
-  const name = place === "files" && parts.at(-1) || t(isSignedIn.value ? PLACE_NAMES[place] : "Sign in");
+  const name = place === "files" && parts.at(-1) ||
+    (isSignedIn.value ? inLanguage(currentRoute().title) : t("Sign in"));
   document.title = `${withoutMarks(name)} – ${siteName}`;
 });
 effect(() => {

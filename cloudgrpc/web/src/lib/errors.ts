@@ -1,9 +1,10 @@
 /** Errors as sentences for people. */
 import { ApiError, type ErrorFacts } from "./api.ts";
-import { frenchErrors } from "./errors_fr.ts";
+import { frenchErrors } from "./error_words.ts";
 import { duration } from "./format.ts";
+import { fill, language } from "./language.ts";
 import { withoutMarks } from "./marks.ts";
-import { fill, language, type Sentence, t } from "./words.ts";
+import { type Sentence, t } from "./words.ts";
 
 /** Errors that the page says in simpler words than the server, which also speaks to programs. */
 const SIMPLER: Record<string, (facts: ErrorFacts) => string> = {

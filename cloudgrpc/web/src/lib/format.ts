@@ -1,5 +1,6 @@
 /** Sizes, dates and durations as the person's language writes them. */
-import { language, t } from "./words.ts";
+import { language } from "./language.ts";
+import { t } from "./words.ts";
 
 const UNITS = { en: ["B", "KB", "MB", "GB", "TB", "PB"], fr: ["o", "ko", "Mo", "Go", "To", "Po"] };
 const DAY_MS = 86_400_000;

@@ -1,4 +1,4 @@
-import { parse } from "./router.tsx";
+import { parse } from "./router.ts";
 import { assertEquals } from "./testing.ts";
 
 Deno.test("a folder's address holds its names", () => {

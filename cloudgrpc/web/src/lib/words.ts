@@ -1,55 +1,114 @@
-/** What the page says, in the language of the person. */
-import { signal } from "@preact/signals";
-import { french, type Sentence, singular } from "./fr.ts";
-import { withoutMarks } from "./marks.ts";
+/** The sentences of several parts of the page, with their French. */
+import { type Translate, translator } from "./language.ts";
 
-export type Language = "en" | "fr";
-export { errorText } from "./errors.ts";
-export type { Sentence };
-export type Facts = Record<string, string | number>;
+const outer: Translate<never> = (english) => english;
 
-const STORED = "language";
+export const t = translator(outer, {
+  "Sign in": "Connexion",
+  "E-mail address": "Adresse e-mail",
+  "Change": "Modifier",
+  "Terms": "Conditions",
+  "{mail} is not admitted here. Check the address, or ask the operator for an invitation.":
+    "L’adresse {mail} n’est pas admise ici. Vérifiez-la, ou demandez une invitation au responsable.",
+  "That is not the code. {n} tries left.": "Ce n’est pas le bon code. Encore {n} essais.",
+  "Open my files": "Ouvrir mes fichiers",
+  "Today": "Aujourd’hui",
+  "Download": "Télécharger",
+  "Copy": "Copier",
+  "Delete": "Supprimer",
+  "Name": "Nom",
+  "Changed": "Modifié",
+  "Size": "Taille",
+  "More": "Plus",
+  "{done} of {all}": "{done} sur {all}",
+  "Pause": "Pause",
+  "Remove": "Retirer",
+  "Try again": "Réessayer",
+  "Done": "Terminé",
+  "Uploads": "Envois",
+  "Files": "Fichiers",
+  "Skip to the content": "Aller au contenu",
+  "Shared": "Partagés",
+  "Trash": "Corbeille",
+  "Storage": "Espace",
+  "Account": "Compte",
+  "Add": "Ajouter",
+  "Storage used": "Espace utilisé",
+  "New folder": "Nouveau dossier",
+  "Rename": "Renommer",
+  "Undo": "Annuler",
+  "Cancel": "Annuler",
+  "Close": "Fermer",
+  "The server did not answer. Your files are safe.": "Le serveur n’a pas répondu. Vos fichiers sont en sécurité.",
+  "Continue": "Continuer",
+  "View": "Voir",
+  "Restore": "Restaurer",
+  "Previous": "Précédent",
+  "Next": "Suivant",
+  "Details": "Détails",
+  "none": "aucun",
+  "can read": "peut lire",
+  "can change": "peut modifier",
+  "Deleted permanently": "Suppression définitive",
+  "Buy storage": "Acheter de l’espace",
+  "The trash holds {trash}, and older versions hold {versions}.":
+    "La corbeille occupe {trash}, les anciennes versions {versions}.",
+  "Unfinished uploads hold {uploads}.": "Les envois inachevés occupent {uploads}.",
+  "Sign out": "Déconnecter",
+  "Devices": "Appareils",
+  "“{name}” exists here already.": "« {name} » existe déjà ici.",
+  "A name cannot contain “/”.": "Un nom ne peut pas contenir « / ».",
+  "This name is too long.": "Ce nom est trop long.",
+  "Saved": "Enregistré",
+  "You cannot move a folder into itself.": "Un dossier ne peut pas être déplacé dans lui-même.",
+  "The code is no longer valid. We can send a new one.":
+    "Ce code n’est plus valable. Nous pouvons en envoyer un nouveau.",
+  "Too many tries. Try again in {time}.": "Trop d’essais. Réessayez dans {time}.",
+  "The server is read-only for now. You can look and download.":
+    "Le serveur est en lecture seule pour l’instant. Vous pouvez consulter et télécharger.",
+  "The code has six digits.": "Le code a six chiffres.",
+  "This is not an e-mail address.": "Ce n’est pas une adresse e-mail.",
+  "This is your own address.": "C’est votre propre adresse.",
+  "This name cannot be used.": "Ce nom ne peut pas être utilisé.",
+  "This did not load": "Ceci ne s’est pas chargé",
+  "Loading": "Chargement",
+  "Show more": "Afficher plus",
+  "Unfinished uploads": "Envois inachevés",
+  "Delete permanently": "Supprimer définitivement",
+  "{size} are free again.": "{size} sont de nouveau libres.",
+  "in the trash": "dans la corbeille",
+  "See what uses your storage": "Voir ce qui occupe votre espace",
+  "Create": "Créer",
+  "This file or folder no longer exists.": "Ce fichier ou ce dossier n’existe plus.",
+  "The server refused this ({code}).": "Le serveur a refusé cette demande ({code}).",
+  "Copied": "Copié",
+  "download": "télécharger",
+  "Ends": "Se termine",
+  "never": "jamais",
+  "on a date": "à une date",
+  "Date and hour": "Date et heure",
+  "Downloads": "Téléchargements",
+  "expired": "expiré",
+  "used up": "épuisé",
+  "People": "Personnes",
+  "Invite": "Inviter",
+  "Payments": "Paiements",
+  "State": "État",
+  "paid": "payé",
+  "not paid": "non payé",
+  "cancelled": "annulé",
+  "refunded": "remboursé",
+  "unclear": "incertain",
+  "Refunded": "Remboursé",
+  "Amount": "Montant",
+  "Number": "Numéro",
+  "When": "Quand",
+  "Access keys": "Clés d’accès",
+}, {
+  "That is not the code. {n} tries left.": [
+    "That is not the code. {n} try left.",
+    "Ce n’est pas le bon code. Encore {n} essai.",
+  ],
+});
 
-export const language = signal<Language>(preferred());
-
-function preferred(): Language {
-  const chosen = globalThis.localStorage?.getItem(STORED);
-  if (chosen === "en" || chosen === "fr") return chosen;
-  const known = (navigator.languages ?? []).map((each) => each.slice(0, 2)).find((each) =>
-    each === "en" || each === "fr"
-  );
-  return known === "fr" ? "fr" : "en";
-}
-
-export function choose(next: Language): void {
-  localStorage.setItem(STORED, next);
-  language.value = next;
-}
-
-/** Return a sentence in the current language, filled with facts. `facts.n` selects the form for one thing. */
-export function t(english: Sentence, facts: Facts = {}): string {
-  const isFrench = language.value === "fr";
-  const one = typeof facts.n === "number" && new Intl.PluralRules(language.value).select(facts.n) === "one" &&
-    singular[english];
-  const words = one ? one[isFrench ? 1 : 0] : isFrench ? french[english] : english;
-  return fill(words, facts);
-}
-
-/** Return a `t` that also knows further sentences, so that these load with the part that says them. */
-export function translator<S extends string>(
-  more: Record<S, string>,
-): (english: S | Sentence, facts?: Facts) => string {
-  return (english, facts = {}) =>
-    english in more
-      ? fill(language.value === "fr" ? more[english as S] : english, facts)
-      : t(english as Sentence, facts);
-}
-
-/** Put facts into the places `{name}` of a sentence. Numbers are written as the language writes them. */
-export function fill(words: string, facts: Record<string, unknown>): string {
-  return words.replace(/\{(\w+)\}/g, (place, name) => {
-    const fact = facts[name];
-    if (typeof fact === "number") return new Intl.NumberFormat(language.value).format(fact);
-    return fact === undefined ? place : withoutMarks(String(fact));
-  });
-}
+export type Sentence = Parameters<typeof t>[0];

@@ -1,12 +1,14 @@
 /** The drive's name and logo, which its operator may have chosen. */
 import type { JSX } from "preact";
 import { start } from "../lib/session.ts";
+import { t } from "../lib/words.ts";
+import { Link } from "./link.tsx";
 
 export const siteName = start.site?.name || "CloudGrpc";
-export const isBranded = !!(start.site?.name || start.site?.logo);
+const isBranded = !!(start.site?.name || start.site?.logo);
 
 /** What stands within `.brand`. Narrow screens show only the picture. */
-export function BrandMarks(): JSX.Element {
+function BrandMarks(): JSX.Element {
   if (isBranded) {
     return (
       <>
@@ -28,4 +30,16 @@ export function showLogoInTab(): void {
   if (!icon || !start.site?.logo) return;
   icon.removeAttribute("type");
   icon.setAttribute("href", start.site.logo);
+}
+
+export function Terms(): JSX.Element | null {
+  return start.site?.termsUrl ? <a href={start.site.termsUrl} target="_blank" rel="noreferrer">{t("Terms")}</a> : null;
+}
+
+export function Brand(): JSX.Element {
+  return (
+    <Link class={isBranded ? "brand own" : "brand"} href="/" aria-label={siteName}>
+      <BrandMarks />
+    </Link>
+  );
 }

@@ -2,7 +2,8 @@
 import { signal } from "@preact/signals";
 import { Fragment, type JSX } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
-import { errorText, t } from "../lib/words.ts";
+import { errorText } from "../lib/errors.ts";
+import { t } from "../lib/words.ts";
 
 interface Open {
   id: number;

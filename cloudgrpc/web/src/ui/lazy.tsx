@@ -1,13 +1,15 @@
 /** Load later.js when the person first opens one of its pages or dialogs. */
 import { signal } from "@preact/signals";
 import type { JSX } from "preact";
-import { Shown, useLoaded } from "./answers.tsx";
 import { isOnline } from "../lib/api.ts";
+import { errorText } from "../lib/errors.ts";
+import { useLoaded } from "../lib/loading.ts";
+import { address } from "../lib/router.ts";
+import { Shown } from "./answers.tsx";
 import { toast } from "./dialogs.tsx";
-import { address } from "../lib/router.tsx";
-import { errorText } from "../lib/words.ts";
 
-type Later = typeof import("../app/later.ts");
+/** What the features export from their `later.ts`, and the `address` that this code works with. */
+type Later = Record<string, unknown>;
 
 const later = signal<Later | undefined>(undefined);
 let failures = 0;
@@ -26,14 +28,16 @@ async function load(): Promise<Later> {
   throw new Error("later.js belongs to another version");
 }
 
-/** A page of later.js. */
-export function Lazy({ page }: { page: Extract<keyof Later, `${string}Page`> }): JSX.Element {
-  const loading = useLoaded(load, isOnline.value);
-  const Page = later.value?.[page];
-  return Page ? <Page /> : <Shown of={loading}>{() => null}</Shown>;
+/** Return a view that loads when it is opened. `Module`: the type of a `later.ts`. */
+export function lazyView<Module>(name: Extract<keyof Module, `${string}Page`>): () => JSX.Element {
+  return function Lazy() {
+    const loading = useLoaded(load, isOnline.value);
+    const Page = later.value?.[name] as (() => JSX.Element) | undefined;
+    return Page ? <Page /> : <Shown of={loading}>{() => null}</Shown>;
+  };
 }
 
-/** Use something of later.js, or say that it did not load. */
-export async function withLater(use: (loaded: Later) => unknown): Promise<void> {
-  await load().then(use, (error) => toast(errorText(error)));
+/** Use something of later.js, or say that it did not load. `Module`: the type of a `later.ts`. */
+export async function withLater<Module>(use: (loaded: Module) => unknown): Promise<void> {
+  await load().then((loaded) => use(loaded as Module), (error) => toast(errorText(error)));
 }

@@ -1,5 +1,6 @@
 /** Small parts that many views share. */
 import type { ComponentChildren, JSX } from "preact";
+import { errorText } from "../lib/errors.ts";
 import type { Kind } from "../lib/kinds.ts";
 import { withoutMarks } from "../lib/marks.ts";
 
@@ -47,4 +48,17 @@ export function Filled(
 ): JSX.Element {
   const [before, after] = sentence.split(place);
   return <>{before}{children}{after}</>;
+}
+
+export function FieldError({ id, error }: { id: string; error?: unknown }): JSX.Element {
+  return (
+    <div id={id} role="alert">
+      {!!error && (
+        <p class="error">
+          <Icon name="warning" />
+          {errorText(error)}
+        </p>
+      )}
+    </div>
+  );
 }

@@ -1,15 +1,15 @@
 /** The start of the operators' console, and its sign-in. */
 import { effect } from "@preact/signals";
 import { type JSX, render } from "preact";
+import { language } from "../../lib/language.ts";
+import { followHistory } from "../../lib/router.ts";
 import { Waiting } from "../../ui/answers.tsx";
 import { submitted, useWork } from "../../ui/forms.ts";
-import { followHistory } from "../../lib/router.tsx";
-import { language } from "../../lib/words.ts";
 import { call, operator } from "../lib/api.ts";
 import { Field } from "../ui/fields.tsx";
-import { Frame, TopBar } from "./frame.tsx";
 import { Fault } from "../ui/questions.tsx";
-import { t } from "../lib/texts.ts";
+import { Frame, TopBar } from "./frame.tsx";
+import { t } from "./words.ts";
 
 function SignInPage(): JSX.Element {
   const work = useWork();

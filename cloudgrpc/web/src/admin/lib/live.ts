@@ -1,7 +1,7 @@
 /** Keep what the console shows up to date. */
 import { batch, signal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
-import { type Loaded, useLoaded } from "../../ui/answers.tsx";
+import { type Loaded, useLoaded } from "../../lib/loading.ts";
 import type { NodeInfo, SystemStatusResponse } from "../../lib/rpc_types.ts";
 import { call } from "./api.ts";
 

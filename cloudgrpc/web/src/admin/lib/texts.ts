@@ -1,27 +1,11 @@
-/** What the console says. It also knows the drive's sentences, but the drive does not load these. */
+/** Errors, amounts and dates as the console writes them. */
 import { ApiError } from "../../lib/api.ts";
+import { errorText as driveErrorText } from "../../lib/errors.ts";
 import { moment, size } from "../../lib/format.ts";
-import {
-  errorText as driveErrorText,
-  type Facts,
-  fill,
-  language,
-  type Sentence as DriveSentence,
-  t as driveText,
-} from "../../lib/words.ts";
+import { fill, language } from "../../lib/language.ts";
 import { num } from "./api.ts";
-import { french, singular } from "./fr.ts";
-import { frenchErrors, frenchReasons } from "./server_fr.ts";
-
-type Own = keyof typeof french;
-export type Sentence = Own | DriveSentence;
-
-export function t(english: Sentence, facts: Partial<Facts> = {}): string {
-  if (!(english in french)) return driveText(english as DriveSentence, facts as Facts);
-  const isOne = new Intl.PluralRules(language.value).select(Number(facts.n)) === "one";
-  const forms = isOne && singular[english as Own] || [english, french[english as Own]];
-  return fill(forms[language.value === "fr" ? 1 : 0], facts);
-}
+import { frenchErrors, frenchReasons } from "./server_words.ts";
+import { t } from "./words.ts";
 
 /** Without a translation, an operator is better served by the server's English than by a code. */
 export function errorText(error: unknown): string {

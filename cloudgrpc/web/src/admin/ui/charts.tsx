@@ -1,10 +1,7 @@
 /** Bars and small charts. Lengths are SVG attributes, because the page's policy allows no inline style. */
 import type { JSX } from "preact";
-import { size } from "../../lib/format.ts";
-import type { DiskSpace } from "../../lib/rpc_types.ts";
 import { num } from "../lib/api.ts";
-import { cluster } from "../lib/live.ts";
-import { type Sentence, sizeOf, t } from "../lib/texts.ts";
+import { t } from "../lib/words.ts";
 
 const NEARLY = 90;
 
@@ -57,48 +54,5 @@ export function Chart(
         <span>{points.at(-1)?.[0]}</span>
       </p>
     </figure>
-  );
-}
-
-const PARTS: [keyof DiskSpace, Sentence, colour: string][] = [
-  ["liveBytes", "Files", "folder"],
-  ["historyBytes", "Older versions and trash", "video"],
-  ["replicaBytes", "Further copies", "sheet"],
-  ["deletedBytes", "Deleted, not yet freed", "archive"],
-  ["otherBytes", "Unfinished and other", "other"],
-  ["freeBytes", "Free", "free"],
-];
-
-/** The disk space of all nodes, by what uses it. */
-export function Pool(): JSX.Element {
-  const { disk = {}, globalCapacityBytes } = cluster.value;
-  const widths = PARTS.map(([part]) => Math.max(0, 100 * num(disk[part]) / Math.max(1, num(globalCapacityBytes))));
-  return (
-    <section class="chart">
-      <p class="spread">
-        <b>{t("Pool")}</b>
-        <span class="quiet">{sizeOf(disk.usedBytes, globalCapacityBytes)}</span>
-      </p>
-      <svg class="bar tall" aria-hidden="true">
-        {PARTS.map(([part, , colour], at) => (
-          <rect
-            key={part}
-            class={colour}
-            x={`${widths.slice(0, at).reduce((sum, width) => sum + width, 0)}%`}
-            width={`${widths[at]}%`}
-            height="100%"
-          />
-        ))}
-      </svg>
-      <ul class="legend">
-        {PARTS.map(([part, name, colour]) => (
-          <li key={part}>
-            <span class={`swatch ${colour}`} />
-            {t(name)}
-            <span class="num">{size(disk[part])}</span>
-          </li>
-        ))}
-      </ul>
-    </section>
   );
 }

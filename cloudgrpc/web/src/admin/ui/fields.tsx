@@ -3,7 +3,7 @@ import type { ComponentChildren, JSX } from "preact";
 import { useId, useState } from "preact/hooks";
 import { submitted } from "../../ui/forms.ts";
 import { Icon } from "../../ui/parts.tsx";
-import { type Sentence, t } from "../lib/texts.ts";
+import { t } from "../lib/words.ts";
 
 export function Field({ label, ...rest }: JSX.IntrinsicElements["input"] & { label: string }): JSX.Element {
   return (
@@ -24,11 +24,13 @@ export function Lines({ label, ...rest }: JSX.IntrinsicElements["textarea"] & { 
   );
 }
 
-export function Select(
-  { label, name, options, first = "" }: {
+/** `options`: sentences by their value. `translate`: the `t` that knows them. */
+export function Select<S extends string>(
+  { label, name, options, translate, first = "" }: {
     label: string;
     name: string;
-    options: Record<string, Sentence>;
+    options: Record<string, S>;
+    translate: (sentence: S) => string;
     first?: string;
   },
 ): JSX.Element {
@@ -38,7 +40,7 @@ export function Select(
     <div class="field">
       <label for={id}>{label}</label>
       <select id={id} class="input" name={name} value={value} onInput={(event) => setValue(event.currentTarget.value)}>
-        {Object.entries(options).map(([key, words]) => <option key={key} value={key}>{t(words)}</option>)}
+        {Object.entries(options).map(([key, words]) => <option key={key} value={key}>{translate(words)}</option>)}
       </select>
     </div>
   );
@@ -97,4 +99,8 @@ export function Copyable(
 /** Split a pasted list of addresses or domains. */
 export function listed(text: string): string[] {
   return text.split(/[\s,;]+/).filter(Boolean);
+}
+
+export function ReasonField({ required }: { required?: boolean }): JSX.Element {
+  return <Field label={t("Reason, which the person sees")} name="reason" maxLength={200} required={required} />;
 }

@@ -1,12 +1,13 @@
 /** Headings, tables and lists that the console's pages share. */
 import type { ComponentChildren, JSX } from "preact";
 import { useState } from "preact/hooks";
-import { type Loaded, Waiting } from "../../ui/answers.tsx";
+import type { Loaded } from "../../lib/loading.ts";
 import { withoutMarks } from "../../lib/marks.ts";
+import { Waiting } from "../../ui/answers.tsx";
 import { Icon } from "../../ui/parts.tsx";
 import { useLive } from "../lib/live.ts";
+import { t } from "../lib/words.ts";
 import { ActionButton, Fault } from "./questions.tsx";
-import { type Sentence, t } from "../lib/texts.ts";
 
 /** A page, or with `isPart` a section of one. */
 export function Titled(
@@ -29,7 +30,7 @@ export function Titled(
 }
 
 /** The class "titled" repeats the title in the cell where the table is narrow. */
-export type Column<T> = [title: Sentence | "", cell: (row: T) => ComponentChildren, style?: string];
+export type Column<T> = [title: string, cell: (row: T) => ComponentChildren, style?: string];
 
 /** The roles are explicit, because narrow tables are laid out as blocks. */
 export function Table<T>({ rows = [], id, columns }: { rows?: T[]; id: keyof T; columns: Column<T>[] }): JSX.Element {
@@ -40,7 +41,7 @@ export function Table<T>({ rows = [], id, columns }: { rows?: T[]; id: keyof T; 
         <tr role="row">
           {columns.map(([title, , style]) =>
             title
-              ? <th key={title} role="columnheader" scope="col" class={style}>{t(title)}</th>
+              ? <th key={title} role="columnheader" scope="col" class={style}>{title}</th>
               : <td key="" role="cell" />
           )}
         </tr>
@@ -50,7 +51,7 @@ export function Table<T>({ rows = [], id, columns }: { rows?: T[]; id: keyof T; 
           <tr key={row[id]} role="row">
             <th role="rowheader" scope="row">{columns[0][1](row)}</th>
             {columns.slice(1).map(([title, cell, style]) => (
-              <td key={title} role="cell" class={style} data-label={title && style === "titled" ? t(title) : undefined}>
+              <td key={title} role="cell" class={style} data-label={title && style === "titled" ? title : undefined}>
                 {cell(row)}
               </td>
             ))}
@@ -97,11 +98,17 @@ export function Paged<T extends { nextPageToken?: string }>(
         {tokens.length > 1 && (
           <ActionButton
             needs="view"
-            name="Previous"
+            name={t("Previous")}
             run={() => setTurned({ key, tokens: tokens.slice(1) })}
           />
         )}
-        {!!next && <ActionButton needs="view" name="Next" run={() => setTurned({ key, tokens: [next, ...tokens] })} />}
+        {!!next && (
+          <ActionButton
+            needs="view"
+            name={t("Next")}
+            run={() => setTurned({ key, tokens: [next, ...tokens] })}
+          />
+        )}
       </p>
     </>
   );
@@ -109,14 +116,14 @@ export function Paged<T extends { nextPageToken?: string }>(
 
 /** Names with their values, without the empty ones. */
 export function Pairs(
-  { of, class: style = "pairs" }: { of: [Sentence, ComponentChildren][]; class?: "pairs" | "sums" },
+  { of, class: style = "pairs" }: { of: [string, ComponentChildren][]; class?: "pairs" | "sums" },
 ): JSX.Element {
   return (
     <dl class={style}>
       {of.map(([name, value]) =>
         !!value && (
           <div key={name}>
-            <dt>{t(name)}</dt>
+            <dt>{name}</dt>
             <dd>{value}</dd>
           </div>
         )
@@ -147,8 +154,8 @@ export function Item(
   );
 }
 
-export function Badge({ of: [words, tone] }: { of: [Sentence, string] }): JSX.Element {
-  return <span class={`badge ${tone}`}>{t(words)}</span>;
+export function Badge({ of: [words, tone] }: { of: [string, string] }): JSX.Element {
+  return <span class={`badge ${tone}`}>{words}</span>;
 }
 
 /** Some of `all` things, by name. */

@@ -5,9 +5,10 @@ import { isError } from "../../lib/api.ts";
 import { openDialog, toast } from "../../ui/dialogs.tsx";
 import { submitted, useWork } from "../../ui/forms.ts";
 import { type Operator, operator } from "../lib/api.ts";
-import { Field } from "./fields.tsx";
 import { changed } from "../lib/live.ts";
-import { errorText, type Sentence, t } from "../lib/texts.ts";
+import { errorText } from "../lib/texts.ts";
+import { t } from "../lib/words.ts";
+import { Field } from "./fields.tsx";
 
 export interface Question {
   title: string;
@@ -95,7 +96,7 @@ export function Fault({ error }: { error: unknown }): JSX.Element | null {
 const ROLES = ["view", "operate", "own"] as const;
 
 interface ActionButtonProps {
-  name: Sentence;
+  name: string;
   run: () => unknown;
   class?: string;
   needs?: Operator["role"];
@@ -116,7 +117,7 @@ export function ActionButton(
   };
   return (
     <button type="button" class={`button ${extra}`} aria-disabled={work.isBusy} onClick={() => work.run(pressed)}>
-      {t(name)}
+      {name}
     </button>
   );
 }

@@ -3,9 +3,10 @@ import { signal } from "@preact/signals";
 import type { JSX, TargetedClipboardEvent } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { call } from "../../lib/api.ts";
+import { errorText } from "../../lib/errors.ts";
 import { countdown } from "../../lib/format.ts";
-import { Icon } from "../../ui/parts.tsx";
-import { errorText, t } from "../../lib/words.ts";
+import { FieldError } from "../../ui/parts.tsx";
+import { t } from "./words.ts";
 
 /** The gateway sends the next code after this time, unless it says otherwise. */
 const RESEND_S = 30;
@@ -68,19 +69,6 @@ export function CodeField(
         onPaste={paste}
       />
       <FieldError id="code-error" error={error} />
-    </div>
-  );
-}
-
-export function FieldError({ id, error }: { id: string; error?: unknown }): JSX.Element {
-  return (
-    <div id={id} role="alert">
-      {!!error && (
-        <p class="error">
-          <Icon name="warning" />
-          {errorText(error)}
-        </p>
-      )}
     </div>
   );
 }

@@ -2,10 +2,11 @@
 import type { JSX } from "preact";
 import { useLayoutEffect, useState } from "preact/hooks";
 import { size } from "../../lib/format.ts";
-import { Icon, IconButton } from "../../ui/parts.tsx";
-import { address, Link } from "../../lib/router.tsx";
+import { address } from "../../lib/router.ts";
 import { account, isSelling, storage } from "../../lib/session.ts";
-import { t } from "../../lib/words.ts";
+import { Link } from "../../ui/link.tsx";
+import { Icon, IconButton } from "../../ui/parts.tsx";
+import { t } from "./words.ts";
 
 const NEARLY_FULL = 0.9;
 

@@ -1,9 +1,10 @@
 /** What storage costs, for visitors of the sign-in page. Nothing appears where nothing is sold. */
 import { Fragment, type JSX } from "preact";
-import { useLoaded } from "../../ui/answers.tsx";
 import { call } from "../../lib/api.ts";
 import { size } from "../../lib/format.ts";
-import { fill, t } from "../../lib/words.ts";
+import { fill } from "../../lib/language.ts";
+import { useLoaded } from "../../lib/loading.ts";
+import { t } from "./words.ts";
 
 export function PublicPrices(): JSX.Element | null {
   const { data } = useLoaded(() => call("PaymentService/GetStorageTiers", {}));

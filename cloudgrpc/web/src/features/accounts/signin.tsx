@@ -2,15 +2,16 @@
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { ApiError, call } from "../../lib/api.ts";
-import { codeCaveat, CodeField, codeLabel, FieldError, NewCode, sendCode, verify } from "./code_form.tsx";
-import { openDialog } from "../../ui/dialogs.tsx";
 import { size } from "../../lib/format.ts";
-import { submitted, useWork } from "../../ui/forms.ts";
-import { Brand, LanguageSwitch } from "../../app/frame.tsx";
-import { Filled } from "../../ui/parts.tsx";
 import { account, isSignedIn, signOut, start } from "../../lib/session.ts";
+import { Brand, Terms } from "../../ui/brand.tsx";
+import { openDialog } from "../../ui/dialogs.tsx";
+import { submitted, useWork } from "../../ui/forms.ts";
+import { LanguageSwitch } from "../../ui/language_switch.tsx";
+import { FieldError, Filled } from "../../ui/parts.tsx";
+import { codeCaveat, CodeField, codeLabel, NewCode, sendCode, verify } from "./code_form.tsx";
 import { PublicPrices } from "./public_prices.tsx";
-import { type Sentence, t } from "../../lib/words.ts";
+import { type Sentence, t } from "./words.ts";
 
 const STAYS = "stay-signed-in";
 const WHO_JOINS: Record<string, Sentence> = {
@@ -47,10 +48,6 @@ export function SignInPage(): JSX.Element {
       </main>
     </>
   );
-}
-
-export function Terms(): JSX.Element | null {
-  return start.site?.termsUrl ? <a href={start.site.termsUrl} target="_blank" rel="noreferrer">{t("Terms")}</a> : null;
 }
 
 function MailStep({ email, next }: { email: string; next: (email: string, nextAt: number) => void }): JSX.Element {

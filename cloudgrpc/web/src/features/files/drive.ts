@@ -1,10 +1,24 @@
 /** What exists in folders of the server. */
 import { type Answers, call, pages } from "../../lib/api.ts";
 import { compared } from "../../lib/free_names.ts";
-import type { Drive, Existing } from "../transfers/folders.ts";
 
 const FEW = 8; // up to this many names are looked up one by one, otherwise the folder is listed
 const PAGE = 2000;
+
+/** Something that exists on the server. */
+export interface Existing {
+  id: string;
+  isFolder: boolean;
+  version: number;
+}
+
+/** Look up and create folders on the server. */
+export interface Drive {
+  /** Return at least what begins with one of the names in a folder, as they are compared. */
+  find(folderId: string, names: string[]): Promise<Map<string, Existing>>;
+  /** Return the ID of a new folder. */
+  create(folderId: string, name: string): Promise<string>;
+}
 
 export const drive: Drive = {
   async find(folderId, names) {

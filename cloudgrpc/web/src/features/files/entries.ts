@@ -1,6 +1,6 @@
 /** Files and folders as the page knows them, and their addresses. */
 import { type Kind, kindOf } from "../../lib/kinds.ts";
-import { pathTo } from "../../lib/router.tsx";
+import { pathTo } from "../../lib/router.ts";
 import type { FileEntry, FolderEntry } from "../../lib/rpc_types.ts";
 
 export type Permission = "own" | "write" | "read";

@@ -1,7 +1,7 @@
 /** Small pictures of files. The browser makes them, one at a time; if that fails, the file keeps its icon. */
 import { signal } from "@preact/signals";
-import { contentUrl, type Entry } from "./entries.ts";
 import { kindOf } from "../../lib/kinds.ts";
+import { contentUrl, type Entry } from "./entries.ts";
 
 type Stored = Pick<Entry, "id" | "version" | "kind" | "size">;
 

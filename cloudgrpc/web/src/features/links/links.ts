@@ -1,11 +1,11 @@
 /** Public links: read, describe and copy them. */
 import { call, pages } from "../../lib/api.ts";
-import { refresh } from "../files/browse/listing.ts";
-import { toast } from "../../ui/dialogs.tsx";
-import type { Entry } from "../files/entries.ts";
+import { errorText } from "../../lib/errors.ts";
 import { moment, size } from "../../lib/format.ts";
 import type { LinkInfo } from "../../lib/rpc_types.ts";
-import { errorText, type Sentence, t } from "../../lib/words.ts";
+import { toast } from "../../ui/dialogs.tsx";
+import { type Entry, refresh } from "../files/index.ts";
+import { type Sentence, t } from "./words.ts";
 
 export type Shareable = Pick<Entry, "id" | "name" | "isFolder">;
 

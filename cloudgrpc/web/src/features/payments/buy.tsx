@@ -2,16 +2,18 @@
 import { signal } from "@preact/signals";
 import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
-import { Terms } from "../accounts/signin.tsx";
-import { Shown, useLoaded } from "../../ui/answers.tsx";
 import { call, isOnline } from "../../lib/api.ts";
 import { size } from "../../lib/format.ts";
-import { submitted, useWork } from "../../ui/forms.ts";
-import { Icon } from "../../ui/parts.tsx";
-import { address, go, Link, pathTo } from "../../lib/router.tsx";
+import { useLoaded } from "../../lib/loading.ts";
+import { randomId } from "../../lib/random.ts";
+import { address, go, pathTo } from "../../lib/router.ts";
 import type { GetStorageTiersResponse as Offer, StorageTier } from "../../lib/rpc_types.ts";
 import { account, refreshAccount } from "../../lib/session.ts";
-import { randomId } from "../transfers/upload.ts";
+import { Shown } from "../../ui/answers.tsx";
+import { Terms } from "../../ui/brand.tsx";
+import { submitted, useWork } from "../../ui/forms.ts";
+import { Link } from "../../ui/link.tsx";
+import { Icon } from "../../ui/parts.tsx";
 import { callOnce, POLL_MS, usePolling } from "./calls.ts";
 import { forget, keep, keptOrder, type Order, type Outcome, place, recover } from "./order.ts";
 import {
@@ -28,7 +30,8 @@ import {
   xaf,
 } from "./parts.tsx";
 import { localNumber, providerOf } from "./phone.ts";
-import { described, refusalText, t } from "./texts.ts";
+import { described, refusalText } from "./texts.ts";
+import { t } from "./words.ts";
 
 /** Stays for another try. */
 export const typed = signal("");

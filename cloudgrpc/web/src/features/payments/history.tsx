@@ -1,17 +1,19 @@
 /** On the storage page: what more storage costs, and the payments so far. */
 import type { JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
-import { Shown, useLoaded } from "../../ui/answers.tsx";
 import { call, pages } from "../../lib/api.ts";
 import { size, when } from "../../lib/format.ts";
-import { Icon } from "../../ui/parts.tsx";
-import { Link, pathTo } from "../../lib/router.tsx";
+import { useLoaded } from "../../lib/loading.ts";
+import { pathTo } from "../../lib/router.ts";
 import type { PaymentRecord } from "../../lib/rpc_types.ts";
 import { isSelling, refreshStorage } from "../../lib/session.ts";
+import { Shown } from "../../ui/answers.tsx";
+import { Link } from "../../ui/link.tsx";
+import { Icon } from "../../ui/parts.tsx";
 import { callOnce, ENDED_POLL_MS, isOpen, POLL_MS, usePolling } from "./calls.ts";
 import { answers, forget, keptOrder } from "./order.ts";
 import { more, type OfPayment, OpenNote, operatorOf, xaf } from "./parts.tsx";
-import { t } from "./texts.ts";
+import { t } from "./words.ts";
 
 const PAGE = 20;
 

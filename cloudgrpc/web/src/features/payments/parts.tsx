@@ -2,13 +2,13 @@
 import type { ComponentChildren, JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import { day, size, time } from "../../lib/format.ts";
-import { Icon } from "../../ui/parts.tsx";
-import { Link } from "../../lib/router.tsx";
+import { language } from "../../lib/language.ts";
 import type { PaymentRecord } from "../../lib/rpc_types.ts";
 import { account } from "../../lib/session.ts";
-import { language } from "../../lib/words.ts";
+import { Link } from "../../ui/link.tsx";
+import { Icon } from "../../ui/parts.tsx";
 import { grouped, OPERATORS } from "./phone.ts";
-import { t } from "./texts.ts";
+import { t } from "./words.ts";
 
 export interface OfPayment {
   payment: PaymentRecord;

@@ -1,16 +1,17 @@
 /** One payment at /payment/ID, always as the gateway last reported it. */
 import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
-import { Failed, Waiting } from "../../ui/answers.tsx";
 import { isError, isOnline } from "../../lib/api.ts";
-import { ask } from "../../ui/dialogs.tsx";
+import { errorText } from "../../lib/errors.ts";
 import { size, time } from "../../lib/format.ts";
-import { useWork } from "../../ui/forms.ts";
-import { Icon } from "../../ui/parts.tsx";
-import { address, Link, pathTo } from "../../lib/router.tsx";
+import { address, pathTo } from "../../lib/router.ts";
 import type { CheckPaymentStatusResponse as Report } from "../../lib/rpc_types.ts";
 import { refreshStorage } from "../../lib/session.ts";
-import { errorText } from "../../lib/words.ts";
+import { Failed, Waiting } from "../../ui/answers.tsx";
+import { ask } from "../../ui/dialogs.tsx";
+import { useWork } from "../../ui/forms.ts";
+import { Link } from "../../ui/link.tsx";
+import { Icon } from "../../ui/parts.tsx";
 import { typed } from "./buy.tsx";
 import { callOnce, ENDED_POLL_MS, isLost, isOpen, POLL_MS, readPayment, usePolling } from "./calls.ts";
 import { typedNumbers } from "./order.ts";
@@ -28,7 +29,8 @@ import {
 } from "./parts.tsx";
 import { grouped } from "./phone.ts";
 import { Receipt } from "./receipt.tsx";
-import { failureText, t } from "./texts.ts";
+import { failureText } from "./texts.ts";
+import { t } from "./words.ts";
 
 export function PaymentPage(): JSX.Element {
   const [id = ""] = address.value.parts;

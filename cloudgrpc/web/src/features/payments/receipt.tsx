@@ -1,10 +1,10 @@
 /** The receipt of a payment, for the screen and for paper. */
 import type { JSX } from "preact";
-import { Brand } from "../../app/frame.tsx";
+import { Brand } from "../../ui/brand.tsx";
+import { Link } from "../../ui/link.tsx";
 import { Icon } from "../../ui/parts.tsx";
-import { Link } from "../../lib/router.tsx";
 import { Facts, ModeNote, type OfPayment, Step, Title } from "./parts.tsx";
-import { t } from "./texts.ts";
+import { t } from "./words.ts";
 
 /** `newQuota`: given as the last step of a purchase. `isLate`: the page had shown the payment as not paid. */
 export function Receipt({ payment, newQuota, isLate }: OfPayment & { newQuota: string; isLate: boolean }): JSX.Element {

@@ -1,13 +1,9 @@
 /** What the page says about offers, refusals and failed payments. */
 import { ApiError } from "../../lib/api.ts";
+import { errorText } from "../../lib/errors.ts";
 import { duration } from "../../lib/format.ts";
 import type { PaymentRecord, StorageTier } from "../../lib/rpc_types.ts";
-import { errorText, translator } from "../../lib/words.ts";
-import { french } from "./fr.ts";
-
-type Sentence = keyof typeof french;
-
-export const t = translator(french);
+import { DEFAULT_OFFERS, type Sentence, t } from "./words.ts";
 
 const REFUSALS: Record<string, Sentence> = {
   phone_wrong: "That is no MTN or Orange number in Cameroon.",
@@ -41,7 +37,7 @@ const FAILURES: [reason: RegExp, title: Sentence, text: Sentence][] = [
 
 /** The descriptions of the default offers exist in French, too. */
 export function described({ description, title = "" }: StorageTier): string {
-  return description && Object.hasOwn(french, description) ? t(description as Sentence) : description ?? title;
+  return description && Object.hasOwn(DEFAULT_OFFERS, description) ? t(description as Sentence) : description ?? title;
 }
 
 /** Say why no payment was started. */

@@ -1,15 +1,15 @@
 /** What a person can do with uploads on the list: pause, continue, try again, remove. */
 import { toast } from "../../ui/dialogs.tsx";
-import { t } from "../../lib/words.ts";
 import { chooseAgain } from "./choosing/choosing.ts";
 import { FileChanged } from "./failures.ts";
 import { list, listed, unlist } from "./list.ts";
-import { forget, remember } from "./resuming/memory.ts";
 import { begin, halt, next } from "./queue.ts";
+import { forget, remember } from "./resuming/memory.ts";
 import { keyOf, rememberedOf } from "./sending/sending.ts";
 import { transmitter } from "./sending/transmit.ts";
 import { cancelTus } from "./sending/tus.ts";
 import { newUpload, type Upload } from "./upload.ts";
+import { t } from "./words.ts";
 
 const UNDO_MS = 9000; // a little longer than the toast with "Undo" stays
 

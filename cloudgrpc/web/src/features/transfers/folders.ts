@@ -1,22 +1,8 @@
 /** The folders that a batch of uploads goes to: which exist, what is in them, and how the others are made. */
 import { ApiError } from "../../lib/api.ts";
 import { compared, numbered } from "../../lib/free_names.ts";
+import type { Drive, Existing } from "../files/index.ts";
 import { folderOf, joined, nameOf, takeName } from "./names.ts";
-
-/** Something that exists on the server. */
-export interface Existing {
-  id: string;
-  isFolder: boolean;
-  version: number;
-}
-
-/** What this module needs of the server. */
-export interface Drive {
-  /** Return at least what begins with one of the names in a folder, as they are compared. */
-  find(folderId: string, names: string[]): Promise<Map<string, Existing>>;
-  /** Return the ID of a new folder. */
-  create(folderId: string, name: string): Promise<string>;
-}
 
 export class Folders {
   private readonly ids = new Map<string, Promise<string>>();

@@ -1,6 +1,7 @@
 import { ApiError } from "../../lib/api.ts";
 import { assertEquals } from "../../lib/testing.ts";
-import { type Drive, type Existing, Folders } from "./folders.ts";
+import type { Drive, Existing } from "../files/index.ts";
+import { Folders } from "./folders.ts";
 
 /** A server with folders and files: paths with a slash at the end are folders. */
 function driveWith(...paths: string[]): Drive & { calls: string[]; paths: Set<string> } {

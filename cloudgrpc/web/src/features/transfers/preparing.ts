@@ -1,15 +1,15 @@
 /** Before files are sent: find out what was begun earlier, which names exist, and what should happen to those. */
 import { isOnline } from "../../lib/api.ts";
-import { askAboutEachName, type NameChoices } from "../files/dialogs/names.tsx";
+import { randomId } from "../../lib/random.ts";
 import { account } from "../../lib/session.ts";
-import { t } from "../../lib/words.ts";
-import type { Existing } from "./folders.ts";
+import { askAboutEachName, type Existing, type NameChoices } from "../files/index.ts";
 import { touch } from "./list.ts";
-import { recall, remember, type Remembered, TAB } from "./resuming/memory.ts";
 import { folderOf, takeName } from "./names.ts";
+import { recall, remember, type Remembered, TAB } from "./resuming/memory.ts";
 import { recoveryFrom } from "./sending/recovery.ts";
 import { rememberedOf } from "./sending/sending.ts";
-import { type Batch, randomId, type Upload } from "./upload.ts";
+import type { Batch, Upload } from "./upload.ts";
+import { t } from "./words.ts";
 
 /**
  * Make the uploads of a batch ready, and return those that are not to be sent. Raises: ApiError.

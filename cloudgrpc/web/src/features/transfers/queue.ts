@@ -1,26 +1,23 @@
 /** Send files one after another, whatever page is shown. */
 import { ApiError, isOnline } from "../../lib/api.ts";
-import { toast } from "../../ui/dialogs.tsx";
-import { listing, refresh } from "../files/browse/listing.ts";
 import { refreshStorage } from "../../lib/session.ts";
-import { makeOfUpload } from "../files/thumbnails.ts";
-import { t } from "../../lib/words.ts";
-import { drive } from "../files/drive.ts";
+import { toast } from "../../ui/dialogs.tsx";
+import { drive, listing, makeOfUpload, refresh } from "../files/index.ts";
 import { failureText, FileChanged, isReadable } from "./failures.ts";
 import { Folders } from "./folders.ts";
 import { list, listed, said, speed, touch, unlist } from "./list.ts";
-import { forget, remember } from "./resuming/memory.ts";
 import { folderOf } from "./names.ts";
 import { prepare } from "./preparing.ts";
+import { forget, remember } from "./resuming/memory.ts";
 import { recoveryFrom } from "./sending/recovery.ts";
 import { isSmall, mayStart } from "./sending/scheduling.ts";
 import { keyOf, rememberedOf, sendUpload } from "./sending/sending.ts";
-import { summarize } from "./summary.ts";
 import { chooseTogether, sendTogether } from "./sending/together.ts";
 import type { Stored } from "./sending/tus.ts";
+import { summarize } from "./summary.ts";
 import { type Batch, isActive, newUpload, type Target, type Upload, type UploadItem } from "./upload.ts";
+import { t } from "./words.ts";
 
-export { chooseFiles } from "./choosing/choosing.ts";
 export type { Target, UploadItem };
 
 const REFRESH_MS = 300;

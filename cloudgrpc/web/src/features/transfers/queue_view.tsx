@@ -2,22 +2,22 @@
 import { signal } from "@preact/signals";
 import type { JSX } from "preact";
 import { useEffect } from "preact/hooks";
-import { isOnline } from "../../lib/api.ts";
-import { useLoaded } from "../../ui/answers.tsx";
-import { call } from "../../lib/api.ts";
+import { call, isOnline } from "../../lib/api.ts";
 import { duration, size } from "../../lib/format.ts";
 import { kindOf } from "../../lib/kinds.ts";
-import { FileName, Icon, IconButton, KindIcon } from "../../ui/parts.tsx";
-import { Link } from "../../lib/router.tsx";
+import { language } from "../../lib/language.ts";
+import { useLoaded } from "../../lib/loading.ts";
 import { isSelling, storage } from "../../lib/session.ts";
-import { language, type Sentence, t } from "../../lib/words.ts";
-import { clear, pause, remove, resume, retry } from "./controls.ts";
+import { Link } from "../../ui/link.tsx";
+import { FileName, Icon, IconButton, KindIcon } from "../../ui/parts.tsx";
 import { DropPlace } from "./choosing/drop.tsx";
+import { clear, pause, remove, resume, retry } from "./controls.ts";
 import { failureText } from "./failures.ts";
 import { changed, listed, pace, said, speed } from "./list.ts";
 import { summarize, type Summary, worthSeeing } from "./summary.ts";
 import type { State, Upload } from "./upload.ts";
 import { watchUploads } from "./watching.ts";
+import { type Sentence, t } from "./words.ts";
 
 const MAX_ROWS = 60;
 

@@ -1,7 +1,8 @@
 /** One file on its way to the server. */
+import { randomId } from "../../lib/random.ts";
 import type { Folders } from "./folders.ts";
-import { fingerprintOf } from "./resuming/fingerprint.ts";
 import { nameOf } from "./names.ts";
+import { fingerprintOf } from "./resuming/fingerprint.ts";
 import type { Stored } from "./sending/tus.ts";
 
 export interface UploadItem {
@@ -86,11 +87,6 @@ export function newUpload({ file, path, renew }: UploadItem, batch: Batch): Uplo
     tries: 0,
     retryAt: 0,
   };
-}
-
-/** `crypto.randomUUID` is missing on plain HTTP. */
-export function randomId(): string {
-  return Array.from(crypto.getRandomValues(new Uint8Array(16)), (byte) => byte.toString(16).padStart(2, "0")).join("");
 }
 
 /** Whether an upload still has something to do without anybody's help. */

@@ -2,10 +2,10 @@
 import { effect } from "@preact/signals";
 import { isOnline, send } from "../../lib/api.ts";
 import { account, refreshStorage, storage } from "../../lib/session.ts";
-import { findCutOff } from "./resuming/cut_off.ts";
 import { changed, listed } from "./list.ts";
-import { showTab } from "./resuming/memory.ts";
 import { next } from "./queue.ts";
+import { findCutOff } from "./resuming/cut_off.ts";
+import { showTab } from "./resuming/memory.ts";
 import { isActive } from "./upload.ts";
 
 const LOOK_MS = 5000;

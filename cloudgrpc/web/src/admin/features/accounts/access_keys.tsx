@@ -2,12 +2,13 @@
 import type { JSX } from "preact";
 import type { AccessKeyInfo, UserInfo } from "../../../lib/rpc_types.ts";
 import { call } from "../../lib/api.ts";
-import { Check, Field } from "../../ui/fields.tsx";
-import { showKey } from "./admin_keys.tsx";
 import { useLive } from "../../lib/live.ts";
+import { dated } from "../../lib/texts.ts";
+import { Check, Field } from "../../ui/fields.tsx";
 import { Live, Table, Titled } from "../../ui/parts.tsx";
 import { ActionButton, question } from "../../ui/questions.tsx";
-import { dated, t } from "../../lib/texts.ts";
+import { showKey } from "./admin_keys.tsx";
+import { t } from "./words.ts";
 
 export function AccessKeys({ user }: { user: UserInfo }): JSX.Element {
   const list = useLive(() => call("ListUserKeys", { user: user.userId }));
@@ -15,7 +16,7 @@ export function AccessKeys({ user }: { user: UserInfo }): JSX.Element {
     <Titled
       isPart
       title={t("Access keys")}
-      actions={!user.lastLogin && <ActionButton needs="own" name="Create a key" run={() => add(user)} />}
+      actions={!user.lastLogin && <ActionButton needs="own" name={t("Create a key")} run={() => add(user)} />}
     >
       <Live of={list}>
         {({ keys }) => (
@@ -23,19 +24,19 @@ export function AccessKeys({ user }: { user: UserInfo }): JSX.Element {
             rows={keys}
             id="keyId"
             columns={[
-              ["Name", (key) => (
+              [t("Name"), (key) => (
                 <>
                   {key.name}
                   <small class="mail">{key.folder}</small>
                 </>
               )],
               [
-                "State",
+                t("State"),
                 (key) => t(key.state !== "active" ? "does not work" : key.readOnly ? "can read" : "can change"),
               ],
-              ["Ends", (key) => dated(key.until), "titled"],
-              ["Last used", (key) => dated(key.lastUsedAt), "titled"],
-              ["", (key) => <ActionButton class="plain" name="Revoke" run={() => end(user, key)} />, "num"],
+              [t("Ends"), (key) => dated(key.until), "titled"],
+              [t("Last used"), (key) => dated(key.lastUsedAt), "titled"],
+              ["", (key) => <ActionButton class="plain" name={t("Revoke")} run={() => end(user, key)} />, "num"],
             ]}
           />
         )}

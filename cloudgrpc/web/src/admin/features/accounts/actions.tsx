@@ -2,14 +2,15 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { size } from "../../../lib/format.ts";
-import { go } from "../../../lib/router.tsx";
+import { go } from "../../../lib/router.ts";
 import type { UserInfo } from "../../../lib/rpc_types.ts";
 import { call, num } from "../../lib/api.ts";
-import { Check, Field, Lines, listed } from "../../ui/fields.tsx";
 import { cluster } from "../../lib/live.ts";
+import { sizeOf } from "../../lib/texts.ts";
+import { Check, Field, Lines, listed, ReasonField } from "../../ui/fields.tsx";
 import { question } from "../../ui/questions.tsx";
-import { sizeOf, t } from "../../lib/texts.ts";
 import { quotaOf } from "./quota.ts";
+import { t } from "./words.ts";
 
 function NotifyCheck(): JSX.Element {
   return <Check isOn name="notify" label={t("Tell them by e-mail")} />;
@@ -145,10 +146,6 @@ export function disable(user: UserInfo): Promise<unknown> {
     isLoss: true,
     submit: ({ reason }) => call("SetUserDisabled", { user: user.userId, disabled: true, reason }),
   });
-}
-
-export function ReasonField({ required }: { required?: boolean }): JSX.Element {
-  return <Field label={t("Reason, which the person sees")} name="reason" maxLength={200} required={required} />;
 }
 
 export function enable(user: UserInfo): Promise<unknown> {

@@ -1,18 +1,23 @@
 /** Admin keys. */
 import type { JSX } from "preact";
 import { call } from "../../lib/api.ts";
-import { Copyable, Field, Select } from "../../ui/fields.tsx";
 import { useLive } from "../../lib/live.ts";
+import { dated } from "../../lib/texts.ts";
+import { Copyable, Field, Select } from "../../ui/fields.tsx";
 import { Badge, Live, Table, Titled } from "../../ui/parts.tsx";
 import { ActionButton, question, tell } from "../../ui/questions.tsx";
-import { dated, type Sentence, t } from "../../lib/texts.ts";
+import { type Sentence, t } from "./words.ts";
 
-export const ROLE_NAMES: Record<string, Sentence> = { view: "can view", operate: "can operate" };
+const ROLE_NAMES: Record<string, Sentence> = { view: "can view", operate: "can operate" };
+
+export function roleName(role: string): string {
+  return t(ROLE_NAMES[role]);
+}
 
 export function KeysPage(): JSX.Element {
   const list = useLive(() => call("ListAdminKeys", {}));
   return (
-    <Titled title={t("Keys")} actions={<ActionButton class="main" needs="own" name="Create a key" run={add} />}>
+    <Titled title={t("Keys")} actions={<ActionButton class="main" needs="own" name={t("Create a key")} run={add} />}>
       <p class="small quiet">
         {t("Give each operator a key, so that events show who acted. Only the gateway’s own key manages keys.")}
       </p>
@@ -22,10 +27,15 @@ export function KeysPage(): JSX.Element {
             rows={keys}
             id="name"
             columns={[
-              ["Name", (key) => key.name],
-              ["Role", (key) => <Badge of={key.revokedAt ? ["revoked", ""] : [ROLE_NAMES[key.role!], "ok"]} />],
-              ["Created", (key) => dated(key.createdAt), "titled"],
-              ["Last used", (key) => dated(key.lastUsedAt), "titled"],
+              [t("Name"), (key) => key.name],
+              [
+                t("Role"),
+                (key) => <Badge of={key.revokedAt ? [t("revoked"), ""] : [roleName(key.role!), "ok"]} />,
+              ],
+              [t("Created"), (key) =>
+                dated(key.createdAt), "titled"],
+              [t("Last used"), (key) =>
+                dated(key.lastUsedAt), "titled"],
               [
                 "",
                 (key) =>
@@ -33,7 +43,7 @@ export function KeysPage(): JSX.Element {
                     <ActionButton
                       class="plain"
                       needs="own"
-                      name="Revoke"
+                      name={t("Revoke")}
                       run={() => revoke(key.name)}
                     />
                   ),
@@ -53,7 +63,7 @@ function add(): Promise<unknown> {
     fields: (
       <>
         <Field label={t("Name")} name="name" required />
-        <Select label={t("Role")} name="role" options={ROLE_NAMES} first="view" />
+        <Select label={t("Role")} name="role" options={ROLE_NAMES} translate={t} first="view" />
       </>
     ),
     button: t("Create"),

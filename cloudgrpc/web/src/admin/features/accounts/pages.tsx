@@ -2,17 +2,19 @@
 import type { JSX } from "preact";
 import { size } from "../../../lib/format.ts";
 import { withoutMarks } from "../../../lib/marks.ts";
-import { address, Link } from "../../../lib/router.tsx";
+import { address } from "../../../lib/router.ts";
 import type { UserDetailsResponse, UserInfo } from "../../../lib/rpc_types.ts";
+import { Link } from "../../../ui/link.tsx";
 import { call, num } from "../../lib/api.ts";
-import { Bar } from "../../ui/charts.tsx";
-import { EventList } from "../events/events.tsx";
 import { useLive } from "../../lib/live.ts";
+import { count, dated, sizeOf } from "../../lib/texts.ts";
+import { Bar } from "../../ui/charts.tsx";
 import { Badge, Live, Paged, Pairs, Table, Titled } from "../../ui/parts.tsx";
-import { PaymentTable } from "../payments/page.tsx";
 import { ActionButton } from "../../ui/questions.tsx";
-import { JoiningNote } from "../settings/settings.tsx";
-import { count, dated, type Sentence, sizeOf, t } from "../../lib/texts.ts";
+import { EventList } from "../events/index.ts";
+import { LinkList } from "../links/index.ts";
+import { PaymentTable } from "../payments/index.ts";
+import { JoiningNote } from "../settings/index.ts";
 import { AccessKeys } from "./access_keys.tsx";
 import {
   changeQuota,
@@ -24,12 +26,12 @@ import {
   renameUser,
   revokeInvitation,
 } from "./actions.tsx";
-import { LinkList } from "../links/links.tsx";
+import { t } from "./words.ts";
 
 const NEWEST_FILES = 10;
 
-function stateOf(user: UserInfo): [Sentence, string] {
-  return user.disabledAt ? ["disabled", "bad"] : user.closesAt ? ["closed", ""] : ["open", "ok"];
+function stateOf(user: UserInfo): [string, string] {
+  return user.disabledAt ? [t("disabled"), "bad"] : user.closesAt ? [t("closed"), ""] : [t("open"), "ok"];
 }
 
 export function PeoplePage(): JSX.Element {
@@ -40,8 +42,8 @@ export function PeoplePage(): JSX.Element {
         title={t("People")}
         actions={
           <>
-            <ActionButton name="Create an account" run={createUser} />
-            <ActionButton class="main" name="Invite" run={inviteUsers} />
+            <ActionButton name={t("Create an account")} run={createUser} />
+            <ActionButton class="main" name={t("Invite")} run={inviteUsers} />
           </>
         }
       >
@@ -52,7 +54,7 @@ export function PeoplePage(): JSX.Element {
               rows={users}
               id="userId"
               columns={[
-                ["Name", (user) => (
+                [t("Name"), (user) => (
                   <>
                     <Link href={`/admin/people/${user.userId}`}>
                       <bdi>{user.name ?? user.email}</bdi>
@@ -60,14 +62,14 @@ export function PeoplePage(): JSX.Element {
                     <small class="mail">{user.email}</small>
                   </>
                 )],
-                ["State", (user) => <Badge of={stateOf(user)} />],
+                [t("State"), (user) => <Badge of={stateOf(user)} />],
                 [
-                  "Full",
+                  t("Full"),
                   (user) => <Bar name={user.email} part={user.storageUsed} all={user.storageAllocated} />,
                   "fill",
                 ],
-                ["Used", (user) => sizeOf(user.storageUsed, user.storageAllocated), "num"],
-                ["Last sign-in", (user) => dated(user.lastLogin), "quiet"],
+                [t("Used"), (user) => sizeOf(user.storageUsed, user.storageAllocated), "num"],
+                [t("Last sign-in"), (user) => dated(user.lastLogin), "quiet"],
               ]}
             />
           )}
@@ -81,12 +83,12 @@ export function PeoplePage(): JSX.Element {
                 rows={invitations}
                 id="email"
                 columns={[
-                  ["Who", (each) => each.email],
-                  ["When", (each) => dated(each.createdAt)],
+                  [t("Who"), (each) => each.email],
+                  [t("When"), (each) => dated(each.createdAt)],
                   ["", (each) => (
                     <ActionButton
                       class="plain"
-                      name="Revoke"
+                      name={t("Revoke")}
                       run={() => revokeInvitation(each.email)}
                     />
                   ), "num"],
@@ -112,12 +114,12 @@ function Person({ user = {}, ...details }: UserDetailsResponse): JSX.Element {
   const state = <Badge of={stateOf(user)} />;
   const actions = (
     <>
-      <ActionButton name="Change the quota" run={() => changeQuota(user)} />
-      <ActionButton name="Rename" run={() => renameUser(user)} />
+      <ActionButton name={t("Change the quota")} run={() => changeQuota(user)} />
+      <ActionButton name={t("Rename")} run={() => renameUser(user)} />
       {user.disabledAt
-        ? <ActionButton name="Enable" run={() => enable(user)} />
-        : <ActionButton name="Disable" run={() => disable(user)} />}
-      <ActionButton class="bad" name="Delete" run={() => removeUser(user)} />
+        ? <ActionButton name={t("Enable")} run={() => enable(user)} />
+        : <ActionButton name={t("Disable")} run={() => disable(user)} />}
+      <ActionButton class="bad" name={t("Delete")} run={() => removeUser(user)} />
     </>
   );
   return (
@@ -126,15 +128,15 @@ function Person({ user = {}, ...details }: UserDetailsResponse): JSX.Element {
         <Bar name={t("Used")} part={user.storageUsed} all={user.storageAllocated} />
         <Pairs
           of={[
-            ["E-mail address", user.email],
-            ["State", state],
-            ["Why", user.disabledReason],
-            ["Deleted permanently", user.closesAt && dated(user.closesAt)],
-            ["Used", sizeOf(user.storageUsed, user.storageAllocated)],
-            ["Older versions and trash", size(num(details.trashBytes) + num(details.versionBytes))],
-            ["Files", count(user.fileCount)],
-            ["Joined", dated(user.createdAt)],
-            ["Last sign-in", dated(user.lastLogin)],
+            [t("E-mail address"), user.email],
+            [t("State"), state],
+            [t("Why"), user.disabledReason],
+            [t("Deleted permanently"), user.closesAt && dated(user.closesAt)],
+            [t("Used"), sizeOf(user.storageUsed, user.storageAllocated)],
+            [t("Older versions and trash"), size(num(details.trashBytes) + num(details.versionBytes))],
+            [t("Files"), count(user.fileCount)],
+            [t("Joined"), dated(user.createdAt)],
+            [t("Last sign-in"), dated(user.lastLogin)],
           ]}
         />
       </Titled>
@@ -149,8 +151,8 @@ function Person({ user = {}, ...details }: UserDetailsResponse): JSX.Element {
         <Table
           rows={details.sessions}
           id="sessionId"
-          columns={[["Address", (each) => each.peer], ["Last used", (each) => dated(each.lastUsedAt)], [
-            "Program",
+          columns={[[t("Address"), (each) => each.peer], [t("Last used"), (each) => dated(each.lastUsedAt)], [
+            t("Program"),
             (each) => each.client,
             "quiet full",
           ]]}
@@ -160,9 +162,11 @@ function Person({ user = {}, ...details }: UserDetailsResponse): JSX.Element {
         <Table
           rows={details.files?.slice(0, NEWEST_FILES)}
           id="fileId"
-          columns={[["Name", (file) => withoutMarks(file.filename!)], ["Changed", (file) => dated(file.modifiedAt)], [
-            "Size",
-            (file) => size(file.fileSize),
+          columns={[[t("Name"), (file) => withoutMarks(file.filename!)], [t("Changed"), (file) =>
+            dated(file.modifiedAt)], [
+            t("Size"),
+            (file) =>
+              size(file.fileSize),
             "num",
           ]]}
         />

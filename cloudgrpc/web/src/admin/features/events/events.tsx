@@ -1,17 +1,19 @@
 /** Events as they happen. */
 import type { ComponentChildren, JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { Waiting } from "../../../ui/answers.tsx";
+import { language } from "../../../lib/language.ts";
 import { withoutMarks } from "../../../lib/marks.ts";
-import { address, Link } from "../../../lib/router.tsx";
+import { address } from "../../../lib/router.ts";
 import type { StreamEventsRequest, SystemEvent } from "../../../lib/rpc_types.ts";
-import { language } from "../../../lib/words.ts";
-import { follow } from "./feed.ts";
+import { Waiting } from "../../../ui/answers.tsx";
+import { Link } from "../../../ui/link.tsx";
+import { dated } from "../../lib/texts.ts";
 import { Field, Filters, listed, Select } from "../../ui/fields.tsx";
 import { Nothing, Titled } from "../../ui/parts.tsx";
 import { ActionButton, Fault } from "../../ui/questions.tsx";
-import { frenchEvents } from "../../lib/server_fr.ts";
-import { dated, type Sentence, t } from "../../lib/texts.ts";
+import { frenchEvents } from "./event_texts.ts";
+import { follow } from "./feed.ts";
+import { type Sentence, t } from "./words.ts";
 
 const STEP = 100;
 /** By the types that each topic selects. */
@@ -39,7 +41,7 @@ export function EventsPage(): JSX.Element {
       actions={
         <ActionButton
           needs="view"
-          name={isPaused ? "Continue" : "Pause"}
+          name={t(isPaused ? "Continue" : "Pause")}
           run={() => setPaused(!isPaused)}
         />
       }
@@ -50,12 +52,12 @@ export function EventsPage(): JSX.Element {
           setFields(fields);
         }}
       >
-        <Select label={t("Topic")} name="topic" options={TOPICS} />
+        <Select label={t("Topic")} name="topic" options={TOPICS} translate={t} />
         <Field label={t("E-mail address")} name="user" defaultValue={first} />
       </Filters>
       <Feed key={topic + user} filter={{ types: listed(topic), user }} limit={limit} isPaused={isPaused}>
         <p>
-          <ActionButton needs="view" name="Show older events" run={() => setLimit(limit * 2)} />
+          <ActionButton needs="view" name={t("Show older events")} run={() => setLimit(limit * 2)} />
         </p>
       </Feed>
     </Titled>

@@ -4,10 +4,11 @@ import { useState } from "preact/hooks";
 import { withoutMarks } from "../../../lib/marks.ts";
 import type { EndLinksRequest, LinkInfo } from "../../../lib/rpc_types.ts";
 import { call } from "../../lib/api.ts";
+import { count, dated } from "../../lib/texts.ts";
 import { Field, Filters } from "../../ui/fields.tsx";
 import { Badge, Paged, Table, Titled } from "../../ui/parts.tsx";
 import { ActionButton, question } from "../../ui/questions.tsx";
-import { count, dated, type Sentence, t } from "../../lib/texts.ts";
+import { type Sentence, t } from "./words.ts";
 
 const STATES: Record<string, [Sentence, string]> = {
   active: ["active", "ok"],
@@ -43,20 +44,20 @@ export function LinkList({ user, link }: EndLinksRequest): JSX.Element {
             rows={links}
             id="linkId"
             columns={[
-              ["Name", (each) => (
+              [t("Name"), (each) => (
                 <>
                   {nameOf(each)}
                   <small class="mail">{each.ownerEmail}</small>
                 </>
               )],
-              ["State", (each) => <Badge of={STATES[each.state!]} />],
-              ["Ends", (each) => dated(each.until), "titled"],
-              ["Downloads", (each) => count(each.downloads), "titled"],
-              ["Uploads", (each) => count(each.uploads), "titled"],
+              [t("State"), ({ state }) => <Badge of={[t(STATES[state!][0]), STATES[state!][1]]} />],
+              [t("Ends"), (each) => dated(each.until), "titled"],
+              [t("Downloads"), (each) => count(each.downloads), "titled"],
+              [t("Uploads"), (each) => count(each.uploads), "titled"],
               ["", (each) => (
                 <ActionButton
                   class="plain"
-                  name="End"
+                  name={t("End")}
                   run={() => end({ link: each.linkId }, `${nameOf(each)} · ${each.ownerEmail}`)}
                 />
               ), "num"],
@@ -64,7 +65,7 @@ export function LinkList({ user, link }: EndLinksRequest): JSX.Element {
           />
           {links && user && !link && (
             <p>
-              <ActionButton name="End all links of this account" run={() => end({ user }, user)} />
+              <ActionButton name={t("End all links of this account")} run={() => end({ user }, user)} />
             </p>
           )}
         </>

@@ -1,19 +1,17 @@
 /** What needs an operator, in the gateway's order, each with its remedy. */
 import type { ComponentChildren, JSX } from "preact";
 import { duration } from "../../../lib/format.ts";
-import { Link } from "../../../lib/router.tsx";
 import type { Concern } from "../../../lib/rpc_types.ts";
+import { Link } from "../../../ui/link.tsx";
 import { num } from "../../lib/api.ts";
-import { Bar } from "../../ui/charts.tsx";
-import { checkCluster } from "../upkeep/checking.tsx";
 import { cluster, nodes } from "../../lib/live.ts";
-import { repair } from "../nodes/actions.tsx";
-import { addNode } from "../nodes/adding.tsx";
-import { timeLeft } from "../nodes/pages.tsx";
+import { reasonText } from "../../lib/texts.ts";
+import { Bar } from "../../ui/charts.tsx";
 import { Item } from "../../ui/parts.tsx";
 import { ActionButton } from "../../ui/questions.tsx";
-import { ClockItem, reclaim, reconcile } from "../upkeep/upkeep.tsx";
-import { reasonText, type Sentence, t } from "../../lib/texts.ts";
+import { addNode, repair, timeLeft } from "../nodes/index.ts";
+import { checkCluster, ClockItem, reclaim, reconcile } from "../upkeep/index.ts";
+import { type Sentence, t } from "./words.ts";
 
 const GRAVE = ["lost", "no_writes", "offline"];
 
@@ -61,10 +59,10 @@ function ofNode({ kind = "", nodeId: node, message = "" }: Concern): Told {
 
 function ofCluster({ kind, message = "" }: Concern): Told {
   const { chunks = {}, totalChunks, paymentsAttention } = cluster.value;
-  const add = <ActionButton name="Add a node" run={addNode} />;
+  const add = <ActionButton name={t("Add a node")} run={addNode} />;
   switch (kind) {
     case "lost": {
-      const remedy = <ActionButton needs="view" name="Check" run={checkCluster} />;
+      const remedy = <ActionButton needs="view" name={t("Check")} run={checkCluster} />;
       return [
         t("{n} chunks have no good copy", { n: num(chunks.lost) }),
         t("Start every node that held them. A check names the files."),
@@ -74,7 +72,7 @@ function ofCluster({ kind, message = "" }: Concern): Told {
     case "no_writes":
       return [t("Uploads need {n} nodes that take data", { n: num(chunks.writeQuorum) }), "", add];
     case "restored": {
-      const remedy = <ActionButton name="Accept writes" run={reconcile} />;
+      const remedy = <ActionButton name={t("Accept writes")} run={reconcile} />;
       return [t("Nodes and payments are compared with the backup"), "", remedy];
     }
     case "few_nodes":
@@ -85,7 +83,7 @@ function ofCluster({ kind, message = "" }: Concern): Told {
       ];
     case "missing": {
       const progress = <Bar isWork name={t("Repair")} part={chunks.whole} all={totalChunks} />;
-      const remedy = <ActionButton name="Repair" run={repair} />;
+      const remedy = <ActionButton name={t("Repair")} run={repair} />;
       return [
         t("{n} copies to rebuild", { n: num(chunks.copiesMissing) }) + timeLeft(chunks.repairSecondsLeft),
         progress,
@@ -105,7 +103,7 @@ function ofCluster({ kind, message = "" }: Concern): Told {
         "",
         <span key={kind} class="buttons">
           {add}
-          <ActionButton name="Free space" run={reclaim} />
+          <ActionButton name={t("Free space")} run={reclaim} />
         </span>,
       ];
     case "promised":

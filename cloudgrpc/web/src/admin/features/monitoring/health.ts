@@ -1,7 +1,7 @@
 /** The health of the cluster in one sentence. */
 import type { SystemStatusResponse } from "../../../lib/rpc_types.ts";
 import { num } from "../../lib/api.ts";
-import { t } from "../../lib/texts.ts";
+import { t } from "./words.ts";
 
 export function healthText(status: SystemStatusResponse): string {
   const { chunks = {}, concerns = [] } = status;

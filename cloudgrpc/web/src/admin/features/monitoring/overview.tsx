@@ -1,16 +1,18 @@
 /** The first page: health, what needs an operator, the last day, the pool, nodes and events. */
 import type { JSX } from "preact";
 import { size } from "../../../lib/format.ts";
-import { Link } from "../../../lib/router.tsx";
+import { Link } from "../../../ui/link.tsx";
 import { num } from "../../lib/api.ts";
-import { Bar, Chart, Pool } from "../../ui/charts.tsx";
-import { Concerns } from "./concerns.tsx";
-import { Feed } from "../events/events.tsx";
-import { healthText } from "./health.ts";
 import { cluster, fault } from "../../lib/live.ts";
-import { NodeTable } from "../nodes/pages.tsx";
+import { count, dated, money, sizeOf } from "../../lib/texts.ts";
+import { Bar, Chart } from "../../ui/charts.tsx";
 import { Pairs, Titled } from "../../ui/parts.tsx";
-import { count, dated, money, sizeOf, t } from "../../lib/texts.ts";
+import { Feed } from "../events/index.ts";
+import { NodeTable } from "../nodes/index.ts";
+import { Concerns } from "./concerns.tsx";
+import { healthText } from "./health.ts";
+import { Pool } from "./pool.tsx";
+import { t } from "./words.ts";
 
 export function OverviewPage(): JSX.Element {
   const status = cluster.value;
@@ -34,8 +36,8 @@ export function OverviewPage(): JSX.Element {
           <Bar name={promised} part={status.promisedBytes} all={status.promisableBytes} />
           <Pairs
             class="sums"
-            of={[["People", count(status.totalUsers)], ["Files", count(status.totalFiles)], [
-              "Today",
+            of={[[t("People"), count(status.totalUsers)], [t("Files"), count(status.totalFiles)], [
+              t("Today"),
               money(status.revenueTodayXaf),
             ]]}
           />

@@ -1,14 +1,14 @@
 /** Drain, remove, revoke, repair and scrub, with the questions of the command line. */
 import { ApiError } from "../../../lib/api.ts";
-import { toast } from "../../../ui/dialogs.tsx";
-import { go } from "../../../lib/router.tsx";
+import { go } from "../../../lib/router.ts";
 import type { NodeInfo } from "../../../lib/rpc_types.ts";
+import { toast } from "../../../ui/dialogs.tsx";
 import { call, num } from "../../lib/api.ts";
-import { Check } from "../../ui/fields.tsx";
 import { cluster, nodes } from "../../lib/live.ts";
+import { Check } from "../../ui/fields.tsx";
 import { Some } from "../../ui/parts.tsx";
 import { question } from "../../ui/questions.tsx";
-import { t } from "../../lib/texts.ts";
+import { t } from "./words.ts";
 
 export function drain({ nodeId: node }: NodeInfo, before = ""): Promise<unknown> {
   const others = nodes.value.filter((each) => each.nodeId !== node && !each.drainingSince);

@@ -3,10 +3,10 @@ import type { JSX } from "preact";
 import { ApiError } from "../../../lib/api.ts";
 import type { InviteNodeResponse, SystemEvent } from "../../../lib/rpc_types.ts";
 import { call, num, operator, stream } from "../../lib/api.ts";
-import { Copyable, Field } from "../../ui/fields.tsx";
 import { cluster, nodes } from "../../lib/live.ts";
+import { Copyable, Field } from "../../ui/fields.tsx";
 import { question, tell } from "../../ui/questions.tsx";
-import { type Sentence, t } from "../../lib/texts.ts";
+import { type Sentence, t } from "./words.ts";
 
 const RECENT_EVENTS = 50_000;
 const LOOPBACK = /^(127\.|localhost\b|\[?::1\b)/;

@@ -1,16 +1,17 @@
 /** The list of nodes, and one node. */
 import type { JSX } from "preact";
 import { duration } from "../../../lib/format.ts";
-import { Link } from "../../../lib/router.tsx";
 import type { NodeInfo } from "../../../lib/rpc_types.ts";
+import { Link } from "../../../ui/link.tsx";
 import { call, num } from "../../lib/api.ts";
-import { Bar } from "../../ui/charts.tsx";
 import { nodes, useLive } from "../../lib/live.ts";
+import { count, dated, percent, reasonText, sizeOf } from "../../lib/texts.ts";
+import { Bar } from "../../ui/charts.tsx";
 import { Badge, Item, Pairs, Table, Titled } from "../../ui/parts.tsx";
 import { ActionButton } from "../../ui/questions.tsx";
-import { count, dated, percent, reasonText, type Sentence, sizeOf, t } from "../../lib/texts.ts";
 import { drain, removeNode, revokeNode, scrub, undrain } from "./actions.tsx";
 import { addNode } from "./adding.tsx";
+import { type Sentence, t } from "./words.ts";
 
 const STATES: Record<string, [Sentence, string]> = {
   offline: ["offline", "bad"],
@@ -19,7 +20,8 @@ const STATES: Record<string, [Sentence, string]> = {
 };
 
 function NodeState({ node }: { node: NodeInfo }): JSX.Element {
-  return <Badge of={STATES[node.status ?? ""] ?? (node.reason ? ["takes no new chunks", "warn"] : ["online", "ok"])} />;
+  const [words, tone] = STATES[node.status ?? ""] ?? (node.reason ? ["takes no new chunks", "warn"] : ["online", "ok"]);
+  return <Badge of={[t(words), tone]} />;
 }
 
 function why(node: NodeInfo): string {
@@ -41,9 +43,9 @@ function NodeActions({ node, class: style }: { node: NodeInfo; class?: string })
   return (
     <span class="buttons end">
       {node.drainingSince
-        ? <ActionButton class={style} name="Stop draining" run={() => undrain(node)} />
-        : <ActionButton class={style} name="Drain" run={() => drain(node)} />}
-      <ActionButton class={style} name="Remove" run={() => removeNode(node)} />
+        ? <ActionButton class={style} name={t("Stop draining")} run={() => undrain(node)} />
+        : <ActionButton class={style} name={t("Drain")} run={() => drain(node)} />}
+      <ActionButton class={style} name={t("Remove")} run={() => removeNode(node)} />
     </span>
   );
 }
@@ -54,12 +56,12 @@ export function NodeTable({ hasActions }: { hasActions?: boolean }): JSX.Element
       rows={nodes.value}
       id="nodeId"
       columns={[
-        ["Node", (node) => <Link href={`/admin/nodes/${node.nodeId}`}>{node.nodeId}</Link>],
-        ["State", (node) => <NodeState node={node} />],
-        ["Full", (node) => <Bar name={node.nodeId} part={node.storageUsed} all={node.storageCapacity} />, "fill"],
-        ["Used", (node) => sizeOf(node.storageUsed, node.storageCapacity), "num"],
-        ["Latency", latency, "num"],
-        ["Why", (node) => why(node) || null, "quiet full"],
+        [t("Node"), (node) => <Link href={`/admin/nodes/${node.nodeId}`}>{node.nodeId}</Link>],
+        [t("State"), (node) => <NodeState node={node} />],
+        [t("Full"), (node) => <Bar name={node.nodeId} part={node.storageUsed} all={node.storageCapacity} />, "fill"],
+        [t("Used"), (node) => sizeOf(node.storageUsed, node.storageCapacity), "num"],
+        [t("Latency"), latency, "num"],
+        [t("Why"), (node) => why(node) || null, "quiet full"],
         ["", (node) => hasActions && <NodeActions node={node} class="plain" />],
       ]}
     />
@@ -69,7 +71,7 @@ export function NodeTable({ hasActions }: { hasActions?: boolean }): JSX.Element
 export function NodesPage(): JSX.Element {
   const trust = useLive(() => call("ListCertificates", {}), nodes.value.length);
   return (
-    <Titled title={t("Nodes")} actions={<ActionButton class="main" name="Add a node" run={addNode} />}>
+    <Titled title={t("Nodes")} actions={<ActionButton class="main" name={t("Add a node")} run={addNode} />}>
       <NodeTable hasActions />
       <ul class="items">
         {trust.data?.invites?.map(({ nodeId: node, createdAt, expiresAt }) => (
@@ -79,7 +81,7 @@ export function NodesPage(): JSX.Element {
             title={t("Waiting for {node}", { node })}
             text={t("The code ends: {time}", { time: dated(expiresAt) })}
           >
-            <ActionButton class="plain" name="Revoke" run={() => revokeNode(node)} />
+            <ActionButton class="plain" name={t("Revoke")} run={() => revokeNode(node)} />
           </Item>
         ))}
       </ul>
@@ -99,10 +101,10 @@ export function NodePage({ id }: { id: string }): JSX.Element {
       actions={
         <>
           <ActionButton
-            name="Scrub"
+            name={t("Scrub")}
             run={() => scrub(id)}
           />
-          {certificate && <ActionButton name="Revoke" run={() => revokeNode(id)} />}
+          {certificate && <ActionButton name={t("Revoke")} run={() => revokeNode(id)} />}
           <NodeActions node={node} />
         </>
       }
@@ -110,21 +112,21 @@ export function NodePage({ id }: { id: string }): JSX.Element {
       <Bar name={t("Used")} part={node.storageUsed} all={node.storageCapacity} />
       <Pairs
         of={[
-          ["State", state],
-          ["Why", why(node)],
-          ["Copies that cannot move", node.copiesStuck],
-          ["Address", `${node.host}:${node.port}`],
-          ["Zone", node.zone],
-          ["Used", sizeOf(node.storageUsed, node.storageCapacity)],
-          ["Chunks", count(node.chunkCount)],
-          ["Health", percent(node.healthScore)],
-          ["Latency", latency(node)],
-          ["Failed calls", percent(node.errorRate)],
-          ["Last scrub", dated(node.scrubbedAt)],
-          ["Running scrub", node.scrubProgress && percent(node.scrubProgress)],
-          ["Damaged copies", count(node.scrubBad)],
-          ["Joined", dated(node.registeredAt)],
-          ["Certificate ends", certificate && dated(certificate.expiresAt)],
+          [t("State"), state],
+          [t("Why"), why(node)],
+          [t("Copies that cannot move"), node.copiesStuck],
+          [t("Address"), `${node.host}:${node.port}`],
+          [t("Zone"), node.zone],
+          [t("Used"), sizeOf(node.storageUsed, node.storageCapacity)],
+          [t("Chunks"), count(node.chunkCount)],
+          [t("Health"), percent(node.healthScore)],
+          [t("Latency"), latency(node)],
+          [t("Failed calls"), percent(node.errorRate)],
+          [t("Last scrub"), dated(node.scrubbedAt)],
+          [t("Running scrub"), node.scrubProgress && percent(node.scrubProgress)],
+          [t("Damaged copies"), count(node.scrubBad)],
+          [t("Joined"), dated(node.registeredAt)],
+          [t("Certificate ends"), certificate && dated(certificate.expiresAt)],
         ]}
       />
     </Titled>

@@ -3,37 +3,25 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { pages } from "../../../lib/api.ts";
 import { day, size } from "../../../lib/format.ts";
-import { address } from "../../../lib/router.tsx";
+import { language } from "../../../lib/language.ts";
+import { address } from "../../../lib/router.ts";
 import type { ListPaymentsRequest, PaymentRecord, PaymentTotalsResponse } from "../../../lib/rpc_types.ts";
-import { language } from "../../../lib/words.ts";
 import { call, num } from "../../lib/api.ts";
+import { cluster, useLive } from "../../lib/live.ts";
+import { save } from "../../lib/saving.ts";
+import { dated, money, percent, reasonText } from "../../lib/texts.ts";
 import { Chart } from "../../ui/charts.tsx";
 import { Field, Filters, Select } from "../../ui/fields.tsx";
-import { cluster, useLive } from "../../lib/live.ts";
 import { Badge, Item, Live, Paged, Pairs, Table, Titled } from "../../ui/parts.tsx";
 import { ActionButton, tell } from "../../ui/questions.tsx";
-import { save } from "../../lib/saving.ts";
-import { dated, money, percent, reasonText, type Sentence, t } from "../../lib/texts.ts";
 import { csvOf } from "./csv.ts";
 import { Payment, PaymentActions, paymentLine } from "./payment.tsx";
+import { paymentState, STATES } from "./state.ts";
+import { t } from "./words.ts";
 
 const DAY_MS = 86_400_000;
 const CHART_DAYS = 30;
 const TOTALS_MS = 60_000; // seldom, because the gateway asks Campay for the balance each time
-const STATES: Record<string, Sentence> = {
-  "": "All",
-  completed: "paid",
-  pending: "begun",
-  processing: "asked",
-  failed: "not paid",
-  cancelled: "cancelled",
-  refunded: "refunded",
-};
-const TONES: Record<string, string> = { completed: "ok", pending: "busy", processing: "busy", failed: "bad" };
-
-export function paymentState({ isUnclear, status = "" }: PaymentRecord): [Sentence, string] {
-  return isUnclear ? ["unclear", "warn"] : [STATES[status], TONES[status] ?? ""];
-}
 
 export function PaymentsPage(): JSX.Element {
   const first = address.value.query.get("user") ?? "";
@@ -51,7 +39,7 @@ export function PaymentsPage(): JSX.Element {
       actions={
         <ActionButton
           needs="view"
-          name="Download as CSV"
+          name={t("Download as CSV")}
           run={() => download(filter)}
         />
       }
@@ -63,7 +51,7 @@ export function PaymentsPage(): JSX.Element {
           <Field label={t("First day (UTC)")} name="from" type="date" max="2999-12-31" />
           <Field label={t("Last day")} name="to" type="date" max="2999-12-31" />
           <Field label={t("E-mail address")} name="user" defaultValue={first} />
-          <Select label={t("State")} name="status" options={STATES} />
+          <Select label={t("State")} name="status" options={STATES} translate={t} />
           <Field label={t("Payment ID")} name="id" />
         </Filters>
       </details>
@@ -127,13 +115,13 @@ function Totals({ totals, lastDay }: { totals: PaymentTotalsResponse; lastDay: s
       <Pairs
         class="sums"
         of={[
-          ["Revenue", money(totals.revenueXaf)],
-          ["This month", lastDay >= today && money(revenue(today.slice(0, 7)))],
-          ["Today", lastDay >= today && money(revenue(today))],
-          ["Refunded", money(totals.refundedXaf)],
-          ["Storage sold", size(totals.bytesSold)],
-          ["Success rate", totals.payments && percent(totals.successRate)],
-          ["At Campay", totals.balanceXaf && money(totals.balanceXaf)],
+          [t("Revenue"), money(totals.revenueXaf)],
+          [t("This month"), lastDay >= today && money(revenue(today.slice(0, 7)))],
+          [t("Today"), lastDay >= today && money(revenue(today))],
+          [t("Refunded"), money(totals.refundedXaf)],
+          [t("Storage sold"), size(totals.bytesSold)],
+          [t("Success rate"), totals.payments && percent(totals.successRate)],
+          [t("At Campay"), totals.balanceXaf && money(totals.balanceXaf)],
         ]}
       />
       {totals.days && (
@@ -154,16 +142,16 @@ export function PaymentTable({ payments }: { payments?: PaymentRecord[] }): JSX.
       rows={payments}
       id="paymentId"
       columns={[
-        ["Who", (payment) => payment.email ?? "–"],
-        ["Amount", (payment) => money(payment.amountXaf), "num"],
-        ["State", (payment) => <Badge of={paymentState(payment)} />],
-        ["When", (payment) => dated(payment.createdAt)],
-        ["Number", (payment) => payment.phoneNumber],
+        [t("Who"), (payment) => payment.email ?? "–"],
+        [t("Amount"), (payment) => money(payment.amountXaf), "num"],
+        [t("State"), (payment) => <Badge of={paymentState(payment)} />],
+        [t("When"), (payment) => dated(payment.createdAt)],
+        [t("Number"), (payment) => payment.phoneNumber],
         ["", (payment) => (
           <ActionButton
             class="plain"
             needs="view"
-            name="Details"
+            name={t("Details")}
             run={() => tell(t("Details"), <Payment known={payment} />)}
           />
         ), "num"],

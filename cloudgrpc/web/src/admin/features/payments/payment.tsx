@@ -3,13 +3,13 @@ import type { JSX } from "preact";
 import { size } from "../../../lib/format.ts";
 import type { PaymentRecord } from "../../../lib/rpc_types.ts";
 import { call } from "../../lib/api.ts";
-import { Field } from "../../ui/fields.tsx";
 import { useLive } from "../../lib/live.ts";
+import { dated, money, reasonText } from "../../lib/texts.ts";
+import { Field, ReasonField } from "../../ui/fields.tsx";
 import { Badge, Pairs } from "../../ui/parts.tsx";
-import { ReasonField } from "../accounts/actions.tsx";
 import { ActionButton, question } from "../../ui/questions.tsx";
-import { dated, money, reasonText, type Sentence, t } from "../../lib/texts.ts";
-import { paymentState } from "./page.tsx";
+import { paymentState } from "./state.ts";
+import { type Sentence, t } from "./words.ts";
 
 export function Payment({ known }: { known: PaymentRecord }): JSX.Element {
   const payment = useLive(() => call("ListPayments", { paymentId: known.paymentId })).data?.payments?.[0] ?? known;
@@ -18,19 +18,19 @@ export function Payment({ known }: { known: PaymentRecord }): JSX.Element {
     <>
       <Pairs
         of={[
-          ["State", state],
+          [t("State"), state],
           [
-            "Why",
+            t("Why"),
             reasonText(payment.attention) || payment.refundReason || payment.status === "failed" && payment.message,
           ],
-          ["Who", payment.email],
-          ["Amount", money(payment.amountXaf)],
-          ["Storage", `${size(payment.storageBytes)} · ${payment.tierName}`],
-          ["Number", `${payment.phoneNumber} · ${payment.provider}`],
-          ["When", dated(payment.createdAt)],
-          ["Payment ID", payment.paymentId],
-          ["Campay’s reference", payment.transactionRef],
-          ["Next check", payment.looksAgainAt && dated(payment.looksAgainAt)],
+          [t("Who"), payment.email],
+          [t("Amount"), money(payment.amountXaf)],
+          [t("Storage"), `${size(payment.storageBytes)} · ${payment.tierName}`],
+          [t("Number"), `${payment.phoneNumber} · ${payment.provider}`],
+          [t("When"), dated(payment.createdAt)],
+          [t("Payment ID"), payment.paymentId],
+          [t("Campay’s reference"), payment.transactionRef],
+          [t("Next check"), payment.looksAgainAt && dated(payment.looksAgainAt)],
         ]}
       />
       <p class="buttons">
@@ -55,10 +55,10 @@ export function PaymentActions({ payment }: { payment: PaymentRecord }): JSX.Ele
     fields?: JSX.Element,
   ) => {
     const submit = async (given: Record<string, string>) =>
-      t("State of the payment: {state}", { state: t(paymentState((await change(given)).payment!)[0]) });
+      t("State of the payment: {state}", { state: paymentState((await change(given)).payment!)[0] });
     return (
       <ActionButton
-        name={name}
+        name={t(name)}
         run={() =>
           question({ title: t(name), lines: [paymentLine(payment), t(text)], fields, button: t(name), submit })}
       />

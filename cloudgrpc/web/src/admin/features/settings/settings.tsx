@@ -5,11 +5,12 @@ import { ApiError } from "../../../lib/api.ts";
 import { size } from "../../../lib/format.ts";
 import type { SiteResponse, SiteSettings, TierSetting } from "../../../lib/rpc_types.ts";
 import { call, num } from "../../lib/api.ts";
-import { Field, Lines, listed, Select } from "../../ui/fields.tsx";
 import { useLive } from "../../lib/live.ts";
+import { money } from "../../lib/texts.ts";
+import { Field, Lines, listed, Select } from "../../ui/fields.tsx";
 import { Item, Live, Titled } from "../../ui/parts.tsx";
 import { ActionButton, question } from "../../ui/questions.tsx";
-import { money, type Sentence, t } from "../../lib/texts.ts";
+import { type Sentence, t } from "./words.ts";
 
 const MAX_LOGO_BYTES = 128 << 10;
 const RULES: Record<string, Sentence> = {
@@ -49,8 +50,10 @@ function Setting({ site, icon, title, text, names, read = (fields) => fields, ch
     });
   return (
     <Item icon={icon} title={t(title)} text={text || "–"}>
-      {names.some((name) => site.overridden?.includes(name)) && <ActionButton class="plain" name="Reset" run={reset} />}
-      <ActionButton name="Change" run={change} />
+      {names.some((name) => site.overridden?.includes(name)) && (
+        <ActionButton class="plain" name={t("Reset")} run={reset} />
+      )}
+      <ActionButton name={t("Change")} run={change} />
     </Item>
   );
 }
@@ -125,7 +128,7 @@ function Joining({ site }: { site: SiteResponse }): JSX.Element {
       names={["join", "domains"]}
       read={(fields) => ({ join: fields.join, domains: listed(fields.domains) })}
     >
-      <Select label={t("Who")} name="join" options={RULES} first={join} />
+      <Select label={t("Who")} name="join" options={RULES} translate={t} first={join} />
       <Field
         label={t("Domains, if you chose them")}
         name="domains"
@@ -162,10 +165,14 @@ function TierFields({ first }: { first: TierSetting[] }): JSX.Element {
           <Field label={t("Price in XAF")} type="number" min="1" required {...bound(at, "priceXaf")} />
           <Field label={t("ID")} required {...bound(at, "tierId")} />
           <Field label={t("Description")} {...bound(at, "description")} />
-          <ActionButton class="plain" name="Remove" run={() => setTiers(tiers.filter((_, place) => place !== at))} />
+          <ActionButton
+            class="plain"
+            name={t("Remove")}
+            run={() => setTiers(tiers.filter((_, place) => place !== at))}
+          />
         </fieldset>
       ))}
-      <ActionButton name="Add" run={() => setTiers([...tiers, {}])} />
+      <ActionButton name={t("Add")} run={() => setTiers([...tiers, {}])} />
     </>
   );
 }

@@ -1,13 +1,14 @@
 /** Compare the metadata with the nodes, and show the findings. */
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { useLoaded } from "../../../ui/answers.tsx";
 import { lostLine } from "../../../lib/api.ts";
+import { useLoaded } from "../../../lib/loading.ts";
 import type { CheckSummary } from "../../../lib/rpc_types.ts";
 import { stream } from "../../lib/api.ts";
+import { count } from "../../lib/texts.ts";
 import { Badge, Pairs, Some } from "../../ui/parts.tsx";
 import { Fault, tell } from "../../ui/questions.tsx";
-import { count, t } from "../../lib/texts.ts";
+import { t } from "./words.ts";
 
 const MAX_LISTED = 200;
 
@@ -19,23 +20,23 @@ function Checking(): JSX.Element {
   const [stop] = useState(() => new AbortController());
   useEffect(() => () => stop.abort(), []);
   const { data, error } = useLoaded(() => findingsOf(stop.signal));
-  if (!data) return error ? <Fault error={error} /> : <Badge of={["Checking", "busy"]} />;
+  if (!data) return error ? <Fault error={error} /> : <Badge of={[t("Checking"), "busy"]} />;
   const [summary, findings] = data;
   const hasProblems = summary.lost || summary.wrong || summary.missing || summary.nodesUnreachable;
   return (
     <>
       <p role="status">
-        <Badge of={hasProblems ? ["Problems found", "bad"] : ["No problems found", "ok"]} />
+        <Badge of={hasProblems ? [t("Problems found"), "bad"] : [t("No problems found"), "ok"]} />
       </p>
       <Pairs
         of={[
-          ["Files", count(summary.files)],
-          ["Chunks", count(summary.chunks)],
-          ["Lost chunks", summary.lost],
-          ["Chunks with too few copies", summary.missing],
-          ["Errors in the metadata", summary.wrong],
-          ["Nodes that did not answer", summary.nodesUnreachable],
-          ["Unused files on nodes", summary.unknown],
+          [t("Files"), count(summary.files)],
+          [t("Chunks"), count(summary.chunks)],
+          [t("Lost chunks"), summary.lost],
+          [t("Chunks with too few copies"), summary.missing],
+          [t("Errors in the metadata"), summary.wrong],
+          [t("Nodes that did not answer"), summary.nodesUnreachable],
+          [t("Unused files on nodes"), summary.unknown],
         ]}
       />
       <Some names={findings.slice(0, MAX_LISTED)} all={findings.length} />

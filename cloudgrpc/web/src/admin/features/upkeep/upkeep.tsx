@@ -1,17 +1,18 @@
 /** Work on the whole cluster: repair, scrub, check, disk space, backups and the clock. */
 import type { JSX } from "preact";
-import { toast } from "../../../ui/dialogs.tsx";
 import { day, size, time } from "../../../lib/format.ts";
-import { go } from "../../../lib/router.tsx";
+import { go } from "../../../lib/router.ts";
+import { toast } from "../../../ui/dialogs.tsx";
 import { call, num, post } from "../../lib/api.ts";
-import { checkCluster } from "./checking.tsx";
-import { Check, Field } from "../../ui/fields.tsx";
 import { cluster } from "../../lib/live.ts";
-import { repair, scrub } from "../nodes/actions.tsx";
+import { save } from "../../lib/saving.ts";
+import { count, dated } from "../../lib/texts.ts";
+import { Check, Field } from "../../ui/fields.tsx";
 import { Item, Pairs, Some, Titled } from "../../ui/parts.tsx";
 import { ActionButton, question } from "../../ui/questions.tsx";
-import { save } from "../../lib/saving.ts";
-import { count, dated, t } from "../../lib/texts.ts";
+import { repair, scrub } from "../nodes/index.ts";
+import { checkCluster } from "./checking.tsx";
+import { t } from "./words.ts";
 
 const CLOCK_TOLERANCE_MS = 600_000; // as on the command line
 
@@ -25,29 +26,29 @@ export function UpkeepPage(): JSX.Element {
           title={t("Missing copies")}
           text={t("Rebuilds missing copies now. The cluster also does this automatically.")}
         >
-          <ActionButton name="Repair" run={repair} />
+          <ActionButton name={t("Repair")} run={repair} />
         </Item>
         <Item icon="retry" title={t("Damaged copies")} text={t("Reads every chunk, and replaces damaged copies.")}>
-          <ActionButton name="Scrub" run={scrub} />
+          <ActionButton name={t("Scrub")} run={scrub} />
         </Item>
         <Item
           icon="check"
           title={t("Consistency")}
           text={t("Compares the metadata with the nodes, and changes nothing.")}
         >
-          <ActionButton needs="view" name="Check" run={checkCluster} />
+          <ActionButton needs="view" name={t("Check")} run={checkCluster} />
         </Item>
         <Item icon="trash" title={t("Deleted, not yet freed")} text={size(status.disk?.deletedBytes)}>
-          <ActionButton name="Free space" run={reclaim} />
+          <ActionButton name={t("Free space")} run={reclaim} />
         </Item>
         <Item
           icon="download"
           title={t("Backup of the metadata")}
           text={t("It contains no secrets and no chunks. Only an empty gateway can restore it.")}
         >
-          {!status.totalUsers && <ActionButton name="Restore" run={restore} />}
+          {!status.totalUsers && <ActionButton name={t("Restore")} run={restore} />}
           <ActionButton
-            name="Download"
+            name={t("Download")}
             run={async () => save(await (await post("BackupMetadata", {})).blob(), "drive", "backup")}
           />
         </Item>
@@ -55,13 +56,13 @@ export function UpkeepPage(): JSX.Element {
       </ul>
       <Pairs
         of={[
-          ["Version", status.version],
-          ["Started", dated(status.startedAt)],
-          ["Database", status.database],
-          ["Chunks", count(status.totalChunks)],
-          ["Not encrypted", size(status.chunks?.bytesUnsealed)],
-          ["Sessions", count(status.sessions)],
-          ["Unfinished uploads", count(status.uploads)],
+          [t("Version"), status.version],
+          [t("Started"), dated(status.startedAt)],
+          [t("Database"), status.database],
+          [t("Chunks"), count(status.totalChunks)],
+          [t("Not encrypted"), size(status.chunks?.bytesUnsealed)],
+          [t("Sessions"), count(status.sessions)],
+          [t("Unfinished uploads"), count(status.uploads)],
         ]}
       />
     </Titled>
@@ -76,7 +77,7 @@ export function ClockItem(): JSX.Element {
       title={t("Time of the cluster: {time}", { time: fullTime(new Date(askedAt!)) })}
       text={clockUnconfirmed && t("The clock jumped. Nothing expired is deleted until you confirm it.")}
     >
-      {clockUnconfirmed && <ActionButton name="Confirm" run={confirmClock} />}
+      {clockUnconfirmed && <ActionButton name={t("Confirm")} run={confirmClock} />}
     </Item>
   );
 }
@@ -155,11 +156,11 @@ export async function reconcile(): Promise<unknown> {
       <>
         <Pairs
           of={[
-            ["Backup of the metadata", dated(found.backupMadeAt)],
-            ["Nodes to check", found.nodesWaiting?.join(", ") ?? "0"],
-            ["Payments to check", count(found.paymentsWaiting)],
-            ["Known only to Campay", found.paymentsUnknown?.join(", ")],
-            ["Lost files", count(found.filesLost)],
+            [t("Backup of the metadata"), dated(found.backupMadeAt)],
+            [t("Nodes to check"), found.nodesWaiting?.join(", ") ?? "0"],
+            [t("Payments to check"), count(found.paymentsWaiting)],
+            [t("Known only to Campay"), found.paymentsUnknown?.join(", ")],
+            [t("Lost files"), count(found.filesLost)],
           ]}
         />
         <Some names={found.files} all={num(found.filesLost)} />

@@ -1,22 +1,24 @@
 /** The person's account: name, address, language, devices, history, export, and closing it. */
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { follow } from "../../files/actions/download.ts";
-import { Shown, useLoaded } from "../../../ui/answers.tsx";
 import { type Answers, call } from "../../../lib/api.ts";
-import { CodeField, codeLabel, NewCode, sendCode, verify } from "../code_form.tsx";
-import { deviceName, isPhone } from "./devices.ts";
-import { openDialog, toast } from "../../../ui/dialogs.tsx";
+import { errorText } from "../../../lib/errors.ts";
 import { day, when } from "../../../lib/format.ts";
-import { submitted, useWork } from "../../../ui/forms.ts";
-import { ReopenButton } from "../../../app/frame.tsx";
-import { AccessKeys } from "../keys/keys.tsx";
-import { Icon } from "../../../ui/parts.tsx";
+import { choose, type Language, language } from "../../../lib/language.ts";
+import { useLoaded } from "../../../lib/loading.ts";
 import { account, refreshAccount, signOut } from "../../../lib/session.ts";
-import { choose, errorText, type Language, language } from "../../../lib/words.ts";
+import { Shown } from "../../../ui/answers.tsx";
+import { Terms } from "../../../ui/brand.tsx";
+import { openDialog, toast } from "../../../ui/dialogs.tsx";
+import { submitted, useWork } from "../../../ui/forms.ts";
+import { Icon } from "../../../ui/parts.tsx";
+import { follow } from "../../files/index.ts";
+import { ReopenButton } from "../closed.tsx";
+import { CodeField, codeLabel, NewCode, sendCode, verify } from "../code_form.tsx";
+import { AccessKeys } from "../keys/keys.tsx";
+import { deviceName, isPhone } from "./devices.ts";
 import { EmailDialog } from "./email_dialog.tsx";
 import { History } from "./history.tsx";
-import { Terms } from "../signin.tsx";
 import { t } from "./words.ts";
 
 export function AccountPage(): JSX.Element {

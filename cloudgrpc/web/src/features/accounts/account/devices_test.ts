@@ -1,5 +1,5 @@
-import { deviceName } from "./devices.ts";
 import { assertEquals } from "../../../lib/testing.ts";
+import { deviceName } from "./devices.ts";
 
 Deno.test("a device is named by its browser and system, also when the gateway kept only 100 letters", () => {
   const agents = {

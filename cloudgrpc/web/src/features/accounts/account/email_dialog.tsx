@@ -2,10 +2,11 @@
 import type { JSX, TargetedInputEvent } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { call, isError } from "../../../lib/api.ts";
+import { account, refreshAccount } from "../../../lib/session.ts";
 import { toast } from "../../../ui/dialogs.tsx";
 import { submitted, useWork } from "../../../ui/forms.ts";
-import { account, refreshAccount } from "../../../lib/session.ts";
-import { CodeField, codeLabel, FieldError, NewCode, sendCode, verify } from "../code_form.tsx";
+import { FieldError } from "../../../ui/parts.tsx";
+import { CodeField, codeLabel, NewCode, sendCode, verify } from "../code_form.tsx";
 import { t } from "./words.ts";
 
 export function EmailDialog({ close }: { close: () => void }): JSX.Element {

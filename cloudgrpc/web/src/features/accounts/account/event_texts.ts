@@ -1,7 +1,7 @@
 /** Events as short sentences in the person's language. */
 import { size } from "../../../lib/format.ts";
+import { fill, language } from "../../../lib/language.ts";
 import { withoutMarks } from "../../../lib/marks.ts";
-import { fill, language } from "../../../lib/words.ts";
 
 /** An event has its paths only in its message, in the form that this reader may see. `paths` finds them there. */
 const SENTENCES: Record<string, [english: string, french: string, paths?: RegExp]> = {

@@ -1,11 +1,12 @@
 /** What happened in the account and its drive, the newest first. */
 import type { JSX } from "preact";
-import { Shown, useLoaded } from "../../../ui/answers.tsx";
 import { type Answers, call } from "../../../lib/api.ts";
 import { moment } from "../../../lib/format.ts";
-import { useWork } from "../../../ui/forms.ts";
+import { useLoaded } from "../../../lib/loading.ts";
 import { account } from "../../../lib/session.ts";
-import { FieldError } from "../code_form.tsx";
+import { Shown } from "../../../ui/answers.tsx";
+import { useWork } from "../../../ui/forms.ts";
+import { FieldError } from "../../../ui/parts.tsx";
 import { deviceName } from "./devices.ts";
 import { sentenceOf } from "./event_texts.ts";
 import { t } from "./words.ts";

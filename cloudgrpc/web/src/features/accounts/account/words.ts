@@ -1,7 +1,21 @@
-/** The sentences that only the account's page says. */
-import { translator } from "../../../lib/words.ts";
+/** The sentences of the account's page, with their French. */
+import { translator } from "../../../lib/language.ts";
+import { t as outer } from "../words.ts";
 
-export const t = translator({
+export const t = translator(outer, {
+  "This device": "Cet appareil",
+  "Last used {when}": "Dernière utilisation : {when}",
+  "Language": "Langue",
+  "Signed out automatically after 30 days without use.": "Déconnectés d’eux-mêmes après 30 jours sans utilisation.",
+  "Your data": "Vos données",
+  "Close the account": "Fermer le compte",
+  "Close the account?": "Fermer le compte ?",
+  "You can open it again for some time, usually 30 days. Then your files are deleted.":
+    "Vous pourrez le rouvrir pendant un certain temps, en général 30 jours. Ensuite, vos fichiers seront supprimés.",
+  "Browser": "Navigateur",
+  "Shell": "Terminal",
+  "Sign out all other devices": "Déconnecter tous les autres appareils",
+  "{n} devices were signed out.": "{n} appareils ont été déconnectés.",
   "History": "Historique",
   "Nothing has happened lately.": "Rien ne s’est passé récemment.",
   "by {who}": "par {who}",
@@ -18,4 +32,6 @@ export const t = translator({
   "Code 2 of 2: your new address": "Code 2 sur 2 : votre nouvelle adresse",
   "Change the address": "Changer l’adresse",
   "Your address is now {mail}.": "Votre adresse est maintenant {mail}.",
+}, {
+  "{n} devices were signed out.": ["{n} device was signed out.", "{n} appareil a été déconnecté."],
 });

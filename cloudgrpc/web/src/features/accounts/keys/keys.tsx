@@ -1,13 +1,13 @@
 /** The person's access keys, as a section of the account's page. */
 import type { JSX } from "preact";
-import { FieldError } from "../code_form.tsx";
-import { Shown, useLoaded } from "../../../ui/answers.tsx";
 import { call } from "../../../lib/api.ts";
+import { errorText } from "../../../lib/errors.ts";
+import { useLoaded } from "../../../lib/loading.ts";
+import type { AccessKeyInfo } from "../../../lib/rpc_types.ts";
+import { Shown } from "../../../ui/answers.tsx";
 import { ask, openDialog, toast } from "../../../ui/dialogs.tsx";
 import { submitted, useWork } from "../../../ui/forms.ts";
-import { Icon } from "../../../ui/parts.tsx";
-import type { AccessKeyInfo } from "../../../lib/rpc_types.ts";
-import { errorText } from "../../../lib/words.ts";
+import { FieldError, Icon } from "../../../ui/parts.tsx";
 import { Connecting } from "./connecting.tsx";
 import { KeyFields, KeyList, optionsOf, showKey } from "./parts.tsx";
 import { t } from "./words.ts";

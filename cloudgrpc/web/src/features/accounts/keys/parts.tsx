@@ -1,12 +1,12 @@
 /** The list of access keys and the form for a new one. */
 import type { ComponentChildren, JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
-import { openDialog } from "../../../ui/dialogs.tsx";
 import { day, when } from "../../../lib/format.ts";
 import { withoutMarks } from "../../../lib/marks.ts";
-import { Icon } from "../../../ui/parts.tsx";
 import type { AccessKeyInfo, AccessKeyOptions } from "../../../lib/rpc_types.ts";
+import { openDialog } from "../../../ui/dialogs.tsx";
 import { End, Option } from "../../../ui/options.tsx";
+import { Icon } from "../../../ui/parts.tsx";
 import { t } from "./words.ts";
 
 export function KeyList(

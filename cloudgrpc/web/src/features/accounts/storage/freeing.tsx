@@ -1,14 +1,12 @@
 /** Free the storage that older versions and the trash use: now, or automatically. */
 import type { JSX } from "preact";
 import { call } from "../../../lib/api.ts";
-import { ask, toast } from "../../../ui/dialogs.tsx";
+import { errorText } from "../../../lib/errors.ts";
 import { size } from "../../../lib/format.ts";
-import { useWork } from "../../../ui/forms.ts";
 import { refreshStorage, storage } from "../../../lib/session.ts";
-import { errorText, translator } from "../../../lib/words.ts";
-import { french } from "../../files/trash/fr.ts";
-
-const t = translator(french);
+import { ask, toast } from "../../../ui/dialogs.tsx";
+import { useWork } from "../../../ui/forms.ts";
+import { t } from "./words.ts";
 
 export function DeleteOlder({ reload }: { reload: () => unknown }): JSX.Element {
   const work = useWork();

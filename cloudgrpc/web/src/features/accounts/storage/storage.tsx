@@ -1,19 +1,19 @@
 /** How much storage is used, and by what. */
 import type { JSX } from "preact";
 import { useEffect } from "preact/hooks";
-import { Shown, useLoaded } from "../../../ui/answers.tsx";
 import { type Answers, call } from "../../../lib/api.ts";
 import { size } from "../../../lib/format.ts";
 import { type Kind, kindOf } from "../../../lib/kinds.ts";
-import { Icon, KindIcon } from "../../../ui/parts.tsx";
-import { AutoFree, DeleteOlder } from "./freeing.tsx";
-import { shortage } from "../full_note.tsx";
-import { History, Prices } from "../../payments/history.tsx";
-import { t } from "../../payments/texts.ts";
-import { Link } from "../../../lib/router.tsx";
+import { useLoaded } from "../../../lib/loading.ts";
 import { isSelling, refreshStorage, storage } from "../../../lib/session.ts";
-import type { Sentence } from "../../../lib/words.ts";
+import { Shown } from "../../../ui/answers.tsx";
+import { Link } from "../../../ui/link.tsx";
+import { Icon, KindIcon } from "../../../ui/parts.tsx";
+import { History, Prices } from "../../payments/later.ts";
+import { shortage } from "../full_note.tsx";
+import { AutoFree, DeleteOlder } from "./freeing.tsx";
 import { UnfinishedUploads } from "./unfinished.tsx";
+import { type Sentence, t } from "./words.ts";
 
 type Usage = Answers["StorageService/GetStorageUsage"];
 

@@ -1,14 +1,15 @@
 /** The unfinished uploads that take the account's storage, also those of other people, with a way to discard each. */
 import type { JSX } from "preact";
-import { Shown, useLoaded } from "../../../ui/answers.tsx";
 import { call } from "../../../lib/api.ts";
-import { ask, toast } from "../../../ui/dialogs.tsx";
+import { errorText } from "../../../lib/errors.ts";
 import { size, when } from "../../../lib/format.ts";
+import { useLoaded } from "../../../lib/loading.ts";
 import { withoutMarks } from "../../../lib/marks.ts";
-import { Icon } from "../../../ui/parts.tsx";
-import { t } from "../../payments/texts.ts";
 import type { UploadStatus } from "../../../lib/rpc_types.ts";
-import { errorText } from "../../../lib/words.ts";
+import { Shown } from "../../../ui/answers.tsx";
+import { ask, toast } from "../../../ui/dialogs.tsx";
+import { Icon } from "../../../ui/parts.tsx";
+import { t } from "./words.ts";
 
 export function UnfinishedUploads({ onChange }: { onChange: () => void }): JSX.Element {
   const uploads = useLoaded(inOwnDrive);

@@ -1,19 +1,19 @@
 /** Create a folder, rename, and delete. */
 import { call } from "../../../lib/api.ts";
+import { go } from "../../../lib/router.ts";
+import { toast } from "../../../ui/dialogs.tsx";
 import { hide, refresh } from "../browse/listing.ts";
 import { NOTHING, selection } from "../browse/selection.ts";
-import { toast } from "../../../ui/dialogs.tsx";
+import { currentDestination } from "../destination.ts";
 import { askForName } from "../dialogs/name.tsx";
-import type { Entry } from "../entries.ts";
-import { go } from "../../../lib/router.tsx";
-import { currentPlace } from "../../transfers/choosing/choosing.ts";
 import { drive } from "../drive.ts";
-import { t } from "../../../lib/words.ts";
+import type { Entry } from "../entries.ts";
+import { t } from "../words.ts";
 import { forEach, report } from "./each.ts";
 
 /** Ask for a name, and create a folder in the current one. */
 export async function newFolder(): Promise<void> {
-  const { folderId, path, refusal } = currentPlace();
+  const { folderId, path, refusal } = currentDestination();
   if (refusal) return toast(refusal);
   const id = await askForName({
     title: t("New folder"),

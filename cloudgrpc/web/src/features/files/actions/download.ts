@@ -1,9 +1,10 @@
 /** Hand downloads to the browser, which shows their progress and resumes them. */
 import { call } from "../../../lib/api.ts";
-import { listing, nameOf } from "../browse/listing.ts";
+import { errorText } from "../../../lib/errors.ts";
 import { toast } from "../../../ui/dialogs.tsx";
+import { listing, nameOf } from "../browse/listing.ts";
 import { contentUrl, type Entry } from "../entries.ts";
-import { errorText, t } from "../../../lib/words.ts";
+import { t } from "../words.ts";
 
 const IDS_IN_ADDRESS = 100; // proxies refuse addresses of more than some kilobytes
 

@@ -1,10 +1,11 @@
 /** Do the same with many files, and say how it went. */
 import { ApiError, isError } from "../../../lib/api.ts";
-import { refresh } from "../browse/listing.ts";
-import { toast } from "../../../ui/dialogs.tsx";
-import type { Entry } from "../entries.ts";
+import { errorText } from "../../../lib/errors.ts";
 import { refreshStorage } from "../../../lib/session.ts";
-import { errorText, t } from "../../../lib/words.ts";
+import { toast } from "../../../ui/dialogs.tsx";
+import { refresh } from "../browse/listing.ts";
+import type { Entry } from "../entries.ts";
+import { t } from "../words.ts";
 
 export interface Outcome {
   done: Entry[];

@@ -1,21 +1,26 @@
 /** What can be done with files: one list for the menu, the selection's bar and the preview. */
+import { address, go, pathTo } from "../../../lib/router.ts";
+import { type MenuItem, openMenu, type Point } from "../../../ui/menu.tsx";
+import { FileName, KindIcon } from "../../../ui/parts.tsx";
 import { listing, shownIds } from "../browse/listing.ts";
 import { all, renaming, selection } from "../browse/selection.ts";
 import { askForName } from "../dialogs/name.tsx";
 import { addressOf, type Entry, isChangeable } from "../entries.ts";
-import { type MenuItem, openMenu, type Point } from "../../../ui/menu.tsx";
-import { FileName, KindIcon } from "../../../ui/parts.tsx";
-import { address, go, pathTo } from "../../../lib/router.tsx";
-import { copyLinkTo } from "../../links/links.ts";
-import { withLater } from "../../../ui/lazy.tsx";
-import { t } from "../../../lib/words.ts";
+import { t } from "../words.ts";
 import { remove, rename } from "./changes.ts";
 import { download } from "./download.ts";
 import { copy, move } from "./placing.ts";
 
-interface Action extends MenuItem {
+export interface Action extends MenuItem {
   /** On which screens it has a button in the selection's bar. */
   bar?: "all" | "wide";
+}
+
+let sharingActions: (entry: Entry) => Action[] = () => [];
+
+/** Set the actions that share one of the person's own files or folders. */
+export function offerSharing(actions: typeof sharingActions): void {
+  sharingActions = actions;
 }
 
 export function offeredFor(entries: Entry[]): Action[][] {
@@ -26,13 +31,7 @@ export function offeredFor(entries: Entry[]): Action[][] {
   const groups: (Action | false)[][] = [
     [
       { icon: "download", text: t("Download"), bar: "all", run: () => download(entries) },
-      own && { icon: "people", text: t("Share"), bar: "wide", run: () => withLater(({ share }) => share(own)) },
-      own &&
-      {
-        icon: "link",
-        text: t("Copy a public link"),
-        run: () => copyLinkTo(own, () => withLater(({ share }) => share(own))),
-      },
+      ...own ? sharingActions(own) : [],
       one && place === "search" &&
       { icon: "folder", text: t("Open its folder"), run: () => go(pathTo(one.parent.names, one.parent.base)) },
     ],

@@ -1,11 +1,11 @@
 /** Move and copy into a folder, and ask about names that exist there. */
 import { call, isError } from "../../../lib/api.ts";
+import { numbered } from "../../../lib/free_names.ts";
 import { toast } from "../../../ui/dialogs.tsx";
 import { askForFolder, type Destination } from "../dialogs/folders.tsx";
 import { askAboutNames, type NameChoice } from "../dialogs/names.tsx";
 import type { Entry } from "../entries.ts";
-import { numbered } from "../../../lib/free_names.ts";
-import { t } from "../../../lib/words.ts";
+import { t } from "../words.ts";
 import { forEach, type Outcome, report } from "./each.ts";
 
 type Put = (entry: Entry, newName: string, replace: boolean) => Promise<unknown>;

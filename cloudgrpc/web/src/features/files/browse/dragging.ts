@@ -1,9 +1,9 @@
 /** Move files by dragging them onto a folder of the list or of the breadcrumbs. */
-import { moveTo } from "../actions/placing.ts";
 import { call } from "../../../lib/api.ts";
+import { errorText } from "../../../lib/errors.ts";
 import { toast } from "../../../ui/dialogs.tsx";
+import { moveTo } from "../actions/placing.ts";
 import { type Entry, namesIn, type Parent } from "../entries.ts";
-import { errorText } from "../../../lib/words.ts";
 import { nameOf } from "./listing.ts";
 import { entryAt, meantBy } from "./pointing.ts";
 

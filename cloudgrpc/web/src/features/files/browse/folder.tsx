@@ -1,13 +1,14 @@
 /** The page of a folder. */
 import type { JSX } from "preact";
-import { newFolder } from "../actions/changes.ts";
-import { Empty } from "../../../ui/answers.tsx";
 import { isError } from "../../../lib/api.ts";
+import { errorText } from "../../../lib/errors.ts";
 import { withoutMarks } from "../../../lib/marks.ts";
+import { pathTo } from "../../../lib/router.ts";
+import { Empty } from "../../../ui/answers.tsx";
+import { Link } from "../../../ui/link.tsx";
 import { Icon, IconButton } from "../../../ui/parts.tsx";
-import { Link, pathTo } from "../../../lib/router.tsx";
-import { chooseFiles } from "../../transfers/choosing/choosing.ts";
-import { errorText, t } from "../../../lib/words.ts";
+import { newFolder } from "../actions/changes.ts";
+import { t } from "../words.ts";
 import { dropOnCrumb } from "./dragging.ts";
 import { LayoutButtons } from "./heads.tsx";
 import { List } from "./list.tsx";
@@ -15,7 +16,8 @@ import { listing, nameOf, refresh } from "./listing.ts";
 
 const MAX_CRUMBS = 5;
 
-export function FolderPage(): JSX.Element {
+/** `addFiles`: what the button of an empty folder does. */
+export function FolderPage({ addFiles }: { addFiles: () => void }): JSX.Element {
   const { permission, error, path } = listing.value;
   return (
     <>
@@ -33,7 +35,9 @@ export function FolderPage(): JSX.Element {
           <LayoutButtons />
         </div>
       </div>
-      {error ? <NotOpened error={error} /> : <List name={t("Files in this folder")} empty={<EmptyFolder />} />}
+      {error
+        ? <NotOpened error={error} />
+        : <List name={t("Files in this folder")} empty={<EmptyFolder addFiles={addFiles} />} />}
     </>
   );
 }
@@ -68,7 +72,7 @@ function Crumbs(): JSX.Element {
   );
 }
 
-function EmptyFolder(): JSX.Element {
+function EmptyFolder({ addFiles }: { addFiles: () => void }): JSX.Element {
   return (
     <Empty icon="folder">
       <h2>{t("This folder is empty")}</h2>
@@ -76,7 +80,7 @@ function EmptyFolder(): JSX.Element {
         <>
           <p>{t("Drop files here, paste them, or choose them from your phone.")}</p>
           <div class="buttons">
-            <button type="button" class="button main" onClick={() => chooseFiles("files")}>
+            <button type="button" class="button main" onClick={addFiles}>
               <Icon name="plus" />
               {t("Add files")}
             </button>

@@ -1,10 +1,10 @@
 /** What stands above a list: its layout, its order, and the bar of the selection. */
 import type { JSX } from "preact";
-import { offeredFor, openActions } from "../actions/offered.tsx";
 import { size } from "../../../lib/format.ts";
 import { openMenu } from "../../../ui/menu.tsx";
 import { Icon, IconButton } from "../../../ui/parts.tsx";
-import { type Sentence, t } from "../../../lib/words.ts";
+import { offeredFor, openActions } from "../actions/offered.tsx";
+import { type Sentence, t } from "../words.ts";
 import { isGrid, order } from "./layout.ts";
 import { picked, shownIds } from "./listing.ts";
 import { all, none, selection } from "./selection.ts";

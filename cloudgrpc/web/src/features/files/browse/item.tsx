@@ -1,16 +1,18 @@
 /** One file or folder of a list, as a row or as a picture. The list handles its clicks and keys. */
 import type { JSX } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
-import { rename } from "../actions/changes.ts";
-import { toast } from "../../../ui/dialogs.tsx";
-import { selectStem } from "../dialogs/name.tsx";
-import { addressOf, type Entry, isChangeable } from "../entries.ts";
+import { errorText } from "../../../lib/errors.ts";
 import { size, when } from "../../../lib/format.ts";
 import { withoutMarks } from "../../../lib/marks.ts";
+import { address } from "../../../lib/router.ts";
+import { toast } from "../../../ui/dialogs.tsx";
+import { Link } from "../../../ui/link.tsx";
 import { FileName, Icon, IconButton, KindIcon } from "../../../ui/parts.tsx";
-import { address, Link } from "../../../lib/router.tsx";
+import { rename } from "../actions/changes.ts";
+import { selectStem } from "../dialogs/name.tsx";
+import { addressOf, type Entry, isChangeable } from "../entries.ts";
 import { made, makeMissing, thumbnailUrl } from "../thumbnails.ts";
-import { errorText, t } from "../../../lib/words.ts";
+import { t } from "../words.ts";
 import { listing, nameOf } from "./listing.ts";
 import { renaming } from "./selection.ts";
 

@@ -1,9 +1,9 @@
 /** A list of files as rows or as pictures. Only what is in view is drawn. */
 import type { JSX, RefObject } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { address } from "../../../lib/router.ts";
 import { Waiting } from "../../../ui/answers.tsx";
-import { address } from "../../../lib/router.tsx";
-import { t } from "../../../lib/words.ts";
+import { t } from "../words.ts";
 import { dragging } from "./dragging.ts";
 import { ColumnHeads, SelectionBar } from "./heads.tsx";
 import { Item } from "./item.tsx";

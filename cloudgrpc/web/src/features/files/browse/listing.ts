@@ -1,10 +1,11 @@
 /** The folder or the search that is shown, kept up to date. A preview steps through the same list. */
 import { batch, computed, effect, signal, untracked } from "@preact/signals";
 import { ApiError, call, isError, isOnline } from "../../../lib/api.ts";
-import { type Entry, namesIn, type Parent } from "../entries.ts";
-import { address, go, parse, pathTo } from "../../../lib/router.tsx";
+import { language } from "../../../lib/language.ts";
+import { address, go, parse, pathTo } from "../../../lib/router.ts";
 import { isSignedIn, refreshStorage } from "../../../lib/session.ts";
-import { language, t } from "../../../lib/words.ts";
+import { type Entry, namesIn, type Parent } from "../entries.ts";
+import { t } from "../words.ts";
 import { order } from "./layout.ts";
 import { folderAt, readFolder, readResults } from "./reading.ts";
 import { NOTHING, selection, without } from "./selection.ts";

@@ -1,7 +1,7 @@
 /** What a mouse and a finger do in a list. */
+import { go } from "../../../lib/router.ts";
 import { openActions } from "../actions/offered.tsx";
 import { addressOf, type Entry } from "../entries.ts";
-import { go } from "../../../lib/router.tsx";
 import { listing, picked, shown, shownIds } from "./listing.ts";
 import { extended, only, selection, toggled } from "./selection.ts";
 

@@ -1,7 +1,7 @@
 /** Read a folder or the results of a search from the server, page by page. */
 import { call, pages } from "../../../lib/api.ts";
+import type { Address } from "../../../lib/router.ts";
 import { type Entry, entryOf, namesIn, OWN, type Parent, type Permission } from "../entries.ts";
-import type { Address } from "../../../lib/router.tsx";
 
 export interface Part {
   entries: Entry[];

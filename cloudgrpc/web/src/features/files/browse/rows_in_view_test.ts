@@ -1,5 +1,5 @@
-import { pieces, rowsInView } from "./rows_in_view.ts";
 import { assertEquals } from "../../../lib/testing.ts";
+import { pieces, rowsInView } from "./rows_in_view.ts";
 
 const view = { height: 800, rowHeight: 40, count: 10_000 };
 

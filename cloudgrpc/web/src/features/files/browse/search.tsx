@@ -1,9 +1,10 @@
 /** The page of found files. */
 import type { JSX } from "preact";
+import { address } from "../../../lib/router.ts";
 import { Empty, Failed } from "../../../ui/answers.tsx";
+import { Link } from "../../../ui/link.tsx";
 import { Icon } from "../../../ui/parts.tsx";
-import { address, Link } from "../../../lib/router.tsx";
-import { t } from "../../../lib/words.ts";
+import { t } from "../words.ts";
 import { LayoutButtons } from "./heads.tsx";
 import { List } from "./list.tsx";
 import { listing, refresh } from "./listing.ts";

@@ -1,5 +1,5 @@
-import { all, extended, moved, none, NOTHING, only, type Selection, toggled, typed, without } from "./selection.ts";
 import { assertEquals } from "../../../lib/testing.ts";
+import { all, extended, moved, none, NOTHING, only, type Selection, toggled, typed, without } from "./selection.ts";
 
 const order = ["a", "b", "c", "d", "e", "f"];
 const picked = (selection: Selection) => order.filter((id) => selection.picked.has(id)).join("");

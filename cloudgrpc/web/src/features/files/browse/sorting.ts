@@ -1,6 +1,6 @@
 /** The order of files and folders in a list. */
+import type { Language } from "../../../lib/language.ts";
 import type { Entry } from "../entries.ts";
-import type { Language } from "../../../lib/words.ts";
 
 export type Column = "name" | "changed" | "size";
 export interface Order {

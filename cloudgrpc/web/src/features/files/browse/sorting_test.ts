@@ -1,6 +1,6 @@
+import { assertEquals } from "../../../lib/testing.ts";
 import type { Entry } from "../entries.ts";
 import { BY_NAME, clicked, comparing, merged, ordered, sortedAgain } from "./sorting.ts";
-import { assertEquals } from "../../../lib/testing.ts";
 
 function entry(name: string, more: Partial<Entry> = {}): Entry {
   return { id: name, name, isFolder: false, size: 0, modifiedAt: new Date(0), ...more } as Entry;

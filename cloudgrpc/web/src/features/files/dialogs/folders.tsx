@@ -1,14 +1,16 @@
 /** Ask for the folder to move or copy into. */
 import type { JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
-import { Shown, useLoaded } from "../../../ui/answers.tsx";
 import { call, pages } from "../../../lib/api.ts";
-import { comparing } from "../browse/sorting.ts";
+import { language } from "../../../lib/language.ts";
+import { useLoaded } from "../../../lib/loading.ts";
+import { Shown } from "../../../ui/answers.tsx";
 import { openDialog } from "../../../ui/dialogs.tsx";
-import { type Entry, entryOf, isChangeable, namesIn, OWN } from "../entries.ts";
 import { FileName, Icon, IconButton, KindIcon } from "../../../ui/parts.tsx";
+import { comparing } from "../browse/sorting.ts";
 import { drive } from "../drive.ts";
-import { language, t } from "../../../lib/words.ts";
+import { type Entry, entryOf, isChangeable, namesIn, OWN } from "../entries.ts";
+import { t } from "../words.ts";
 import { askForName } from "./name.tsx";
 
 export interface Destination {

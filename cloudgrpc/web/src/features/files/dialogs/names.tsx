@@ -4,7 +4,7 @@ import { useState } from "preact/hooks";
 import { openDialog } from "../../../ui/dialogs.tsx";
 import { submitted } from "../../../ui/forms.ts";
 import { FileName, Icon } from "../../../ui/parts.tsx";
-import { type Sentence, t } from "../../../lib/words.ts";
+import { type Sentence, t } from "../words.ts";
 
 export type NameChoice = "version" | "both" | "skip";
 

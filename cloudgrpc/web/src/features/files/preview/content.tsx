@@ -1,18 +1,19 @@
 /** The content of a file, in the way that fits its kind. */
 import type { ComponentChildren, JSX } from "preact";
 import { useState } from "preact/hooks";
-import { download } from "../actions/download.ts";
-import { Failed, Shown, useLoaded } from "../../../ui/answers.tsx";
 import { send } from "../../../lib/api.ts";
-import { contentUrl, type Entry } from "../entries.ts";
 import { size } from "../../../lib/format.ts";
+import { useLoaded } from "../../../lib/loading.ts";
+import { Failed, Shown } from "../../../ui/answers.tsx";
 import { Icon, KindIcon } from "../../../ui/parts.tsx";
+import { download } from "../actions/download.ts";
+import { contentUrl, type Entry } from "../entries.ts";
 import { makeOfShown } from "../thumbnails.ts";
-import { t } from "../../../lib/words.ts";
 import { Formatted, readMarkdown } from "./formatted.tsx";
 import { Picture } from "./picture.tsx";
 import { decode } from "./text.ts";
 import { viewOf } from "./views.ts";
+import { t } from "./words.ts";
 
 const TEXT_BYTES = 256 << 10;
 

@@ -1,18 +1,21 @@
 /** Facts about a file, and its versions: view, restore, delete. */
 import type { JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
-import { Shown, useLoaded } from "../../../ui/answers.tsx";
 import { call } from "../../../lib/api.ts";
-import { nameOf, refresh } from "../browse/listing.ts";
-import { ask, toast } from "../../../ui/dialogs.tsx";
-import { addressOf, type Entry } from "../entries.ts";
+import { errorText } from "../../../lib/errors.ts";
 import { moment, size } from "../../../lib/format.ts";
-import { useWork } from "../../../ui/forms.ts";
+import { useLoaded } from "../../../lib/loading.ts";
 import { withoutMarks } from "../../../lib/marks.ts";
-import { IconButton } from "../../../ui/parts.tsx";
-import { address, go, Link, pathTo } from "../../../lib/router.tsx";
+import { address, go, pathTo } from "../../../lib/router.ts";
 import { refreshStorage } from "../../../lib/session.ts";
-import { errorText, t } from "../../../lib/words.ts";
+import { Shown } from "../../../ui/answers.tsx";
+import { ask, toast } from "../../../ui/dialogs.tsx";
+import { useWork } from "../../../ui/forms.ts";
+import { Link } from "../../../ui/link.tsx";
+import { IconButton } from "../../../ui/parts.tsx";
+import { nameOf, refresh } from "../browse/listing.ts";
+import { addressOf, type Entry } from "../entries.ts";
+import { t } from "./words.ts";
 
 interface Props {
   entry: Entry;

@@ -1,9 +1,9 @@
 /** Show Markdown as elements. No text of a file is ever read as HTML, and no picture comes from another site. */
 import { type ComponentChild, h, type JSX } from "preact";
+import { compared } from "../../../lib/free_names.ts";
+import { Link } from "../../../ui/link.tsx";
 import { listing } from "../browse/listing.ts";
 import { addressOf, contentUrl } from "../entries.ts";
-import { compared } from "../../../lib/free_names.ts";
-import { Link } from "../../../lib/router.tsx";
 import { linkOf } from "./links.ts";
 import type { Tree } from "./tree.ts";
 

@@ -1,21 +1,23 @@
 /** The page that shows one file, with the way to the previous and the next one. */
 import type { JSX } from "preact";
 import { useEffect, useLayoutEffect, useRef } from "preact/hooks";
+import { call } from "../../../lib/api.ts";
+import { useLoaded } from "../../../lib/loading.ts";
+import { withoutMarks } from "../../../lib/marks.ts";
+import { address, go, pathTo } from "../../../lib/router.ts";
+import { Shown } from "../../../ui/answers.tsx";
 import { siteName } from "../../../ui/brand.tsx";
+import { Link } from "../../../ui/link.tsx";
+import { FileName, Icon, IconButton } from "../../../ui/parts.tsx";
 import { remove } from "../actions/changes.ts";
 import { download } from "../actions/download.ts";
 import { beginRenaming, openActions } from "../actions/offered.tsx";
-import { Shown, useLoaded } from "../../../ui/answers.tsx";
-import { call } from "../../../lib/api.ts";
 import { listing, shown } from "../browse/listing.ts";
 import { selection } from "../browse/selection.ts";
 import { addressOf, type Entry, entryOf, isChangeable, namesIn, OWN, type Permission } from "../entries.ts";
-import { withoutMarks } from "../../../lib/marks.ts";
-import { FileName, Icon, IconButton } from "../../../ui/parts.tsx";
-import { address, go, Link, pathTo } from "../../../lib/router.tsx";
-import { t } from "../../../lib/words.ts";
-import { Details } from "./details.tsx";
 import { Content } from "./content.tsx";
+import { Details } from "./details.tsx";
+import { t } from "./words.ts";
 
 export function PreviewPage(): JSX.Element {
   const { parts: [id = ""], query } = address.value;

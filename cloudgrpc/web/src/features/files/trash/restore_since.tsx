@@ -1,13 +1,10 @@
 /** Restore everything that was deleted since a moment. */
 import type { JSX } from "preact";
 import { call } from "../../../lib/api.ts";
-import { openDialog, toast } from "../../../ui/dialogs.tsx";
 import { localInput } from "../../../lib/format.ts";
+import { openDialog, toast } from "../../../ui/dialogs.tsx";
 import { submitted } from "../../../ui/forms.ts";
-import { translator } from "../../../lib/words.ts";
-import { french } from "./fr.ts";
-
-const t = translator(french);
+import { t } from "./words.ts";
 
 /** `lastAt`: the last deletion, whose day is suggested. `change` runs the request. */
 export function RestoreSince(

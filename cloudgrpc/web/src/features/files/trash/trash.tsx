@@ -1,15 +1,17 @@
 /** Deleted files: bring them back, or delete them permanently. */
 import type { JSX } from "preact";
-import { Empty, Shown, useLoaded } from "../../../ui/answers.tsx";
 import { type Answers, call } from "../../../lib/api.ts";
-import { ask, toast } from "../../../ui/dialogs.tsx";
+import { errorText } from "../../../lib/errors.ts";
 import { daysBetween, daysLeft, size } from "../../../lib/format.ts";
-import { useWork } from "../../../ui/forms.ts";
 import { kindOf } from "../../../lib/kinds.ts";
+import { useLoaded } from "../../../lib/loading.ts";
+import { refreshStorage, serverNow } from "../../../lib/session.ts";
+import { Empty, Shown } from "../../../ui/answers.tsx";
+import { ask, toast } from "../../../ui/dialogs.tsx";
+import { useWork } from "../../../ui/forms.ts";
 import { FileName, Icon, KindIcon } from "../../../ui/parts.tsx";
 import { RestoreSince } from "./restore_since.tsx";
-import { refreshStorage, serverNow } from "../../../lib/session.ts";
-import { errorText, t } from "../../../lib/words.ts";
+import { t } from "./words.ts";
 
 type Trashed = NonNullable<Answers["HistoryService/ListTrash"]["entries"]>[number];
 

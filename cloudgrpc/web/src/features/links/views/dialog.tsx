@@ -1,16 +1,16 @@
 /** Share a file or folder by public links and with people. */
 import type { JSX } from "preact";
-import { FieldError } from "../../accounts/code_form.tsx";
-import { Shown, useLoaded } from "../../../ui/answers.tsx";
 import { call } from "../../../lib/api.ts";
-import { refresh } from "../../files/browse/listing.ts";
+import { useLoaded } from "../../../lib/loading.ts";
+import { Shown } from "../../../ui/answers.tsx";
 import { openDialog } from "../../../ui/dialogs.tsx";
 import { useWork } from "../../../ui/forms.ts";
-import { FileName, Icon, IconButton } from "../../../ui/parts.tsx";
-import { t } from "../../../lib/words.ts";
-import { LinkPart, saved } from "./link.tsx";
+import { FieldError, FileName, Icon, IconButton } from "../../../ui/parts.tsx";
+import { refresh } from "../../files/index.ts";
 import { linksOf, type Shareable } from "../links.ts";
+import { LinkPart, saved } from "./link.tsx";
 import { People } from "./people.tsx";
+import { t } from "./words.ts";
 
 export async function share(file: Shareable): Promise<void> {
   // Escape must leave the field first, which saves it.

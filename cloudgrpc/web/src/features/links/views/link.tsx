@@ -1,14 +1,14 @@
 /** One public link in the dialog. Each option is saved when it changes, so that no password is left unsaved. */
 import type { JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
-import { FieldError } from "../../accounts/code_form.tsx";
 import { call } from "../../../lib/api.ts";
-import { ask, toast } from "../../../ui/dialogs.tsx";
-import { Icon } from "../../../ui/parts.tsx";
+import { errorText } from "../../../lib/errors.ts";
 import type { LinkInfo, LinkOptions } from "../../../lib/rpc_types.ts";
-import { errorText, t } from "../../../lib/words.ts";
-import { copyLink, summaryOf } from "../links.ts";
+import { ask, toast } from "../../../ui/dialogs.tsx";
 import { End, Option } from "../../../ui/options.tsx";
+import { FieldError, Icon } from "../../../ui/parts.tsx";
+import { copyLink, summaryOf } from "../links.ts";
+import { t } from "./words.ts";
 
 const MB = 1 << 20;
 

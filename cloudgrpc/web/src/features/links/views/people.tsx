@@ -1,15 +1,15 @@
 /** The people with whom a file is shared. */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { FieldError } from "../../accounts/code_form.tsx";
-import { Shown, useLoaded } from "../../../ui/answers.tsx";
 import { call, pages } from "../../../lib/api.ts";
 import { moment } from "../../../lib/format.ts";
-import { submitted, useWork } from "../../../ui/forms.ts";
-import { Icon } from "../../../ui/parts.tsx";
+import { useLoaded } from "../../../lib/loading.ts";
 import type { ShareEntry } from "../../../lib/rpc_types.ts";
-import { t } from "../../../lib/words.ts";
+import { Shown } from "../../../ui/answers.tsx";
+import { submitted, useWork } from "../../../ui/forms.ts";
 import { End, Option } from "../../../ui/options.tsx";
+import { FieldError, Icon } from "../../../ui/parts.tsx";
+import { t } from "./words.ts";
 
 /** Return the shares of a file, or all for "". */
 export async function sharesOf(fileId: string): Promise<ShareEntry[]> {

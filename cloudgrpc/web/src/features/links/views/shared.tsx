@@ -1,18 +1,21 @@
 /** What others share with the person, and what the person shares. */
 import type { JSX } from "preact";
-import { Empty, Shown, useLoaded } from "../../../ui/answers.tsx";
 import { type Answers, call, pages } from "../../../lib/api.ts";
-import { ask, toast } from "../../../ui/dialogs.tsx";
-import { namesIn } from "../../files/entries.ts";
+import { errorText } from "../../../lib/errors.ts";
 import { when } from "../../../lib/format.ts";
 import { kindOf } from "../../../lib/kinds.ts";
-import { FileName, Icon, KindIcon } from "../../../ui/parts.tsx";
-import { address, Link, pathTo } from "../../../lib/router.tsx";
+import { useLoaded } from "../../../lib/loading.ts";
+import { address, pathTo } from "../../../lib/router.ts";
 import type { LinkInfo } from "../../../lib/rpc_types.ts";
-import { share } from "./dialog.tsx";
+import { Empty, Shown } from "../../../ui/answers.tsx";
+import { ask, toast } from "../../../ui/dialogs.tsx";
+import { Link } from "../../../ui/link.tsx";
+import { FileName, Icon, KindIcon } from "../../../ui/parts.tsx";
+import { namesIn } from "../../files/index.ts";
 import { copyLink, linksOf, type Shareable, summaryOf } from "../links.ts";
+import { share } from "./dialog.tsx";
 import { sharesOf } from "./people.tsx";
-import { errorText, t } from "../../../lib/words.ts";
+import { t } from "./words.ts";
 
 type Received = NonNullable<Answers["FileService/GetSharedFiles"]["sharedFiles"]>[number];
 type Given = NonNullable<Answers["SharingService/ListShares"]["shares"]>[number];

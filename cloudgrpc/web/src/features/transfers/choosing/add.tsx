@@ -1,8 +1,8 @@
 /** The menu of "Add". */
-import { newFolder } from "../../files/actions/changes.ts";
 import { type MenuItem, openMenu } from "../../../ui/menu.tsx";
-import { t } from "../../../lib/words.ts";
-import { chooseFiles } from "../queue.ts";
+import { newFolder } from "../../files/index.ts";
+import { t } from "../words.ts";
+import { chooseFiles } from "./choosing.ts";
 
 export function openAddMenu(beside: HTMLElement): void {
   const photo: MenuItem = { icon: "phone", text: t("Take a photo"), run: () => chooseFiles("camera") };

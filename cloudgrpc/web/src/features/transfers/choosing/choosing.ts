@@ -1,33 +1,16 @@
 /** Let a person choose files on their device. */
 import { toast } from "../../../ui/dialogs.tsx";
-import { listing, nameOf } from "../../files/browse/listing.ts";
-import { parse } from "../../../lib/router.tsx";
-import { t } from "../../../lib/words.ts";
+import { currentDestination } from "../../files/index.ts";
 import { momentName } from "../names.ts";
 import { addFiles } from "../queue.ts";
-import type { Target, UploadItem } from "../upload.ts";
+import type { UploadItem } from "../upload.ts";
+import { t } from "../words.ts";
 
 export type Kind = "files" | "folder" | "camera";
 
-export interface Place extends Target {
-  /** What people call it. */
-  name: string;
-  /** Why nothing can be added now; "" if it can. */
-  refusal: string;
-}
-
-/** Where files go that are given now: into the folder that is shown, or else into one's own. */
-export function currentPlace(): Place {
-  const { id, path, permission, error } = listing.value;
-  if (!path || parse(path).place === "search") return { folderId: "", path: "/", name: t("Files"), refusal: "" };
-  const unknown = id === undefined && t(error ? "This folder did not open" : "The folder is opening");
-  const refusal = unknown || (permission === "read" ? t("You can read this folder, but not change it.") : "");
-  return { folderId: id ?? "", path, name: nameOf(listing.value), refusal };
-}
-
 /** Let the person choose files, a folder or a photo for the current folder. */
 export async function chooseFiles(kind: Kind): Promise<void> {
-  const place = currentPlace();
+  const place = currentDestination();
   if (place.refusal) return toast(place.refusal);
   const files = await chosen(kind);
   if (files.length) addFiles(files.map(itemOf), place);

@@ -4,10 +4,10 @@ import type { JSX } from "preact";
 import { useEffect } from "preact/hooks";
 import { toast } from "../../../ui/dialogs.tsx";
 import { Icon } from "../../../ui/parts.tsx";
-import { t } from "../../../lib/words.ts";
-import { currentPlace } from "./choosing.ts";
-import { collect, entriesOf } from "./dropped.ts";
+import { currentDestination } from "../../files/index.ts";
 import { addFiles } from "../queue.ts";
+import { t } from "../words.ts";
+import { collect, entriesOf } from "./dropped.ts";
 
 const isOver = signal(false);
 
@@ -15,7 +15,7 @@ const isOver = signal(false);
 export function DropPlace(): JSX.Element | null {
   useEffect(watch, []);
   if (!isOver.value) return null;
-  const { name, refusal } = currentPlace();
+  const { name, refusal } = currentDestination();
   return (
     <div class="drop anywhere" role="status">
       <Icon name={refusal ? "info" : "upload"} />
@@ -31,7 +31,7 @@ function watch(): () => void {
   const over = (event: DragEvent) => {
     if (!event.dataTransfer?.types.includes("Files")) return;
     event.preventDefault();
-    event.dataTransfer.dropEffect = currentPlace().refusal ? "none" : "copy";
+    event.dataTransfer.dropEffect = currentDestination().refusal ? "none" : "copy";
     isOver.value = true;
     // Browsers repeat this event while something is held over the page, but tell nobody when it has left.
     clearTimeout(timer);
@@ -60,7 +60,7 @@ function watch(): () => void {
 }
 
 async function take(data: DataTransfer): Promise<void> {
-  const [place, entries] = [currentPlace(), entriesOf(data)];
+  const [place, entries] = [currentDestination(), entriesOf(data)];
   if (place.refusal) return toast(place.refusal);
   const { items, emptyFolders, unreadable } = await collect(entries);
   if (unreadable.length) toast(t("“{name}” could not be read.", { name: unreadable[0] }));

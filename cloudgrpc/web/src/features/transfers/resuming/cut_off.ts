@@ -1,20 +1,20 @@
 /** Uploads that a reload, a closed browser or another device left unfinished. They continue with the same files. */
 import { signal } from "@preact/signals";
 import { call } from "../../../lib/api.ts";
-import { toast } from "../../../ui/dialogs.tsx";
 import { account } from "../../../lib/session.ts";
-import { t } from "../../../lib/words.ts";
+import { toast } from "../../../ui/dialogs.tsx";
+import { drive } from "../../files/index.ts";
 import { chosen, itemOf } from "../choosing/choosing.ts";
-import { drive } from "../../files/drive.ts";
-import { isOurs } from "./fingerprint.ts";
 import { Folders } from "../folders.ts";
 import { list } from "../list.ts";
-import { match } from "./matching.ts";
-import { forget, openTabs, recall, remember, type Remembered } from "./memory.ts";
 import { nameOf } from "../names.ts";
 import { next } from "../queue.ts";
 import { rememberedOf } from "../sending/sending.ts";
 import { type Batch, newUpload } from "../upload.ts";
+import { t } from "../words.ts";
+import { isOurs } from "./fingerprint.ts";
+import { match } from "./matching.ts";
+import { forget, openTabs, recall, remember, type Remembered } from "./memory.ts";
 
 export type CutOff = Omit<Remembered, "key" | "userId" | "tab" | "stored" | "at"> & { key: string | undefined };
 

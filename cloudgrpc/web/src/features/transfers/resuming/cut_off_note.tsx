@@ -1,7 +1,7 @@
 /** The note that asks for files again whose uploads were cut off. */
 import type { JSX } from "preact";
 import { Icon } from "../../../ui/parts.tsx";
-import { t } from "../../../lib/words.ts";
+import { t } from "../words.ts";
 import { continueCutOff, cutOff, dropCutOff, namesOf } from "./cut_off.ts";
 
 const MAX_NAMES = 3;

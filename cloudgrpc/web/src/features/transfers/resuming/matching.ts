@@ -1,7 +1,7 @@
 /** Find the files of unfinished uploads among those that were given again. */
-import { fingerprintOf } from "./fingerprint.ts";
 import { nameOf } from "../names.ts";
 import type { UploadItem } from "../upload.ts";
+import { fingerprintOf } from "./fingerprint.ts";
 
 export interface Earlier {
   path: string;

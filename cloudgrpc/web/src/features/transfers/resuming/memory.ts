@@ -1,6 +1,6 @@
 /** Uploads that this browser remembers in IndexedDB, so that they continue after a reload with the same files. */
+import { randomId } from "../../../lib/random.ts";
 import type { Stored } from "../sending/tus.ts";
-import { randomId } from "../upload.ts";
 
 export interface Remembered {
   /** The person, the target and the fingerprint. */

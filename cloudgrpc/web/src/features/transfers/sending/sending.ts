@@ -1,14 +1,14 @@
 /** Send one file, small or large, and remember how far it got. */
 import { account } from "../../../lib/session.ts";
-import { modifiedNsOf } from "./file_time.ts";
 import { pace, speed, touch } from "../list.ts";
-import { alone, recallOne, remember, type Remembered, TAB } from "../resuming/memory.ts";
 import { folderOf } from "../names.ts";
-import { isSmall } from "./scheduling.ts";
+import { alone, recallOne, remember, type Remembered, TAB } from "../resuming/memory.ts";
 import { FILE_COST } from "../summary.ts";
+import type { Upload } from "../upload.ts";
+import { modifiedNsOf } from "./file_time.ts";
+import { isSmall } from "./scheduling.ts";
 import { transmitter } from "./transmit.ts";
 import { sendByTus, type Stored, type Transmit } from "./tus.ts";
-import type { Upload } from "../upload.ts";
 
 /** Raises: ApiError, and what `signal` was aborted with. */
 export async function sendUpload(upload: Upload, signal: AbortSignal): Promise<Stored> {

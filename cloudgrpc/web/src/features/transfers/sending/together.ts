@@ -1,12 +1,12 @@
 /** Send many tiny files with one request: a thousand requests take a minute, and these take seconds. */
 import { type Answers, ApiError, bodyOf, send } from "../../../lib/api.ts";
 import { FileChanged } from "../failures.ts";
-import { modifiedNsOf } from "./file_time.ts";
 import { pace, speed } from "../list.ts";
 import { folderOf } from "../names.ts";
 import { FILE_COST } from "../summary.ts";
-import type { Stored } from "./tus.ts";
 import type { Upload } from "../upload.ts";
+import { modifiedNsOf } from "./file_time.ts";
+import type { Stored } from "./tus.ts";
 
 const MAX_FILES = 64;
 const MAX_BYTES = 600 << 10; // the server takes 1 MiB of JSON, in which content is a third longer

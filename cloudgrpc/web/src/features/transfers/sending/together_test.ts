@@ -1,6 +1,6 @@
 import { assertEquals } from "../../../lib/testing.ts";
-import { chooseTogether } from "./together.ts";
 import type { Upload } from "../upload.ts";
+import { chooseTogether } from "./together.ts";
 
 const KB = 1 << 10;
 const upload = (size: number, isAlone = false) => ({ file: { size }, isAlone }) as Upload;

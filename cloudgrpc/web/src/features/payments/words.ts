@@ -1,20 +1,17 @@
-/** The sentences of buying storage with their French. They load with later.js. */
-export const french = {
-  // The default offers
+/** The sentences of buying storage, with their French. */
+import { translator } from "../../lib/language.ts";
+import { t as outer } from "../../lib/words.ts";
+
+/** The descriptions of the default offers, which come from the server. */
+export const DEFAULT_OFFERS = {
   "A shelf for documents": "Une étagère pour les documents",
   "Documents and some photos": "Des documents et quelques photos",
   "A family's photos": "Les photos d’une famille",
   "Photos and videos": "Photos et vidéos",
-  // Unfinished uploads on the storage page
-  "Each takes its full size until it is finished or discarded.":
-    "Chacun occupe toute sa taille jusqu’à ce qu’il soit terminé ou abandonné.",
-  "from you": "de vous",
-  "from {email}": "de {email}",
-  "through a link": "par un lien",
-  "Discard": "Abandonner",
-  "Discard the upload of {name}?": "Abandonner l’envoi de {name} ?",
-  "What has arrived so far is lost.": "Ce qui est déjà arrivé sera perdu.",
-  // All steps
+};
+
+export const t = translator(outer, {
+  ...DEFAULT_OFFERS,
   "{size} more": "{size} de plus",
   "Step {n} of 4": "Étape {n} sur 4",
   "Do not pay again.": "Ne payez pas une deuxième fois.",
@@ -24,13 +21,8 @@ export const french = {
   "Sandbox: payments are simulated with a test amount. No money moves.":
     "Mode d’essai : les paiements sont simulés avec un montant fictif. Rien n’est prélevé.",
   "For": "Pour",
-  "Amount": "Montant",
   "Paid with": "Payé avec",
-  "Number": "Numéro",
-  "When": "Quand",
-  "Refunded": "Remboursé",
   "Reference": "Référence",
-  // Ordering
   "Storage is not sold here": "L’espace n’est pas en vente ici",
   "Ask the operator of this drive for more storage.": "Demandez plus d’espace à l’exploitant de ce service.",
   "How much more?": "Combien de plus ?",
@@ -53,7 +45,6 @@ export const french = {
     "Si votre téléphone demande {amount}, vous pouvez confirmer. L’espace sera alors ajouté.",
   "Contacting {operator}": "Nous contactons {operator}",
   "Keep your phone at hand.": "Gardez votre téléphone à portée de main.",
-  // States
   "This account has no such payment": "Ce paiement n’existe pas dans ce compte",
   "No answer from the server. You see this payment as it was at {time}.":
     "Le serveur ne répond pas. Vous voyez ce paiement tel qu’il était à {time}.",
@@ -89,7 +80,6 @@ export const french = {
   "Keep it": "Le garder",
   "The server did not answer. The purchase may still be open.":
     "Le serveur n’a pas répondu. L’achat est peut-être encore en cours.",
-  // Receipt
   "This payment was refunded": "Ce paiement a été remboursé",
   "Receipt": "Reçu",
   "You have {quota} now": "Vous avez maintenant {quota}",
@@ -97,21 +87,10 @@ export const french = {
   "Thank you. Your payment has arrived.": "Merci. Votre paiement est arrivé.",
   "Its storage was taken back.": "L’espace correspondant a été retiré.",
   "Print or save": "Imprimer ou enregistrer",
-  // Storage page
   "More storage": "Plus d’espace",
-  "Payments": "Paiements",
   "You have not bought storage yet.": "Vous n’avez pas encore acheté d’espace.",
   "What": "Quoi",
-  "State": "État",
-  "unclear": "incertain",
   "waiting": "en attente",
-  "paid": "payé",
-  "refunded": "remboursé",
-  "cancelled": "annulé",
-  "not paid": "non payé",
-  "Empty the trash or delete files to make room.":
-    "Videz la corbeille ou supprimez des fichiers pour faire de la place.",
-  // Refusals and failures
   "This number belongs to another operator. Try again.": "Ce numéro appartient à un autre opérateur. Réessayez.",
   "The price has changed. Check the new one.": "Le prix a changé. Vérifiez le nouveau.",
   "This offer has ended.": "Cette offre n’existe plus.",
@@ -133,4 +112,6 @@ export const french = {
   "Do not confirm it on your phone.": "Ne le confirmez pas sur votre téléphone.",
   "No storage was added": "Aucun espace n’a été ajouté",
   "Reason: {reason}": "Motif : {reason}",
-};
+});
+
+export type Sentence = Parameters<typeof t>[0];

@@ -1,13 +1,9 @@
 /** The address of the page: where the person is, and how to get elsewhere without loading the page again. */
 import { signal } from "@preact/signals";
-import type { JSX, TargetedMouseEvent } from "preact";
-
-const PLACES = ["files", "shared", "preview", "search", "trash", "storage", "buy", "payment", "account"] as const;
-
-export type Place = typeof PLACES[number];
 
 export interface Address {
-  place: Place;
+  /** The name of a route: the first part of the path. */
+  place: string;
   /** What follows the place, decoded: /files/Boutique/Notes gives ["Boutique", "Notes"]. */
   parts: string[];
   query: URLSearchParams;
@@ -18,12 +14,14 @@ export interface Address {
 /** The gateway takes this for the address of a file's bytes, but a folder may have such a name, too. */
 const DOWNLOAD = /^\/files\/[0-9a-f]{32}\/[^/]+$/;
 
+let places = ["files"];
+
 export const address = signal<Address>(parse(globalThis.location ? location.pathname + location.search : "/"));
 
 export function parse(path: string): Address {
   const [pathname, search] = path.split(/\?(.*)/);
   const [first = "files", ...parts] = pathname.split("/").filter(Boolean).map(decoded);
-  const place = PLACES.find((each) => each === first) ?? "files";
+  const place = places.includes(first) ? first : "files";
   return { place, parts: place === first ? parts : [], query: new URLSearchParams(search), path };
 }
 
@@ -53,21 +51,10 @@ function read(): void {
   address.value = parse(location.pathname + location.search);
 }
 
-/** Follow the browser's back and forward buttons. */
-export function followHistory(): void {
+/** Read the address, also after the browser's back and forward buttons. `known`: the names of the routes. */
+export function followHistory(known = places): void {
+  places = known;
+  read();
   history.scrollRestoration = "manual"; // a list does it, once it has its height
   addEventListener("popstate", read);
-}
-
-/** A link inside the page. Ctrl, shift and middle click open a tab as everywhere. */
-export function Link({ href, onClick, ...rest }: JSX.IntrinsicElements["a"] & { href: string }): JSX.Element {
-  const follow = (event: TargetedMouseEvent<HTMLAnchorElement>) => {
-    onClick?.(event);
-    if (event.defaultPrevented || event.button || event.ctrlKey || event.metaKey || event.shiftKey || event.altKey) {
-      return;
-    }
-    event.preventDefault();
-    go(href);
-  };
-  return <a href={href} onClick={follow} {...rest} />;
 }

@@ -1,0 +1,55 @@
+/** The sentences of people and keys, with their French. */
+import { translator } from "../../../lib/language.ts";
+import { t as outer } from "../../lib/words.ts";
+
+export const t = translator(outer, {
+  "can view": "peut consulter",
+  "can operate": "peut exploiter",
+  "Create a key": "Créer une clé",
+  "Give each operator a key, so that events show who acted. Only the gateway’s own key manages keys.":
+    "Donnez une clé à chaque exploitant : les événements diront qui a agi. Seule la clé de la passerelle gère les clés.",
+  "Role": "Rôle",
+  "revoked": "révoquée",
+  "Created": "Création",
+  "Copy the key now. The gateway cannot show it again.":
+    "Copiez la clé maintenant. La passerelle ne pourra plus la donner.",
+  "Revoke the key {name}?": "Révoquer la clé {name} ?",
+  "It stops working at once. Its name cannot be used again.":
+    "Elle cesse aussitôt de fonctionner. Son nom ne pourra plus servir.",
+  "Tell them by e-mail": "Prévenir par e-mail",
+  "E-mail addresses": "Adresses e-mail",
+  "Invited: {n}. Had an account already: {known}.": "Invités : {n}. Déjà inscrits : {known}.",
+  "Revoke the invitation?": "Révoquer l’invitation ?",
+  "A new address ends all sessions, and gives the files to its owner.":
+    "Une nouvelle adresse ferme toutes les sessions et donne les fichiers à son titulaire.",
+  "Such as 2 GB, +500 MB or -1 GB": "Par exemple 2 Go, +500 Mo ou -1 Go",
+  "Quota": "Quota",
+  "Quota (optional)": "Quota (facultatif)",
+  "New quota: {quota}. Promised to all accounts: {all}.": "Nouveau quota : {quota}. Promis à tous les comptes : {all}.",
+  "Above its quota, the account is read-only until files are deleted.":
+    "Au-delà de son quota, le compte reste en lecture seule jusqu’à la suppression de fichiers.",
+  "Disable the account?": "Désactiver le compte ?",
+  "This ends its sessions and blocks sign-in. The files are kept.":
+    "Ses sessions sont fermées et la connexion est bloquée. Les fichiers sont conservés.",
+  "Enable the account again?": "Réactiver le compte ?",
+  "Delete the account?": "Supprimer le compte ?",
+  "Its files are deleted at once and permanently. Its payments are kept.":
+    "Ses fichiers sont supprimés aussitôt et définitivement. Ses paiements sont conservés.",
+  "disabled": "désactivé",
+  "closed": "fermé",
+  "Create an account": "Créer un compte",
+  "Last sign-in": "Dernière connexion",
+  "Invitations": "Invitations",
+  "Change the quota": "Modifier le quota",
+  "Enable": "Réactiver",
+  "Disable": "Désactiver",
+  "Last used": "Dernière utilisation",
+  "Program": "Programme",
+  "Newest files": "Derniers fichiers",
+  "does not work": "hors service",
+  "Folder (optional)": "Dossier (facultatif)",
+  "Last day (optional)": "Dernier jour (facultatif)",
+  "Read-only": "Lecture seule",
+});
+
+export type Sentence = Parameters<typeof t>[0];

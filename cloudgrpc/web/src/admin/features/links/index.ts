@@ -1,0 +1,2 @@
+/** Public links: what the rest of the console uses. */
+export { LinkList, LinksPage } from "./links.tsx";

@@ -1,0 +1,82 @@
+/** The sentences of nodes, with their French. */
+import { translator } from "../../../lib/language.ts";
+import { t as outer } from "../../lib/words.ts";
+
+export const t = translator(outer, {
+  "Drain {node}?": "Vider {node} ?",
+  "Its copies move to the other nodes. Files stay readable.":
+    "Ses copies partent vers les autres nœuds. Les fichiers restent lisibles.",
+  "Other nodes that take data now: {n}": "Autres nœuds qui acceptent des données : {n}",
+  "Drain {node}": "Vider {node}",
+  "Stop draining {node}?": "Arrêter le vidage de {node} ?",
+  "It takes data again, and copies move back to it.": "Il accepte à nouveau des données, et des copies y reviennent.",
+  "{node} still holds copies. It can be removed once it is drained.":
+    "{node} contient encore des copies. Il pourra être retiré une fois vidé.",
+  "Remove {node}?": "Retirer {node} ?",
+  "{n} files exist only on {node}. Removing it loses them.":
+    "{n} fichiers n’existent que sur {node}. Si vous le retirez, ils sont perdus.",
+  "No file will be lost.": "Aucun fichier ne sera perdu.",
+  "What is on its disk now cannot join again.": "Ce qui est sur son disque ne pourra plus revenir dans le cluster.",
+  "Remove {node}": "Retirer {node}",
+  "More would be lost now. Cancel, and begin again.":
+    "La perte serait maintenant plus grande. Annulez, puis recommencez.",
+  "{node} was removed.": "{node} a été retiré.",
+  "Revoke the certificates and codes of {node}?": "Révoquer les certificats et codes de {node} ?",
+  "The gateway then refuses the node, and rebuilds its copies from the others.":
+    "La passerelle refuse alors ce nœud et refait ses copies à partir des autres.",
+  "Start the repair?": "Lancer la réparation ?",
+  "Do not wait for nodes that just went offline": "Ne pas attendre les nœuds hors ligne depuis peu",
+  "Repair started. Chunks with too few copies: {n}. Without any: {lost}.":
+    "Réparation lancée. Blocs en manque de copies : {n}. Sans aucune : {lost}.",
+  "Scrub {node}?": "Relire {node} ?",
+  "Scrub all nodes?": "Relire tous les nœuds ?",
+  "The scrub has started. Each node’s page shows the result.":
+    "La relecture a commencé. La page de chaque nœud en donne le résultat.",
+  "Without certificates, a node runs on the gateway’s machine. For other machines, first run: {command}":
+    "Sans certificats, un nœud tourne sur la machine de la passerelle. Pour d’autres machines, lancez d’abord : {command}",
+  "Capacity in GB": "Capacité en Go",
+  "Its address": "Son adresse",
+  "Its port": "Son port",
+  "Where it reaches the gateway (optional)": "Où il joint la passerelle (facultatif)",
+  "{node} exists and is online.": "{node} existe et est en ligne.",
+  "{node} has joined": "{node} est arrivé",
+  "The code has expired": "Le code a expiré",
+  "Paste this line on the new machine.": "Collez cette ligne sur la nouvelle machine.",
+  "Paste this line on the gateway’s machine.": "Collez cette ligne sur la machine de la passerelle.",
+  "It asks for this code, which works once, for 15 minutes.":
+    "Elle demande ce code, valable une fois, pendant 15 minutes.",
+  "Copy the code": "Copier le code",
+  "The code leads to {address}, so it works only on the gateway’s machine.":
+    "Le code mène à {address} : il ne fonctionne que sur la machine de la passerelle.",
+  "draining": "en vidage",
+  "empty": "vide",
+  "takes no new chunks": "n’accepte plus de données",
+  "online": "en ligne",
+  "No heartbeat for {time}.": "Aucun signal depuis {time}.",
+  "It can be removed.": "Il peut être retiré.",
+  "{n} copies to move": "{n} copies à déplacer",
+  "about {time}": "environ {time}",
+  "Stop draining": "Arrêter le vidage",
+  "Drain": "Vider",
+  "Node": "Nœud",
+  "Latency": "Latence",
+  "Waiting for {node}": "En attente de {node}",
+  "The code ends: {time}": "Fin du code : {time}",
+  "Copies that cannot move": "Copies impossibles à déplacer",
+  "Zone": "Zone",
+  "Health": "Santé",
+  "Failed calls": "Appels échoués",
+  "Last scrub": "Dernière relecture",
+  "Running scrub": "Relecture en cours",
+  "Certificate ends": "Fin du certificat",
+  "Some files now depend on another offline node coming back.":
+    "Certains fichiers dépendent maintenant du retour d’un autre nœud hors ligne.",
+}, {
+  "{n} files exist only on {node}. Removing it loses them.": [
+    "{n} file exists only on {node}. Removing it loses the file.",
+    "{n} fichier n’existe que sur {node}. Si vous retirez ce nœud, il est perdu.",
+  ],
+  "{n} copies to move": ["{n} copy to move", "{n} copie à déplacer"],
+});
+
+export type Sentence = Parameters<typeof t>[0];

@@ -1,0 +1,2 @@
+/** Payments: what the rest of the console uses. */
+export { PaymentsPage, PaymentTable } from "./page.tsx";

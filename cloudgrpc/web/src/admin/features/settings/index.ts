@@ -1,0 +1,2 @@
+/** Settings: what the rest of the console uses. */
+export { JoiningNote, SettingsPage } from "./settings.tsx";

@@ -1,0 +1,30 @@
+/** The sentences of settings, with their French. */
+import { translator } from "../../../lib/language.ts";
+import { t as outer } from "../../lib/words.ts";
+
+export const t = translator(outer, {
+  "Everybody": "Tout le monde",
+  "Invited people": "Les personnes invitées",
+  "Certain domains, and invited people": "Certains domaines et les personnes invitées",
+  "Nobody": "Personne",
+  "Save": "Enregistrer",
+  "The gateway’s configuration applies again.": "La configuration de la passerelle s’applique à nouveau.",
+  "Reset": "Réinitialiser",
+  "Settings": "Réglages",
+  "Logo": "Logo",
+  "PNG, JPEG, WebP or SVG, up to 128 KB": "PNG, JPEG, WebP ou SVG, jusqu’à 128 ko",
+  "Text on the sign-in page": "Texte de la page de connexion",
+  "Plain text": "Texte simple",
+  "Link to the terms": "Lien vers les conditions",
+  "Prices": "Prix",
+  "Who may join": "Qui peut s’inscrire",
+  "Domains, if you chose them": "Domaines, le cas échéant",
+  "Existing accounts are not affected.": "Les comptes existants ne sont pas touchés.",
+  "This file is empty or too large.": "Ce fichier est vide ou trop grand.",
+  "Storage in MB": "Espace en Mo",
+  "Price in XAF": "Prix en XAF",
+  "ID": "Identifiant",
+  "Description": "Description",
+});
+
+export type Sentence = Parameters<typeof t>[0];

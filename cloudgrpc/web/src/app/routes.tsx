@@ -1,0 +1,45 @@
+/** The views of the drive, by the first part of their address. */
+import type { JSX } from "preact";
+import type { Bilingual } from "../lib/language.ts";
+import { address } from "../lib/router.ts";
+import { lazyView } from "../ui/lazy.tsx";
+import { FolderPage, PreviewPage, SearchPage } from "../features/files/index.ts";
+import { chooseFiles } from "../features/transfers/index.ts";
+
+interface Route {
+  title: Bilingual;
+  view: () => JSX.Element;
+  /** With an icon, the view has a link in the navigation, in the order of the table. */
+  icon?: string;
+  /** A phone has no tab for it. */
+  isRailOnly?: boolean;
+  /** What surrounds the view instead of the top bar and the navigation. */
+  frame?: "purchase" | "none";
+}
+
+const later = lazyView<typeof import("./later.ts")>;
+const SharedPage = later("SharedPage");
+
+export const ROUTES: Record<string, Route> = {
+  files: { title: ["Files", "Fichiers"], view: Folder, icon: "folder" },
+  shared: { title: ["Shared", "Partagés"], view: Shared, icon: "people" },
+  trash: { title: ["Trash", "Corbeille"], view: later("TrashPage"), icon: "trash", isRailOnly: true },
+  storage: { title: ["Storage", "Espace"], view: later("StoragePage"), icon: "storage" },
+  account: { title: ["Account", "Compte"], view: later("AccountPage"), icon: "person" },
+  search: { title: ["Results", "Résultats"], view: SearchPage },
+  preview: { title: ["Details", "Détails"], view: PreviewPage, frame: "none" },
+  buy: { title: ["Buy storage", "Acheter de l’espace"], view: later("BuyPage"), frame: "purchase" },
+  payment: { title: ["Payment", "Paiement"], view: later("PaymentPage"), frame: "purchase" },
+};
+
+export function currentRoute(): Route {
+  return ROUTES[address.value.place];
+}
+
+function Folder(): JSX.Element {
+  return <FolderPage addFiles={() => chooseFiles("files")} />;
+}
+
+function Shared(): JSX.Element {
+  return address.value.parts.length ? <Folder /> : <SharedPage />;
+}

@@ -1,0 +1,40 @@
+/** A closed account, and how to open it again. */
+import type { JSX } from "preact";
+import { call } from "../../lib/api.ts";
+import { errorText } from "../../lib/errors.ts";
+import { day } from "../../lib/format.ts";
+import { refreshAccount, refreshSelling, refreshStorage } from "../../lib/session.ts";
+import { Empty } from "../../ui/answers.tsx";
+import { toast } from "../../ui/dialogs.tsx";
+import { useWork } from "../../ui/forms.ts";
+import { refresh } from "../files/index.ts";
+import { t } from "./words.ts";
+
+/** In the place of every page that needs an open account. */
+export function Closed({ at }: { at: string }): JSX.Element {
+  return (
+    <Empty icon="info">
+      <h1 class="title">{t("This account is closed")}</h1>
+      <p>{t("Its files will be deleted on {day}. Until then you can open it again.", { day: day(at) })}</p>
+      <ReopenButton />
+    </Empty>
+  );
+}
+
+export function ReopenButton(): JSX.Element {
+  const work = useWork();
+  const reopen = async () => {
+    await call("AuthService/ReopenAccount", {});
+    await refreshAccount();
+    await Promise.all([refreshStorage(), refreshSelling(), refresh()]);
+    toast(t("Your account is open again."));
+  };
+  return (
+    <>
+      <button type="button" class="button main" aria-disabled={work.isBusy} onClick={() => work.run(reopen)}>
+        {t("Open it again")}
+      </button>
+      {!!work.error && <p class="error" role="alert">{errorText(work.error)}</p>}
+    </>
+  );
+}

@@ -1,0 +1,3 @@
+/** Signing in, the account, its access keys and its storage: what loads on demand. */
+export { AccountPage } from "./account/account.tsx";
+export { StoragePage } from "./storage/storage.tsx";

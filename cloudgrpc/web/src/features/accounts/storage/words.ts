@@ -1,0 +1,36 @@
+/** The sentences of the storage page, with their French. */
+import { translator } from "../../../lib/language.ts";
+import { t as outer } from "../words.ts";
+
+export const t = translator(outer, {
+  "Videos": "Vidéos",
+  "Pictures": "Photos",
+  "Archives": "Archives",
+  "PDF": "PDF",
+  "Documents": "Documents",
+  "Audio": "Audio",
+  "Older versions": "Anciennes versions",
+  "of {quota} used": "sur {quota} utilisés",
+  "Other files": "Autres fichiers",
+  "Spreadsheets": "Tableurs",
+  "Part of this": "Dont",
+  "Each takes its full size until it is finished or discarded.":
+    "Chacun occupe toute sa taille jusqu’à ce qu’il soit terminé ou abandonné.",
+  "from you": "de vous",
+  "from {email}": "de {email}",
+  "through a link": "par un lien",
+  "Discard": "Abandonner",
+  "Discard the upload of {name}?": "Abandonner l’envoi de {name} ?",
+  "What has arrived so far is lost.": "Ce qui est déjà arrivé sera perdu.",
+  "Empty the trash or delete files to make room.":
+    "Videz la corbeille ou supprimez des fichiers pour faire de la place.",
+  "Delete older versions": "Supprimer les anciennes versions",
+  "Delete all older versions?": "Supprimer toutes les anciennes versions ?",
+  "Each file keeps its current content. This cannot be undone.":
+    "Chaque fichier garde son contenu actuel. Cette action est irréversible.",
+  "Make room automatically": "Faire de la place automatiquement",
+  "When a file of yours does not fit, the oldest items in the trash and the oldest versions are deleted permanently, until it does.":
+    "Quand un de vos fichiers ne tient pas, les plus anciens éléments de la corbeille et les plus anciennes versions sont supprimés définitivement, jusqu’à ce qu’il tienne.",
+});
+
+export type Sentence = Parameters<typeof t>[0];

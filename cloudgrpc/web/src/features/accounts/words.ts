@@ -1,0 +1,46 @@
+/** The sentences of signing in, and those that the folders below share, with their French. */
+import { translator } from "../../lib/language.ts";
+import { t as outer } from "../../lib/words.ts";
+
+export const t = translator(outer, {
+  "Your files, on every phone and computer": "Vos fichiers, sur tous vos téléphones et ordinateurs",
+  "Send me a code": "Recevoir un code",
+  "No password. New here? The same code opens your account, with {free} free.":
+    "Pas de mot de passe. Nouveau ? Le même code ouvre votre compte, avec {free} gratuit.",
+  "Enter the code": "Saisir le code",
+  "This server sends no mail. The code for {mail} is in its terminal or log.":
+    "Ce serveur n’envoie pas d’e-mail. Le code pour {mail} est dans son terminal ou son journal.",
+  "We sent six digits to {mail}.": "Nous avons envoyé six chiffres à {mail}.",
+  "Prices of more storage": "Prix de l’espace supplémentaire",
+  "No password. New accounts need an invitation.": "Pas de mot de passe. Il faut une invitation pour créer un compte.",
+  "No password. New here? Use the address of your organization, or the one that was invited.":
+    "Pas de mot de passe. Nouveau ? Utilisez l’adresse de votre organisation, ou celle qui a été invitée.",
+  "No password. This drive takes no new accounts.": "Pas de mot de passe. Les inscriptions sont fermées.",
+  "Code": "Code",
+  "Your name": "Votre nom",
+  "Asked once, as this address is new here.": "Demandé une seule fois, car cette adresse est nouvelle.",
+  "Stay signed in on this device for 30 days": "Rester connecté 30 jours sur cet appareil",
+  "No mail? Look in the spam folder. You can ask for a new code in {time}.":
+    "Pas de message ? Regardez dans les indésirables. Nouveau code possible dans {time}.",
+  "Sign in again to continue": "Reconnectez-vous pour continuer",
+  "Code sent to {mail} if it has an account. New accounts get none for some hours.":
+    "Code envoyé à {mail} si cette adresse a un compte. Pas de nouveau compte pendant quelques heures.",
+  "Code sent to {mail}": "Code envoyé à {mail}",
+  "Hide this note": "Masquer ce message",
+  "No storage is left. You can still download and delete.":
+    "Il ne reste plus d’espace. Vous pouvez encore télécharger et supprimer.",
+  "Only {size} left. Uploads stop when it is full.":
+    "Il ne reste que {size}. Les envois s’arrêtent quand l’espace est plein.",
+  "No mail? Look in the spam folder.": "Pas de message ? Regardez dans les indésirables.",
+  "Send a new code": "Recevoir un nouveau code",
+  "A new code is on its way.": "Un nouveau code est en route.",
+  "Your session has ended. Nothing is lost: your uploads resume afterwards.":
+    "Votre session a pris fin. Rien n’est perdu : vos envois reprendront ensuite.",
+  "This account is closed": "Ce compte est fermé",
+  "Its files will be deleted on {day}. Until then you can open it again.":
+    "Ses fichiers seront supprimés le {day}. D’ici là, vous pouvez le rouvrir.",
+  "Open it again": "Rouvrir le compte",
+  "Your account is open again.": "Votre compte est de nouveau ouvert.",
+});
+
+export type Sentence = Parameters<typeof t>[0];

@@ -1,0 +1,22 @@
+/** The sentences of the preview, with their French. */
+import { translator } from "../../../lib/language.ts";
+import { t as outer } from "../words.ts";
+
+export const t = translator(outer, {
+  "Link to": "Lien vers",
+  "kept while storage is free": "gardée tant qu’il reste de l’espace",
+  "current": "actuelle",
+  "Back to the folder": "Retour au dossier",
+  "{n} of {all}": "{n} sur {all}",
+  "Folder": "Dossier",
+  "Versions": "Versions",
+  "This kind of file has no preview. Download it.": "Ce type de fichier n’a pas d’aperçu. Téléchargez-le.",
+  "Open the PDF": "Ouvrir le PDF",
+  "This file is empty.": "Ce fichier est vide.",
+  "These are the first {size}. Download the file to read all of it.":
+    "Voici les {size} du début. Téléchargez le fichier pour le lire en entier.",
+  "Version {n}": "Version {n}",
+  "Version {n} is the current one again.": "La version {n} est de nouveau la version actuelle.",
+  "Delete version {n}": "Supprimer la version {n}",
+  "Version {n} is deleted.": "La version {n} est supprimée.",
+});

@@ -1,0 +1,25 @@
+/** The sentences of the trash, with their French. */
+import { translator } from "../../../lib/language.ts";
+import { t as outer } from "../words.ts";
+
+export const t = translator(outer, {
+  "{n} days left": "encore {n} jours",
+  "Empty the trash": "Vider la corbeille",
+  "Nothing is in the trash.": "La corbeille est vide.",
+  "Deleted files stay here for {n} days and count as used storage: {size}.":
+    "Les fichiers supprimés restent ici {n} jours et comptent dans l’espace utilisé : {size}.",
+  "Delete “{name}” permanently?": "Supprimer « {name} » définitivement ?",
+  "Empty the trash?": "Vider la corbeille ?",
+  "Restored to “{folder}”.": "Restauré dans « {folder} ».",
+  "Restore all since…": "Tout restaurer depuis…",
+  "Restore what was deleted": "Restaurer ce qui a été supprimé",
+  "Deleted since": "Supprimé depuis",
+  "Everything returns to its folder. Nothing is overwritten: a name that is taken gets a number.":
+    "Tout retourne dans son dossier. Rien n’est écrasé : un nom déjà pris reçoit un numéro.",
+  "Nothing was deleted since then.": "Rien n’a été supprimé depuis.",
+  "Restored: {n}.": "Restaurés : {n}.",
+  "With another name or folder: {n}.": "Avec un autre nom ou dossier : {n}.",
+  "Left in the trash, as the path is too long: {n}.": "Restés dans la corbeille, car le chemin est trop long : {n}.",
+}, {
+  "{n} days left": ["{n} day left", "encore {n} jour"],
+});

@@ -1,0 +1,2 @@
+/** Public links, and sharing with people: what the rest of the page uses. */
+export { sharingActions } from "./actions.ts";

@@ -1,0 +1,43 @@
+/** The sentences of the dialog for sharing, and of the page "Shared", with their French. */
+import { translator } from "../../../lib/language.ts";
+import { t as outer } from "../words.ts";
+
+export const t = translator(outer, {
+  "with {n} people": "avec {n} personnes",
+  "With me": "Avec moi",
+  "By me": "Par moi",
+  "“{name}” in your programs": "« {name} » dans vos programmes",
+  "Nobody shares anything with you yet.": "Personne ne partage encore rien avec vous.",
+  "You share nothing yet.": "Vous ne partagez encore rien.",
+  "Stop sharing": "Ne plus partager",
+  "{who} can no longer open “{name}”.": "{who} ne peut plus ouvrir « {name} ».",
+  "Remove “{name}” from your list?": "Retirer « {name} » de votre liste ?",
+  "Only {who} can share it with you again.": "Pour le retrouver, il faudra que {who} le partage à nouveau.",
+  "Public link": "Lien public",
+  "Anyone with a link can use it. No account needed.": "Toute personne qui a un lien peut l’utiliser, sans compte.",
+  "Public links are turned off on this server.": "Les liens publics sont désactivés sur ce serveur.",
+  "Create a link": "Créer un lien",
+  "Add another link": "Ajouter un autre lien",
+  "Request files": "Demander des fichiers",
+  "Options": "Options",
+  "Visitors can": "Les visiteurs peuvent",
+  "download and upload": "voir et déposer",
+  "only upload": "seulement déposer",
+  "Password": "Mot de passe",
+  "unchanged": "inchangé",
+  "Remove the password": "Retirer le mot de passe",
+  "no limit": "sans limite",
+  "Upload limit (MB)": "Limite de dépôt (Mo)",
+  "Mail me when files arrive": "M’avertir par e-mail des fichiers reçus",
+  "Name for you": "Nom pour vous",
+  "End the link": "Terminer le lien",
+  "End this link?": "Terminer ce lien ?",
+  "Nobody can open it again. Your files stay.": "Personne ne pourra plus l’ouvrir. Vos fichiers restent.",
+  "The address can no longer be shown.": "L’adresse ne peut plus être affichée.",
+  "Turn on again": "Réactiver",
+  "May": "Droits",
+  "remove": "retirer",
+  "They get a mail, and sign in with this address.": "La personne reçoit un e-mail et se connecte avec cette adresse.",
+}, {
+  "with {n} people": ["with {n} person", "avec {n} personne"],
+});

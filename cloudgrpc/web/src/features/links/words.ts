@@ -1,0 +1,23 @@
+/** The sentences of copying a link, with their French. */
+import { translator } from "../../lib/language.ts";
+import { t as outer } from "../../lib/words.ts";
+
+export const t = translator(outer, {
+  "until {day}": "jusqu’au {day}",
+  "Share": "Partager",
+  "Copy a public link": "Copier un lien public",
+  "The link is copied.": "Le lien est copié.",
+  "suspended after a restore": "suspendu après une restauration",
+  "upload only": "dépôt seul",
+  "with password": "avec mot de passe",
+  "opened {n} times": "ouvert {n} fois",
+  "{n} downloads": "{n} téléchargements",
+  "{done} of {n} downloads": "{done} sur {n} téléchargements",
+  "{size} of {limit} received": "{size} reçus sur {limit}",
+}, {
+  "opened {n} times": ["opened once", "ouvert {n} fois"],
+  "{n} downloads": ["{n} download", "{n} téléchargement"],
+  "{done} of {n} downloads": ["{done} of {n} download", "{done} sur {n} téléchargement"],
+});
+
+export type Sentence = Parameters<typeof t>[0];

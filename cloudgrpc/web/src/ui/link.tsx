@@ -1,0 +1,16 @@
+/** A link inside the page. */
+import type { JSX, TargetedMouseEvent } from "preact";
+import { go } from "../lib/router.ts";
+
+/** Ctrl, shift and middle click open a tab as everywhere. */
+export function Link({ href, onClick, ...rest }: JSX.IntrinsicElements["a"] & { href: string }): JSX.Element {
+  const follow = (event: TargetedMouseEvent<HTMLAnchorElement>) => {
+    onClick?.(event);
+    if (event.defaultPrevented || event.button || event.ctrlKey || event.metaKey || event.shiftKey || event.altKey) {
+      return;
+    }
+    event.preventDefault();
+    go(href);
+  };
+  return <a href={href} onClick={follow} {...rest} />;
+}

@@ -1,0 +1,104 @@
+"""Check the imports of cloudgrpc/web/src against the layers of the page, and print each one that breaks a rule."""
+
+from __future__ import annotations
+
+import posixpath
+import re
+import sys
+from collections.abc import Iterator, Mapping
+from graphlib import CycleError, TopologicalSorter
+from pathlib import Path
+from typing import NamedTuple
+
+SOURCES = Path(__file__).resolve().parents[1] / "cloudgrpc" / "web" / "src"
+LAYERS = ("lib", "ui", "features", "app")  # the lowest first
+CONSOLE = "admin"  # has the same layers, and also uses the drive's lib and ui
+SHARED = ("lib", "ui")
+PUBLIC = ("index.ts", "later.ts")  # the modules of a feature that others may import
+START = "app/main.tsx"
+IMPORT = re.compile(r"""(?:\bfrom\s+|\bimport\s*\(?\s*)["'](\.[^"']+)["']""")
+TYPE_IMPORT = re.compile(r"\btypeof import\([^)]*\)|^(?:import|export) type\b[^;]*;", re.MULTILINE)
+
+Graph = Mapping[str, set[str]]
+
+
+class Position(NamedTuple):
+    """Where a module lies. `feature` is the folder of its feature, or "" outside of features."""
+
+    is_console: bool
+    layer: str
+    feature: str
+
+
+def position(module: str) -> Position:
+    parts = module.removeprefix(f"{CONSOLE}/").split("/")
+    feature = re.match(rf"({CONSOLE}/)?features/[^/]+(?=/)", module)
+    layer = parts[0] if feature or parts[0] != "features" else ""
+    return Position(module.startswith(f"{CONSOLE}/"), layer, feature[0] if feature else "")
+
+
+def imports(module: str, text: str) -> set[str]:
+    return {posixpath.normpath(posixpath.join(posixpath.dirname(module), path)) for path in IMPORT.findall(text)}
+
+
+def violations(modules: Mapping[str, str]) -> Iterator[str]:
+    """Yield a sentence for each broken rule. `modules`: the source text by its path."""
+    graph = {module: imports(module, text) for module, text in modules.items()}
+    features: dict[str, set[str]] = {}
+    for module, imported in sorted(graph.items()):
+        here = position(module)
+        if here.layer not in LAYERS:
+            yield f"{module} lies in no layer: move it to lib, ui, features/TOPIC or app"
+            continue
+        if here.layer == "lib" and module.endswith(".tsx"):
+            yield f"{module} draws, but lib has no UI"
+        yield from (f"{module} imports {other}: {why}" for other in sorted(imported) if (why := _refusal(here, other)))
+        if here.feature:
+            features.setdefault(here.feature, set()).update(
+                {position(one).feature for one in imported} - {here.feature}
+            )
+    yield from _circle("modules", graph)
+    yield from _circle("features", features)
+    yield from _loaded_too_early({name: imports(name, TYPE_IMPORT.sub("", text)) for name, text in modules.items()})
+
+
+def _refusal(here: Position, module: str) -> str:
+    """Return why code at `here` must not import a module, or "" if it may."""
+    there = position(module)
+    if there.layer not in LAYERS:
+        return "it lies in no layer"
+    if there.is_console != here.is_console and (there.is_console or there.layer not in SHARED):
+        return "the drive and the console share only the drive's lib and ui"
+    if LAYERS.index(there.layer) > LAYERS.index(here.layer):
+        return f"imports point down, and {there.layer} lies above {here.layer}"
+    if there.feature not in ("", here.feature) and module.removeprefix(f"{there.feature}/") not in PUBLIC:
+        return f"that is the inside of a feature, so use its {' or '.join(PUBLIC)}"
+    return ""
+
+
+def _circle(kind: str, graph: Graph) -> Iterator[str]:
+    try:
+        TopologicalSorter(graph).prepare()
+    except CycleError as error:
+        yield f"{kind} import each other: {' -> '.join(reversed(error.args[1]))}"
+
+
+def _loaded_too_early(graph: Graph) -> Iterator[str]:
+    first_visit = [START]
+    for module in first_visit:
+        for other in sorted(graph.get(module, set()).difference(first_visit)):
+            if other.endswith("/later.ts"):
+                yield f"{module} imports {other}: a first visit would load it, so use ui/lazy.tsx"
+            else:
+                first_visit.append(other)
+
+
+def main() -> int:
+    paths = [*SOURCES.rglob("*.ts"), *SOURCES.rglob("*.tsx")]
+    found = list(violations({path.relative_to(SOURCES).as_posix(): path.read_text("utf-8") for path in paths}))
+    sys.stdout.writelines(f"{line}\n" for line in found)
+    return 1 if found else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
