@@ -171,7 +171,7 @@ def test_what_is_moved_into_a_folder_that_is_deleted_meanwhile_goes_with_it_or_s
         moved, trashed = database.race(
             [partial(changes.move, alice, file_id, Move(target), LIMITS), partial(changes.trash, alice, target)]
         )
-        assert trashed is None
+        assert trashed is True
         if isinstance(moved, Missing):
             assert path_of(database, alice, file_id) == f"/file{number}"
         else:
