@@ -1,7 +1,7 @@
 """CloudGrpc: a self-hosted cloud drive on its own self-healing storage nodes.
 
-Programs begin with `from cloudgrpc import Drive`; see docs/python.md. `cli` runs every subcommand.
-docs/architecture.md describes the folders, the layers and the data flows.
+Programs begin with `from cloudgrpc import Drive`; see docs/programming/python.md. `cli` runs every subcommand.
+docs/developing/architecture.md describes the folders, the layers and the data flows.
 """
 
 from importlib import import_module

@@ -1,13 +1,12 @@
 """Write the tables in docs/ that the program's own code defines. With `--check`, only report those that are stale.
 
-    table       page                      source
-    settings    docs/configuration.md     cloudgrpc/config/settings.py, and the comment above each key in config.toml
-    exit codes  docs/reference.md         cloudgrpc/cli.py
-    rpcs        docs/api.md               proto/
-    events      docs/api.md               cloudgrpc/core/event_kinds.py
-    errors      docs/api.md               cloudgrpc/errors.py
-    messages    docs/troubleshooting.md   cloudgrpc/errors.py, for the codes in the first column
-    targets     docs/performance.md       scripts/bench.py
+    table       page in docs/              source
+    settings    running/configuration.md   cloudgrpc/config/settings.py, and the comment above each key in config.toml
+    exit codes  programming/reference.md   cloudgrpc/cli.py
+    rpcs        programming/api.md         proto/
+    events      programming/api.md         cloudgrpc/core/event_kinds.py
+    errors      programming/api.md         cloudgrpc/errors.py
+    messages    using/troubleshooting.md   cloudgrpc/errors.py, for the codes in the first column
 
 Each table is between two HTML comments, which readers of the page do not see.
 """
@@ -192,14 +191,6 @@ def _cell(words: str) -> str:
     return " ".join(words.split()).replace("|", "\\|")
 
 
-def targets() -> str:
-    from bench.main import LIMITS
-
-    return _table(
-        ("measurement", "figure", "target"), [(op, name, f"{sign} {bound:g}") for op, name, sign, bound in LIMITS]
-    )
-
-
 def messages(table: str) -> str:
     """Return the table with the messages of errors filled in. The first column contains the errors' codes.
 
@@ -216,13 +207,12 @@ def messages(table: str) -> str:
 
 # Each table's page, and the function that creates the new table from the old one.
 TABLES: dict[str, tuple[Path, Callable[[str], str]]] = {
-    "settings": (DOCS / "configuration.md", lambda _: settings()),
-    "exit codes": (DOCS / "reference.md", lambda _: exit_codes()),
-    "rpcs": (DOCS / "api.md", lambda _: rpcs()),
-    "events": (DOCS / "api.md", lambda _: events()),
-    "errors": (DOCS / "api.md", lambda _: errors()),
-    "messages": (DOCS / "troubleshooting.md", messages),
-    "targets": (DOCS / "performance.md", lambda _: targets()),
+    "settings": (DOCS / "running" / "configuration.md", lambda _: settings()),
+    "exit codes": (DOCS / "programming" / "reference.md", lambda _: exit_codes()),
+    "rpcs": (DOCS / "programming" / "api.md", lambda _: rpcs()),
+    "events": (DOCS / "programming" / "api.md", lambda _: events()),
+    "errors": (DOCS / "programming" / "api.md", lambda _: errors()),
+    "messages": (DOCS / "using" / "troubleshooting.md", messages),
 }
 
 

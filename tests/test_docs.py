@@ -17,7 +17,8 @@ from cloudgrpc.errors import CATALOGUE, CloudError, Exit
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from pages import PAGES, ROOT
 
-REFERENCE, API, CONFIGURATION = (PAGES[f"docs/{name}.md"] for name in ("reference", "api", "configuration"))
+REFERENCE, API = PAGES["docs/programming/reference.md"], PAGES["docs/programming/api.md"]
+CONFIGURATION = PAGES["docs/running/configuration.md"]
 ROLES = next(action.choices for action in build_parser()._actions if isinstance(action, argparse._SubParsersAction))
 PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
 
@@ -71,7 +72,7 @@ def test_the_api_page_names_every_rpc() -> None:
 
 
 def test_every_dependency_has_its_reason() -> None:
-    page = PAGES["docs/architecture.md"]
+    page = PAGES["docs/developing/architecture.md"]
     libraries = page[page.index("\n## Libraries\n") :].partition("\n### ")[0]
     names = [re.split(r"[<>=]", dependency)[0] for dependency in PROJECT["dependencies"]]
     assert [name for name in names if name not in libraries] == []

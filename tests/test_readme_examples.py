@@ -138,7 +138,8 @@ def test_every_script_that_a_page_names_exists(page: str) -> None:
 @pytest.mark.parametrize("page", PAGES)
 def test_every_link_leads_somewhere(page: str) -> None:
     text, folder = PAGES[page], (ROOT / page).parent
-    assert len(set(anchors(text))) == len(anchors(text)), "a second heading of one name has another anchor"
+    if page != "CHANGELOG.md":  # each release has the same headings
+        assert len(set(anchors(text))) == len(anchors(text)), "a second heading of one name has another anchor"
     broken = []
     for link in re.findall(r"\]\(([^)\s]+)\)", prose(text)):
         path, _, anchor = link.partition("#")
@@ -150,8 +151,10 @@ def test_every_link_leads_somewhere(page: str) -> None:
     assert broken == []
 
 
-def test_the_readme_leads_to_every_page() -> None:
-    assert [page for page in PAGES if page != "README.md" and f"]({page})" not in PAGES["README.md"]] == []
+def test_the_readme_leads_to_the_index_and_the_index_to_every_page() -> None:
+    assert "](docs/README.md)" in PAGES["README.md"]
+    pages = {page.removeprefix("docs/") for page in PAGES if page.startswith("docs/")} - {"README.md"}
+    assert [page for page in sorted(pages) if f"]({page})" not in PAGES["docs/README.md"]] == []
 
 
 def test_the_readme_stays_short() -> None:
@@ -204,7 +207,9 @@ def test_the_pages_quote_messages() -> None:
     assert len(list(quotes())) >= 10
 
 
-@pytest.mark.parametrize("page", ["docs/architecture.md", "docs/CONTRIBUTING.md", "docs/performance.md"])
+@pytest.mark.parametrize(
+    "page", ["docs/developing/architecture.md", "docs/developing/CONTRIBUTING.md", "docs/running/performance.md"]
+)
 def test_every_module_that_a_page_names_exists(page: str) -> None:
     """The page may name a module by its path in the package or in the repository."""
     named = {span for span in spans(PAGES[page]) if re.fullmatch(r"(?:\w+/)*(?:\w+/|\w+\.py)", span)}

@@ -1,4 +1,4 @@
-# A drive on one machine: proxy, gateway, PostgreSQL and three nodes. See docs/deployment.md.
+# A drive on one machine: proxy, gateway, PostgreSQL and three nodes. See docs/running/deployment.md.
 name: cloudgrpc
 
 x-confined: &confined

@@ -1,4 +1,4 @@
-"""Run the commands of docs/disaster-recovery.md on a cluster with certificates that loses its gateway's machine."""
+"""Run the commands of the page on disaster recovery on a cluster with certificates that loses its gateway."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ def follow(cluster: TlsCluster, text: str) -> None:
 
 
 def test_the_page_brings_back_a_drive_from_backup_secrets_and_disks(tmp_path, monkeypatch, postgres_database):
-    before, after = PAGES["docs/disaster-recovery.md"].split("\n## Recover\n")
+    before, after = PAGES["docs/running/disaster-recovery.md"].split("\n## Recover\n")
     with closing(TlsCluster(tmp_path, nodes=0, database=postgres_database, **UNHURRIED)) as cluster:
         cluster.start()
         for node in NODES:

@@ -15,7 +15,7 @@ from person import Person
 from program import ROOT
 from user import refused
 
-PAGE = (ROOT / "docs" / "access-keys.md").read_text(encoding="utf-8")
+PAGE = (ROOT / "docs" / "using" / "access-keys.md").read_text(encoding="utf-8")
 YEAR_S = 365 * 86400
 
 

@@ -251,6 +251,6 @@ def test_a_gateway_replaces_its_certificate_from_the_future(tmp_path: Path) -> N
 
 
 def test_the_manual_lists_every_column_that_holds_a_moment() -> None:
-    page = (Path(__file__).parents[2] / "docs" / "time.md").read_text()
+    page = (Path(__file__).parents[2] / "docs" / "running" / "time.md").read_text()
     columns = {f"{name_of(table)}.{column}" for table in TABLES for column in columns_of(table)}
     assert set(re.findall(r"`(\w+\.(?:\w+_)?at)`", page)) == {one for one in columns if one.endswith(("_at", ".at"))}

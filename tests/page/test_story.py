@@ -83,7 +83,7 @@ def test_a_folder_goes_up_through_a_crash_and_comes_back_equal(visit, make_clust
 
 @pytest.fixture
 def proxied(make_cluster, tmp_path):
-    """A cluster behind nginx with the configuration of docs/web.md."""
+    """A cluster behind nginx with the configuration of docs/using/web.md."""
     nginx = shutil.which("nginx") or shutil.which("/usr/sbin/nginx")
     if not nginx:
         (pytest.fail if os.environ.get("CI") else pytest.skip)("needs nginx (Debian: apt install nginx-light)")
@@ -93,7 +93,9 @@ def proxied(make_cluster, tmp_path):
     )
     certify = "openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=drive -keyout privkey.pem -out fullchain.pem"
     subprocess.run(certify.split(), cwd=tmp_path, check=True, capture_output=True)
-    server = re.search(r"```nginx\n(.*?)```", (ROOT / "docs" / "web.md").read_text(encoding="utf-8"), re.DOTALL)[1]
+    server = re.search(
+        r"```nginx\n(.*?)```", (ROOT / "docs" / "using" / "web.md").read_text(encoding="utf-8"), re.DOTALL
+    )[1]
     server = (
         server.replace("443", f"{HOST}:{outer}")
         .replace(":8080;", f":{inner};")

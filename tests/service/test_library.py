@@ -84,7 +84,7 @@ def test_the_examples_print_what_their_comments_say(user: User) -> None:
     Path("cloudgrpc-0.dist-info").mkdir()  # as pip leaves it
     Path("cloudgrpc-0.dist-info/entry_points.txt").write_text(f"[fsspec.specs]\ncloudgrpc = {declared['cloudgrpc']}\n")
     Path("config.toml").write_text("[another_program]\n")
-    program = "\n".join(text for kind, text in blocks(PAGES["docs/python.md"]) if kind == "python")
+    program = "\n".join(text for kind, text in blocks(PAGES["docs/programming/python.md"]) if kind == "python")
     assert python(program) == re.findall(r"print\(.*  # (.*)", program) != []
 
 

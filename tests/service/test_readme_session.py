@@ -1,4 +1,4 @@
-"""Type the sample session of docs/shell.md into the real program, and compare what it prints."""
+"""Type the sample session of docs/using/shell.md into the real program, and compare what it prints."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
     from cluster_harness import Cluster
 
-PAGE = (Path(__file__).parents[2] / "docs" / "shell.md").read_text(encoding="utf-8")
+PAGE = (Path(__file__).parents[2] / "docs" / "using" / "shell.md").read_text(encoding="utf-8")
 FILES = {"beach.jpg": b"\0" * 2_411_724, "boat.jpg": b"\1" * 1_800_000, "plan.txt": b"Monday: the beach.\n"}
 NEWER_PLAN = b"Monday: the mountain.\n"
 TYPED = re.compile(r"(?P<prompt>(?:not signed in|\S+@\S+ /\S*)>|Code:) (?P<line>.+)")

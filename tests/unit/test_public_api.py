@@ -48,7 +48,7 @@ def test_what_was_released_is_unchanged() -> None:
 def test_what_is_public_is_listed_and_documented() -> None:
     assert sorted(set(signatures()) - RELEASED) == []
     names = {*cloudgrpc.__all__, *methods(Drive), *(one.name for kind in RECORDS for one in dataclasses.fields(kind))}
-    assert {name for name in names if f"`{name}`" not in PAGES["docs/python.md"]} == {"__init__"}
+    assert {name for name in names if f"`{name}`" not in PAGES["docs/programming/python.md"]} == {"__init__"}
 
 
 def test_the_twins_take_the_same_arguments() -> None:

@@ -1,6 +1,6 @@
 """Correct stored moments that a wrong clock wrote.
 
-A moment may lie no further ahead than its own rule allows. docs/time.md lists every column.
+A moment may lie no further ahead than its own rule allows. docs/running/time.md lists every column.
 """
 
 from __future__ import annotations
