@@ -20,10 +20,10 @@ from typing import TYPE_CHECKING, NoReturn
 from cloudgrpc import __version__, executable, late_imports
 from cloudgrpc.about.flags import add_about
 from cloudgrpc.admin.flags import add_admin, add_certs, add_secrets, on_database_parser
-from cloudgrpc.console import streams
-from cloudgrpc.console.flags import add_trust_flags, flags_among
-from cloudgrpc.console.home_paths import expand_joined, setting_path
 from cloudgrpc.errors import CloudError, Exit, OutputFailed, Unexpected
+from cloudgrpc.terminal import streams
+from cloudgrpc.terminal.flags import add_trust_flags, flags_among
+from cloudgrpc.terminal.home_paths import expand_joined, setting_path
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.about.subcommands import Named, first_sentence, second_words, words_of
-from cloudgrpc.console.completion_hints import Completes, mark_of
+from cloudgrpc.terminal.completion_hints import Completes, mark_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping

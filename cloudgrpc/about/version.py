@@ -12,10 +12,10 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc import __version__
 from cloudgrpc.about.bundle import Bundle, bundle
-from cloudgrpc.console.render import print_json
 from cloudgrpc.errors import CloudError
 from cloudgrpc.meta import db, schema
 from cloudgrpc.meta.database import inspection
+from cloudgrpc.terminal.render import print_json
 
 if TYPE_CHECKING:
     import argparse

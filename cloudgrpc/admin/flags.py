@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import argparse
 
-from cloudgrpc.console.flags import add_trust_flags
+from cloudgrpc.terminal.flags import add_trust_flags
 
 
 def add_admin(roles: argparse._SubParsersAction[argparse.ArgumentParser], common: argparse.ArgumentParser) -> None:

@@ -11,8 +11,8 @@ from cloudgrpc.admin.key import admin_key
 from cloudgrpc.admin.views import selection
 from cloudgrpc.client.gateway_choice import gateway_address
 from cloudgrpc.client.trusted_gateways import connect
-from cloudgrpc.console import render
 from cloudgrpc.errors import CloudError, Exit, UsageWrong
+from cloudgrpc.terminal import render
 
 if TYPE_CHECKING:
     import argparse

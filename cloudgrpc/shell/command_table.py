@@ -13,7 +13,7 @@ from msgspec import Struct
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
 
-    from cloudgrpc.console.parser import Command
+    from cloudgrpc.terminal.parser import Command
 
 # The commands that are loaded together. They stand here so that `cloudgrpc ls` is recognized without loading the shell.
 NAMES = {

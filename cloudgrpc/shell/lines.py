@@ -5,8 +5,8 @@ from __future__ import annotations
 import re
 import shlex
 
-from cloudgrpc.console.home_paths import expand_home, expand_joined
 from cloudgrpc.errors import OperatorUnsupported, UsageWrong
+from cloudgrpc.terminal.home_paths import expand_home, expand_joined
 
 LOCAL = "!"  # the rest of the line is for the system's shell
 QUOTED = re.compile(r"""\\.|'[^']*'|"(?:\\.|[^"\\])*["]""", re.DOTALL)

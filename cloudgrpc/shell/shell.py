@@ -21,11 +21,6 @@ from cloudgrpc.client.outages import DEFAULT_RETRY_S, Outages, chosen_retry_s
 from cloudgrpc.client.patient_session import PatientSession
 from cloudgrpc.client.session import Gateway, Session, SessionStore, SignIn, config_folder
 from cloudgrpc.client.trusted_gateways import connect
-from cloudgrpc.console import render
-from cloudgrpc.console.completion_hints import COMMAND
-from cloudgrpc.console.parser import Command, Parser
-from cloudgrpc.console.sign_in import SignInFlow
-from cloudgrpc.console.terminal import AtStdin, can_ask
 from cloudgrpc.errors import (
     CallTooSlow,
     CloudError,
@@ -43,6 +38,11 @@ from cloudgrpc.errors import (
 from cloudgrpc.executable import once
 from cloudgrpc.shell.command_table import NAMES, CommandGroup, CommandTable
 from cloudgrpc.shell.lines import LOCAL, split_line
+from cloudgrpc.terminal import render
+from cloudgrpc.terminal.completion_hints import COMMAND
+from cloudgrpc.terminal.parser import Command, Parser
+from cloudgrpc.terminal.sign_in import SignInFlow
+from cloudgrpc.terminal.terminal import AtStdin, can_ask
 
 if TYPE_CHECKING:
     import argparse

@@ -12,7 +12,6 @@ import grpc
 import pytest
 
 from cloudgrpc.client.session import Gateway, Session
-from cloudgrpc.console.terminal import AtStdin
 from cloudgrpc.errors import CloudError, Exit
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -21,6 +20,7 @@ from cloudgrpc.shell.payments import buying
 from cloudgrpc.shell.payments.buying import Buying, PurchaseOptions
 from cloudgrpc.shell.prompt.completer import Completer
 from cloudgrpc.shell.shell import Shell
+from cloudgrpc.terminal.terminal import AtStdin
 from cluster_harness import CALM, Cluster
 from person import Person
 from program import HOST

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
-    from cloudgrpc.console.parser import Command
+    from cloudgrpc.terminal.parser import Command
 
 SCREEN = 80  # columns
 

@@ -7,11 +7,11 @@ from typing import TYPE_CHECKING, NoReturn
 
 import pytest
 
-from cloudgrpc.console.completion_hints import COMMAND, LOCAL, LOCAL_FOLDER, LOCAL_TO_REMOTE, REMOTE, SIDE, suggest
-from cloudgrpc.console.parser import Command, Parser
-from cloudgrpc.console.subcommands import Actions, run_action
 from cloudgrpc.errors import SessionEnded
 from cloudgrpc.shell.prompt.completer import SHOWN, TOO_MANY, Completer
+from cloudgrpc.terminal.completion_hints import COMMAND, LOCAL, LOCAL_FOLDER, LOCAL_TO_REMOTE, REMOTE, SIDE, suggest
+from cloudgrpc.terminal.parser import Command, Parser
+from cloudgrpc.terminal.subcommands import Actions, run_action
 
 if TYPE_CHECKING:
     import argparse

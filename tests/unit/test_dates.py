@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from cloudgrpc.console.dates import end, period_end
 from cloudgrpc.errors import UsageWrong
+from cloudgrpc.terminal.dates import end, period_end
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -12,8 +12,6 @@ from hypothesis import strategies as st
 from cloudgrpc.client.places import RemotePlace
 from cloudgrpc.client.search import path_from
 from cloudgrpc.client.shared_with_me import by_owner
-from cloudgrpc.console.sizes import size
-from cloudgrpc.console.stream_table import StreamTable
 from cloudgrpc.core.files.paths import NAME_BYTES, check_name
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import UsageWrong
@@ -23,6 +21,8 @@ from cloudgrpc.shell.files import storage_bar
 from cloudgrpc.shell.files.folder_tree import with_last
 from cloudgrpc.shell.files.printing import checked
 from cloudgrpc.shell.files.usage import Sums
+from cloudgrpc.terminal.sizes import size
+from cloudgrpc.terminal.stream_table import StreamTable
 
 NOON = datetime(2026, 11, 23, 12, tzinfo=UTC)
 

@@ -5,8 +5,6 @@ from __future__ import annotations
 import pytest
 
 from cloudgrpc.client.payments import named
-from cloudgrpc.console import countdown
-from cloudgrpc.console.money import mode_words, xaf
 from cloudgrpc.errors import (
     CloudError,
     Exit,
@@ -21,6 +19,8 @@ from cloudgrpc.errors import (
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.shell.payments.buying import PurchaseOptions, chosen_tier, known_operator
 from cloudgrpc.shell.payments.paying import poll, raise_unless_paid
+from cloudgrpc.terminal import countdown
+from cloudgrpc.terminal.money import mode_words, xaf
 
 OFFERS = pb.GetStorageTiersResponse(
     mode="production", tiers=[pb.StorageTier(tier_id="starter"), pb.StorageTier(tier_id="2")]

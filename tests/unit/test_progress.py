@@ -6,7 +6,7 @@ import io
 import sys
 from typing import TYPE_CHECKING
 
-from cloudgrpc.console.progress_bar import LEAST_S, WINDOW_S, SpeedMeter, metered
+from cloudgrpc.terminal.progress_bar import LEAST_S, WINDOW_S, SpeedMeter, metered
 
 if TYPE_CHECKING:
     import pytest

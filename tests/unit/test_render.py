@@ -8,9 +8,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from cloudgrpc.console import render
 from cloudgrpc.errors import CATALOGUE, AccountUnknown, CloudError, QuotaExceeded
 from cloudgrpc.letters import DIRECTION_MARKS
+from cloudgrpc.terminal import render
 
 
 @given(st.text())

@@ -6,7 +6,7 @@ import pytest
 
 from cloudgrpc import cli
 from cloudgrpc.about.command_tree import tree
-from cloudgrpc.console.flags import ALONE, VALUED, flags_among
+from cloudgrpc.terminal.flags import ALONE, VALUED, flags_among
 
 
 @pytest.mark.parametrize(

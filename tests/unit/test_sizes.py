@@ -7,8 +7,8 @@ import argparse
 import pytest
 
 from cloudgrpc.admin.commands.accounts import room
-from cloudgrpc.console.parser import Parser
-from cloudgrpc.console.sizes import size
+from cloudgrpc.terminal.parser import Parser
+from cloudgrpc.terminal.sizes import size
 
 
 @pytest.mark.parametrize("word", ["1,5 MB", "1,5\u00a0Mo", "1.500 Mio", "1\u202f536 ko", "1,572,864 bytes", "1.536,0k"])

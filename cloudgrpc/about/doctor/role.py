@@ -18,9 +18,9 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc import __version__
 from cloudgrpc.about.doctor.findings import CheckStatus, Finding, note, ok, wrong
-from cloudgrpc.console import render
-from cloudgrpc.console.stream_table import terminal_width
 from cloudgrpc.errors import CloudError, Exit, UsageWrong
+from cloudgrpc.terminal import render
+from cloudgrpc.terminal.stream_table import terminal_width
 
 if TYPE_CHECKING:
     import argparse

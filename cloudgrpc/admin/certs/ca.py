@@ -13,10 +13,10 @@ from typing import TYPE_CHECKING
 from cloudgrpc.admin.commands import common
 from cloudgrpc.admin.key import admin_key
 from cloudgrpc.admin.role import gateway_of
-from cloudgrpc.console import render, terminal
 from cloudgrpc.errors import AuthorityInUse, AuthorityMissing, AuthorityUnknown, CloudError
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
+from cloudgrpc.terminal import render, terminal
 from cloudgrpc.trust import private_files
 from cloudgrpc.trust.ca_bundle import CA_FILE
 from cloudgrpc.trust.credentials import FOLDER

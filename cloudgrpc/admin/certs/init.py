@@ -8,9 +8,9 @@ import time
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cloudgrpc.console import render, terminal
 from cloudgrpc.errors import CloudError, UsageWrong
 from cloudgrpc.network import rpc
+from cloudgrpc.terminal import render, terminal
 from cloudgrpc.trust import secrets_backup
 from cloudgrpc.trust.authority import Authority, general_name
 from cloudgrpc.trust.credentials import FOLDER, Credentials

@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING
 from cloudgrpc.admin.commands import common
 from cloudgrpc.admin.key import admin_key
 from cloudgrpc.admin.role import gateway_of
-from cloudgrpc.console import render, terminal
 from cloudgrpc.errors import CertificateUnknown, NameTaken
 from cloudgrpc.pb import cloud_storage_pb2 as pb
+from cloudgrpc.terminal import render, terminal
 from cloudgrpc.trust import private_files
 
 if TYPE_CHECKING:

@@ -5,9 +5,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.commands import common
-from cloudgrpc.console import key_text
-from cloudgrpc.console.parser import Parser
-from cloudgrpc.console.subcommands import Actions
+from cloudgrpc.terminal import key_text
+from cloudgrpc.terminal.parser import Parser
+from cloudgrpc.terminal.subcommands import Actions
 
 if TYPE_CHECKING:
     import argparse

@@ -8,14 +8,14 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.commands import common
-from cloudgrpc.console import render, terminal
-from cloudgrpc.console.parser import Parser
-from cloudgrpc.console.sizes import MOST, size
-from cloudgrpc.console.subcommands import Actions
-from cloudgrpc.console.terminal import shell_quoted
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import UsageWrong
 from cloudgrpc.letters import plain_number
+from cloudgrpc.terminal import render, terminal
+from cloudgrpc.terminal.parser import Parser
+from cloudgrpc.terminal.sizes import MOST, size
+from cloudgrpc.terminal.subcommands import Actions
+from cloudgrpc.terminal.terminal import shell_quoted
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

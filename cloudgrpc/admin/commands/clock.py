@@ -5,12 +5,12 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.commands import common
-from cloudgrpc.console import render
-from cloudgrpc.console.parser import Parser
 from cloudgrpc.core.clock import CONFIRM, TOLERANCE_US
 from cloudgrpc.core.units import micros_of, minute
 from cloudgrpc.errors import ClockDiffers, UsageWrong
 from cloudgrpc.machine_clocks import MachineClocks
+from cloudgrpc.terminal import render
+from cloudgrpc.terminal.parser import Parser
 
 if TYPE_CHECKING:
     import argparse

@@ -5,8 +5,8 @@ from __future__ import annotations
 import time
 from typing import TYPE_CHECKING
 
-from cloudgrpc.console import render, terminal
 from cloudgrpc.errors import CareLeft, TooMany, TooSlow, Unavailable
+from cloudgrpc.terminal import render, terminal
 
 if TYPE_CHECKING:
     import argparse

@@ -8,11 +8,11 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.commands import backup_file, common, restored_access
-from cloudgrpc.console import render, terminal
-from cloudgrpc.console.parser import Parser
-from cloudgrpc.console.progress_bar import metered
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import Exit, Unexpected, UsageWrong
+from cloudgrpc.terminal import render, terminal
+from cloudgrpc.terminal.parser import Parser
+from cloudgrpc.terminal.progress_bar import metered
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

@@ -9,12 +9,12 @@ import sys
 from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.commands import common
-from cloudgrpc.console import render, terminal
-from cloudgrpc.console.parser import Parser
-from cloudgrpc.console.subcommands import Actions
-from cloudgrpc.console.terminal import shell_quoted
 from cloudgrpc.core.accounts.operators import OWN_KEY, Role
 from cloudgrpc.errors import AdminKeyUnknown
+from cloudgrpc.terminal import render, terminal
+from cloudgrpc.terminal.parser import Parser
+from cloudgrpc.terminal.subcommands import Actions
+from cloudgrpc.terminal.terminal import shell_quoted
 
 if TYPE_CHECKING:
     import argparse

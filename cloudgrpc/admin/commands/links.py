@@ -6,10 +6,10 @@ import argparse
 from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.commands import common
-from cloudgrpc.console import link_text, render, terminal
-from cloudgrpc.console.parser import Parser
-from cloudgrpc.console.subcommands import Actions
 from cloudgrpc.errors import LinkUnknown, UsageWrong
+from cloudgrpc.terminal import link_text, render, terminal
+from cloudgrpc.terminal.parser import Parser
+from cloudgrpc.terminal.subcommands import Actions
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

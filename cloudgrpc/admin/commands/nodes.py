@@ -6,11 +6,11 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.commands import common
 from cloudgrpc.admin.views import node_text
-from cloudgrpc.console import render, terminal
-from cloudgrpc.console.parser import Parser
-from cloudgrpc.console.subcommands import Actions
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import NodeNotEmpty
+from cloudgrpc.terminal import render, terminal
+from cloudgrpc.terminal.parser import Parser
+from cloudgrpc.terminal.subcommands import Actions
 
 if TYPE_CHECKING:
     import argparse

@@ -8,11 +8,11 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.payments import short
-from cloudgrpc.console import receipt, render, terminal
-from cloudgrpc.console.parser import Parser
-from cloudgrpc.console.subcommands import Actions
 from cloudgrpc.core.payments.payment_states import OPEN
 from cloudgrpc.core.units import format_size
+from cloudgrpc.terminal import receipt, render, terminal
+from cloudgrpc.terminal.parser import Parser
+from cloudgrpc.terminal.subcommands import Actions
 
 if TYPE_CHECKING:
     import argparse

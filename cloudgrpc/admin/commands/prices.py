@@ -7,12 +7,12 @@ from typing import TYPE_CHECKING, Any
 from cloudgrpc.admin.commands import common
 from cloudgrpc.admin.commands.accounts import whole_size
 from cloudgrpc.config import MIB, Tier
-from cloudgrpc.console import render
-from cloudgrpc.console.parser import Parser
-from cloudgrpc.console.subcommands import Actions
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import TierUnknown, UsageWrong
 from cloudgrpc.pb import cloud_storage_pb2 as pb
+from cloudgrpc.terminal import render
+from cloudgrpc.terminal.parser import Parser
+from cloudgrpc.terminal.subcommands import Actions
 
 if TYPE_CHECKING:
     import argparse

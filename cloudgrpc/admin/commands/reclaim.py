@@ -5,9 +5,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.commands import common
-from cloudgrpc.console import render
-from cloudgrpc.console.parser import Parser
 from cloudgrpc.core.units import format_size
+from cloudgrpc.terminal import render
+from cloudgrpc.terminal.parser import Parser
 
 if TYPE_CHECKING:
     import argparse

@@ -6,10 +6,10 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.commands import backup_file, common
-from cloudgrpc.console import render, terminal
-from cloudgrpc.console.parser import Parser
-from cloudgrpc.console.progress_bar import metered
 from cloudgrpc.errors import NotOffered, UsageWrong
+from cloudgrpc.terminal import render, terminal
+from cloudgrpc.terminal.parser import Parser
+from cloudgrpc.terminal.progress_bar import metered
 
 if TYPE_CHECKING:
     import argparse

@@ -6,11 +6,11 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.commands import common
-from cloudgrpc.console import render
-from cloudgrpc.console.parser import Parser
-from cloudgrpc.console.subcommands import Actions
 from cloudgrpc.core.accounts.site import LOGO_BYTES, RULES, logo_type
 from cloudgrpc.errors import LocalFile, UsageWrong
+from cloudgrpc.terminal import render
+from cloudgrpc.terminal.parser import Parser
+from cloudgrpc.terminal.subcommands import Actions
 
 if TYPE_CHECKING:
     import argparse

@@ -16,8 +16,8 @@ from textual.widgets.option_list import Option
 
 from cloudgrpc.admin.dashboard.acts import Choice, Prompt, Step
 from cloudgrpc.admin.dashboard.dialogs import CSS
-from cloudgrpc.console.render import printable
 from cloudgrpc.errors import CloudError
+from cloudgrpc.terminal.render import printable
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -12,9 +12,9 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.commands import accounts, nodes, payments
 from cloudgrpc.admin.views.node_text import OFFLINE
-from cloudgrpc.console import receipt
 from cloudgrpc.core.payments.payment_states import State
 from cloudgrpc.errors import NodeNotEmpty
+from cloudgrpc.terminal import receipt
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence

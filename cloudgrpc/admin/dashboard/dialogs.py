@@ -11,7 +11,7 @@ from textual.screen import ModalScreen
 from textual.widgets import Input, Static
 
 from cloudgrpc.admin.dashboard.text import LABEL, WARN, lines
-from cloudgrpc.console.render import printable
+from cloudgrpc.terminal.render import printable
 
 if TYPE_CHECKING:
     from collections.abc import Iterable

@@ -16,8 +16,8 @@ from cloudgrpc.admin.dashboard.page import Drawn, Page, Title
 from cloudgrpc.admin.dashboard.poller import KEPT_EVENTS, Question
 from cloudgrpc.admin.dashboard.text import FAINT, event_line, lines
 from cloudgrpc.admin.views.event_text import runs
-from cloudgrpc.console import render
 from cloudgrpc.core.event_kinds import KINDS
+from cloudgrpc.terminal import render
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

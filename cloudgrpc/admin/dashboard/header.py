@@ -10,7 +10,7 @@ from rich.text import Text
 
 from cloudgrpc.admin.dashboard.text import BAD, FAINT, GOOD, LABEL, STATES, WARN, fitted, lines
 from cloudgrpc.admin.views import status_text
-from cloudgrpc.console.render import printable
+from cloudgrpc.terminal.render import printable
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -11,7 +11,7 @@ from textual.widgets import DataTable, Static
 
 from cloudgrpc.admin.dashboard import acts
 from cloudgrpc.admin.dashboard.text import WARN
-from cloudgrpc.console.stream_table import cells
+from cloudgrpc.terminal.stream_table import cells
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping, Sequence

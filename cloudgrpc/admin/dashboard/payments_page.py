@@ -17,10 +17,10 @@ from cloudgrpc.admin.dashboard.poller import Question
 from cloudgrpc.admin.dashboard.text import FAINT, WARN, labelled, lines, section, table
 from cloudgrpc.admin.views.payment_view import OFF
 from cloudgrpc.client.payments import short
-from cloudgrpc.console import receipt, render
-from cloudgrpc.console.money import NO_SALE, xaf
 from cloudgrpc.core.payments.payment_states import State
 from cloudgrpc.core.units import format_size
+from cloudgrpc.terminal import receipt, render
+from cloudgrpc.terminal.money import NO_SALE, xaf
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

@@ -10,7 +10,7 @@ from rich.text import Text
 from cloudgrpc.admin.views import charts, event_text
 from cloudgrpc.admin.views.event_text import Weight
 from cloudgrpc.admin.views.status_text import State
-from cloudgrpc.console.render import printable
+from cloudgrpc.terminal.render import printable
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Sequence

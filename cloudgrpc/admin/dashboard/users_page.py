@@ -17,9 +17,9 @@ from cloudgrpc.admin.dashboard.page import Drawn, Page, Table, Title
 from cloudgrpc.admin.dashboard.poller import Question
 from cloudgrpc.admin.dashboard.text import WARN, event_line, labelled, lines, section, table
 from cloudgrpc.admin.views import user_text, user_view
-from cloudgrpc.console import receipt, render
 from cloudgrpc.core.units import format_size
 from cloudgrpc.pb import cloud_storage_pb2 as pb
+from cloudgrpc.terminal import receipt, render
 
 if TYPE_CHECKING:
     from textual.app import ComposeResult

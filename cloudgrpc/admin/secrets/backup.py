@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.console import render
+from cloudgrpc.terminal import render
 from cloudgrpc.trust import secrets_backup
 from cloudgrpc.trust.secrets import DIGEST, MASTER, NAMES, is_generated, secret_place
 

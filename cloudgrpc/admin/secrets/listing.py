@@ -6,8 +6,8 @@ from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.views import charts
-from cloudgrpc.console import render
 from cloudgrpc.core.units import rfc3339
+from cloudgrpc.terminal import render
 from cloudgrpc.trust.secret_files import kept
 from cloudgrpc.trust.secrets_backup import last
 

@@ -7,10 +7,10 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.commands import common
-from cloudgrpc.console import render
-from cloudgrpc.console.parser import Parser
-from cloudgrpc.console.subcommands import Actions
 from cloudgrpc.errors import CloudError, Exit
+from cloudgrpc.terminal import render
+from cloudgrpc.terminal.parser import Parser
+from cloudgrpc.terminal.subcommands import Actions
 
 if TYPE_CHECKING:
     import argparse

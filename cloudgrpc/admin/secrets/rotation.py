@@ -14,9 +14,9 @@ from cloudgrpc.admin.client import AdminClient
 from cloudgrpc.admin.commands import common
 from cloudgrpc.admin.key import admin_key
 from cloudgrpc.admin.role import gateway_of
-from cloudgrpc.console import render
 from cloudgrpc.core.encryption import rotation
 from cloudgrpc.errors import LocalFile, NotOffered, NotSignedIn, SecretInUse, Unavailable, UsageWrong
+from cloudgrpc.terminal import render
 from cloudgrpc.trust.secret_files import SecretFile
 
 if TYPE_CHECKING:

@@ -6,8 +6,8 @@ import itertools
 from datetime import datetime
 from typing import TYPE_CHECKING
 
-from cloudgrpc.console.stream_table import cells
 from cloudgrpc.core.units import format_size, percent
+from cloudgrpc.terminal.stream_table import cells
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence

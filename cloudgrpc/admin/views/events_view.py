@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING
 from cloudgrpc.admin.client import Kinds, Start
 from cloudgrpc.admin.views import event_text
 from cloudgrpc.admin.views.event_text import Weight
-from cloudgrpc.console import dates, render
 from cloudgrpc.errors import UsageWrong
+from cloudgrpc.terminal import dates, render
 
 if TYPE_CHECKING:
     import argparse

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.admin.client import Start
 from cloudgrpc.admin.feed import follow
 from cloudgrpc.admin.views import event_text, events_view
-from cloudgrpc.console import render
+from cloudgrpc.terminal import render
 
 if TYPE_CHECKING:
     import argparse

@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.views import charts
-from cloudgrpc.console.render import local_time, printable
 from cloudgrpc.core.units import percent
+from cloudgrpc.terminal.render import local_time, printable
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

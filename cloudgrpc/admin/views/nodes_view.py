@@ -6,8 +6,8 @@ from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.views import charts, node_text
-from cloudgrpc.console import render
-from cloudgrpc.console.render import BOLD, styled
+from cloudgrpc.terminal import render
+from cloudgrpc.terminal.render import BOLD, styled
 
 if TYPE_CHECKING:
     import argparse

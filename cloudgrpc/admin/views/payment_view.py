@@ -9,12 +9,12 @@ from typing import TYPE_CHECKING
 from cloudgrpc.admin.client import PaymentFilter
 from cloudgrpc.admin.views import revenue
 from cloudgrpc.client.payments import short
-from cloudgrpc.console import dates, receipt, render
-from cloudgrpc.console.money import NO_SALE, xaf
-from cloudgrpc.console.stream_table import StreamTable, terminal_width
 from cloudgrpc.core.payments.payment_states import OPEN, State
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import UsageWrong
+from cloudgrpc.terminal import dates, receipt, render
+from cloudgrpc.terminal.money import NO_SALE, xaf
+from cloudgrpc.terminal.stream_table import StreamTable, terminal_width
 
 if TYPE_CHECKING:
     import argparse

@@ -5,7 +5,7 @@ from __future__ import annotations
 from datetime import date, timedelta
 from typing import TYPE_CHECKING
 
-from cloudgrpc.console.money import xaf
+from cloudgrpc.terminal.money import xaf
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence

@@ -6,11 +6,11 @@ from enum import Enum
 from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.views import charts
-from cloudgrpc.console.money import xaf
-from cloudgrpc.console.render import count
 from cloudgrpc.core.payments.payment_states import State as PaymentState
 from cloudgrpc.core.units import format_size, percent
 from cloudgrpc.errors import Exit
+from cloudgrpc.terminal.money import xaf
+from cloudgrpc.terminal.render import count
 
 if TYPE_CHECKING:
     from cloudgrpc.pb import cloud_storage_pb2 as pb

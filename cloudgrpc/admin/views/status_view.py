@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.views import charts, status_text
 from cloudgrpc.admin.views.status_text import State
-from cloudgrpc.console import render
 from cloudgrpc.core.units import format_size, percent
+from cloudgrpc.terminal import render
 
 if TYPE_CHECKING:
     import argparse

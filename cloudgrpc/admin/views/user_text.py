@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.views import charts
-from cloudgrpc.console.render import count, local_time, printable
 from cloudgrpc.core.units import format_size, percent
+from cloudgrpc.terminal.render import count, local_time, printable
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

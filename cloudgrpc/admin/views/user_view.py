@@ -7,11 +7,11 @@ from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.views import charts, event_text, payment_view, user_text
-from cloudgrpc.console import receipt, render
-from cloudgrpc.console.client_names import client_name
-from cloudgrpc.console.render import BOLD, styled
-from cloudgrpc.console.stream_table import StreamTable
 from cloudgrpc.core.units import format_size
+from cloudgrpc.terminal import receipt, render
+from cloudgrpc.terminal.client_names import client_name
+from cloudgrpc.terminal.render import BOLD, styled
+from cloudgrpc.terminal.stream_table import StreamTable
 
 if TYPE_CHECKING:
     import argparse

@@ -8,8 +8,8 @@ from itertools import islice
 from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.views import user_text
-from cloudgrpc.console import render
-from cloudgrpc.console.stream_table import StreamTable
+from cloudgrpc.terminal import render
+from cloudgrpc.terminal.stream_table import StreamTable
 
 if TYPE_CHECKING:
     import argparse

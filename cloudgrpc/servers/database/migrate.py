@@ -10,13 +10,13 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from cloudgrpc import config as settings
-from cloudgrpc.console.terminal import ProgressLine, check_can_ask, confirm_change
 from cloudgrpc.core.database.database_url import parse
 from cloudgrpc.errors import CopyLeft, DatabaseInUse, DatabaseUnavailable, FolderInUse, UsageWrong
 from cloudgrpc.meta import connection, db
 from cloudgrpc.meta.database import comparison, copy_target
 from cloudgrpc.meta.database.sqlite_source import Source
 from cloudgrpc.servers.data_folder import check_database, held
+from cloudgrpc.terminal.terminal import ProgressLine, check_can_ask, confirm_change
 
 if TYPE_CHECKING:
     import argparse

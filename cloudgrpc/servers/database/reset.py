@@ -6,12 +6,12 @@ import contextlib
 import shlex
 from typing import TYPE_CHECKING
 
-from cloudgrpc.console.terminal import check_can_ask, confirm_by_name
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import DatabaseInUse, DatabasePrecious, FolderInUse
 from cloudgrpc.meta import db
 from cloudgrpc.meta.database import resetting
 from cloudgrpc.servers.data_folder import check_database, held
+from cloudgrpc.terminal.terminal import check_can_ask, confirm_by_name
 from cloudgrpc.trust.join_record import FILE as JOINED
 
 if TYPE_CHECKING:

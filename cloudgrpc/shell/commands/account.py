@@ -9,19 +9,19 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.client import account
 from cloudgrpc.client.session import write_private
-from cloudgrpc.console import render
-from cloudgrpc.console.parser import Command, Parser
-from cloudgrpc.console.subcommands import Actions, run_action
 from cloudgrpc.core.accounts.otp import check_email
 from cloudgrpc.errors import AccountClosed, InvalidField, LocalFile, NameTaken
+from cloudgrpc.terminal import render
+from cloudgrpc.terminal.parser import Command, Parser
+from cloudgrpc.terminal.subcommands import Actions, run_action
 
 if TYPE_CHECKING:
     import argparse
     from collections.abc import Callable, Iterator
 
     from cloudgrpc.client.session import Session
-    from cloudgrpc.console.sign_in import SignInFlow, SignInPrompts
     from cloudgrpc.pb import cloud_storage_pb2 as pb
+    from cloudgrpc.terminal.sign_in import SignInFlow, SignInPrompts
 
 CLOSING = (
     "This closes the account of {email}:",

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.console.completion_hints import REMOTE
-from cloudgrpc.console.parser import Command, Parser, add_if_version
 from cloudgrpc.shell.files.changes import Changes
 from cloudgrpc.shell.files.removal import Manner, Removal
+from cloudgrpc.terminal.completion_hints import REMOTE
+from cloudgrpc.terminal.parser import Command, Parser, add_if_version
 
 if TYPE_CHECKING:
     import argparse

@@ -8,14 +8,14 @@ from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.address import ID, SHARED
-from cloudgrpc.console import dates, render
-from cloudgrpc.console.completion_hints import REMOTE, REMOTE_FOLDER, suggest
-from cloudgrpc.console.parser import Command, Parser, whole_number
-from cloudgrpc.console.sizes import size
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import UsageWrong
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.shell.files.attempts import Attempts
+from cloudgrpc.terminal import dates, render
+from cloudgrpc.terminal.completion_hints import REMOTE, REMOTE_FOLDER, suggest
+from cloudgrpc.terminal.parser import Command, Parser, whole_number
+from cloudgrpc.terminal.sizes import size
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
@@ -200,8 +200,8 @@ def _found_facts(pages: Iterator[list[RemotePlace]]) -> Iterator[dict[str, objec
 
 
 def _print_table(pages: Iterator[list[RemotePlace]], places: Places) -> None:
-    from cloudgrpc.console.stream_table import StreamTable
     from cloudgrpc.shell.files.entries import modified_cell, name_cell, name_style, size_cell
+    from cloudgrpc.terminal.stream_table import StreamTable
 
     table, count = StreamTable(["Size", "Modified", "Path"], right=["Size"]), 0
     for page in pages:

@@ -5,10 +5,10 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.trusted_gateways import KnownGateways
-from cloudgrpc.console import render
-from cloudgrpc.console.parser import Command, Parser
-from cloudgrpc.console.subcommands import Actions, run_action
 from cloudgrpc.errors import GatewayUnknown
+from cloudgrpc.terminal import render
+from cloudgrpc.terminal.parser import Command, Parser
+from cloudgrpc.terminal.subcommands import Actions, run_action
 
 if TYPE_CHECKING:
     import argparse

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc.console.completion_hints import REMOTE, REMOTE_FOLDER, TRASH
-from cloudgrpc.console.parser import Command, Parser, add_if_version, version_number
-from cloudgrpc.console.subcommands import Actions, run_action
 from cloudgrpc.errors import UsageWrong
 from cloudgrpc.shell.commands.change import add_yes
 from cloudgrpc.shell.files.restoring import RestoreOptions, Restoring
 from cloudgrpc.shell.files.trash import Trash
 from cloudgrpc.shell.files.versions import Versions
+from cloudgrpc.terminal.completion_hints import REMOTE, REMOTE_FOLDER, TRASH
+from cloudgrpc.terminal.parser import Command, Parser, add_if_version, version_number
+from cloudgrpc.terminal.subcommands import Actions, run_action
 
 if TYPE_CHECKING:
     import argparse

@@ -7,13 +7,13 @@ import getpass
 import sys
 from typing import TYPE_CHECKING
 
-from cloudgrpc.console import dates, sizes, terminal
-from cloudgrpc.console.completion_hints import REMOTE
-from cloudgrpc.console.parser import Command, Parser
-from cloudgrpc.console.subcommands import Actions, run_action
 from cloudgrpc.errors import UsageWrong
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.shell.files.links import OwnLinks
+from cloudgrpc.terminal import dates, sizes, terminal
+from cloudgrpc.terminal.completion_hints import REMOTE
+from cloudgrpc.terminal.parser import Command, Parser
+from cloudgrpc.terminal.subcommands import Actions, run_action
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -9,11 +9,11 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cloudgrpc.console import render
-from cloudgrpc.console.completion_hints import LOCAL_FOLDER
-from cloudgrpc.console.home_paths import expand_home
-from cloudgrpc.console.parser import Command, Parser
 from cloudgrpc.errors import LocalCommandFailed, LocalFile, UsageWrong
+from cloudgrpc.terminal import render
+from cloudgrpc.terminal.completion_hints import LOCAL_FOLDER
+from cloudgrpc.terminal.home_paths import expand_home
+from cloudgrpc.terminal.parser import Command, Parser
 
 if TYPE_CHECKING:
     import argparse

@@ -7,11 +7,11 @@ import sys
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.client.address import address_of
-from cloudgrpc.console import render, streams
-from cloudgrpc.console.completion_hints import REMOTE, REMOTE_FOLDER
-from cloudgrpc.console.parser import Command, Parser, whole_number
 from cloudgrpc.errors import Missing, UsageWrong
 from cloudgrpc.shell.files.attempts import Attempts
+from cloudgrpc.terminal import render, streams
+from cloudgrpc.terminal.completion_hints import REMOTE, REMOTE_FOLDER
+from cloudgrpc.terminal.parser import Command, Parser, whole_number
 
 if TYPE_CHECKING:
     import argparse

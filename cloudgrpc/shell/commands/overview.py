@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING
 from cloudgrpc.client import account
 from cloudgrpc.client.history import event_pages
 from cloudgrpc.client.storage import set_auto_free, storage_info, storage_usage
-from cloudgrpc.console import render
-from cloudgrpc.console.parser import Command, Parser, whole_number
+from cloudgrpc.terminal import render
+from cloudgrpc.terminal.parser import Command, Parser, whole_number
 
 if TYPE_CHECKING:
     import argparse
@@ -86,7 +86,7 @@ class OverviewCommands:
 
 
 def _show(session: Session, pages: Iterator[list[pb.HistoryEntry]]) -> None:
-    from cloudgrpc.console.stream_table import StreamTable
+    from cloudgrpc.terminal.stream_table import StreamTable
 
     me = account.who_am_i(session).email
     table = StreamTable(["When", "What"])

@@ -6,11 +6,6 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.client.payments import Payments, short, tiers
 from cloudgrpc.client.session import Session
-from cloudgrpc.console import receipt, render, terminal
-from cloudgrpc.console.completion_hints import PAYMENT, TIER
-from cloudgrpc.console.money import PROVIDERS
-from cloudgrpc.console.parser import Command, Parser, whole_number
-from cloudgrpc.console.subcommands import Actions, run_action
 from cloudgrpc.core.payments.payment_states import OPEN
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import NotSignedIn, SessionEnded, UsageWrong
@@ -18,14 +13,19 @@ from cloudgrpc.shell.payments import offers
 from cloudgrpc.shell.payments.buying import PurchaseOptions
 from cloudgrpc.shell.payments.paying import WAIT_S
 from cloudgrpc.shell.payments.purchase import Purchase
+from cloudgrpc.terminal import receipt, render, terminal
+from cloudgrpc.terminal.completion_hints import PAYMENT, TIER
+from cloudgrpc.terminal.money import PROVIDERS
+from cloudgrpc.terminal.parser import Command, Parser, whole_number
+from cloudgrpc.terminal.subcommands import Actions, run_action
 
 if TYPE_CHECKING:
     import argparse
     from collections.abc import Sequence
 
     from cloudgrpc.client.session import Gateway, SessionStore
-    from cloudgrpc.console.sign_in import SignInFlow, SignInPrompts
     from cloudgrpc.pb import cloud_storage_pb2 as pb
+    from cloudgrpc.terminal.sign_in import SignInFlow, SignInPrompts
 
 LINES = 20
 ID_HELP = "ID of the payment, or the start of it (default: the newest)"
@@ -149,7 +149,7 @@ class PayCommands:
         if args.json:
             render.print_json_list(receipt.facts(payment) for page in pages for payment in page)
             return
-        from cloudgrpc.console.stream_table import StreamTable
+        from cloudgrpc.terminal.stream_table import StreamTable
 
         table, rows = StreamTable(receipt.TITLES, right=receipt.FIGURES), 0
         for page in pages:

@@ -8,19 +8,19 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.client import account
 from cloudgrpc.client.session import Session
-from cloudgrpc.console import render
-from cloudgrpc.console.client_names import client_name
-from cloudgrpc.console.parser import Command, Parser
-from cloudgrpc.console.subcommands import Actions, run_action
 from cloudgrpc.errors import NotSignedIn, SessionUnknown, SignInLeft, UsageWrong
+from cloudgrpc.terminal import render
+from cloudgrpc.terminal.client_names import client_name
+from cloudgrpc.terminal.parser import Command, Parser
+from cloudgrpc.terminal.subcommands import Actions, run_action
 
 if TYPE_CHECKING:
     import argparse
     from collections.abc import Sequence
 
     from cloudgrpc.client.session import Gateway, SessionStore
-    from cloudgrpc.console.sign_in import SignInFlow, SignInPrompts
     from cloudgrpc.pb import cloud_storage_pb2 as pb
+    from cloudgrpc.terminal.sign_in import SignInFlow, SignInPrompts
 
 SHOWN_ID = 8  # digits of a session ID to show, enough to tell a user's sessions apart
 

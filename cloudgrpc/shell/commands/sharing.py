@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.console import dates
-from cloudgrpc.console.completion_hints import REMOTE
-from cloudgrpc.console.parser import Command, Parser
-from cloudgrpc.console.subcommands import Actions, run_action
 from cloudgrpc.shell.files.sharing import Sharing
+from cloudgrpc.terminal import dates
+from cloudgrpc.terminal.completion_hints import REMOTE
+from cloudgrpc.terminal.parser import Command, Parser
+from cloudgrpc.terminal.subcommands import Actions, run_action
 
 if TYPE_CHECKING:
     import argparse

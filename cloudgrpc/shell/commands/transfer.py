@@ -7,10 +7,10 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.client.transfers.ranges import read_range
 from cloudgrpc.client.transfers.rate_limit import LEAST_BYTES_S
-from cloudgrpc.console.completion_hints import LOCAL, LOCAL_TO_REMOTE, REMOTE, REMOTE_TO_LOCAL, SIDE
-from cloudgrpc.console.parser import Command, Parser, add_if_version, version_number, version_or_none
-from cloudgrpc.console.sizes import size
-from cloudgrpc.console.subcommands import Actions, run_action
+from cloudgrpc.terminal.completion_hints import LOCAL, LOCAL_TO_REMOTE, REMOTE, REMOTE_TO_LOCAL, SIDE
+from cloudgrpc.terminal.parser import Command, Parser, add_if_version, version_number, version_or_none
+from cloudgrpc.terminal.sizes import size
+from cloudgrpc.terminal.subcommands import Actions, run_action
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -7,11 +7,11 @@ from typing import TYPE_CHECKING
 from cloudgrpc.client import changes
 from cloudgrpc.client.address import ID
 from cloudgrpc.client.changes import Target
-from cloudgrpc.console import render
 from cloudgrpc.core.files.paths import name_key
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import Missing, NameTaken, UsageWrong
 from cloudgrpc.shell.files.attempts import Attempts
+from cloudgrpc.terminal import render
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence

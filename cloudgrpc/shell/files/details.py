@@ -6,11 +6,11 @@ from functools import cached_property
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.shared_by_me import shared_by_me
-from cloudgrpc.console import render
 from cloudgrpc.core.accounts.access_keys import is_access_key
 from cloudgrpc.core.files.paths import name_key
 from cloudgrpc.core.units import format_size
 from cloudgrpc.shell.files.entries import facts, mode_cell, modified_cell
+from cloudgrpc.terminal import render
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

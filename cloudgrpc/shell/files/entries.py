@@ -7,8 +7,8 @@ import time
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.places import UNTOLD
-from cloudgrpc.console import render
 from cloudgrpc.core.units import format_size, rfc3339
+from cloudgrpc.terminal import render
 
 if TYPE_CHECKING:
     from cloudgrpc.client.places import RemotePlace

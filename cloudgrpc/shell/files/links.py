@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client import sharing
-from cloudgrpc.console import link_text, render, terminal
 from cloudgrpc.errors import LinkUnknown, Missing, UsageWrong
+from cloudgrpc.terminal import link_text, render, terminal
 
 if TYPE_CHECKING:
     from cloudgrpc.client.places import Places, RemotePlace

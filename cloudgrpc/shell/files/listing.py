@@ -7,8 +7,6 @@ from typing import TYPE_CHECKING, TypeAlias
 
 from msgspec import Struct
 
-from cloudgrpc.console import render
-from cloudgrpc.console.stream_table import GAP, StreamTable, cells, terminal_width
 from cloudgrpc.errors import Missing
 from cloudgrpc.shell.files.attempts import Attempts
 from cloudgrpc.shell.files.entries import (
@@ -22,6 +20,8 @@ from cloudgrpc.shell.files.entries import (
     size_cell,
     version_cell,
 )
+from cloudgrpc.terminal import render
+from cloudgrpc.terminal.stream_table import GAP, StreamTable, cells, terminal_width
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Sequence

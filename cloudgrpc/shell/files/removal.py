@@ -9,10 +9,10 @@ from typing import TYPE_CHECKING
 from cloudgrpc.client import changes, history
 from cloudgrpc.client.address import ID
 from cloudgrpc.client.places import RemotePlace
-from cloudgrpc.console import render, terminal
 from cloudgrpc.errors import CloudError
 from cloudgrpc.shell.files.attempts import Attempts
 from cloudgrpc.shell.files.changes import check_if_version, words_of
+from cloudgrpc.terminal import render, terminal
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

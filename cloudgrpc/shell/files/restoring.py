@@ -9,10 +9,10 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client import history
-from cloudgrpc.console import dates, render, terminal
 from cloudgrpc.errors import NameTaken, PathTooLong, PlaceGone, UsageWrong
 from cloudgrpc.shell.files.attempts import Attempts
 from cloudgrpc.shell.files.trash import Trash, counted_items, words_of
+from cloudgrpc.terminal import dates, render, terminal
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -8,10 +8,10 @@ from cloudgrpc.client import sharing
 from cloudgrpc.client.address import ID, SHARED
 from cloudgrpc.client.shared_by_me import shared_by_me
 from cloudgrpc.client.shared_with_me import shared_with_me
-from cloudgrpc.console import render, terminal
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import InvalidField, ShareUnknown, UsageWrong
 from cloudgrpc.shell.files.changes import words_of
+from cloudgrpc.terminal import render, terminal
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

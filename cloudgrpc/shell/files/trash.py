@@ -7,13 +7,13 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.client import changes, history
 from cloudgrpc.client.storage import storage_usage
-from cloudgrpc.console import render, terminal
-from cloudgrpc.console.stream_table import StreamTable
 from cloudgrpc.core.files.paths import loose_key, name_key
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import NotInTrash, SeveralInTrash
 from cloudgrpc.shell.files.attempts import Attempts
 from cloudgrpc.shell.files.removal import agreed_to_delete
+from cloudgrpc.terminal import render, terminal
+from cloudgrpc.terminal.stream_table import StreamTable
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

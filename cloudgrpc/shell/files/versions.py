@@ -5,10 +5,10 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client import history
-from cloudgrpc.console import render, terminal
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import UsageWrong
 from cloudgrpc.shell.files.attempts import Attempts
+from cloudgrpc.terminal import render, terminal
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -8,8 +8,6 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.client.payments import order
 from cloudgrpc.config import Payments as PaymentSettings
-from cloudgrpc.console import terminal
-from cloudgrpc.console.money import PROVIDERS, operator, tier_title, xaf
 from cloudgrpc.core.payments.phone import OPERATORS, normalised, operator_of
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import (
@@ -23,13 +21,15 @@ from cloudgrpc.errors import (
     UsageWrong,
 )
 from cloudgrpc.shell.payments.offers import choice_words, money_words, tier_of
+from cloudgrpc.terminal import terminal
+from cloudgrpc.terminal.money import PROVIDERS, operator, tier_title, xaf
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from cloudgrpc.client.session import Session
-    from cloudgrpc.console.sign_in import SignInPrompts
     from cloudgrpc.pb import cloud_storage_pb2 as pb
+    from cloudgrpc.terminal.sign_in import SignInPrompts
 
 BEGIN_TIMEOUT_S = 60.0  # long, because the gateway waits for Campay during this call
 RETRY_PAUSE_S = 1.0

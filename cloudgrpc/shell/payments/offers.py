@@ -5,10 +5,10 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.payments import SHOWN_ID
-from cloudgrpc.console import render
-from cloudgrpc.console.money import mode_words, tier_title, xaf
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import TierUnknown
+from cloudgrpc.terminal import render
+from cloudgrpc.terminal.money import mode_words, tier_title, xaf
 
 if TYPE_CHECKING:
     from cloudgrpc.pb import cloud_storage_pb2 as pb

@@ -6,7 +6,6 @@ import time
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.payments import short
-from cloudgrpc.console.countdown import counting_down
 from cloudgrpc.core.payments.payment_states import OPEN, State
 from cloudgrpc.errors import (
     NotSignedIn,
@@ -19,6 +18,7 @@ from cloudgrpc.errors import (
     TooSlow,
     Unavailable,
 )
+from cloudgrpc.terminal.countdown import counting_down
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.client.payments import Payments, short, tiers
 from cloudgrpc.client.storage import storage_info, storage_usage
-from cloudgrpc.console import receipt, render, terminal
 from cloudgrpc.core.payments.payment_states import OPEN, State
 from cloudgrpc.core.payments.phone import masked, normalised
 from cloudgrpc.core.units import format_size
@@ -17,12 +16,13 @@ from cloudgrpc.errors import PaymentEnded
 from cloudgrpc.shell.files import storage_bar
 from cloudgrpc.shell.payments.buying import Buying, NothingBought
 from cloudgrpc.shell.payments.paying import raise_unless_paid, wait_for
+from cloudgrpc.terminal import receipt, render, terminal
 
 if TYPE_CHECKING:
     from cloudgrpc.client.session import Session
-    from cloudgrpc.console.sign_in import SignInPrompts
     from cloudgrpc.pb import cloud_storage_pb2 as pb
     from cloudgrpc.shell.payments.buying import PurchaseOptions
+    from cloudgrpc.terminal.sign_in import SignInPrompts
 
 
 class Purchase:

@@ -18,21 +18,21 @@ from cloudgrpc.client.address import SHARED
 from cloudgrpc.client.history import trash_pages
 from cloudgrpc.client.payments import Payments, tiers
 from cloudgrpc.client.places import PAGE, sure_start
-from cloudgrpc.console import render
-from cloudgrpc.console.completion_hints import Completes, mark_of
-from cloudgrpc.console.home_paths import expand_home
-from cloudgrpc.console.money import tier_title
 from cloudgrpc.core.files.paths import loose_key, name_key
 from cloudgrpc.errors import CloudError
 from cloudgrpc.letters import is_one_line
 from cloudgrpc.shell.prompt.expected import expected
 from cloudgrpc.shell.prompt.typed import continued, typed
+from cloudgrpc.terminal import render
+from cloudgrpc.terminal.completion_hints import Completes, mark_of
+from cloudgrpc.terminal.home_paths import expand_home
+from cloudgrpc.terminal.money import tier_title
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Mapping
 
     from cloudgrpc.client.places import Places, RemotePlace
-    from cloudgrpc.console.parser import Command
+    from cloudgrpc.terminal.parser import Command
 
 DRIVE = "drive:"  # marks an argument of `sync` as a path in the drive
 SHOWN = 500  # most completions in a menu

@@ -19,9 +19,9 @@ from cloudgrpc.shell.prompt.completer import Completer
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
 
-    from cloudgrpc.console.parser import Command
     from cloudgrpc.shell.prompt.line_history import PastLines
     from cloudgrpc.shell.shell import Shell
+    from cloudgrpc.terminal.parser import Command
 
 log = logging.getLogger(__name__)
 

@@ -22,9 +22,6 @@ from cloudgrpc.client.transfers.file_download import Extent
 from cloudgrpc.client.transfers.folder_download import RemoteTree, TreeDownload, tree_into
 from cloudgrpc.client.transfers.local_files import destination, local_fault
 from cloudgrpc.client.transfers.partial_file import aside, place_link
-from cloudgrpc.console import render
-from cloudgrpc.console.progress_bar import metered
-from cloudgrpc.console.terminal import can_ask, choose
 from cloudgrpc.core.files.attributes import Attributes
 from cloudgrpc.errors import InvalidField, Missing, UsageWrong
 from cloudgrpc.shell.transfers.interrupted import going_on_words, line_of, resumable
@@ -38,6 +35,9 @@ from cloudgrpc.shell.transfers.outcomes import (
     travel_words,
 )
 from cloudgrpc.shell.transfers.overwriting import Existing, Overwriting
+from cloudgrpc.terminal import render
+from cloudgrpc.terminal.progress_bar import metered
+from cloudgrpc.terminal.terminal import can_ask, choose
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

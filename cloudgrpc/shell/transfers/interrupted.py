@@ -6,9 +6,9 @@ import shlex
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
-from cloudgrpc.console import render
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import CloudError, TransferStopped
+from cloudgrpc.terminal import render
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

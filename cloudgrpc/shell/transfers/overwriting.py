@@ -7,10 +7,10 @@ import os
 from enum import StrEnum
 from typing import TYPE_CHECKING
 
-from cloudgrpc.console import render
-from cloudgrpc.console.terminal import ask, can_ask
 from cloudgrpc.core.files.paths import name_key, numbered
 from cloudgrpc.shell.transfers.outcomes import tell
+from cloudgrpc.terminal import render
+from cloudgrpc.terminal.terminal import ask, can_ask
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable

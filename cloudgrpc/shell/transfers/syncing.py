@@ -16,13 +16,13 @@ from cloudgrpc.client.transfers.attributes import (
 )
 from cloudgrpc.client.transfers.sync import Done, Down, Up, carry_out, compared, doubts, would_empty
 from cloudgrpc.client.transfers.sync_sides import DriveSide, LocalSide
-from cloudgrpc.console import render
-from cloudgrpc.console.progress_bar import metered
 from cloudgrpc.core.files.sync import Act, Kind
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import LocalFile, SyncClash, UsageWrong
 from cloudgrpc.shell.transfers.interrupted import going_on_words, line_of, resumable
 from cloudgrpc.shell.transfers.outcomes import many_words, raise_failures
+from cloudgrpc.terminal import render
+from cloudgrpc.terminal.progress_bar import metered
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -5,10 +5,10 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.uploads import drop, unfinished_uploads, with_folders
-from cloudgrpc.console import render
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import UploadUnknown, UsageWrong
 from cloudgrpc.shell.files.attempts import Attempts
+from cloudgrpc.terminal import render
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -8,9 +8,9 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.address import ID, SHARED, is_pattern
-from cloudgrpc.console import render
-from cloudgrpc.console.terminal import can_ask, choose, shell_quoted
 from cloudgrpc.errors import FolderUnknown, InvalidField, LocalFile, Missing, UsageWrong
+from cloudgrpc.terminal import render
+from cloudgrpc.terminal.terminal import can_ask, choose, shell_quoted
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

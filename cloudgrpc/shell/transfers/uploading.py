@@ -16,8 +16,6 @@ from cloudgrpc.client.transfers.file_source import LONG_BYTES, Source, pieces_of
 from cloudgrpc.client.transfers.folder_upload import TreeUpload, standing_file
 from cloudgrpc.client.transfers.local_files import check_local_name
 from cloudgrpc.client.transfers.local_tree import left_out_words, plan
-from cloudgrpc.console import render
-from cloudgrpc.console.progress_bar import metered
 from cloudgrpc.core.files.paths import check_name
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import UsageWrong, VersionMoved
@@ -33,6 +31,8 @@ from cloudgrpc.shell.transfers.outcomes import (
     travel_words,
 )
 from cloudgrpc.shell.transfers.upload_words import STDIN, UploadWords
+from cloudgrpc.terminal import render
+from cloudgrpc.terminal.progress_bar import metered
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence

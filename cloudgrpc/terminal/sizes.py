@@ -6,9 +6,9 @@ import argparse
 import re
 from typing import TYPE_CHECKING
 
-from cloudgrpc.console.readings import one_of
 from cloudgrpc.errors import UsageWrong
 from cloudgrpc.letters import plain_number
+from cloudgrpc.terminal.readings import one_of
 
 if TYPE_CHECKING:
     from collections.abc import Container, Sequence

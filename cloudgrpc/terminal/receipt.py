@@ -5,11 +5,11 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.payments import short
-from cloudgrpc.console import render
-from cloudgrpc.console.money import NO_SALE, operator, xaf
 from cloudgrpc.core.payments.payment_states import OPEN, State
 from cloudgrpc.core.payments.phone import USSD
 from cloudgrpc.core.units import format_size
+from cloudgrpc.terminal import render
+from cloudgrpc.terminal.money import NO_SALE, operator, xaf
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

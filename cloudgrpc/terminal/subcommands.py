@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.console.parser import Parser
+from cloudgrpc.terminal.parser import Parser
 
 if TYPE_CHECKING:
     import argparse

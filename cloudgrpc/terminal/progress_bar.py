@@ -13,8 +13,8 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.progress import Unwatched
-from cloudgrpc.console.render import duration_text, printable
 from cloudgrpc.core.units import format_size
+from cloudgrpc.terminal.render import duration_text, printable
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

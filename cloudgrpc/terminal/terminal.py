@@ -9,8 +9,8 @@ import time
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from cloudgrpc.console import render
 from cloudgrpc.errors import UsageWrong
+from cloudgrpc.terminal import render
 
 if TYPE_CHECKING:
     import argparse

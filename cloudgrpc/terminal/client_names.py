@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from cloudgrpc.console.render import printable
+from cloudgrpc.terminal.render import printable
 
 # Most browsers also name the ones that they are compatible with, so the first that is found counts.
 BROWSERS = {
