@@ -13,7 +13,7 @@ import grpc
 
 from cloudgrpc.actions.nodes.node_disk import NodeDisk
 from cloudgrpc.api.grpc.interceptors import ClusterSecret, ErrorsToStatuses
-from cloudgrpc.api.services.node_disk import NodeReadyInterceptor, add_node_disk
+from cloudgrpc.api.grpc.services.node_disk import NodeReadyInterceptor, add_node_disk
 from cloudgrpc.chunks.base import Chunk, checksum_of
 from cloudgrpc.chunks.disk import DiskStore
 from cloudgrpc.chunks.remote import RemoteStore

@@ -13,7 +13,7 @@ import pytest
 from cloudgrpc.actions.accounts.admin_keys import AdminKeys
 from cloudgrpc.actions.payments.payment_admin import filter_of
 from cloudgrpc.actions.payments.payment_reconciliation import FRESH_S
-from cloudgrpc.api.services.payment_serializers import words
+from cloudgrpc.api.grpc.services.payment_serializers import words
 from cloudgrpc.core.accounts.site import DEFAULTS
 from cloudgrpc.core.nodes.peers import Visitor
 from cloudgrpc.core.payments.payment_states import GIVE_UP_US, UNKNOWN_AFTER_US, State

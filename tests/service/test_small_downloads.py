@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 pytestmark = pytest.mark.on_disk
 
 OLDER = """
-from cloudgrpc.api.services import file, node_disk
+from cloudgrpc.api.grpc.services import file, node_disk
 from cloudgrpc.cli import main
 
 async def unknown(*_):

@@ -1,1 +1,1 @@
-"""Interceptors that every gRPC call passes, and the health service."""
+"""The gRPC services, and the interceptors that every call passes. The HTTP routes call the same services."""

@@ -22,11 +22,11 @@ from starlette.requests import Request
 from starlette.responses import Response
 from starlette.routing import Route
 
+from cloudgrpc.api.grpc.services import upload_stream
+from cloudgrpc.api.grpc.services.upload import valid_fingerprint, valid_upload_id
 from cloudgrpc.api.http import parameters
 from cloudgrpc.api.http.http_calls import error_response
 from cloudgrpc.api.http.request_body import RequestBody, length_of
-from cloudgrpc.api.services import upload_stream
-from cloudgrpc.api.services.upload import valid_fingerprint, valid_upload_id
 from cloudgrpc.errors import InvalidField, UploadEnded, UploadInUse, UploadMoved
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 

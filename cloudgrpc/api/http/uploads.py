@@ -10,10 +10,10 @@ from typing import TYPE_CHECKING
 
 from starlette.responses import JSONResponse
 
+from cloudgrpc.api.grpc.services import upload_stream
 from cloudgrpc.api.http import parameters
 from cloudgrpc.api.http.request_body import RequestBody, length_of
 from cloudgrpc.api.http.stated_checksums import stated_checksums
-from cloudgrpc.api.services import upload_stream
 from cloudgrpc.errors import BodyTooLarge, InvalidField
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 

@@ -13,11 +13,11 @@ from typing import TYPE_CHECKING
 from urllib.parse import parse_qs
 from zipfile import ZipFile, ZipInfo
 
+from cloudgrpc.api.grpc.services import serializers
 from cloudgrpc.api.http import conditional
 from cloudgrpc.api.http.content_headers import content_headers
 from cloudgrpc.api.http.http_calls import body_of
 from cloudgrpc.api.http.streamed_response import StreamedResponse
-from cloudgrpc.api.services import serializers
 from cloudgrpc.core.files import paths
 from cloudgrpc.core.files.attributes import stays_inside
 from cloudgrpc.errors import InvalidField, Missing

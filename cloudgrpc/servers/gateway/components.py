@@ -75,22 +75,22 @@ from cloudgrpc.actions.transfers.uploads import Uploads
 from cloudgrpc.actions.upkeep import Upkeep
 from cloudgrpc.actions.webdav.path_uploads import PathUploads
 from cloudgrpc.actions.webdav.resources import Resources
-from cloudgrpc.api.admin.service import AdminService
 from cloudgrpc.api.calls import Calls
+from cloudgrpc.api.grpc.admin.service import AdminService
 from cloudgrpc.api.grpc.health import HealthReporter, services_of
 from cloudgrpc.api.grpc.identities import AT_GATEWAYS, Identities
 from cloudgrpc.api.grpc.interceptors import ClusterSecret, ErrorsToStatuses, RequestMeter, Visitors
 from cloudgrpc.api.grpc.read_only import ReadOnly
-from cloudgrpc.api.services.auth import AuthService
-from cloudgrpc.api.services.direct import DirectService
-from cloudgrpc.api.services.file import FileService, add_file_service
-from cloudgrpc.api.services.history import HistoryService
-from cloudgrpc.api.services.join import JoinService
-from cloudgrpc.api.services.node import NodeService
-from cloudgrpc.api.services.payment import PaymentService
-from cloudgrpc.api.services.sharing import SharingService
-from cloudgrpc.api.services.storage import StorageService
-from cloudgrpc.api.services.upload import UploadService, add_upload_service
+from cloudgrpc.api.grpc.services.auth import AuthService
+from cloudgrpc.api.grpc.services.direct import DirectService
+from cloudgrpc.api.grpc.services.file import FileService, add_file_service
+from cloudgrpc.api.grpc.services.history import HistoryService
+from cloudgrpc.api.grpc.services.join import JoinService
+from cloudgrpc.api.grpc.services.node import NodeService
+from cloudgrpc.api.grpc.services.payment import PaymentService
+from cloudgrpc.api.grpc.services.sharing import SharingService
+from cloudgrpc.api.grpc.services.storage import StorageService
+from cloudgrpc.api.grpc.services.upload import UploadService, add_upload_service
 from cloudgrpc.chunks.remote import RemoteStore
 from cloudgrpc.config import MIB
 from cloudgrpc.core.accounts.site import configured

@@ -14,7 +14,7 @@ from cloudgrpc.actions.nodes.refusals import Refusals
 from cloudgrpc.api.grpc.health import HealthReporter, services_of
 from cloudgrpc.api.grpc.identities import AT_NODES, Identities
 from cloudgrpc.api.grpc.interceptors import ClusterSecret, ErrorsToStatuses, RequestMeter
-from cloudgrpc.api.services.node_disk import NodeReadyInterceptor, add_node_disk
+from cloudgrpc.api.grpc.services.node_disk import NodeReadyInterceptor, add_node_disk
 from cloudgrpc.chunks.remote import RemoteStore
 from cloudgrpc.config import GIB
 from cloudgrpc.core.nodes.node_registration import MOST_BYTES, NODE_ID, ZONE, ZONE_RULE

@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from starlette.types import Receive, Scope, Send
 
     from cloudgrpc.actions.accounts.admin_keys import AdminKeys
-    from cloudgrpc.api.admin.service import AdminService
+    from cloudgrpc.api.grpc.admin.service import AdminService
     from cloudgrpc.api.http.console.cookie import AdminCookie
     from cloudgrpc.api.http.http_calls import Endpoint, HttpCalls
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc.api.admin import admin_serializers as views
+from cloudgrpc.api.grpc.admin import admin_serializers as views
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import AdminServiceServicer
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc.api.admin import admin_serializers as views
+from cloudgrpc.api.grpc.admin import admin_serializers as views
 from cloudgrpc.core.accounts.operators import Role
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import ListTooLong

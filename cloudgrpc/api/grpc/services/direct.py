@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, TypeVar
 
 from cloudgrpc.actions.transfers.direct_uploads import Delivery
-from cloudgrpc.api.services import serializers
-from cloudgrpc.api.services.upload import valid_upload_id
+from cloudgrpc.api.grpc.services import serializers
+from cloudgrpc.api.grpc.services.upload import valid_upload_id
 from cloudgrpc.chunks.base import check_id
 from cloudgrpc.core.transfers.tickets import PAGE_CHUNKS
 from cloudgrpc.errors import InvalidField

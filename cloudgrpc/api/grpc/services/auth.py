@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc.api.services.access_keys import AccessKeyCalls
+from cloudgrpc.api.grpc.services.access_keys import AccessKeyCalls
 from cloudgrpc.core.accounts.access_keys import is_access_key
 from cloudgrpc.core.units import day, rfc3339
 from cloudgrpc.network.rpc import PIECE_BYTES

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.actions.payments.payment_admin import PAGE_MOST, filter_of
-from cloudgrpc.api.services import payment_serializers as views
+from cloudgrpc.api.grpc.services import payment_serializers as views
 from cloudgrpc.core.accounts.operators import Role
 from cloudgrpc.core.payments.payment_states import OPEN, State
 from cloudgrpc.core.units import day, format_size

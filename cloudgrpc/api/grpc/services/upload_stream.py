@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 import grpc
 from google.protobuf.message import DecodeError
 
-from cloudgrpc.api.services import serializers
+from cloudgrpc.api.grpc.services import serializers
 from cloudgrpc.core.files import paths
 from cloudgrpc.errors import InvalidField, PeerSilent
 from cloudgrpc.meta.transfers.uploads import UploadRequest

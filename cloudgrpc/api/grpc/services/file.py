@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 import grpc
 
 from cloudgrpc.actions.files.searching import Question
-from cloudgrpc.api.services import serializers, small_files, upload_stream
+from cloudgrpc.api.grpc.services import serializers, small_files, upload_stream
 from cloudgrpc.errors import ListTooLong
 from cloudgrpc.meta.files.changes import Move, Removal
 from cloudgrpc.meta.files.copying import CopyTo

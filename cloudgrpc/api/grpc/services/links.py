@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc.api.services import serializers
+from cloudgrpc.api.grpc.services import serializers
 from cloudgrpc.core.units import rfc3339
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import SharingServiceServicer

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 import grpc
 
-from cloudgrpc.api.services import serializers
+from cloudgrpc.api.grpc.services import serializers
 from cloudgrpc.core.units import micros_of, rfc3339
 from cloudgrpc.meta.files.trash import RestoreTarget
 from cloudgrpc.pb import cloud_storage_pb2 as pb

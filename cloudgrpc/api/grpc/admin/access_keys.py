@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc.api.services.access_keys import key_info, key_terms
+from cloudgrpc.api.grpc.services.access_keys import key_info, key_terms
 from cloudgrpc.core.accounts.operators import Role
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import AdminServiceServicer

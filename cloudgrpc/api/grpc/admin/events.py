@@ -6,7 +6,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.actions.events.event_feed import FeedRequest
-from cloudgrpc.api.admin import event_serializers as views
+from cloudgrpc.api.grpc.admin import event_serializers as views
 from cloudgrpc.core.accounts.operators import Role
 from cloudgrpc.core.units import rfc3339
 from cloudgrpc.network import rpc

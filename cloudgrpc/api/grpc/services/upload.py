@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 import grpc
 
-from cloudgrpc.api.services import serializers, upload_stream
+from cloudgrpc.api.grpc.services import serializers, upload_stream
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.core.units import rfc3339
 from cloudgrpc.errors import InvalidField, UploadUnknown

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.transfers.small_uploads import SmallFile
-from cloudgrpc.api.services import serializers, upload_stream
+from cloudgrpc.api.grpc.services import serializers, upload_stream
 from cloudgrpc.errors import CloudError, InvalidField, UploadSizeWrong
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb

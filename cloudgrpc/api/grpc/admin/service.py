@@ -4,18 +4,18 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.api.admin.access_keys import AdminAccessKeys
-from cloudgrpc.api.admin.certificates import AdminCertificates
-from cloudgrpc.api.admin.database import AdminCare
-from cloudgrpc.api.admin.events import AdminEvents
-from cloudgrpc.api.admin.links import AdminLinks
-from cloudgrpc.api.admin.nodes import AdminNodes
-from cloudgrpc.api.admin.payments import AdminPayments
-from cloudgrpc.api.admin.secrets import AdminSecrets
-from cloudgrpc.api.admin.site import AdminSite
-from cloudgrpc.api.admin.status import AdminViews
-from cloudgrpc.api.admin.upkeep import AdminUpkeep
-from cloudgrpc.api.admin.users import AdminUsers
+from cloudgrpc.api.grpc.admin.access_keys import AdminAccessKeys
+from cloudgrpc.api.grpc.admin.certificates import AdminCertificates
+from cloudgrpc.api.grpc.admin.database import AdminCare
+from cloudgrpc.api.grpc.admin.events import AdminEvents
+from cloudgrpc.api.grpc.admin.links import AdminLinks
+from cloudgrpc.api.grpc.admin.nodes import AdminNodes
+from cloudgrpc.api.grpc.admin.payments import AdminPayments
+from cloudgrpc.api.grpc.admin.secrets import AdminSecrets
+from cloudgrpc.api.grpc.admin.site import AdminSite
+from cloudgrpc.api.grpc.admin.status import AdminViews
+from cloudgrpc.api.grpc.admin.upkeep import AdminUpkeep
+from cloudgrpc.api.grpc.admin.users import AdminUsers
 
 if TYPE_CHECKING:
     from cloudgrpc.actions.accounts.access_keys import AccessKeys

@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc import __version__
-from cloudgrpc.api.admin import event_serializers
-from cloudgrpc.api.services import payment_serializers, serializers
+from cloudgrpc.api.grpc.admin import event_serializers
+from cloudgrpc.api.grpc.services import payment_serializers, serializers
 from cloudgrpc.core.units import rfc3339
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
