@@ -20,6 +20,7 @@ from typing import TYPE_CHECKING, NoReturn
 from cloudgrpc import __version__, executable, late_imports
 from cloudgrpc.about.flags import add_about
 from cloudgrpc.admin.flags import add_admin, add_certs, add_secrets, on_database_parser
+from cloudgrpc.doctor.flags import add_doctor
 from cloudgrpc.errors import CloudError, Exit, OutputFailed, Unexpected
 from cloudgrpc.terminal import streams
 from cloudgrpc.terminal.flags import add_trust_flags, flags_among
@@ -44,7 +45,7 @@ MODULES = {
 # the settings, because these roles must also work without valid settings.
 ABOUT = {
     "version": "cloudgrpc.about.version",
-    "doctor": "cloudgrpc.about.doctor.role",
+    "doctor": "cloudgrpc.doctor.role",
     "completion": "cloudgrpc.about.completion.role",
     "man": "cloudgrpc.about.manual.role",
     "config": "cloudgrpc.about.settings",
@@ -253,7 +254,7 @@ def build_parser(*, only: str = "") -> argparse.ArgumentParser:
         "secrets": add_secrets,
         "demo-cluster": _add_demo_cluster,
     }
-    for add in [adders[only]] if only else [*adders.values(), add_about]:
+    for add in [adders[only]] if only else [*adders.values(), add_doctor, add_about]:
         add(roles, common)
     return parser
 

@@ -1,1 +1,1 @@
-"""Subcommands that describe this program or check this machine, such as version, doctor, completion and man."""
+"""Subcommands that describe this program: version, config, completion and man."""

@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc import cli, config
-from cloudgrpc.about.doctor import checks_database
 from cloudgrpc.client.session import SessionStore, SignIn, config_folder
+from cloudgrpc.doctor import checks_database
 from cloudgrpc.errors import ClockDiffers
 from cluster.wrong_clock import AHEAD, LAUNCHER, set_clock, wait_rounds
 from operating import admin, admin_json

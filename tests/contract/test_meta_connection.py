@@ -14,7 +14,7 @@ import pytest
 from msgspec.structs import replace
 
 from cloudgrpc import config
-from cloudgrpc.about.doctor import checks_database
+from cloudgrpc.doctor import checks_database
 from cloudgrpc.errors import DatabaseUnavailable, SettingsWrong
 from cloudgrpc.meta import db
 from cloudgrpc.meta.database import inspection

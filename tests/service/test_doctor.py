@@ -14,7 +14,7 @@ import psycopg2
 import pytest
 
 from cloudgrpc import cli
-from cloudgrpc.about.doctor import checks_folder, checks_machine, role
+from cloudgrpc.doctor import checks_folder, checks_machine, role
 from cloudgrpc.meta.database import inspection
 from cloudgrpc.trust.authority import DAY_S, Authority
 from cloudgrpc.trust.credentials import Credentials

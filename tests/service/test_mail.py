@@ -15,9 +15,9 @@ import pytest
 from hypothesis import assume, given
 from hypothesis import strategies as st
 
-from cloudgrpc.about.doctor.checks_integrations import look_at_mail
 from cloudgrpc.config import Config, Mail
 from cloudgrpc.core.accounts.otp import check_email
+from cloudgrpc.doctor.checks_integrations import look_at_mail
 from cloudgrpc.errors import InvalidField, MailFailed, SettingsWrong, TooMany
 from cloudgrpc.integrations import mail
 from cloudgrpc.integrations.mail import Mailer, compose

@@ -15,7 +15,7 @@ import pytest
 import requests
 
 from cloudgrpc import Drive, cli
-from cloudgrpc.about.doctor.checks_recovery import judge_space, judge_standbys
+from cloudgrpc.doctor.checks_recovery import judge_space, judge_standbys
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cluster_harness import CALM
 from pages import ROOT

@@ -5,9 +5,9 @@ from __future__ import annotations
 import time
 from typing import TYPE_CHECKING
 
-from cloudgrpc.about.doctor.checks_machine import judge_skew
-from cloudgrpc.about.doctor.findings import Finding, failed, note, ok, wrong
 from cloudgrpc.core.clock import CONFIRM, find_jump
+from cloudgrpc.doctor.checks_machine import judge_skew
+from cloudgrpc.doctor.findings import Finding, failed, note, ok, wrong
 from cloudgrpc.errors import DatabaseUnavailable, SchemaNewer, SqliteTooOld
 from cloudgrpc.meta import connection, db, schema
 from cloudgrpc.meta.database import inspection

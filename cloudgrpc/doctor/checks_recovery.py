@@ -5,12 +5,12 @@ from __future__ import annotations
 from datetime import datetime, timedelta
 from typing import TYPE_CHECKING
 
-from cloudgrpc.about.doctor.checks_ports import own_gateway
-from cloudgrpc.about.doctor.findings import Finding, note, ok, wrong
 from cloudgrpc.admin.client import AdminClient, Kinds, Start
 from cloudgrpc.admin.key import admin_key
 from cloudgrpc.core.monitoring.cluster_health import SAVE_SECRETS
 from cloudgrpc.core.units import day, format_size
+from cloudgrpc.doctor.checks_ports import own_gateway
+from cloudgrpc.doctor.findings import Finding, note, ok, wrong
 from cloudgrpc.meta.database import inspection
 from cloudgrpc.trust.secret_files import kept
 from cloudgrpc.trust.secrets import NAMES, is_generated

@@ -11,10 +11,10 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
-from cloudgrpc.about.doctor.checks_ports import ANYWHERE
-from cloudgrpc.about.doctor.checks_trust import OWN_DAYS
-from cloudgrpc.about.doctor.findings import Finding, note, ok, wrong
 from cloudgrpc.api.http import webhook
+from cloudgrpc.doctor.checks_ports import ANYWHERE
+from cloudgrpc.doctor.checks_trust import OWN_DAYS
+from cloudgrpc.doctor.findings import Finding, note, ok, wrong
 from cloudgrpc.network import rpc
 from cloudgrpc.trust.authority import DAY_S
 from cloudgrpc.trust.credentials import FOLDER

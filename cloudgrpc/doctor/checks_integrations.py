@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
-from cloudgrpc.about.doctor.checks_machine import judge_skew
-from cloudgrpc.about.doctor.findings import Finding, note, ok, wrong
+from cloudgrpc.doctor.checks_machine import judge_skew
+from cloudgrpc.doctor.findings import Finding, note, ok, wrong
 from cloudgrpc.errors import SettingsWrong
 
 if TYPE_CHECKING:

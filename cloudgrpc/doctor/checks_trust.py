@@ -9,9 +9,9 @@ import time
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cloudgrpc.about.doctor.findings import Finding, failed, note, ok, wrong
 from cloudgrpc.core.monitoring.cluster_health import SAVE_SECRETS
 from cloudgrpc.core.units import day
+from cloudgrpc.doctor.findings import Finding, failed, note, ok, wrong
 from cloudgrpc.errors import CloudError
 from cloudgrpc.network import rpc
 from cloudgrpc.trust import private_files

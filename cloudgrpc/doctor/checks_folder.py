@@ -12,9 +12,9 @@ import time
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cloudgrpc.about.doctor.findings import Finding, note, ok, wrong
 from cloudgrpc.config import MIB
 from cloudgrpc.core.units import format_size
+from cloudgrpc.doctor.findings import Finding, note, ok, wrong
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -17,7 +17,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc import __version__
-from cloudgrpc.about.doctor.findings import CheckStatus, Finding, note, ok, wrong
+from cloudgrpc.doctor.findings import CheckStatus, Finding, note, ok, wrong
 from cloudgrpc.errors import CloudError, Exit, UsageWrong
 from cloudgrpc.terminal import render
 from cloudgrpc.terminal.stream_table import terminal_width
@@ -32,24 +32,24 @@ PATIENCE_S = 12.0  # time limit for all checks together, because they run in par
 # The module and function of each check, in the order of the output. Each check's thread imports its module, so that an
 # import error is reported like any other problem.
 CHECKS: dict[str, tuple[str, str]] = {
-    "machine": ("cloudgrpc.about.doctor.checks_machine", "look"),
-    "data folder": ("cloudgrpc.about.doctor.checks_folder", "look"),
-    "database": ("cloudgrpc.about.doctor.checks_database", "look"),
-    "secrets": ("cloudgrpc.about.doctor.checks_trust", "look_at_secrets"),
-    "certificates": ("cloudgrpc.about.doctor.checks_trust", "look_at_certificates"),
-    "gateway": ("cloudgrpc.about.doctor.checks_ports", "look"),
-    "mail": ("cloudgrpc.about.doctor.checks_integrations", "look_at_mail"),
-    "campay": ("cloudgrpc.about.doctor.checks_integrations", "look_at_campay"),
+    "machine": ("cloudgrpc.doctor.checks_machine", "look"),
+    "data folder": ("cloudgrpc.doctor.checks_folder", "look"),
+    "database": ("cloudgrpc.doctor.checks_database", "look"),
+    "secrets": ("cloudgrpc.doctor.checks_trust", "look_at_secrets"),
+    "certificates": ("cloudgrpc.doctor.checks_trust", "look_at_certificates"),
+    "gateway": ("cloudgrpc.doctor.checks_ports", "look"),
+    "mail": ("cloudgrpc.doctor.checks_integrations", "look_at_mail"),
+    "campay": ("cloudgrpc.doctor.checks_integrations", "look_at_campay"),
 }
 PRODUCTION_CHECKS: dict[str, tuple[str, str]] = {
-    "tls": ("cloudgrpc.about.doctor.checks_public", "look_at_tls"),
-    "payments": ("cloudgrpc.about.doctor.checks_public", "look_at_payments"),
-    "webhook": ("cloudgrpc.about.doctor.checks_public", "look_at_webhook"),
-    "monitoring": ("cloudgrpc.about.doctor.checks_public", "look_at_monitoring"),
-    "keys": ("cloudgrpc.about.doctor.checks_recovery", "look_at_keys"),
-    "replica": ("cloudgrpc.about.doctor.checks_recovery", "look_at_replica"),
-    "cluster": ("cloudgrpc.about.doctor.checks_recovery", "look_at_cluster"),
-    "restore": ("cloudgrpc.about.doctor.restore_trial", "look"),
+    "tls": ("cloudgrpc.doctor.checks_public", "look_at_tls"),
+    "payments": ("cloudgrpc.doctor.checks_public", "look_at_payments"),
+    "webhook": ("cloudgrpc.doctor.checks_public", "look_at_webhook"),
+    "monitoring": ("cloudgrpc.doctor.checks_public", "look_at_monitoring"),
+    "keys": ("cloudgrpc.doctor.checks_recovery", "look_at_keys"),
+    "replica": ("cloudgrpc.doctor.checks_recovery", "look_at_replica"),
+    "cluster": ("cloudgrpc.doctor.checks_recovery", "look_at_cluster"),
+    "restore": ("cloudgrpc.doctor.restore_trial", "look"),
 }
 MARGIN = 21  # column in which the descriptions begin
 SIGNS = {CheckStatus.OK: "32", CheckStatus.NOTE: "33", CheckStatus.WRONG: "1;31"}  # ANSI styles
@@ -63,7 +63,7 @@ def run(load: Callable[[list[str]], Config], args: argparse.Namespace) -> int:
         raise UsageWrong(reason="--webhook needs --production")
     config, found = _settings(load, args)
     if args.try_restore:
-        from cloudgrpc.about.doctor import restore_trial
+        from cloudgrpc.doctor import restore_trial
 
         found.append(restore_trial.attempt(config, args.try_restore))  # without a time limit
     checks = _start_checks(config, args)

@@ -10,16 +10,16 @@ import time
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cloudgrpc.about.doctor.findings import note, ok, wrong
 from cloudgrpc.config import MIB
 from cloudgrpc.core.units import format_size
+from cloudgrpc.doctor.findings import note, ok, wrong
 from cloudgrpc.machine_clocks import TIME_ERROR, kernel_clock
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from cloudgrpc.about.doctor.findings import Finding
     from cloudgrpc.config import Config
+    from cloudgrpc.doctor.findings import Finding
 
 OLDEST = (3, 11)
 FEW_FILES, FILES = 256, 1024  # limits for warnings; a gateway opens 20 connections to the database and 2 to each node

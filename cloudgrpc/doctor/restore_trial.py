@@ -8,10 +8,10 @@ from contextlib import closing
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cloudgrpc.about.doctor.findings import Finding, failed, ok, wrong
 from cloudgrpc.admin.commands import backup_file
 from cloudgrpc.config import Database
 from cloudgrpc.core.units import day
+from cloudgrpc.doctor.findings import Finding, failed, ok, wrong
 from cloudgrpc.errors import CloudError
 from cloudgrpc.meta import db, schema
 from cloudgrpc.meta.database import restoring

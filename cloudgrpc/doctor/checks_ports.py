@@ -7,9 +7,9 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
-from cloudgrpc.about.doctor.findings import Finding, failed, note, ok, wrong
 from cloudgrpc.client.trusted_gateways import connect
 from cloudgrpc.config import Web
+from cloudgrpc.doctor.findings import Finding, failed, note, ok, wrong
 from cloudgrpc.errors import CallTooSlow, CloudError, GatewayUnreachable, PortInUse
 from cloudgrpc.network import rpc
 from cloudgrpc.trust.credentials import FOLDER
