@@ -14,7 +14,7 @@ from PyInstaller.utils.hooks import collect_submodules, copy_metadata
 WANTED = set(sys.argv[1:]) & {"file", "folder"}
 # On macOS, stripping would break the signatures of libraries.
 STRIP = sys.platform == "linux"
-# This file shows that an unpacked folder belongs to this program. See cloudgrpc/executable.py.
+# This file shows that an unpacked folder belongs to this program. See cloudgrpc/system/executable.py.
 MARK = Path(workpath) / "cloudgrpc-unpacked"
 MARK.write_text("A running cloudgrpc unpacked this folder and removes it when it ends.\nAfter a kill, the next start does.\n")
 

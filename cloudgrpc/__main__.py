@@ -5,7 +5,7 @@ The program also starts its own child processes in this way.
 
 import signal
 
-# During the following imports, Ctrl-C must end the process without a traceback. executable.py restores Python's
+# During the following imports, Ctrl-C must end the process without a traceback. system/executable.py restores Python's
 # handler.
 if signal.getsignal(signal.SIGINT) is signal.default_int_handler:
     signal.signal(signal.SIGINT, signal.SIG_DFL)

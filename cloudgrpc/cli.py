@@ -17,11 +17,12 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, NoReturn
 
-from cloudgrpc import __version__, executable, late_imports
+from cloudgrpc import __version__
 from cloudgrpc.about.flags import add_about
 from cloudgrpc.admin.flags import add_admin, add_certs, add_secrets, on_database_parser
 from cloudgrpc.doctor.flags import add_doctor
 from cloudgrpc.errors import CloudError, Exit, OutputFailed, Unexpected
+from cloudgrpc.system import executable, late_imports
 from cloudgrpc.terminal import streams
 from cloudgrpc.terminal.flags import add_trust_flags, flags_among
 from cloudgrpc.terminal.home_paths import expand_joined, setting_path

@@ -17,8 +17,8 @@ from cloudgrpc.api.grpc.services.node_disk import NodeReadyInterceptor, add_node
 from cloudgrpc.chunks.base import Chunk, checksum_of
 from cloudgrpc.chunks.disk import DiskStore
 from cloudgrpc.chunks.remote import RemoteStore
-from cloudgrpc.meters import Meters
 from cloudgrpc.network import rpc
+from cloudgrpc.system.meters import Meters
 from cloudgrpc.trust.secrets import Secret
 from program import PATIENCE_S
 

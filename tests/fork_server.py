@@ -20,7 +20,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from cloudgrpc import late_imports
+from cloudgrpc.system import late_imports
 
 
 def serve(orders: socket.socket) -> dict[str, Any]:

@@ -14,9 +14,9 @@ from cloudgrpc.actions.upkeep import lease_us
 from cloudgrpc.core.clock import DAY_US, TOLERANCE_US, Reading, offset_words
 from cloudgrpc.core.payments.payment_states import SECOND_US, SELDOM_US
 from cloudgrpc.errors import CloudError
-from cloudgrpc.machine_clocks import MachineClocks, clock_id
 from cloudgrpc.meta.clock import checks, confirmed
 from cloudgrpc.meta.clock.moments import Moments, Spans
+from cloudgrpc.system.machine_clocks import MachineClocks, clock_id
 
 if TYPE_CHECKING:
     from cloudgrpc.config import Config

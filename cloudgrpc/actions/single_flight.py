@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
-from cloudgrpc.shielding import retrieve_error
+from cloudgrpc.system.shielding import retrieve_error
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Coroutine

@@ -6,8 +6,8 @@ import getpass
 import sys
 from typing import TYPE_CHECKING
 
-from cloudgrpc import text_files
 from cloudgrpc.errors import AdminKeyMissing
+from cloudgrpc.text import text_files
 from cloudgrpc.trust import private_files
 from cloudgrpc.trust.secrets import folder_of
 

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.actions.accounts.rate_limiter import PeerLimiter
     from cloudgrpc.actions.database.restore_mode import RestoreMode
-    from cloudgrpc.meters import Meters
+    from cloudgrpc.system.meters import Meters
 
     OnError = Callable[[str, CloudError], None]
 

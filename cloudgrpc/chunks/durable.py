@@ -16,8 +16,8 @@ from dataclasses import dataclass
 from functools import partial
 from typing import TYPE_CHECKING, Protocol, TypeVar
 
-from cloudgrpc.buffers import LargeBuffer
-from cloudgrpc.shared_flush import flush_at_once
+from cloudgrpc.system.buffers import LargeBuffer
+from cloudgrpc.system.shared_flush import flush_at_once
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence

@@ -14,11 +14,11 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from cloudgrpc import text_files
 from cloudgrpc.client.session import Gateway, config_folder, write_private
 from cloudgrpc.errors import LocalFile, SettingsWrong
 from cloudgrpc.network import rpc
 from cloudgrpc.network.rpc import Tls
+from cloudgrpc.text import text_files
 
 if TYPE_CHECKING:
     from cloudgrpc.config import Config

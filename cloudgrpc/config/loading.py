@@ -16,10 +16,10 @@ from typing import TYPE_CHECKING, Any, get_type_hints
 import msgspec
 from msgspec import Struct
 
-from cloudgrpc import text_files
 from cloudgrpc.config.rules import broken_rules
 from cloudgrpc.config.settings import Config, Prefixes, Texts, Tier
 from cloudgrpc.errors import SettingsWrong
+from cloudgrpc.text import text_files
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING
 
-from cloudgrpc.letters import is_one_line
+from cloudgrpc.text.letters import is_one_line
 
 if TYPE_CHECKING:
     from cloudgrpc.config.settings import Config, Site, Tier

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.config import MIB
 from cloudgrpc.core.units import format_size
 from cloudgrpc.doctor.findings import note, ok, wrong
-from cloudgrpc.machine_clocks import TIME_ERROR, kernel_clock
+from cloudgrpc.system.machine_clocks import TIME_ERROR, kernel_clock
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

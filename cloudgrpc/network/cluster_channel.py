@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, Generic, TypeVar
 import grpc
 
 from cloudgrpc.network import rpc, tls_diagnosis
-from cloudgrpc.shielding import shielded
+from cloudgrpc.system.shielding import shielded
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence

@@ -14,7 +14,6 @@ from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING
 
-from cloudgrpc import text_files
 from cloudgrpc.client.access_key import given_key
 from cloudgrpc.client.gateway_choice import gateway_address, usual_address
 from cloudgrpc.client.outages import DEFAULT_RETRY_S, Outages, chosen_retry_s
@@ -35,14 +34,15 @@ from cloudgrpc.errors import (
     Unexpected,
     UsageWrong,
 )
-from cloudgrpc.executable import once
 from cloudgrpc.shell.command_table import NAMES, CommandGroup, CommandTable
 from cloudgrpc.shell.lines import LOCAL, split_line
+from cloudgrpc.system.executable import once
 from cloudgrpc.terminal import render
 from cloudgrpc.terminal.completion_hints import COMMAND
 from cloudgrpc.terminal.parser import Command, Parser
 from cloudgrpc.terminal.sign_in import SignInFlow
 from cloudgrpc.terminal.terminal import AtStdin, can_ask
+from cloudgrpc.text import text_files
 
 if TYPE_CHECKING:
     import argparse

@@ -10,8 +10,8 @@ from contextlib import suppress
 from datetime import UTC, date, datetime, time, timedelta
 
 from cloudgrpc.errors import UsageWrong
-from cloudgrpc.letters import plain_number
 from cloudgrpc.terminal.readings import one_of
+from cloudgrpc.text.letters import plain_number
 
 SPAN = re.compile(r"([0-9]{1,6}) ?(m|min|minutes?|h|hours?|d|days?|w|weeks?)")
 UNITS = {"m": timedelta(minutes=1), "h": timedelta(hours=1), "d": timedelta(days=1), "w": timedelta(weeks=1)}

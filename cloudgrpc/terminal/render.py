@@ -13,8 +13,8 @@ from datetime import datetime
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.units import format_size
-from cloudgrpc.letters import JOINERS as JOINERS  # noqa: PLC0414 - a released name of this module
-from cloudgrpc.letters import as_seen, is_showable
+from cloudgrpc.text.letters import JOINERS as JOINERS  # noqa: PLC0414 - a released name of this module
+from cloudgrpc.text.letters import as_seen, is_showable
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence

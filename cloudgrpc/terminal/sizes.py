@@ -7,8 +7,8 @@ import re
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import UsageWrong
-from cloudgrpc.letters import plain_number
 from cloudgrpc.terminal.readings import one_of
+from cloudgrpc.text.letters import plain_number
 
 if TYPE_CHECKING:
     from collections.abc import Container, Sequence

@@ -6,9 +6,9 @@ import time
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc import text_files
 from cloudgrpc.core.encryption import rotation
 from cloudgrpc.errors import SecretsConfigured
+from cloudgrpc.text import text_files
 from cloudgrpc.trust import private_files
 from cloudgrpc.trust.secrets import (
     CLUSTER,

@@ -19,10 +19,10 @@ import time
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cloudgrpc import text_files
 from cloudgrpc.core.encryption import rotation
 from cloudgrpc.core.encryption.rotation import MASTER_BYTES, Lines, MasterKeys
 from cloudgrpc.errors import LocalFile
+from cloudgrpc.text import text_files
 from cloudgrpc.trust import private_files
 from cloudgrpc.trust.watched_file import WatchedFile
 

@@ -18,7 +18,6 @@ from cloudgrpc.actions.files.trash import Trash
 from cloudgrpc.core.accounts.rate_limit import RateLimit
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.errors import ClockDiffers
-from cloudgrpc.machine_clocks import MachineClocks, clock_id
 from cloudgrpc.meta import schema
 from cloudgrpc.meta.accounts import closed_accounts, rate_limits
 from cloudgrpc.meta.clock import confirmed
@@ -31,6 +30,7 @@ from cloudgrpc.meta.nodes import nodes
 from cloudgrpc.meta.replication import orphans
 from cloudgrpc.meta.tables import TABLES
 from cloudgrpc.meta.transfers import uploads
+from cloudgrpc.system.machine_clocks import MachineClocks, clock_id
 from cloudgrpc.trust.authority import Authority
 from cloudgrpc.trust.credentials import Credentials
 from cloudgrpc.trust.gateway_credentials import FOLDER, certify, open_gateway_credentials

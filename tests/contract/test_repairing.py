@@ -18,7 +18,7 @@ from cloudgrpc.errors import DiskFailed, NodeUnavailable
 from cloudgrpc.meta.models import Chunk, Copy, new_id
 from cloudgrpc.meta.nodes import nodes
 from cloudgrpc.meta.replication import spread
-from cloudgrpc.meters import Meters
+from cloudgrpc.system.meters import Meters
 from contract.meta_fixture import HOUR, Meta, introduction
 from contract.transfer_fixture import FakeNode, cluster_id
 

@@ -41,7 +41,7 @@ from cloudgrpc.meta.replication import copies
 from cloudgrpc.meta.transfers import beginning, uploads
 from cloudgrpc.meta.transfers.upload_sessions import Span
 from cloudgrpc.meta.transfers.uploads import Answer
-from cloudgrpc.shielding import shielded
+from cloudgrpc.system.shielding import shielded
 from contract.meta_fixture import GB, Meta, introduction, visitor, wish_for
 from contract.transfer_fixture import (
     DIGEST,

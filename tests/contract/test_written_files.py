@@ -6,9 +6,9 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from cloudgrpc import text_files
 from cloudgrpc.config import load
 from cloudgrpc.errors import SettingsWrong
+from cloudgrpc.text import text_files
 from cloudgrpc.trust.secrets import cluster_secret
 
 if TYPE_CHECKING:

@@ -30,7 +30,7 @@ from cloudgrpc.errors import (
     NodeUnavailable,
 )
 from cloudgrpc.meta.nodes import nodes
-from cloudgrpc.meters import Meters
+from cloudgrpc.system.meters import Meters
 from contract.meta_fixture import Meta, introduction, wish_for
 from memory_store import MemoryStore
 

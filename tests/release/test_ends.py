@@ -13,7 +13,7 @@ import psutil
 import pytest
 
 from cloudgrpc.errors import Exit
-from cloudgrpc.executable import LOCK, MARK
+from cloudgrpc.system.executable import LOCK, MARK
 from executable_run import CHILDREN, Demo, Place, family, kill, running, wait
 from program import PATIENCE_S, free_port
 

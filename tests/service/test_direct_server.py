@@ -16,11 +16,11 @@ import pytest
 from cloudgrpc.chunks.disk import DiskStore
 from cloudgrpc.config import Node
 from cloudgrpc.core.transfers.tickets import KEY_MS, READ, WRITE, DirectAccess, keys_at
-from cloudgrpc.meters import Meters
 from cloudgrpc.network.chunk_http import tune
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.servers.node.direct_requests import DirectLimits
 from cloudgrpc.servers.node.direct_server import DirectServer
+from cloudgrpc.system.meters import Meters
 from direct_way import ask
 from program import HOST, PATIENCE_S
 

@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from cloudgrpc import executable
-from cloudgrpc.executable import LOCK, MARK, once, settle_in, sweep
+from cloudgrpc.system import executable
+from cloudgrpc.system.executable import LOCK, MARK, once, settle_in, sweep
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -24,7 +24,7 @@ AN_HOUR_S = 3600
 HELD = """
 import sys
 sys.frozen, sys._MEIPASS = True, sys.argv[1]
-from cloudgrpc.executable import settle_in
+from cloudgrpc.system.executable import settle_in
 settle_in()
 print("settled in", flush=True)
 input()

@@ -243,7 +243,7 @@ def test_a_role_imports_what_it_needs_and_starts_quickly(
 
 def test_what_the_shell_leaves_out_of_grpc_loads_when_it_is_used(start: Start) -> None:
     lines = [
-        "import sys, cloudgrpc.late_imports as late; late.import_grpc()",
+        "import sys, cloudgrpc.system.late_imports as late; late.import_grpc()",
         "assert not sys.modules.keys() & late.UNUSED",
         "import grpc; assert grpc.aio.Channel",
         "import asyncio; asyncio.run(asyncio.sleep(0))",

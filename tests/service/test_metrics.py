@@ -28,8 +28,8 @@ from cloudgrpc.api.http.metrics import GatewayFigures
 from cloudgrpc.core.encryption.sealing import TAG_BYTES
 from cloudgrpc.meta import db, schema
 from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
-from cloudgrpc.meters import Meters
 from cloudgrpc.pb import cloud_storage_pb2 as pb
+from cloudgrpc.system.meters import Meters
 from cluster_harness import PATIENT, Cluster
 from every_rpc import admin_key
 from program import HOST, free_port

@@ -9,8 +9,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from cloudgrpc.errors import CATALOGUE, AccountUnknown, CloudError, QuotaExceeded
-from cloudgrpc.letters import DIRECTION_MARKS
 from cloudgrpc.terminal import render
+from cloudgrpc.text.letters import DIRECTION_MARKS
 
 
 @given(st.text())

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from cloudgrpc import shared_flush
+from cloudgrpc.system import shared_flush
 
 pytestmark = pytest.mark.skipif(shared_flush._libc() is None, reason="needs Linux 5.17")
 

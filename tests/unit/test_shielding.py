@@ -6,7 +6,7 @@ import gc
 import pytest
 
 from cloudgrpc.errors import DatabaseUnavailable
-from cloudgrpc.shielding import shielded
+from cloudgrpc.system.shielding import shielded
 
 
 def test_work_fails_quietly_after_its_caller_has_left():

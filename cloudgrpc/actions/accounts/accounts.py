@@ -33,9 +33,9 @@ from cloudgrpc.errors import (
     SessionEnded,
     SessionNeeded,
 )
-from cloudgrpc.letters import is_one_line
 from cloudgrpc.meta.accounts import accounts, addresses, key_holders, mail_budget, rate_limits, sessions
 from cloudgrpc.meta.accounts.mail_budget import Grant
+from cloudgrpc.text.letters import is_one_line
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Coroutine

@@ -11,8 +11,8 @@ from cloudgrpc.actions.page_tokens import read_token, write_token
 from cloudgrpc.core.accounts.otp import check_email
 from cloudgrpc.core.nodes.peers import VISITOR
 from cloudgrpc.errors import InvalidField, ListTooLong
-from cloudgrpc.letters import is_one_line
 from cloudgrpc.meta.accounts import account_admin, overcommit, users
+from cloudgrpc.text.letters import is_one_line
 
 if TYPE_CHECKING:
     from cloudgrpc.core.accounts.operators import Operator

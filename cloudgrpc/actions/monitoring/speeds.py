@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, NoReturn
 
 if TYPE_CHECKING:
     from cloudgrpc.actions.monitoring.traffic import Moved, Traffic
-    from cloudgrpc.meters import Meters
+    from cloudgrpc.system.meters import Meters
 
 SPAN_S = 5.0  # each recorded speed is the average over this time
 SPANS = 60  # how many speeds are kept: those of the last five minutes

@@ -12,9 +12,9 @@ from cloudgrpc.core.paging import check_page_size
 from cloudgrpc.core.payments.payment_states import State
 from cloudgrpc.core.units import micros_of
 from cloudgrpc.errors import CampayDown, InvalidField
-from cloudgrpc.letters import is_one_line
 from cloudgrpc.meta.payments import payment_admin, payment_lists, payments
 from cloudgrpc.meta.payments.payment_lists import Filter
+from cloudgrpc.text.letters import is_one_line
 
 if TYPE_CHECKING:
     from cloudgrpc.actions.payments.payment_reconciliation import PaymentReconciler

@@ -25,7 +25,7 @@ from cloudgrpc.core.payments.payment_states import (
 from cloudgrpc.errors import CampayDown, CloudError, PaymentsOff, ReferenceKnown, ReferenceTaken, ReferenceWrong
 from cloudgrpc.meta.clock.confirmed import earliest_now
 from cloudgrpc.meta.payments import payments
-from cloudgrpc.shielding import shielded
+from cloudgrpc.system.shielding import shielded
 
 if TYPE_CHECKING:
     from cloudgrpc.core.nodes.peers import Visitor

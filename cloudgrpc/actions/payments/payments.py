@@ -22,7 +22,7 @@ from cloudgrpc.integrations.campay.client import Unclear
 from cloudgrpc.meta.accounts import site
 from cloudgrpc.meta.payments import payment_lists, payments
 from cloudgrpc.meta.payments.payments import Order
-from cloudgrpc.shielding import shielded
+from cloudgrpc.system.shielding import shielded
 
 if TYPE_CHECKING:
     from cloudgrpc.actions.payments.payment_reconciliation import PaymentReconciler

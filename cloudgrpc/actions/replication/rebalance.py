@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from cloudgrpc.core.replication.spread import Member, Move, Survey
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.replication.spread import Held
-    from cloudgrpc.meters import Meters
+    from cloudgrpc.system.meters import Meters
 
 log = logging.getLogger(__name__)
 

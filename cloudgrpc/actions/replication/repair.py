@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from cloudgrpc.core.replication.spread import Survey
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.replication.copies import Doubt
-    from cloudgrpc.meters import Meters
+    from cloudgrpc.system.meters import Meters
 
 log = logging.getLogger(__name__)
 

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from cloudgrpc.core.replication.scrub import Claim
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.replication.scrubs import Pass
-    from cloudgrpc.meters import Meters
+    from cloudgrpc.system.meters import Meters
 
 log = logging.getLogger(__name__)
 

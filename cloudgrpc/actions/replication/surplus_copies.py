@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from cloudgrpc.core.replication.spread import Survey
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.replication.spread import Held
-    from cloudgrpc.meters import Meters
+    from cloudgrpc.system.meters import Meters
 
     Going = Mapping[str, Sequence[str]]  # chunk id -> nodes
 

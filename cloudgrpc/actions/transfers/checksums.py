@@ -22,7 +22,7 @@ from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, chunk_count
 from cloudgrpc.core.transfers.content import Content
 from cloudgrpc.errors import CloudError, Missing
 from cloudgrpc.meta.files import checksums, files
-from cloudgrpc.shielding import shielded
+from cloudgrpc.system.shielding import shielded
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -23,7 +23,7 @@ from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.errors import PeerSilent, UploadEnded
 from cloudgrpc.meta.transfers import uploads
 from cloudgrpc.meta.transfers.uploads import Planned, Stored
-from cloudgrpc.shielding import shielded
+from cloudgrpc.system.shielding import shielded
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine
@@ -36,7 +36,7 @@ if TYPE_CHECKING:
     from cloudgrpc.core.transfers.content import Content
     from cloudgrpc.errors import BadInput
     from cloudgrpc.meta.db import Database
-    from cloudgrpc.meters import Meters
+    from cloudgrpc.system.meters import Meters
 
     Read = Callable[[], Awaitable[memoryview]]  # returns the next bytes, none at the end
 

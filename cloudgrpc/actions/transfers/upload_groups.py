@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import CloudError
 from cloudgrpc.meta.files.tree import key_id_of
-from cloudgrpc.shielding import shielded
+from cloudgrpc.system.shielding import shielded
 
 if TYPE_CHECKING:
     from cloudgrpc.actions.transfers.small_uploads import SmallFile, SmallUploads

@@ -10,12 +10,12 @@ from typing import TYPE_CHECKING
 from cloudgrpc.admin.commands import common
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import UsageWrong
-from cloudgrpc.letters import plain_number
 from cloudgrpc.terminal import render, terminal
 from cloudgrpc.terminal.parser import Parser
 from cloudgrpc.terminal.sizes import MOST, size
 from cloudgrpc.terminal.subcommands import Actions
 from cloudgrpc.terminal.terminal import shell_quoted
+from cloudgrpc.text.letters import plain_number
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

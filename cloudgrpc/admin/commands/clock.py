@@ -8,7 +8,7 @@ from cloudgrpc.admin.commands import common
 from cloudgrpc.core.clock import CONFIRM, TOLERANCE_US
 from cloudgrpc.core.units import micros_of, minute
 from cloudgrpc.errors import ClockDiffers, UsageWrong
-from cloudgrpc.machine_clocks import MachineClocks
+from cloudgrpc.system.machine_clocks import MachineClocks
 from cloudgrpc.terminal import render
 from cloudgrpc.terminal.parser import Parser
 

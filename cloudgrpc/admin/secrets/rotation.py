@@ -9,7 +9,6 @@ import time
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cloudgrpc import text_files
 from cloudgrpc.admin.client import AdminClient
 from cloudgrpc.admin.commands import common
 from cloudgrpc.admin.key import admin_key
@@ -17,6 +16,7 @@ from cloudgrpc.admin.role import gateway_of
 from cloudgrpc.core.encryption import rotation
 from cloudgrpc.errors import LocalFile, NotOffered, NotSignedIn, SecretInUse, Unavailable, UsageWrong
 from cloudgrpc.terminal import render
+from cloudgrpc.text import text_files
 from cloudgrpc.trust.secret_files import SecretFile
 
 if TYPE_CHECKING:

@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.actions.accounts.rate_limiter import PeerLimiter
     from cloudgrpc.core.encryption.rotation import AnySecret
-    from cloudgrpc.meters import Meters
+    from cloudgrpc.system.meters import Meters
 
     Check = Callable[[object], object]  # returns the request. Raises: InvalidField if it was invalid
 

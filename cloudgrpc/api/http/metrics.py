@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.monitoring.readiness import Readiness, Ready
     from cloudgrpc.chunks.base import NodeStore
     from cloudgrpc.meta.db import Database
-    from cloudgrpc.meters import Meters
+    from cloudgrpc.system.meters import Meters
 
 log = logging.getLogger(__name__)
 

@@ -19,7 +19,7 @@ from cloudgrpc.client.transfers.partial_file import part_of
 from cloudgrpc.client.transfers.retries import AWAY, HOPELESS
 from cloudgrpc.errors import CallTooSlow, CloudError, LocalFile, NotOffered
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cloudgrpc.shared_flush import flush_all
+from cloudgrpc.system.shared_flush import flush_all
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

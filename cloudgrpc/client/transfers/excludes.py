@@ -6,10 +6,10 @@ import os
 import re
 from typing import TYPE_CHECKING
 
-from cloudgrpc import text_files
 from cloudgrpc.client.transfers.local_files import local_fault
 from cloudgrpc.core.files.paths import name_key
 from cloudgrpc.errors import UsageWrong
+from cloudgrpc.text import text_files
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

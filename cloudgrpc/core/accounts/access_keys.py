@@ -5,7 +5,7 @@ from __future__ import annotations
 from msgspec import Struct
 
 from cloudgrpc.errors import InvalidField
-from cloudgrpc.letters import is_one_line
+from cloudgrpc.text.letters import is_one_line
 
 PREFIX = "cgk_"  # lets people and scanners for secrets recognize a key
 KEY_BYTES = 16  # written as hexadecimal digits, which are safe in URLs and can be typed on a phone

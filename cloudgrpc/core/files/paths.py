@@ -10,7 +10,7 @@ import unicodedata
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import InvalidField
-from cloudgrpc.letters import as_seen
+from cloudgrpc.text.letters import as_seen
 
 if TYPE_CHECKING:
     from collections.abc import Callable

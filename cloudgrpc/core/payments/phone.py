@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import OperatorWrong, PhoneWrong
-from cloudgrpc.letters import plain_number
+from cloudgrpc.text.letters import plain_number
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence

@@ -22,7 +22,7 @@ from cloudgrpc.core.payments.phone import masked
 from cloudgrpc.errors import CampayDown, MobileMoneyDown
 from cloudgrpc.integrations.campay import answers
 from cloudgrpc.integrations.campay.answers import Answer, Unanswered
-from cloudgrpc.shielding import shielded
+from cloudgrpc.system.shielding import shielded
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -20,7 +20,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 import cloudgrpc
-from cloudgrpc import executable
+from cloudgrpc.system import executable
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence

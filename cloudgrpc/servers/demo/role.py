@@ -23,10 +23,10 @@ from typing import TYPE_CHECKING, NoReturn
 from cloudgrpc import __version__
 from cloudgrpc.config import Gateway
 from cloudgrpc.errors import CallTooSlow, ChildFailed, CloudError, Exit, NodeRemoved
-from cloudgrpc.executable import once
 from cloudgrpc.servers.demo.child_process import Child, typed_command
 from cloudgrpc.servers.demo.credentials import DemoTrust
 from cloudgrpc.servers.demo.plan import HOST, environment_of, plan_of
+from cloudgrpc.system.executable import once
 from cloudgrpc.trust.secrets import cluster_secret
 
 if TYPE_CHECKING:

@@ -95,15 +95,15 @@ from cloudgrpc.chunks.remote import RemoteStore
 from cloudgrpc.config import MIB
 from cloudgrpc.core.accounts.site import configured
 from cloudgrpc.core.files.link_secrets import LinkKey
-from cloudgrpc.machine_clocks import MachineClocks
 from cloudgrpc.meta.accounts.mail_budget import MailBudget
 from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
 from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meters import Meters
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2_grpc as services
 from cloudgrpc.servers.gateway.join_endpoint import build_joining
 from cloudgrpc.servers.gateway.page_address import page_address
+from cloudgrpc.system.machine_clocks import MachineClocks
+from cloudgrpc.system.meters import Meters
 from cloudgrpc.trust.identity import node_identity
 from cloudgrpc.trust.secrets import ADMIN, DIGEST, shared_secret
 from cloudgrpc.trust.secrets_backup import watch_unsaved

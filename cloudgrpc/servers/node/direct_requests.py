@@ -22,8 +22,8 @@ if TYPE_CHECKING:
 
     from cloudgrpc.chunks.disk import DiskStore
     from cloudgrpc.core.transfers.tickets import DirectAccess, Ticket
-    from cloudgrpc.meters import Meters
     from cloudgrpc.network.chunk_http import ChunkConnection
+    from cloudgrpc.system.meters import Meters
 
 OK_LINE = "HTTP/1.1 200 OK"
 KEPT_BUFFERS = 8  # clearing a new buffer for each chunk took a tenth of an upload's CPU time

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from cloudgrpc.config import Node
-    from cloudgrpc.meters import Meters
+    from cloudgrpc.system.meters import Meters
 
 log = logging.getLogger(__name__)
 

@@ -13,7 +13,6 @@ from typing import TYPE_CHECKING
 
 import grpc
 
-from cloudgrpc import text_files
 from cloudgrpc.core.nodes import join_code
 from cloudgrpc.errors import (
     CertificateElsewhere,
@@ -30,6 +29,7 @@ from cloudgrpc.errors import (
 from cloudgrpc.network import rpc, tls_diagnosis
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import JoinServiceStub
+from cloudgrpc.text import text_files
 from cloudgrpc.trust import private_files
 from cloudgrpc.trust.authority import KEY_FILE, request_digest
 from cloudgrpc.trust.ca_bundle import CA_FILE, bundle_digest

@@ -21,9 +21,9 @@ from cloudgrpc.errors import (
     NotNow,
     NotOffered,
 )
-from cloudgrpc.machine_clocks import MachineClocks, clock_id
 from cloudgrpc.network.gateway_channels import GatewayChannels
 from cloudgrpc.pb import cloud_storage_pb2 as pb
+from cloudgrpc.system.machine_clocks import MachineClocks, clock_id
 from cloudgrpc.trust.ca_bundle import bundle_digest
 from cloudgrpc.trust.identity import THE_GATEWAY
 

@@ -20,7 +20,6 @@ from cloudgrpc.config import GIB
 from cloudgrpc.core.nodes.node_registration import MOST_BYTES, NODE_ID, ZONE, ZONE_RULE
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import UsageWrong
-from cloudgrpc.meters import Meters
 from cloudgrpc.network import rpc
 from cloudgrpc.servers.node import joining, storage
 from cloudgrpc.servers.node.direct_server import DirectServer
@@ -28,6 +27,7 @@ from cloudgrpc.servers.node.membership import Membership, NodeProfile, Trust
 from cloudgrpc.servers.process import parent_gone, run_async, stop_event, until_stopped
 from cloudgrpc.servers.renewal import by_gateway, keep_renewed
 from cloudgrpc.servers.tls_failures import METHOD, heard
+from cloudgrpc.system.meters import Meters
 from cloudgrpc.trust.credentials import FOLDER
 from cloudgrpc.trust.identity import node_identity
 from cloudgrpc.trust.join_record import read_joined

@@ -20,13 +20,13 @@ from cloudgrpc.client.payments import Payments, tiers
 from cloudgrpc.client.places import PAGE, sure_start
 from cloudgrpc.core.files.paths import loose_key, name_key
 from cloudgrpc.errors import CloudError
-from cloudgrpc.letters import is_one_line
 from cloudgrpc.shell.prompt.expected import expected
 from cloudgrpc.shell.prompt.typed import continued, typed
 from cloudgrpc.terminal import render
 from cloudgrpc.terminal.completion_hints import Completes, mark_of
 from cloudgrpc.terminal.home_paths import expand_home
 from cloudgrpc.terminal.money import tier_title
+from cloudgrpc.text.letters import is_one_line
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Mapping

@@ -13,7 +13,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.session import write_private
-from cloudgrpc.letters import is_one_line
+from cloudgrpc.text.letters import is_one_line
 
 if TYPE_CHECKING:
     from pathlib import Path

@@ -12,9 +12,9 @@ from cmd2.exceptions import Cmd2ShlexError, EmptyStatement
 from cmd2.parsing import StatementParser
 
 from cloudgrpc import __version__
-from cloudgrpc.executable import once
 from cloudgrpc.shell.lines import LOCAL
 from cloudgrpc.shell.prompt.completer import Completer
+from cloudgrpc.system.executable import once
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence

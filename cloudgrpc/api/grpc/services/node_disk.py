@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.nodes.node_disk import NodeDisk
     from cloudgrpc.core.transfers.tickets import DirectAccess
     from cloudgrpc.errors import CloudError
-    from cloudgrpc.meters import Meters
+    from cloudgrpc.system.meters import Meters
 
     Direct = Callable[[], DirectAccess]
 

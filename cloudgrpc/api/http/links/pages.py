@@ -16,8 +16,8 @@ from cloudgrpc.api.http.links.words import Words
 from cloudgrpc.api.http.static_files import STATIC, StaticFiles
 from cloudgrpc.core.files.link_secrets import PATH
 from cloudgrpc.errors import LinkEnded, LinkLocked, LinkPasswordWrong, LinkUsedUp, TooManyTries
-from cloudgrpc.letters import as_seen
 from cloudgrpc.meta.files.files import Folder
+from cloudgrpc.text.letters import as_seen
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -9,12 +9,12 @@ from contextlib import closing, suppress
 from itertools import cycle
 from typing import TYPE_CHECKING
 
-from cloudgrpc.buffers import LargeBuffer
 from cloudgrpc.client.transfers.direct.connections import FRESH_S, CopyAbsent, NodeConnections
 from cloudgrpc.core.encryption.sealing import TAG_BYTES, Seal
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, chunk_count
 from cloudgrpc.errors import ChunkCorrupt, CloudError, ContentDiffers, NotOffered
 from cloudgrpc.pb import cloud_storage_pb2 as pb
+from cloudgrpc.system.buffers import LargeBuffer
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Generator, Iterator

@@ -15,7 +15,6 @@ from typing import TYPE_CHECKING
 
 import xxhash
 
-from cloudgrpc.buffers import LargeBuffer
 from cloudgrpc.client.transfers.direct.connections import FRESH_S, NodeConnections
 from cloudgrpc.client.transfers.direct.receipts import Receipts
 from cloudgrpc.client.transfers.local_files import local_fault
@@ -25,6 +24,7 @@ from cloudgrpc.core.transfers.tickets import PAGE_CHUNKS
 from cloudgrpc.errors import NotOffered
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
+from cloudgrpc.system.buffers import LargeBuffer
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
