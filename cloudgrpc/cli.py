@@ -35,8 +35,8 @@ if TYPE_CHECKING:
 MODULES = {
     "gateway": "cloudgrpc.servers.gateway.role",
     "node": "cloudgrpc.servers.node.role",
-    "shell": "cloudgrpc.shell.shell",
-    "pay": "cloudgrpc.shell.shell",  # the shell runs its own command `pay`
+    "shell": "cloudgrpc.shell.role",
+    "pay": "cloudgrpc.shell.role",  # the shell runs its own command `pay`
     "admin": "cloudgrpc.admin.role",
     "certs": "cloudgrpc.admin.certs.role",
     "secrets": "cloudgrpc.admin.secrets.role",

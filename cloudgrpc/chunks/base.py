@@ -19,7 +19,6 @@ if TYPE_CHECKING:
     from pathlib import Path
     from typing import TypeVar
 
-    from cloudgrpc.chunks.disk import DiskRoom, DiskUsage
     from cloudgrpc.chunks.folder import Identity
     from cloudgrpc.errors import CloudError
 
@@ -45,6 +44,30 @@ class Chunk:
         checksum = checksum_of(*parts)
         packed, data = wire.pack_store_request(chunk_id, parts, checksum)
         return cls(chunk_id, data, checksum, packed)
+
+
+@dataclass(frozen=True)
+class DiskUsage:
+    """The disk usage that a node reports in a heartbeat.
+
+    `used_bytes` counts chunks without their headers. `read_only_reason` is "" while the disk accepts new chunks.
+    """
+
+    used_bytes: int
+    chunk_count: int
+    read_only_reason: str
+
+    @property
+    def read_only(self) -> bool:
+        return bool(self.read_only_reason)
+
+
+@dataclass(frozen=True)
+class DiskRoom:
+    """The free space of the disk itself, and the number of damaged chunks in quarantine."""
+
+    free_bytes: int
+    quarantined: int
 
 
 class ChunkStore(Protocol):

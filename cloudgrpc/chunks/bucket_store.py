@@ -17,10 +17,10 @@ import secrets
 from typing import TYPE_CHECKING, TypeVar
 from weakref import WeakValueDictionary
 
-from cloudgrpc.chunks.base import CHUNK_ID, Chunk, check_after, check_chunk, check_id, checksum_of
+from cloudgrpc.chunks.base import CHUNK_ID, Chunk, DiskRoom, DiskUsage, check_after, check_chunk, check_id, checksum_of
 from cloudgrpc.chunks.bucket import Bucket, BucketError
 from cloudgrpc.chunks.bucket_owner import BucketOwner
-from cloudgrpc.chunks.disk import FLAGS, HEADER, MAGIC, VERSION, DiskRoom, DiskUsage
+from cloudgrpc.chunks.disk import FLAGS, HEADER, MAGIC, VERSION
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import (
     ChunkCorrupt,

@@ -18,11 +18,11 @@ import struct
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING
 
-from cloudgrpc.chunks.base import CHUNK_ID, Chunk, check_after, check_chunk, check_id, checksum_of
+from cloudgrpc.chunks.base import CHUNK_ID, Chunk, DiskRoom, DiskUsage, check_after, check_chunk, check_id, checksum_of
 from cloudgrpc.chunks.durable import FULL_ERRNOS, NewFile, Os, in_turn, write_together
 from cloudgrpc.chunks.folder import PREFIXES, Identity, NodeFolder
 from cloudgrpc.chunks.read_only import ReadOnly
@@ -42,30 +42,6 @@ HEADER = struct.Struct(">6sBBQ16s")
 MAGIC, VERSION, FLAGS = b"CGCHNK", 1, 0
 THREADS = 8  # even on a machine with fewer cores, because most threads wait for a flush
 FLUSHES = 8  # concurrent flushes of chunks that arrived together
-
-
-@dataclass(frozen=True)
-class DiskUsage:
-    """The disk usage that a node reports in a heartbeat.
-
-    `used_bytes` counts chunks without their headers. `read_only_reason` is "" while the disk accepts new chunks.
-    """
-
-    used_bytes: int
-    chunk_count: int
-    read_only_reason: str
-
-    @property
-    def read_only(self) -> bool:
-        return bool(self.read_only_reason)
-
-
-@dataclass(frozen=True)
-class DiskRoom:
-    """The free space of the disk itself, and the number of damaged chunks in quarantine."""
-
-    free_bytes: int
-    quarantined: int
 
 
 class DiskStore:

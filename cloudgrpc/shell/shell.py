@@ -1,4 +1,4 @@
-"""Run the shell: a single command from the command line, a script from stdin, or an interactive prompt.
+"""Run the commands of the shell, for one user at one gateway.
 
 Every command runs through `Shell._reporting`, the only place that reports failures and sets the exit code.
 """
@@ -8,18 +8,14 @@ from __future__ import annotations
 import logging
 import math
 import os
-import signal
 import sys
 from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING
 
-from cloudgrpc.client.access_key import given_key
-from cloudgrpc.client.gateway_choice import gateway_address, usual_address
 from cloudgrpc.client.outages import DEFAULT_RETRY_S, Outages, chosen_retry_s
 from cloudgrpc.client.patient_session import PatientSession
-from cloudgrpc.client.session import Gateway, Session, SessionStore, SignIn, config_folder
-from cloudgrpc.client.trusted_gateways import connect
+from cloudgrpc.client.session import Gateway, Session, SessionStore, SignIn
 from cloudgrpc.errors import (
     CallTooSlow,
     CloudError,
@@ -36,20 +32,17 @@ from cloudgrpc.errors import (
 )
 from cloudgrpc.shell.command_table import NAMES, CommandGroup, CommandTable
 from cloudgrpc.shell.lines import LOCAL, split_line
-from cloudgrpc.system.executable import once
 from cloudgrpc.terminal import render
 from cloudgrpc.terminal.completion_hints import COMMAND
 from cloudgrpc.terminal.parser import Command, Parser
 from cloudgrpc.terminal.sign_in import SignInFlow
 from cloudgrpc.terminal.terminal import AtStdin, can_ask
-from cloudgrpc.text import text_files
 
 if TYPE_CHECKING:
     import argparse
     from collections.abc import Callable, Iterable
 
     from cloudgrpc.client.places import Places, WorkingFolder
-    from cloudgrpc.config import Config
 
 log = logging.getLogger(__name__)
 
@@ -58,34 +51,6 @@ PROMPT_LETTERS = 40  # the prompt shortens longer paths of the current folder
 # These would send a code or use the stored sign-in before the gateway could refuse the key.
 NOT_FOR_KEYS = (*NAMES["session"], "account", "pay")
 KEY_HOLDER = "access key"  # stands in the prompt in place of an e-mail address
-
-
-def run(config: Config, args: argparse.Namespace) -> int:
-    """Run `args.words` as one command. Without words, run a script from stdin or the prompt. Return the exit code."""
-    for number in (signal.SIGTERM, signal.SIGHUP):
-        signal.signal(number, once(_end_on_signal))
-    store = SessionStore(config_folder().absolute())
-    address = gateway_address(args.gateway) if args.gateway else config.gateway_address
-    key = given_key(getattr(args, "key_file", None))
-    # A sign-in elsewhere must not send the key to that gateway.
-    if not args.gateway and not args.is_gateway_set and not key:
-        address = usual_address(store, address, is_terminal=sys.stdin.isatty())
-    # `gateways` makes no call, and must also work for a gateway to which no connection is allowed.
-    is_offline = args.words[:1] == ["gateways"]
-    with Gateway(address) if is_offline else connect(config, address, wants_system=args.tls) as gateway:
-        shell = Shell(gateway, store, key)
-        if args.words:
-            shell.run(args.words)
-            return shell.exit_code
-        if not sys.stdin.isatty():
-            return shell.run_script(text_files.adapted(sys.stdin))
-        # Import the prompt only here, because its library cmd2 takes 0.2 s to load.
-        from cloudgrpc.shell.prompt.line_history import PastLines
-        from cloudgrpc.shell.prompt.prompt import Prompt
-
-        shell.is_prompting = True
-        Prompt(shell, PastLines(config_folder())).cmdloop()
-        return Exit.OK
 
 
 class Shell:
@@ -388,8 +353,3 @@ def _help_parser() -> Parser:
 
 def _exit_parser(name: str) -> Parser:
     return Parser(name, "Leave the shell. Ctrl-D does the same.", name)
-
-
-def _end_on_signal(number: int, _frame: object) -> None:
-    """Exit by an exception, so that running transfers delete their temporary files."""
-    sys.exit(128 + number)
