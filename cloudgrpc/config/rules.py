@@ -44,6 +44,10 @@ def broken_rules(config: Config) -> list[str]:
             bool(config.tls.certificate_file) == bool(config.tls.key_file),
             "[tls] certificate_file, key_file: must be set together",
         ),
+        (
+            _is_contact(config.web.security_contact),
+            "[web] security_contact: must be an e-mail address or begin with https://",
+        ),
         *((False, f"[payments] {fault}") for fault in tier_faults(config.payments.tiers)),
         *((False, f"[site] {fault}") for fault in site_faults(config.site)),
         (_strong(config.admin.key), "[admin] key: needs at least 16 characters"),
@@ -85,6 +89,11 @@ def _is_address(text: str) -> bool:
     """Return whether the text is HOST:PORT. Also accept an empty text, which means the default."""
     host, _, port = text.rpartition(":")
     return not text or (bool(host) and port.isascii() and port.isdigit() and 1 <= int(port) <= 65535)
+
+
+def _is_contact(text: str) -> bool:
+    """Return whether the text is empty, an e-mail address, or an HTTPS address in printable ASCII."""
+    return bool(re.fullmatch(r"(?a)(https://\w[!-~]*|[\w.+'-]+@[\w-]+(\.[\w-]+)+)?", text))
 
 
 def _is_server(host: str, port: int) -> bool:

@@ -237,6 +237,7 @@ class Web(Struct, frozen=True, forbid_unknown_fields=True):
     port: Annotated[int, Meta(ge=0, le=65535)] = 8080
     public_url: Annotated[str, Meta(pattern="^(https?://[^/?#@]+/?)?$")] = ""
     admin: bool = True
+    security_contact: str = ""
 
 
 class Links(Struct, frozen=True, forbid_unknown_fields=True):

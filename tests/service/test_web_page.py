@@ -7,6 +7,7 @@ import socket
 import ssl
 import time
 from contextlib import ExitStack, closing, suppress
+from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 
 import pytest
@@ -15,8 +16,8 @@ from cryptography import x509
 from starlette.responses import PlainTextResponse
 
 from browser import Browser
-from cloudgrpc.config import Web
-from cloudgrpc.errors import Exit
+from cloudgrpc.config import Web, load
+from cloudgrpc.errors import Exit, SettingsWrong
 from cloudgrpc.servers import http_connection
 from cloudgrpc.trust.credentials import Credentials
 from cloudgrpc.trust.gateway_credentials import HERE, certify
@@ -185,6 +186,31 @@ def test_bodies_of_every_length_follow_each_other_on_one_tls_connection(tmp_path
 def serial_at(port: int) -> int:
     """Return the serial number of the certificate that a new connection gets."""
     return x509.load_pem_x509_certificate(ssl.get_server_certificate((HOST, port)).encode()).serial_number
+
+
+@pytest.mark.parametrize(
+    ("contact", "uri"),
+    [("security+drive@example.org", "mailto:security+drive@example.org"), ("https://example.org/a%20b",) * 2],
+)
+def test_security_txt_names_the_operators_contact_and_expires_within_a_year(
+    tmp_path: Path, contact: str, uri: str
+) -> None:
+    with closing(Cluster(tmp_path, nodes=0, web_security_contact=contact, **{**CALM, "web_port": free_port()})) as own:
+        response = WebClient(own.start()).get("/.well-known/security.txt")
+    assert response.headers["Content-Type"] == "text/plain; charset=utf-8"
+    fields = dict(line.split(": ") for line in response.text.splitlines())
+    assert fields["Contact"] == uri
+    assert 0 < (datetime.fromisoformat(fields["Expires"]) - datetime.now(UTC)).days < 365
+
+
+def test_without_a_contact_there_is_no_security_txt(cluster: Cluster) -> None:
+    assert WebClient(cluster).get("/.well-known/security.txt").status_code == 404
+
+
+@pytest.mark.parametrize("contact", ["nobody", "http://example.org", "https://example.org\nContact: tel:1"])
+def test_a_security_contact_that_is_no_address_is_refused(tmp_path: Path, contact: str) -> None:
+    with pytest.raises(SettingsWrong, match=r"\[web\] security_contact"):
+        load(environment={"CLOUDGRPC_WEB_SECURITY_CONTACT": contact}, folder=tmp_path)
 
 
 def test_behind_a_proxy_with_tls_cookies_are_secure_and_its_address_counts(tmp_path: Path) -> None:

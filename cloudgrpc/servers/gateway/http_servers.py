@@ -106,7 +106,7 @@ def _page_listener(
     tls = trust.people if trust and has_tls(config, trust) else None
     if tls is None:
         rpc.check_listen(config.web_host, config.cluster.allow_plaintext)
-    from cloudgrpc.api.http import account_export, downloads, thumbnails, tus, uploads, zip_downloads
+    from cloudgrpc.api.http import account_export, downloads, security_txt, thumbnails, tus, uploads, zip_downloads
     from cloudgrpc.api.http.device_cookie import DeviceCookie
     from cloudgrpc.api.http.http_calls import HttpCalls
     from cloudgrpc.api.http.links.door import LinkDoor
@@ -152,6 +152,7 @@ def _page_listener(
             *account_export.routes(calls, components.accounts, components.care),
             *tus.routes(calls, components.ordered_uploads),
             *zip_downloads.routes(calls, components.archiving, components.downloads),
+            *security_txt.routes(config.web.security_contact),
             *_console_routes(config, components, calls),
         ],
     )

@@ -1,0 +1,28 @@
+"""Tell finders of a weakness where to report it, in the file that RFC 9116 defines."""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime, timedelta
+from typing import TYPE_CHECKING
+from urllib.parse import quote
+
+from starlette.responses import PlainTextResponse
+from starlette.routing import Route
+
+if TYPE_CHECKING:
+    from starlette.requests import Request
+
+PATH = "/.well-known/security.txt"
+VALID_FOR = timedelta(days=30)  # of a reader's copy; the RFC advises less than a year
+
+
+def routes(contact: str) -> list[Route]:
+    """Return the route of the file. `contact` is as in [web]; without one, the route answers 404."""
+    uri = contact if contact.startswith("https://") else f"mailto:{quote(contact, safe='@+')}"
+
+    async def security_txt(_request: Request) -> PlainTextResponse:
+        if not contact:
+            return PlainTextResponse("The operator has set no address for security reports.\n", 404)
+        return PlainTextResponse(f"Contact: {uri}\nExpires: {datetime.now(UTC) + VALID_FOR:%Y-%m-%dT00:00:00Z}\n")
+
+    return [Route(PATH, security_txt)]
