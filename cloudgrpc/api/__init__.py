@@ -1,1 +1,4 @@
-"""The protocols that gateway and nodes serve: they translate messages to actions and back, and decide nothing."""
+"""The protocols that gateway and nodes serve. They translate messages to actions and back.
+
+They also apply the rules around every call (`calls`), and those of their own protocol.
+"""

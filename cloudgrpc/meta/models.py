@@ -318,7 +318,7 @@ class Chunk(Table):
 
     chunk_id = TextField(primary_key=True)
     length = IntegerField()  # of the stored bytes, including the tag of an encrypted chunk
-    # BLAKE3 of the stored bytes, in hex. "" if the chunk belongs to an abandoned upload, which may never have sent it.
+    # XXH3-128 of the stored bytes, in hex. "" for a chunk of an abandoned upload, which may never have sent it.
     checksum = TextField()
     created_at = BigIntegerField()
     unreferenced_at = BigIntegerField(null=True, index=True)  # since when no extent refers to it; null if one does
@@ -530,7 +530,7 @@ class UploadChunk(Table):
     upload = ForeignKeyField(Upload, on_delete="CASCADE")
     position = IntegerField()
     length = IntegerField(null=True)  # of the content, before encryption; null until nodes have confirmed the chunk
-    checksum = TextField(default="")  # BLAKE3 of the stored bytes, in hex
+    checksum = TextField(default="")  # XXH3-128 of the stored bytes, in hex
 
     class Meta:
         table_name = "upload_chunk"

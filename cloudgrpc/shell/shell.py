@@ -1,6 +1,6 @@
 """Run the commands of the shell, for one user at one gateway.
 
-Every command runs through `Shell._reporting`, the only place that reports failures and sets the exit code.
+Every command runs through `Shell._reporting`, which reports its failure and sets the exit code.
 """
 
 from __future__ import annotations
