@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 6e2c98368acf84cf0963b2f1febec40415496ca765c8ef81104db8ab984816ca
+# sha256 of the proto: 752c7f5e670b0fc3351323c9fd77fdfbb2e099836e5199af9d8eb40550d31563

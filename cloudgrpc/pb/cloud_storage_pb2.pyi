@@ -4971,7 +4971,7 @@ class StoreChunkRequest(_message.Message):
     """32 hexadecimal digits"""
     chunk_data: _builtins.bytes
     checksum: _builtins.str
-    """BLAKE3 of chunk_data, in hex; the node refuses data that does not match"""
+    """XXH3-128 of chunk_data, in hex; the node refuses data that does not match"""
     def __init__(
         self,
         *,
@@ -5111,7 +5111,7 @@ class RetrieveChunkResponse(_message.Message):
     chunk_data: _builtins.bytes
     message: _builtins.str
     checksum: _builtins.str
-    """BLAKE3 of chunk_data, in hex"""
+    """XXH3-128 of chunk_data, in hex"""
     def __init__(
         self,
         *,
@@ -5347,7 +5347,7 @@ class CopyChunkRequest(_message.Message):
     SOURCE_NODE_ID_FIELD_NUMBER: _builtins.int
     chunk_id: _builtins.str
     checksum: _builtins.str
-    """BLAKE3 of the chunk, in hex"""
+    """XXH3-128 of the chunk, in hex"""
     source_host: _builtins.str
     source_port: _builtins.int
     source_node_id: _builtins.str

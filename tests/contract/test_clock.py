@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import asyncio
+import inspect
 import re
 import time
-from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
@@ -20,8 +20,8 @@ from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.errors import ClockDiffers
 from cloudgrpc.meta import schema
 from cloudgrpc.meta.accounts import closed_accounts, rate_limits
-from cloudgrpc.meta.clock import confirmed
-from cloudgrpc.meta.database.backup import columns_of, name_of
+from cloudgrpc.meta.clock import confirmed, moments
+from cloudgrpc.meta.database.backup import columns_of
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import changes
@@ -42,6 +42,7 @@ from turned_clocks import postgres_clock
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
+    from pathlib import Path
 
 REAL_NS = time.time_ns
 GRACE = 3 * DAY_US
@@ -250,7 +251,7 @@ def test_a_gateway_replaces_its_certificate_from_the_future(tmp_path: Path) -> N
     assert open_gateway_credentials(config.Config(data=config.Data(str(tmp_path)))).serial != serial
 
 
-def test_the_manual_lists_every_column_that_holds_a_moment() -> None:
-    page = (Path(__file__).parents[2] / "docs" / "running" / "time.md").read_text()
-    columns = {f"{name_of(table)}.{column}" for table in TABLES for column in columns_of(table)}
-    assert set(re.findall(r"`(\w+\.(?:\w+_)?at)`", page)) == {one for one in columns if one.endswith(("_at", ".at"))}
+def test_every_column_that_holds_a_moment_has_a_limit_or_a_reason_for_none() -> None:
+    named = re.findall(r"\b[A-Z]\w+\.(?:\w+_)?at\b", inspect.getsource(moments))
+    columns = {f"{table.__name__}.{column}" for table in TABLES for column in columns_of(table)}
+    assert set(named) == {one for one in columns if one.endswith(("_at", ".at"))}

@@ -1,6 +1,33 @@
 """Correct stored moments that a wrong clock wrote.
 
-A moment may lie no further ahead than its own rule allows. docs/running/time.md lists every column.
+A moment may lie no further ahead than its own rule allows. The comment at each limit says what a wrong moment would
+do. A test checks that this file names every column that holds a moment. These need no limit here:
+
+    Pace.due_at                 is ignored when it lies more than one burst ahead
+    Notice.created_at           delays giving up on a mail that cannot be sent
+    Copy.created_at             counts as old when it lies ahead, so it hides no missing copy
+    Chunk.created_at            counts as older than all backups when it lies after the chunk's last use
+    Event.at                    is shown as written, and the event is kept for `event_days` from then
+    Version.created_at          takes the place of one day or week among the extra versions
+    VacatedName.vacated_at      lets a save begin a new file, or continue the old one when the clock reaches it
+    Cluster.backup_made_at      changes which days are compared with Campay after a restore
+    Payment.completed_at        counts the revenue on another day
+    ConsoleSignOut.ended_at     keeps its row for longer
+
+    Certificate.issued_at, Certificate.expires_at repeat the dates in the certificate.
+    Clock.seen_at, Clock.lowest_at, Clock.highest_at are how the gateways notice a jump.
+    Link.last_used_at, AccessKey.last_used_at are replaced by the next use.
+
+Of these, it only matters whether they are set:
+
+    Account.disabled_at, AdminKey.revoked_at, Certificate.revoked_at, Cluster.sealing_since_at, Entry.purged_at,
+    Node.draining_at, Node.scrub_asked_at, StorageGrant.taken_back_at, Stray.doomed_at
+
+These are only shown, sorted and searched:
+
+    Account.created_at, Account.last_login_at, AdminKey.created_at, Cluster.created_at, Entry.created_at,
+    Entry.modified_at, Invitation.created_at, Invite.created_at, Payment.refunded_at, RemovedNode.removed_at,
+    Session.created_at, Session.last_used_at, StorageGrant.granted_at, Upload.created_at
 """
 
 from __future__ import annotations
@@ -95,7 +122,11 @@ class Moments:
                 limit.enforce(now)
 
     def limit_promised(self, now: int) -> None:
-        """Bring back the dates that people were told. Only a clock that was ahead justifies that, no new setting."""
+        """Bring back the dates that people were told. Only a clock that was ahead justifies that, no new setting.
+
+        A share, link or key that was created in the future begins now and keeps its length: Share.created_at,
+        Share.until_at, Link.created_at, Link.until_at, AccessKey.created_at, AccessKey.until_at.
+        """
         self._closing.enforce(now)
         for table in (Share, Link, AccessKey):
             early = table.created_at > now + SLACK_US
@@ -112,18 +143,18 @@ class Moments:
 def _waits(spans: Spans) -> list[Limit]:
     """Return the limits of moments whose early end loses nothing."""
     return [
-        Limit(Lease.until_at, spans.lease_us, ends=True),
-        Limit(Payment.look_at, spans.look_us, ends=True),
-        Limit(Node.last_heartbeat_at),
-        Limit(Node.offline_since_at),
-        Limit(Node.inventory_at),
-        Limit(Node.scrub_began_at),
-        Limit(Cluster.repair_asked_at),
-        Limit(MailedCode.sent_at),
-        Limit(Notice.due_at, DAY_US, ends=True),
-        Limit(LinkDownload.began_at),
-        Limit(DavLock.until_at, LONGEST_S * 1_000_000),
-        Limit(OtpChallenge.expires_at, otp.VALID_US),
+        Limit(Lease.until_at, spans.lease_us, ends=True),  # stops all maintenance
+        Limit(Payment.look_at, spans.look_us, ends=True),  # leaves a payment open
+        Limit(Node.last_heartbeat_at),  # keeps a dead node online
+        Limit(Node.offline_since_at),  # delays repair
+        Limit(Node.inventory_at),  # stops inventories
+        Limit(Node.scrub_began_at),  # stops scrubs
+        Limit(Cluster.repair_asked_at),  # cancels repair_delay_s
+        Limit(MailedCode.sent_at),  # uses up the mail budget
+        Limit(Notice.due_at, DAY_US, ends=True),  # holds a mail back
+        Limit(LinkDownload.began_at),  # lets a visitor download for too long
+        Limit(DavLock.until_at, LONGEST_S * 1_000_000),  # keeps a file locked
+        Limit(OtpChallenge.expires_at, otp.VALID_US),  # this and the next three keep a code or token valid
         Limit(Proof.expires_at, otp.PROOF_VALID_US),
         Limit(Proof.peer_expires_at, otp.PEER_PROOF_VALID_US),
         Limit(Invite.expires_at, spans.invite_us),
@@ -134,20 +165,20 @@ def _lifetimes(spans: Spans) -> list[Limit]:
     """Return the limits of moments whose early end loses data, or that are records as well."""
     uploads = Upload.state.in_(("open", "committed", "abandoned"))  # all of them, but by the index
     return [
-        Limit(Entry.trashed_at),
-        Limit(ShareName.check_at, RESERVED_US),
-        Limit(Chunk.unreferenced_at),
+        Limit(Entry.trashed_at),  # empties the trash late
+        Limit(ShareName.check_at, RESERVED_US),  # frees the name of an ended share late
+        Limit(Chunk.unreferenced_at),  # this and the next delete unused chunks late
         Limit(Stray.first_seen_at),
-        Limit(Backup.began_at),
+        Limit(Backup.began_at),  # this and the next keep a backup's chunks too long
         Limit(Backup.made_at),
-        Limit(Cluster.restored_at),
-        Limit(Node.registered_at),
+        Limit(Cluster.restored_at),  # keeps a restored drive waiting for its nodes
+        Limit(Node.registered_at),  # this and the next delay a scrub
         Limit(Node.scrubbed_at),
-        Limit(AdminKey.last_used_at),
-        Limit(Payment.created_at, rows=Payment.look_at.is_null(False)),
-        Limit(Session.expires_at, spans.session_us, Session.renewal_us == 0),
+        Limit(AdminKey.last_used_at),  # hides later uses
+        Limit(Payment.created_at, rows=Payment.look_at.is_null(False)),  # searches the wrong days at Campay
+        Limit(Session.expires_at, spans.session_us, Session.renewal_us == 0),  # ends a session late
         Limit(Session.expires_at, spans.lasting_session_us, Session.renewal_us > 0),
-        Limit(Upload.lease_until_at, spans.upload_us, uploads & ~Upload.is_resumable),
+        Limit(Upload.lease_until_at, spans.upload_us, uploads & ~Upload.is_resumable),  # keeps quota reserved
         Limit(Upload.lease_until_at, spans.resumable_upload_us, uploads & Upload.is_resumable),
     ]
 
