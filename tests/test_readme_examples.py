@@ -157,6 +157,15 @@ def test_the_readme_leads_to_the_index_and_the_index_to_every_page() -> None:
     assert [page for page in sorted(pages) if f"]({page})" not in PAGES["docs/README.md"]] == []
 
 
+def test_the_speeds_in_the_readme_are_measured_ones_with_tls() -> None:
+    speeds = re.findall(r"with TLS \| ([\d,]+) and ([\d,]+) ", PAGES["README.md"])
+    rows = re.findall(r"^\|(.*)\|$", PAGES["docs/running/performance.md"], flags=re.MULTILINE)
+    head, *table = [[cell.strip() for cell in row.split("|")] for row in rows]
+    measured = {cell for row in table for title, cell in zip(head, row, strict=False) if "TLS" in title}
+    assert speeds
+    assert {speed for pair in speeds for speed in pair} <= measured
+
+
 def test_the_readme_stays_short() -> None:
     assert len(PAGES["README.md"].splitlines()) <= 150
 
@@ -208,7 +217,7 @@ def test_the_pages_quote_messages() -> None:
 
 
 @pytest.mark.parametrize(
-    "page", ["docs/developing/architecture.md", "docs/developing/CONTRIBUTING.md", "docs/running/performance.md"]
+    "page", ["docs/developing/architecture.md", "docs/developing/CONTRIBUTING.md", "docs/developing/tuning.md"]
 )
 def test_every_module_that_a_page_names_exists(page: str) -> None:
     """The page may name a module by its path in the package or in the repository."""

@@ -190,13 +190,16 @@ def measure(disk: Path, sources: Path, size: int, files: int, rounds: int) -> Fi
 
 
 def table(figures: Figures, size: int, files: int) -> str:
-    """Return the figures as Markdown. Small files and lists have only one way, through the gateway."""
+    """Return the figures as Markdown, then their targets. Small files and lists go only through the gateway."""
     facts = {"size": f"{size >> 20:,} MiB", "files": files, "listed": files * LISTED_PER_FILE}
-    lines = [f"| measurement | {' | '.join(COLUMNS)} | target |", "|---" * (len(COLUMNS) + 2) + "|"]
-    for row, (title, digits, target) in ROWS.items():
+    lines = [f"| measurement | {' | '.join(COLUMNS)} |", "|---" * (len(COLUMNS) + 1) + "|"]
+    targets = []
+    for row, (template, digits, target) in ROWS.items():
+        title = template.format(server=peers.server_name(), **facts)
         cells = [f"{figures[row][way]:,.{digits}f}" if way in figures[row] else "" for way in COLUMNS]
-        lines.append(f"| {' | '.join([title.format(server=peers.server_name(), **facts), *cells, target])} |")
-    return "\n".join(lines)
+        lines.append(f"| {' | '.join([title, *cells])} |")
+        targets += [f"- {title}: {target}"] if target else []
+    return "\n".join([*lines, "", "Targets:", *targets])
 
 
 def _cluster(kind: type[Cluster], folder: Path) -> Cluster:

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import os
 import random
-import re
 import shutil
 import socket
 import subprocess
 import zipfile
+from string import Template
 
 import pytest
 from playwright.sync_api import expect
@@ -83,7 +83,7 @@ def test_a_folder_goes_up_through_a_crash_and_comes_back_equal(visit, make_clust
 
 @pytest.fixture
 def proxied(make_cluster, tmp_path):
-    """A cluster behind nginx with the configuration of docs/using/web.md."""
+    """A cluster behind nginx with the configuration of scripts/deploy."""
     nginx = shutil.which("nginx") or shutil.which("/usr/sbin/nginx")
     if not nginx:
         (pytest.fail if os.environ.get("CI") else pytest.skip)("needs nginx (Debian: apt install nginx-light)")
@@ -93,16 +93,14 @@ def proxied(make_cluster, tmp_path):
     )
     certify = "openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=drive -keyout privkey.pem -out fullchain.pem"
     subprocess.run(certify.split(), cwd=tmp_path, check=True, capture_output=True)
-    server = re.search(
-        r"```nginx\n(.*?)```", (ROOT / "docs" / "using" / "web.md").read_text(encoding="utf-8"), re.DOTALL
-    )[1]
     server = (
-        server.replace("443", f"{HOST}:{outer}")
+        Template((ROOT / "scripts" / "deploy" / "nginx.conf.template").read_text())
+        .safe_substitute(DRIVE_PORT=f"{HOST}:{outer}", DRIVE_GATEWAY=HOST, DRIVE_GRPC="grpc")
         .replace(":8080;", f":{inner};")
-        .replace("/etc/letsencrypt/live/drive.example.org/", "")
+        .replace("/etc/cloudgrpc/tls/", "")
     )
     folders = "".join(f"{kind}_temp_path {kind};" for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
-    whole = f"daemon off; master_process off; pid pid; events {{}} http {{ access_log off; {folders} {server} }}"
+    whole = f"daemon off; master_process off; pid pid; events {{}} http {{ access_log off; {folders}\n{server} }}"
     (tmp_path / "nginx.conf").write_text(whole)
 
     def listens():
