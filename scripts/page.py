@@ -22,7 +22,8 @@ SOURCES = WEB / "src"
 STATIC = WEB / "static"
 TYPES = SOURCES / "lib" / "rpc_types.ts"
 LATER = SOURCES / "app" / "later.ts"
-STYLES = ("tokens.css", "components.css", "more.css")  # in the order in which they override each other
+STYLESHEETS = {"style.css": SOURCES, "admin.css": SOURCES / "admin"}
+STYLED_LAYERS = ("ui", "features", "app")  # later ones override earlier ones
 BUNDLES = {
     "admin.js": "src/admin/app/main.tsx",
     "markdown.js": "src/features/files/preview/markdown.ts",
@@ -50,10 +51,17 @@ def build(target: Path) -> None:
     _bundle_drive(target)
     for name, source in BUNDLES.items():
         deno(*BUNDLE, source, "-o", str(target / name))
-    joined = "".join((SOURCES / "ui" / "styles" / name).read_text(encoding="utf-8") for name in STYLES)
-    (target / "style.css").write_text(re.sub(r"\s*/\*.*?\*/", "", joined, flags=re.DOTALL), encoding="utf-8")
+    for name, folder in STYLESHEETS.items():
+        (target / name).write_text(_stylesheet(folder), encoding="utf-8")
     for path in (SOURCES / "public").iterdir():
         shutil.copyfile(path, target / path.name)
+
+
+def _stylesheet(folder: Path) -> str:
+    """Join the styles layer by layer, and within a layer by path, without comments and with one rule a line."""
+    paths = [path for layer in STYLED_LAYERS for path in sorted((folder / layer).rglob("*.css"))]
+    text = re.sub(r"/\*.*?\*/", "", "".join(path.read_text(encoding="utf-8") for path in paths), flags=re.DOTALL)
+    return re.sub(r" ?([{};]) ?", r"\1", " ".join(text.split())).replace("}", "}\n")
 
 
 def _bundle_drive(target: Path) -> None:
