@@ -3,7 +3,8 @@
     scripts/test.py                     everything: one line per check, then pytest on several cores
     scripts/test.py --quick             the checks, the unit tests, and the contract tests without PostgreSQL
     scripts/test.py --soak              everything and the long runs, one test at a time
-    scripts/test.py --release           everything, and tests/release, for which it builds the executable
+    scripts/test.py --release           everything, and tests/executable, for which it builds the executable
+    scripts/test.py TOPIC…              the tests of these topics, such as uploads or trash
     scripts/test.py PATHS… -k WORD …    pytest alone, with these arguments (paths relative to the checkout)
 
 The output of a check appears only if it fails. The 25 slowest tests are listed. The last line is `N passed, N failed`,
@@ -19,11 +20,13 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import textwrap
 import time
 import xml.etree.ElementTree as ET
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor, as_completed
 from contextlib import closing
+from itertools import pairwise
 from pathlib import Path
 
 import environment
@@ -31,10 +34,10 @@ from environment import ROOT
 
 sys.path.insert(0, str(ROOT / "tests"))
 
-from reaper import Reaper
+from support.reaper import Reaper
 
 BIN = environment.VENV / "bin"
-CONTRACT = ROOT / "tests" / "contract" / "cloud_storage.proto"
+CONTRACT = ROOT / "tests" / "api" / "cloud_storage.proto"
 # Rules of buf's standard set that the proto file breaks. They are excluded, because the API must not change.
 BUF_LINT = """{"version": "v2", "lint": {"use": ["STANDARD"], "except": [
     "PACKAGE_DIRECTORY_MATCH", "PACKAGE_VERSION_SUFFIX", "RPC_REQUEST_STANDARD_NAME", "RPC_RESPONSE_STANDARD_NAME"]}}"""
@@ -45,7 +48,6 @@ WORKERS = min(2 * (os.cpu_count() or 1), 4)
 # first.
 SIDE_BY_SIDE = ["-n", str(WORKERS), "--dist", "loadfile", "--no-loadscope-reorder"]
 
-QUICK = ["tests/unit", "tests/contract"]
 LINES_OF_A_MODULE = 600  # longer modules are reported, because they may have two jobs
 TABLES = {ROOT / "cloudgrpc" / "errors.py"}  # not reported, because people only look things up in it
 
@@ -176,14 +178,27 @@ def verdict(results: Counter[str]) -> str:
     return f"{results['passed']} passed, {results['failed']} failed{skipped}"
 
 
+def topics() -> list[str]:
+    return sorted({path.parent.name for path in ROOT.glob("tests/*/test_*.py")})
+
+
+def with_paths(words: list[str]) -> list[str]:
+    """Replace each topic by its folder."""
+    return [
+        f"tests/{word}" if word in topics() and before not in {"-k", "-m"} else word
+        for before, word in pairwise(["", *words])
+    ]
+
+
 def main(words: list[str]) -> int:
     if {"-h", "--help"} & set(words):
         print(re.sub(r"``?", "", __doc__ or ""))
+        print(textwrap.fill(f"Topics: {', '.join(topics())}", 120))
         return 0
     environment.ensure("dev")
     with closing(Reaper(environment.PYTHON)) as reaper, tempfile.TemporaryDirectory() as folder:
         reaper.remove_if_killed(Path(folder))
-        results = run(words, Path(folder))
+        results = run(with_paths(words), Path(folder))
     print(verdict(results))
     return 1 if results["failed"] else 0
 
@@ -198,8 +213,6 @@ def run(words: list[str], folder: Path) -> Counter[str]:
         results += built
         if built["failed"]:
             words = [word for word in words if word != "--release"]
-    if everything and "--quick" in words:
-        words = [*words, *QUICK]
     # Run one test at a time in two cases: long runs measure speed, and the output of selected tests must stay in order.
     return results + run_pytest(words if "--soak" in words or not everything else [*words, *SIDE_BY_SIDE], folder)
 

@@ -15,21 +15,20 @@ from typing import TYPE_CHECKING, Any
 import hypothesis
 import pytest
 
-import temporary
-import warm_start
-from cluster_harness import CALM, Cluster
-from postgres import Postgres
-from program import clean_environment, free_port
-from reaper import Reaper
-from s3_server import S3Server
+from support import temp_folders, warm_start
+from support.cluster import CALM, Cluster
+from support.program import clean_environment, free_port
+from support.reaper import Reaper
+from support.servers.postgres import Postgres
+from support.servers.s3 import S3Server
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Generator, Iterator
 
-    from postgres import Database
+    from support.servers.postgres import Database
 
-RELEASE = Path(__file__).parent / "release"
-SHORT = {"contract", "unit"}  # folders with quick test files
+pytest_plugins = ["support.metadata.fixtures"]
+
 CLUSTERS = pytest.StashKey[list[Cluster]]()
 LEFT_OUT = pytest.StashKey[int]()
 CONFIG_HOME = pytest.StashKey[Path]()
@@ -49,20 +48,13 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--quick", action="store_true", help="start no PostgreSQL, and skip the tests that need it")
 
 
-def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
-    """Skip the tests of the executable, unless --release is given. `scripts/test.py --release` builds it first."""
-    if collection_path == RELEASE and not config.getoption("--release"):
-        return True
-    return None
-
-
 def pytest_configure(config: pytest.Config) -> None:
     gc.set_threshold(50_000, 20, 20)  # pytest and hypothesis create millions of objects
     # Remove the developer's own settings from the environment.
     for name in os.environ.keys() - clean_environment().keys():
         del os.environ[name]
     if not config.getoption("--soak"):
-        temporary.prefer_memory()
+        temp_folders.prefer_memory()
         with suppress(AttributeError, OSError):  # Linux then switches less often between the dozens of processes
             os.sched_setscheduler(0, os.SCHED_BATCH, os.sched_param(0))
     config.stash[REAPER] = Reaper()
@@ -80,7 +72,11 @@ def pytest_unconfigure(config: pytest.Config) -> None:
 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
     # Workers take one file after another. Run the quick files last, so that all workers finish at about the same time.
-    items.sort(key=lambda item: item.path.parent.name in SHORT)
+    items.sort(key=lambda item: bool(item.get_closest_marker("quick")))
+    if not config.getoption("--release"):
+        items[:] = [item for item in items if not item.get_closest_marker("executable")]
+    if config.getoption("--quick"):
+        items[:] = [item for item in items if item.get_closest_marker("quick")]
     if config.getoption("--soak"):
         return
     long = [item for item in items if item.get_closest_marker("soak")]
@@ -157,7 +153,7 @@ def removed_if_killed(pytestconfig: pytest.Config, tmp_path_factory: pytest.Temp
 @pytest.fixture(scope="module")
 def real_disk(pytestconfig: pytest.Config) -> Iterator[Path]:
     """A folder that is not in memory."""
-    with tempfile.TemporaryDirectory(prefix="cloudgrpc-test-", dir=temporary.DISK) as folder:
+    with tempfile.TemporaryDirectory(prefix="cloudgrpc-test-", dir=temp_folders.DISK) as folder:
         pytestconfig.stash[REAPER].remove_if_killed(Path(folder))
         yield Path(folder).resolve()
 

@@ -23,7 +23,7 @@ import psutil
 from bench import ops
 from bench.web import Figure
 from environment import ROOT
-from program import HOST, free_port
+from support.program import HOST, free_port
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

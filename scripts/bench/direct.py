@@ -25,9 +25,9 @@ from bench import peers
 from cloudgrpc.client.session import SessionStore, SignIn
 from cloudgrpc.network.rpc import BATCH_FILES
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cluster_harness import Cluster
-from tls_cluster import TlsCluster
-from user import small_file
+from support.clients.grpc_user import small_file
+from support.cluster import Cluster
+from support.tls_cluster import TlsCluster
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -34,12 +34,12 @@ sys.path.insert(0, str(ROOT / "tests"))
 
 from bench.roofline import Roofline
 from cloudgrpc.client.session import SessionStore, SignIn
-from cluster_harness import Cluster
+from support.cluster import Cluster
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
 
-    from user import User
+    from support.clients.grpc_user import User
 
 MIB, GIB = 1 << 20, 1 << 30
 COPIES = 2

@@ -17,14 +17,14 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.chunks.durable import NewFile, Os, write_durably
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
-from program import HOST, free_port
-from tls_cluster import TlsCluster
+from support.program import HOST, free_port
+from support.tls_cluster import TlsCluster
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
-    from cluster_harness import Cluster
+    from support.cluster import Cluster
 
 WRITERS = 4  # the nodes, too, write several chunks at once
 

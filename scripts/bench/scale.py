@@ -26,16 +26,16 @@ from cloudgrpc.meta import db
 from cloudgrpc.meta.monitoring import census
 from cloudgrpc.meta.replication import spread
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cluster_harness import CALM, Cluster
-from operating import admin_key
-from postgres import Postgres
-from reaper import Reaper
+from support.clients.admin_cli import admin_key
+from support.cluster import CALM, Cluster
+from support.reaper import Reaper
+from support.servers.postgres import Postgres
 
 if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
-    from user import User
+    from support.clients.grpc_user import User
 
 Figures = dict[str, float]
 MIB = 1 << 20

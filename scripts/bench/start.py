@@ -28,8 +28,8 @@ from environment import PYTHON, ROOT
 sys.path.insert(0, str(ROOT / "tests"))
 
 from cloudgrpc.client.session import SessionStore, SignIn
-from cluster_harness import Cluster
-from program import clean_environment, free_port
+from support.cluster import Cluster
+from support.program import clean_environment, free_port
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -10,10 +10,10 @@ from statistics import median
 from typing import TYPE_CHECKING
 
 from bench import ops
-from browser import Browser
-from large_folder import fill
-from program import free_port
-from tab import MISSING, SCREENS, Tab, find_chromium, launched
+from support.clients.browser_tab import MISSING, SCREENS, Tab, find_chromium, launched
+from support.clients.cookie_client import Browser
+from support.large_folder import fill
+from support.program import free_port
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from playwright.sync_api import Browser as Chromium
 
     from bench.ops import Bench, Sample
-    from user import User
+    from support.clients.grpc_user import User
 
 LATENCY_MS, BITS_PER_S = 300, 1.6e6
 FILES = 10_000

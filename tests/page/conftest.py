@@ -6,8 +6,8 @@ import os
 
 import pytest
 
-from service.files_fixture import someone
-from tab import MISSING, Tab, find_chromium, launched
+from support.clients.browser_tab import MISSING, Tab, find_chromium, launched
+from support.clients.file_transfers import someone
 
 
 # Not for the session: Playwright's event loop would be in the way of every later `asyncio.run`.

@@ -7,12 +7,12 @@ import zipfile
 
 from playwright.sync_api import expect
 
-from cluster_harness import CALM
-from operating import admin
-from program import ROOT, free_port
-from sandbox import SandboxServer
-from service.files_fixture import someone
-from smtp import Certificate, MailServer
+from support.clients.admin_cli import admin
+from support.clients.file_transfers import someone
+from support.cluster import CALM
+from support.program import ROOT, free_port
+from support.servers.campay_sandbox import SandboxServer
+from support.servers.smtp import Certificate, MailServer
 
 
 def test_a_person_moves_exports_closes_and_reopens_the_account(visit, user):

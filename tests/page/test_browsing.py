@@ -7,11 +7,11 @@ import zipfile
 import pytest
 from playwright.sync_api import expect
 
-from cluster_harness import CALM
-from large_folder import fill
-from program import free_port
-from service.files_fixture import someone
-from user import refused, small_file
+from support.clients.file_transfers import someone
+from support.clients.grpc_user import refused, small_file
+from support.cluster import CALM
+from support.large_folder import fill
+from support.program import free_port
 
 
 def store(user, *names, folder=""):

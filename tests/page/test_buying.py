@@ -10,12 +10,12 @@ from playwright.sync_api import expect
 
 from cloudgrpc.integrations.campay.sandbox_scenarios import PLAYS
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cluster_harness import CALM, Cluster
-from every_rpc import admin_key
-from program import HOST, ROOT, free_port
-from sandbox import SandboxServer
-from service.files_fixture import MIB, content, someone
-from user import CALL_S
+from support.clients.file_transfers import MIB, content, someone
+from support.clients.grpc_user import CALL_S
+from support.cluster import CALM, Cluster
+from support.every_rpc import admin_key
+from support.program import FAULTS, HOST, free_port
+from support.servers.campay_sandbox import SandboxServer
 
 BEGIN = "**/InitiatePayment"
 QUOTA, STARTER = 1024 * MIB, 250 * MIB
@@ -156,7 +156,7 @@ def test_no_number_of_the_sandbox_shows_a_wrong_state_or_is_asked_twice(visit, c
 def test_a_gateway_may_die_within_a_payment(visit, campay, shop, buyer, monkeypatch, moment, end, asked):
     monkeypatch.setenv("CRASH_ORDERS", "orders")
     shop.kill_gateway()
-    shop.start_gateway(ROOT / "tests" / "cluster" / "crash_launcher.py")
+    shop.start_gateway(FAULTS / "crash_launcher.py")
     tab = visit(buyer, "/buy/starter")
     (shop.logs / "orders").write_text(moment)
     pay(tab, "670000015")

@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 from playwright.sync_api import expect
 
-from service.files_fixture import limit_quota, versions_of
-from service.test_retention import discard, save, trash
+from support.clients.file_transfers import limit_quota, versions_of
+from trash.test_retention import discard, save, trash
 
 LOOKS = pytest.mark.parametrize("look", [("phone", "fr"), ("desktop", "en")], ids=" ".join)
 

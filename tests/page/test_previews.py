@@ -10,7 +10,7 @@ import wave
 import pytest
 from playwright.sync_api import expect
 
-from user import small_file
+from support.clients.grpc_user import small_file
 
 pytestmark = pytest.mark.whole_browser
 

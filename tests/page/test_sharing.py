@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from playwright.sync_api import expect
 
-from service.files_fixture import someone
+from support.clients.file_transfers import someone
 
 CLIPBOARD = ["clipboard-read", "clipboard-write"]
 

@@ -13,9 +13,9 @@ from string import Template
 import pytest
 from playwright.sync_api import expect
 
-from cluster_harness import CALM
-from program import HOST, ROOT, free_port
-from service.files_fixture import CHUNK, content
+from support.clients.file_transfers import CHUNK, content
+from support.cluster import CALM
+from support.program import HOST, ROOT, free_port
 
 FILES = 1000
 

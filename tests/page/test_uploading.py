@@ -8,8 +8,8 @@ import os
 import pytest
 
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from line import Line
-from service.files_fixture import CHUNK, MIB, content
+from support.clients.file_transfers import CHUNK, MIB, content
+from support.servers.tcp_proxy import Line
 
 FILM = content(3 * CHUNK + 5)
 

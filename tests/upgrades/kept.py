@@ -8,10 +8,10 @@ import tarfile
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from postgres import wheel_install
+from support.servers.postgres import wheel_install
 
 if TYPE_CHECKING:
-    from postgres import Database
+    from support.servers.postgres import Database
 
 HERE = Path(__file__).resolve().parent
 ENGINES = ("sqlite", "postgres")

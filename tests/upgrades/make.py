@@ -36,14 +36,14 @@ HERE = Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE.parent), str(HERE.parents[1])]
 
 from cloudgrpc.pb import cloud_storage_pb2 as pb  # noqa: E402 - found by the line above
-from cluster_harness import Cluster  # noqa: E402
-from operating import admin_key  # noqa: E402
-from postgres import Database, Postgres, wheel_install  # noqa: E402
-from reaper import Reaper  # noqa: E402
-from sandbox import SandboxServer  # noqa: E402
+from support.clients.admin_cli import admin_key  # noqa: E402
+from support.cluster import Cluster  # noqa: E402
+from support.reaper import Reaper  # noqa: E402
+from support.servers.campay_sandbox import SandboxServer  # noqa: E402
+from support.servers.postgres import Database, Postgres, wheel_install  # noqa: E402
 
 if TYPE_CHECKING:
-    from user import User
+    from support.clients.grpc_user import User
 
 # Features that `fill` uses, by the number of the migration that introduced them.
 SINCE = {

@@ -10,16 +10,16 @@ import pytest
 
 from cloudgrpc.meta import schema
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from cluster_harness import CALM
-from operating import admin
+from support.clients.admin_cli import admin
+from support.clients.grpc_user import CALL_S, refused
+from support.cluster import CALM
 from upgrades.kept import ENGINES, HERE, archive, unpack
-from user import CALL_S, refused
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from cluster_harness import Cluster
-    from user import User
+    from support.clients.grpc_user import User
+    from support.cluster import Cluster
 
 STEPS = sorted(path.stem for path in schema.STEPS.glob("[0-9]*.py"))
 KEPT = sorted(path.name.removesuffix(".sqlite.tar.gz") for path in HERE.glob("*.sqlite.tar.gz"))

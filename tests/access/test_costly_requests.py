@@ -1,0 +1,185 @@
+"""No refused request keeps the gateway's event loop from other people's calls for more than 50 ms.
+
+The tests read the CPU time of the loop's thread, which other processes on the machine hardly change.
+"""
+
+from __future__ import annotations
+
+import socket
+import sys
+from contextlib import suppress
+from functools import partial
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+import pytest
+
+from cloudgrpc.api.message_limits import MAX_TEXT_BYTES
+from support.clients.dav_client import Dav
+from support.clients.json_client import WebClient
+from support.cluster import CALM, Cluster
+from support.every_rpc import METHODS, RPCS, Needs, admin_key, call, names, settle
+from support.program import HOST, PATIENCE_S, free_port
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+
+    from google.protobuf.descriptor import Descriptor
+
+pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
+
+MAX_MS = 50
+MIB = 1 << 20
+JSON = {"Content-Type": "application/json"}
+FORM = {"Content-Type": "application/x-www-form-urlencoded"}
+
+
+@pytest.fixture(scope="module")
+def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
+    settings = {"web_port": free_port(), "http_port": free_port(), "campay_webhook_key": "a key"}
+    cluster = Cluster(tmp_path_factory.mktemp("costly"), nodes=1, capacity_gb=200, **settings, **CALM)
+    try:
+        yield cluster.start()
+    finally:
+        cluster.close()
+
+
+@pytest.fixture(scope="module")
+def member(cluster: Cluster) -> WebClient:
+    browser = WebClient(cluster)
+    browser.sign_in("member@example.com")
+    return browser
+
+
+def cost_ms(cluster: Cluster, request: Callable[[], object]) -> float:
+    """Return what a request costs the event loop. A costly one gets further tries, because the first may import."""
+    clock = Path(f"/proc/{cluster.gateway.pid}/task/{cluster.gateway.pid}/schedstat")
+    costs: list[float] = []
+    while len(costs) < 3 and min(costs, default=MAX_MS) >= MAX_MS:
+        before = int(clock.read_text("ascii").split()[0])
+        request()
+        costs.append((int(clock.read_text("ascii").split()[0]) - before) / 1e6)
+    return min(costs)
+
+
+def assert_cheap(cluster: Cluster, requests: dict[str, Callable[[], object]]) -> None:
+    costs = {name: round(cost_ms(cluster, request)) for name, request in requests.items()}
+    print(sorted(costs.items(), key=lambda item: -item[1])[:8])  # `-rP` shows the figures
+    assert {name: cost for name, cost in costs.items() if cost > MAX_MS} == {}
+
+
+def filled(start: str, element: str, end: str, size: int = MIB) -> bytes:
+    return (start + element * ((size - len(start) - len(end)) // len(element)) + end).encode()
+
+
+def refused(browser: WebClient, path: str, body: bytes, headers: dict[str, str], verb: str = "POST") -> None:
+    response = browser.session.request(verb, browser.address + path, data=body, headers=headers, timeout=PATIENCE_S)
+    assert 400 <= response.status_code < 500, response.text
+
+
+def test_json_with_very_many_elements_is_refused_cheaply(cluster: Cluster, member: WebClient) -> None:
+    operator = WebClient(cluster)
+    operator.session.post(f"{operator.address}/admin/api/SignIn", json={"adminKey": admin_key(cluster)})
+    cases = {
+        "/api/FileService/UploadFiles": ('{"files":[', "{},", "{}]}"),
+        "/api/FileService/DownloadFiles": ('{"fileIds":[', '"",', '""]}'),
+        "/api/AuthService/Login": ('{"email":[', "[],", "[]]}"),
+        "/admin/api/SignIn": ('{"adminKey":[', "[],", "[]]}"),
+        "/admin/api/SetSite": ('{"settings":{"tiers":[', "{},", "{}]}}"),
+    }
+    assert_cheap(
+        cluster,
+        {
+            f"{path} of {size} by {who}": partial(refused, browser, path, filled(*parts, size), JSON)
+            for path, parts in cases.items()
+            for size in (15_000, 70_000, MIB)
+            for who, browser in {"nobody": WebClient(cluster), "member": member, "operator": operator}.items()
+        },
+    )
+
+
+def test_a_large_body_is_not_awaited_from_a_stranger(cluster: Cluster) -> None:
+    head = "POST /api/FileService/UploadFiles HTTP/1.1\r\nHost: x\r\nSec-Fetch-Site: none\r\nCookie: a=b\r\n"
+    with socket.create_connection((HOST, int(str(cluster.settings["web_port"]))), 10) as line:
+        line.sendall(f"{head}Content-Length: {MIB}\r\n\r\n".encode())
+        assert line.recv(100).startswith(b"HTTP/1.1 401")
+
+
+def field(number: int, content: bytes) -> bytes:
+    def varint(value: int) -> bytes:
+        return bytes([value]) if value < 0x80 else bytes([value & 0x7F | 0x80]) + varint(value >> 7)
+
+    return varint(number << 3 | 2) + varint(len(content)) + content
+
+
+def swollen(kind: Descriptor) -> Iterator[tuple[str, Callable[[], bytes]]]:
+    """Yield a way to make each field of a message huge: as very many elements, or as a long path."""
+    for one in kind.fields:
+        if one.is_repeated:
+            yield f"{one.name}[]", partial(lambda empty: empty * (4_000_000 // len(empty)), field(one.number, b""))
+        if one.message_type:
+            for name, inner in swollen(one.message_type):
+                yield f"{one.name}.{name}", partial(lambda number, make: field(number, make()), one.number, inner)
+        elif one.type == one.TYPE_STRING:
+            for size in (MAX_TEXT_BYTES, MIB):
+                yield f"{one.name}*{size}", partial(lambda n, size: field(n, b"a/" * (size // 2)), one.number, size)
+
+
+def send(cluster: Cluster, method: str, start: bytes, make: Callable[[], bytes]) -> None:
+    call(cluster.channel, method, [start + make()])
+
+
+def test_grpc_messages_with_huge_fields_are_refused_cheaply(cluster: Cluster) -> None:
+    person = settle(cluster, "costly", cluster.enroll("giver@example.com"))
+    calls: dict[str, Callable[[], object]] = {}
+    for method in names(Needs.NOTHING, Needs.PROOF, Needs.SESSION, Needs.JOIN_CODE, Needs.ADMIN_KEY):
+        has_session = (
+            RPCS[method].needs is Needs.SESSION and "session_token" in METHODS[method].input_type.fields_by_name
+        )
+        valid = field(1, person.token.encode()) if has_session else b""
+        for name, make in swollen(METHODS[method].input_type):
+            calls[f"{method} {name}"] = partial(send, cluster, method, valid, make)
+    assert_cheap(cluster, calls)
+
+
+def test_forms_xml_and_headers_with_very_many_elements_are_refused_cheaply(cluster: Cluster, member: WebClient) -> None:
+    user, nobody = cluster.enroll("forms@example.com"), WebClient(cluster)
+    dav = {"Authorization": f"Bearer {Dav(user).key}"}
+    link = "/s/" + user.link(user.mkdir("public")).url.rpartition("/s/")[2]
+    tus = {"Tus-Resumable": "1.0.0", "Upload-Length": "1", "Upload-Metadata": "a," * 15_000}
+    hook = WebClient(cluster)
+    hook.address = f"http://{HOST}:{cluster.settings['http_port']}"
+
+    def patch(count: int) -> bytes:
+        properties = "".join(f"<a{number:x}/>" for number in range(count))
+        return f'<propertyupdate xmlns="DAV:"><set><prop>{properties}</prop></set></propertyupdate>'.encode()
+
+    cases: dict[str, tuple[Any, ...]] = {
+        "zip by nobody": (nobody, "/zip", filled("", "id=x&", ""), FORM),
+        "zip": (member, "/zip", filled("", "id=x&", ""), FORM),
+        "zip with escapes": (member, "/zip", filled("id=", "%41", ""), FORM),
+        "query": (member, "/files?" + "a&" * 15_000, b"", {}, "PUT"),
+        "cookies": (nobody, "/files", b"", {"Cookie": "a=b;" * 7500}, "PUT"),
+        "tus": (member, "/uploads", b"", tus),
+        "link": (nobody, link + "/a" * 15_000, b"", {}, "GET"),
+        "path": (nobody, "/dav" + "/a" * 15_000, b"", dav, "GET"),
+        "if": (nobody, "/dav/a", b"", {**dav, "If": f"({'<a>' * 10_000})"}, "DELETE"),
+        "properties": (nobody, "/dav/none", patch(7000), dav, "PROPPATCH"),
+        "fewer properties": (nobody, "/dav/none", patch(2400), dav, "PROPPATCH"),
+        "webhook": (hook, "/webhooks/campay?" + "a&" * 15_000, filled('{"a":[', "[],", "1]}", 16_000), JSON),
+    }
+    assert_cheap(cluster, {name: partial(refused, *case) for name, case in cases.items()})
+
+
+def test_a_body_in_chunks_of_one_byte_does_not_hold_up_another_request(cluster: Cluster) -> None:
+    head = b"PUT /dav/a HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n"
+    other = WebClient(cluster)
+    assert other.get("/").ok
+    with socket.create_connection((HOST, int(str(cluster.settings["web_port"]))), PATIENCE_S) as line:
+        line.sendall(head + b"1\r\na\r\n" * 100_000 + b"0\r\n\r\nGET /dav HTTP/1.1\r\nHost: x\r\n\r\n")
+        answers = line.recv(10_000)
+        assert other.get("/").ok
+        with suppress(BlockingIOError):
+            line.setblocking(False)
+            answers += line.recv(10_000)
+        assert answers.count(b"HTTP/1.1 401") == 1  # the gateway is still reading the chunks

@@ -1,0 +1,90 @@
+"""The headers of uploaded content on every route, thumbnails, and the stamp by which a page notices changes."""
+
+from __future__ import annotations
+
+import base64
+import re
+
+import pytest
+
+from support.clients.cookie_client import Browser
+from support.clients.file_transfers import content, someone
+from support.program import ROOT
+
+JPEG = b"\xff\xd8\xff<script>alert(1)</script>"
+# By module of api/http. The others with routes send nothing that people uploaded.
+CONTENT = {"downloads": "/files/{}/a.html", "thumbnails": "/thumbnails/{}", "zip_downloads": "/zip?id={}"}
+OTHERS = {"account_export", "branding", "json_calls", "monitoring", "tus", "uploads"}
+
+
+def test_every_module_with_routes_is_known_here():
+    modules = (ROOT / "cloudgrpc" / "api" / "http").glob("*.py")
+    assert {one.stem for one in modules if "def routes(" in one.read_text(encoding="utf-8")} == {*CONTENT, *OTHERS}
+
+
+@pytest.mark.parametrize(
+    "kind", ["text/html", "image/svg+xml", "application/xhtml+xml", "text/javascript", "image/png"]
+)
+def test_every_route_sends_uploaded_content_so_that_it_cannot_run(calm, kind):
+    browser = Browser(someone(calm))
+    file_id = browser.put("/files?name=a.html", data=JPEG * 9, headers={"Content-Type": kind}).json()["fileId"]
+    browser.put(f"/thumbnails/{file_id}", data=JPEG).raise_for_status()
+    for route in CONTENT.values():
+        for asked in ({}, {"Range": "bytes=3-"}, {"If-None-Match": "*"}):
+            headers = browser.get(route.format(file_id), headers=asked).headers
+            assert headers["Content-Security-Policy"].startswith("sandbox; default-src 'none';")
+            assert headers["X-Content-Type-Options"] == "nosniff"
+            assert headers["Cross-Origin-Resource-Policy"] == "same-origin"
+            is_harmless = re.match("text/plain|image/(png|jpeg)", headers["Content-Type"])
+            assert is_harmless or headers["Content-Disposition"].startswith("attachment")
+
+
+def test_a_thumbnail_is_as_private_as_its_version(calm_on_either):
+    owner, reader, stranger = (someone(calm_on_either) for _ in range(3))
+    file_id = owner.upload("a.jpg", content(1000)).file_id
+    owner.share(file_id, reader.email)
+    path = f"/thumbnails/{file_id}"
+    assert [Browser(who).put(path, data=JPEG).status_code for who in (stranger, reader, owner)] == [404, 403, 204]
+    assert Browser(stranger).get(path).status_code == 404
+    ((stored,),) = calm_on_either.rows(
+        f"SELECT content FROM thumbnail NATURAL JOIN version WHERE entry_id = '{file_id}'"
+    )
+    assert JPEG not in base64.b64decode(stored)
+    owner.upload("a.jpg", content(1001))
+    assert Browser(reader).get(path).status_code == 404
+    assert Browser(reader).get(f"{path}?version=1").content == JPEG
+    owner.delete(file_id)
+    assert Browser(owner).get(f"{path}?version=1").status_code == 404
+
+
+@pytest.mark.parametrize(
+    ("body", "status"),
+    [(b"<svg/>", 400), (JPEG * 20, 400), (JPEG * 1200, 413)],
+    ids=["no JPEG", "large for its file", "large"],
+)
+def test_a_thumbnail_is_no_storage_for_free(calm, body, status):
+    browser = Browser(someone(calm))
+    path = f"/thumbnails/{browser.upload('a.jpg', content(1000))['fileId']}"
+    assert browser.put(path, data=body).status_code == status
+    assert browser.get(path).status_code == 404
+
+
+def test_the_stamp_changes_with_the_folder_and_with_nothing_else(calm_on_either):
+    user = someone(calm_on_either)
+    folder = user.mkdir("trip")
+    user.upload("a", b"", folder=folder)
+    file_id = user.upload("b", b"", folder=folder).file_id
+
+    def stamp_after(_change):
+        request = {"folderId": folder, "pageSize": 1, "withStamp": True}
+        return Browser(user).post("/api/FileService/ListFiles", json=request).json()["stamp"]
+
+    assert stamp_after(None) == stamp_after(user.upload("elsewhere", b""))
+    stamps = [
+        stamp_after(None),
+        stamp_after(user.upload("b", b"new", folder=folder)),
+        stamp_after(user.move(file_id, folder, "c")),
+        stamp_after(user.delete(file_id)),
+        stamp_after(user.move(folder, name="Kribi")),
+    ]
+    assert len(set(stamps)) == len(stamps)

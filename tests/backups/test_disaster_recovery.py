@@ -1,0 +1,61 @@
+"""Run the commands of the page on disaster recovery on a cluster with certificates that loses its gateway."""
+
+from __future__ import annotations
+
+import os
+import shlex
+import shutil
+from contextlib import closing
+
+from cloudgrpc import cli
+from support.cluster import UNHURRIED
+from support.manual import PAGES, blocks
+from support.program import HOST
+from support.tls_cluster import TlsCluster
+
+NODES = ("node1", "node2")
+
+
+def follow(cluster: TlsCluster, text: str) -> None:
+    """Run the commands of the text. Only the addresses of servers are changed."""
+    for line in (line for _, block in blocks(text) for line in block.splitlines()):
+        _, *words = shlex.split(line.replace("0.0.0.0", HOST), comments=True)
+        if words[0] == "gateway":
+            cluster._program("gateway", words, {"data_folder": cluster.data}).start()
+            cluster.wait_ready(cluster.gateway, cluster.port)
+        elif words[0] == "node":
+            words[2] = str(cluster.node_port(words[1]))
+            cluster._program(words[1], words, {"data_folder": cluster.folder / words[1]}).start()
+            cluster.wait_joined(words[1])
+        else:
+            if "reconcile" in words:
+                cluster.wait(lambda: not cluster.rows("SELECT 1 FROM node WHERE inventory_at IS NULL"))
+            assert cli.run(words) == 0, line
+
+
+def test_the_page_brings_back_a_drive_from_backup_secrets_and_disks(tmp_path, monkeypatch, postgres_database):
+    before, after = PAGES["docs/running/disaster-recovery.md"].split("\n## Recover\n")
+    with closing(TlsCluster(tmp_path, nodes=0, database=postgres_database, **UNHURRIED)) as cluster:
+        cluster.start()
+        for node in NODES:
+            (code := tmp_path / "code").write_text(cluster.invite(node))
+            cluster.start_node(node, data=tmp_path / node, more_words=["--join", str(code)])
+        monkeypatch.chdir(cluster.logs)
+        monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path / "home"))
+        monkeypatch.setenv("CLOUDGRPC_DATA_FOLDER", str(cluster.data))
+        monkeypatch.setenv("CLOUDGRPC_GATEWAY_PORT", str(cluster.port))
+        alice, data, authority = cluster.enroll("alice@example.org"), os.urandom(5 << 20), cluster.ca.read_bytes()
+        kept = alice.upload("kept", data).file_id
+        follow(cluster, before)
+        alice.upload("late", b"after the backup")
+
+        cluster.kill("gateway", *NODES)
+        shutil.rmtree(cluster.data)
+        cluster.database = None
+        follow(cluster, after)
+
+        assert cluster.ca.read_bytes() == authority
+        alice = cluster.login(alice.email)
+        assert [file.filename for file in alice.ls().files] == ["kept"]
+        assert alice.download(kept) == data
+        assert alice.download(alice.upload("new", b"written again").file_id) == b"written again"

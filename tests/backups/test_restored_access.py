@@ -1,0 +1,123 @@
+"""What was ended after a backup stays ended after its restore, or the operator is told and can suspend it."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import pytest
+import requests
+
+from backups.test_lost_gateway import SETTINGS, lose_the_gateway
+from cloudgrpc.errors import Exit
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+from support.clients.admin_cli import admin, admin_json, admin_key
+from support.clients.grpc_user import refused
+from support.program import free_port
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from support.cluster import Cluster
+    from support.servers.postgres import Database
+
+ALICE, BOB, MALLORY = "alice@example.org", "bob@example.org", "mallory@example.org"
+
+
+@pytest.fixture(params=["sqlite", "postgres"])
+def database(request: pytest.FixtureRequest) -> Database | None:
+    """Return the database of the new gateway. None stands for SQLite."""
+    return request.getfixturevalue("postgres_database") if request.param == "postgres" else None
+
+
+class Restored:
+    """A drive with the folders kept, ended and narrowed, restored to the time when all had a link and a share."""
+
+    def __init__(self, cluster: Cluster, database: Database | None) -> None:
+        self.cluster = cluster
+        self.earlier, self.later = cluster.folder / "earlier.backup", cluster.folder / "later.backup"
+        alice, _, _ = (cluster.enroll(email) for email in (ALICE, BOB, MALLORY))
+        self.folders = {name: alice.mkdir(name) for name in ("kept", "ended", "narrowed")}
+        self.links = {name: alice.link(folder) for name, folder in self.folders.items()}
+        for folder in self.folders.values():
+            alice.share(folder, BOB, "write")
+        admin(cluster, "backup", self.earlier)
+        alice.end_link(self.links["ended"].link_id)
+        alice.unshare(file_id=self.folders["ended"], email=BOB)
+        alice.change_link(self.links["narrowed"].link_id, password="a later password")
+        alice.share(self.folders["narrowed"], BOB, "read")
+        admin(cluster, "user", "disable", MALLORY, "--reason", "fraud", "--yes")
+        admin(cluster, "backup", self.later)
+        lose_the_gateway(cluster, database)
+        self.told = admin(cluster, "restore", self.earlier, "--yes")
+        self.alice, self.bob = cluster.login(ALICE), cluster.login(BOB)
+
+    def shared(self) -> dict[str, str]:
+        return {one.share_name: one.permission for one in self.bob.shared_with_me()}
+
+    def open_links(self) -> set[str]:
+        """Return the folders that a visitor without a password can download."""
+        answers = {name: requests.get(f"{link.url}?download=1", timeout=60) for name, link in self.links.items()}
+        return {name for name, answer in answers.items() if answer.content.startswith(b"PK")}
+
+
+@pytest.fixture
+def drive(make_cluster: Callable[..., Cluster], database: Database | None) -> Restored:
+    return Restored(make_cluster(nodes=1, web_port=free_port(), **SETTINGS), database)
+
+
+def test_what_a_restore_brings_back_is_listed_suspended_and_resumed(drive: Restored) -> None:
+    cluster = drive.cluster
+    for told in (drive.told, admin(cluster, "reconcile")):
+        assert "3 links, 3 shares, 3 accounts" in told
+        assert "cloudgrpc admin restored-access --suspend" in told
+    assert f"share    {ALICE}  /ended  write  {BOB}" in admin(cluster, "restored-access")
+    request, paged = pb.ReviewRestoredAccessRequest(admin_key=admin_key(cluster), with_accounts=True, page_size=2), []
+    while not paged or request.page_token:
+        page = cluster.admin.ReviewRestoredAccess(request)
+        paged, request.page_token = paged + [one.id for one in page.entries], page.next_page_token
+    assert paged == [one["id"] for one in admin_json(cluster, "restored-access", "--accounts")]
+    assert len(set(paged)) == 9
+
+    assert admin_json(cluster, "restored-access", "--suspend", "--yes") == {"accounts": 0, "links": 3, "shares": 3}
+    assert (drive.shared(), drive.open_links()) == ({}, set())
+    with refused("NOT_FOUND"):
+        drive.bob.ls(drive.folders["kept"])
+    assert {link.state for link in drive.alice.links()} == {"suspended"}
+    assert all(share.is_suspended for share in drive.alice.shares())
+
+    admin(cluster, "reconcile", "--open", "--force", "--yes")
+    drive.alice.share(drive.folders["kept"], BOB, "write")
+    drive.alice.change_link(drive.links["kept"].link_id)
+    assert (drive.shared(), drive.open_links()) == ({"kept": "write"}, {"kept"})
+    drive.alice.unshare(file_id=drive.folders["ended"], email=BOB)
+    drive.alice.end_link(drive.links["ended"].link_id)
+    assert "Resumed nothing" in admin(cluster, "restored-access", "--resume", "--user", BOB, "--yes")
+    admin(cluster, "restored-access", "--resume", "--yes")
+    assert set(drive.shared()) == drive.open_links() == {"kept", "narrowed"}
+
+    drive.alice.share(drive.alice.mkdir("new"), BOB)
+    admin(cluster, "restored-access", "--suspend", "--yes")
+    assert set(drive.shared()) == {"new"}
+    admin(cluster, "restored-access", "--suspend", "--accounts", "--yes")
+    with refused("PERMISSION_DENIED", "account_disabled"):
+        drive.bob.ls()
+    admin(cluster, "user", "disable", MALLORY, "--reason", "fraud", "--yes")
+    assert admin_json(cluster, "restored-access", "--resume", "--accounts", "--yes")["accounts"] == 2
+    with refused("PERMISSION_DENIED", "account_disabled"):
+        cluster.login(MALLORY)
+
+
+def test_what_has_ended_in_a_later_backup_stays_ended(drive: Restored) -> None:
+    cluster = drive.cluster
+    assert drive.open_links() == set(drive.folders)
+    assert "not later" in admin(cluster, "restored-access", "--later", drive.earlier, "--yes", exit_code=Exit.NOT_NOW)
+    ended = admin_json(cluster, "restored-access", "--later", drive.later, "--yes")
+    assert ended == {"accounts": 1, "links": 1, "shares": 1}
+    assert (drive.shared(), drive.open_links()) == ({"kept": "write", "narrowed": "read"}, {"kept"})
+    with refused("PERMISSION_DENIED", "account_disabled") as errors:
+        cluster.login(MALLORY)
+    assert "fraud" in str(errors[0])
+    admin(cluster, "reconcile", "--open", "--force", "--yes")
+    drive.alice.share(drive.alice.mkdir("new"), BOB)
+    admin(cluster, "restored-access", "--later", drive.later, "--yes", exit_code=Exit.NOT_NOW)
+    assert "new" in drive.shared()

@@ -1,0 +1,250 @@
+"""The chunk store in a bucket: its server's faults, its counts, and who owns a prefix."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import sys
+from typing import TYPE_CHECKING, Any
+
+import pytest
+from cryptography.hazmat.primitives.asymmetric import rsa
+from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
+
+from cloudgrpc import errors
+from cloudgrpc.actions.nodes.node_disk import NodeDisk
+from cloudgrpc.chunks.bucket import BucketError
+from cloudgrpc.chunks.bucket_store import BucketStore
+from cloudgrpc.config import Config, Data, Store
+from cloudgrpc.servers.node.storage import open_store
+from support.program import HOST, free_port
+from support.servers.chunk_stores import GIB, Driven, chunk_of, random_chunk
+from support.servers.s3 import HANG_UP, LISTS, SECRET, S3Server
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from pathlib import Path
+
+pytestmark = pytest.mark.quick
+
+NO_RETRY = 1e-6
+ID = "a" * 32
+KEY = f"chunks/a/{ID}"
+
+
+@pytest.fixture
+def url(s3: S3Server) -> str:
+    return s3.new_url()
+
+
+@pytest.fixture
+def start(s3: S3Server, url: str, tmp_path: Path) -> Iterator[Any]:
+    """A function that opens a store as a starting node does."""
+    with asyncio.Runner() as runner:
+
+        def start(
+            node_id: str = "node1", url: str | None = url, machine: str = "a", capacity: int = GIB, **settings: Any
+        ) -> Driven:
+            store = Store(**s3.settings(**{"retry_s": NO_RETRY, **settings}))
+            config = Config(data=Data(folder=str(tmp_path / machine)), store=store)
+            return Driven(runner, runner.run(open_store(config, node_id, url, capacity, asyncio.Event())))
+
+        yield start
+
+
+def counts(store: Any) -> tuple[int, int]:
+    return store.usage().chunk_count, store.usage().used_bytes
+
+
+def test_throttling_and_lost_answers_are_retried(s3: S3Server, start: Any) -> None:
+    store = start(retry_s=30)
+    for status in (429, 500, 503, HANG_UP):
+        chunk = random_chunk()
+        with s3.failing("PUT", status, times=2, is_applied=True):
+            store.put(chunk)
+        with s3.failing("GET", status, times=2):
+            assert store.get(chunk.chunk_id) == chunk
+    assert counts(store) == (4, 4000)
+
+
+def test_an_outage_is_never_reported_as_loss_or_success(s3: S3Server, start: Any) -> None:
+    store, chunk = start(), random_chunk(chunk_id=ID)
+    store.put(chunk)
+    node = Driven(store._runner, NodeDisk(store.inner, lambda *_: store.inner))
+    calls = [(store.get, ID), (store.put, random_chunk()), (store.delete, [ID]), (store.page, "", 9)]
+    for status in (403, 404, 500, 503, HANG_UP):
+        with s3.failing("", status):
+            store.check()
+            for call, *arguments in [*calls, (node.verify, [(ID, "")]), (store.usage,)]:
+                with pytest.raises(errors.NodeUnavailable, match=r"its object store failed: .{5,99}\Z"):
+                    call(*arguments)
+        store.check()
+        assert (store.get(ID), counts(store), store.usage().read_only) == (chunk, (1, 1000), False)
+
+
+def test_a_node_is_read_only_while_writes_are_refused(s3: S3Server, start: Any) -> None:
+    store = start()
+    with s3.failing("PUT", 403):
+        assert store.put_each([random_chunk()]) != [None]
+        store.check()
+        assert "AccessDenied" in store.usage().read_only_reason
+    store.check()
+    assert not store.usage().read_only
+
+
+@pytest.mark.parametrize("is_applied", [False, True])
+def test_changes_without_an_answer_are_counted_as_they_happened(s3: S3Server, start: Any, is_applied: bool) -> None:
+    store = start()
+    store.put(random_chunk(7, ID))
+    with s3.failing("PUT|POST|DELETE", HANG_UP, is_applied=is_applied):
+        assert store.put_each([random_chunk(100)]) != [None]
+        assert store.delete([ID]) == [ID]
+    store.check()
+    assert counts(store) == (1, 100 if is_applied else 7)
+
+
+def test_concurrent_writers_cannot_overfill_a_node(start: Any) -> None:
+    store = start(capacity=2000)
+    assert sum(isinstance(one, errors.DiskFull) for one in store.put_each([random_chunk() for _ in range(5)])) == 3
+    assert store.usage().read_only
+    store.delete(store.page("", 1))
+    assert (counts(store), store.usage().read_only) == ((1, 1000), False)
+
+
+def test_a_slow_or_broken_list_is_whole_or_an_error(s3: S3Server, start: Any) -> None:
+    store, ids = start(), [f"{number:032x}" for number in range(22)]
+    store.put_each([chunk_of(b"x", chunk_id) for chunk_id in ids])
+    with s3.failing(LISTS, delay_s=0.2):
+        assert store.page("", 100) == ids
+    with s3.failing("continuation-token", 503), pytest.raises(errors.NodeUnavailable, match="SlowDown"):
+        store.page("", 100)
+    with s3.failing("continuation-token", 503, times=1):
+        assert counts(start()) == (22, 22)
+
+
+def test_pages_are_right_if_the_server_ignores_their_start(s3: S3Server, start: Any) -> None:
+    store = start()
+    store.put_each([chunk_of(b"x", digit * 32) for digit in "0af"])
+    with s3.failing(LISTS, without="&start-after=[^&]*"):
+        assert store.page(ID, 9) == ["f" * 32]
+
+
+def test_a_server_that_hangs_times_out(s3: S3Server, url: str) -> None:
+    with s3.failing("", HANG_UP, delay_s=5), pytest.raises(BucketError, match="no answer in time"):
+        asyncio.run(s3.bucket(url, timeout_s=0.2, retry_s=NO_RETRY).read(KEY))
+
+
+def test_a_damaged_object_is_quarantined_and_replaced(s3: S3Server, url: str, start: Any) -> None:
+    store, chunk = start(), chunk_of(b"right", ID)
+    store.put(chunk)
+    damaged = s3.objects(url)[KEY].replace(b"right", b"wrong")
+    s3.write(url, KEY, damaged)
+    with pytest.raises(errors.ChunkCorrupt):
+        store.get(ID)
+    assert store.page("", 9) == []
+    store.put(chunk)
+    s3.write(url, KEY, damaged)
+    store.put(chunk)
+    assert (store.get(ID), counts(store), store.room().quarantined) == (chunk, (1, 5), 2)
+    assert list(s3.objects(url).values()).count(damaged) == 2
+
+
+def test_one_unreadable_object_is_a_bad_copy_that_can_be_replaced(s3: S3Server, start: Any) -> None:
+    store, chunk = start(), random_chunk(chunk_id=ID)
+    store.put(chunk)
+    with s3.failing(f"GET .*{ID}", 500), s3.failing("PUT") as writes:
+        with pytest.raises(errors.DiskFailed):
+            store.get(ID)
+        store.put(chunk)
+    assert (writes.seen, counts(store)) == (1, (1, 1000))
+
+
+def test_a_batch_of_reads_has_an_outcome_for_each_and_a_limit(start: Any) -> None:
+    store, chunk = start(), random_chunk(chunk_id=ID)
+    store.put(chunk)
+    missing, found = store.get_each(["0" * 32, ID], 1000)
+    assert (type(missing), found) == (errors.ChunkMissing, chunk)
+    with pytest.raises(errors.InvalidField):
+        store.get_each([ID], 999)
+
+
+def test_a_prefix_of_another_node_cluster_or_program_is_refused(s3: S3Server, url: str, start: Any) -> None:
+    start().adopt("ours")
+    s3.write(url, "photos/cat.jpg", b"cat")
+    before = s3.objects(url)
+    with pytest.raises(errors.StoreForeign, match="node node1"):
+        start("node2")
+    with pytest.raises(errors.NodeForeign):
+        start(machine="b").adopt("theirs")
+    with pytest.raises(errors.StoreForeign, match="another program"):
+        start("node2", f"{url}/photos")
+    assert s3.objects(url) == before
+
+
+def test_of_two_nodes_that_claim_a_prefix_at_once_one_gets_it(s3: S3Server, url: str) -> None:
+    async def race() -> list[Any]:
+        starts = [BucketStore.open(s3.bucket(url), name, capacity_bytes=GIB) for name in ("node1", "node2")]
+        return await asyncio.gather(*starts, return_exceptions=True)
+
+    with s3.failing("PUT", delay_s=0.5, times=1):
+        assert {type(one) for one in asyncio.run(race())} == {BucketStore, errors.StoreForeign}
+
+
+def test_a_node_whose_claim_was_overwritten_deletes_nothing(s3: S3Server, url: str, start: Any) -> None:
+    with s3.failing("PUT", 501, times=1):  # a server without conditional writes
+        store = start()
+    store.put(random_chunk(chunk_id=ID))
+    s3.write(url, "identity.json", b'{"node_id": "node2", "instance_id": "other"}')
+    with pytest.raises(errors.NodeUnavailable, match="node2"):
+        store.delete([ID])
+    with pytest.raises(errors.StoreForeign):
+        store.check()
+    assert KEY in s3.objects(url)
+
+
+def test_a_forgotten_mistyped_or_added_store_is_refused(s3: S3Server, url: str, start: Any) -> None:
+    start()
+    start("disk1", None).close()
+    for node_id, wrong in [("node1", None), ("node1", f"{url}x"), ("disk1", f"{url}x")]:
+        with pytest.raises(errors.StoreMismatch):
+            start(node_id, wrong)
+    assert s3.objects(f"{url}x") == {}
+
+
+def test_bad_settings_are_refused_without_a_request(s3: S3Server, start: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    with s3.failing() as requests:
+        for url in ("", "drive/a", "file:///a", "s3://", "s3://drive/../a", "s3://drive//a", f"s3://a:{SECRET}@drive"):
+            with pytest.raises(errors.UsageWrong) as refused:
+                start(url=url)
+            assert SECRET not in str(refused.value)
+        for scheme in ("gs", "az"):
+            with pytest.raises(errors.StoreUnusable, match="malformed"):
+                start(url=f"{scheme}://drive/a")
+        monkeypatch.setitem(sys.modules, "obstore.store", None)  # without credentials it must never run
+        with pytest.raises(errors.StoreUnusable, match="obstore is missing"):
+            start()
+        for key, value in [("secret", ""), ("key_id", ""), ("key_id", "a\nb"), ("region", "a b"), ("endpoint", HOST)]:
+            with pytest.raises(errors.StoreUnusable, match=key):
+                start(**{key: value})
+    assert requests.seen == 0
+
+
+def test_a_missing_bucket_or_refused_key_ends_the_start(s3: S3Server, start: Any) -> None:
+    with pytest.raises(errors.StoreUnusable, match="NoSuchBucket"):
+        start(url="s3://missing/a")
+    with s3.failing("", 403), pytest.raises(errors.StoreUnusable, match="AccessDenied"):
+        start()
+
+
+def test_a_providers_variable_does_not_redirect_chunks(s3: S3Server, url: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("AWS_ENDPOINT_URL_S3", f"http://{HOST}:{free_port()}")
+    asyncio.run(s3.bucket(url, retry_s=NO_RETRY).write("a", b"a"))
+    assert s3.objects(url) == {"a": b"a"}
+
+
+def test_google_is_reached_by_its_xml_interface_which_resembles_s3(url: str, start: Any) -> None:
+    key = rsa.generate_private_key(65537, 2048).private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption())
+    account = {"private_key": key.decode(), "private_key_id": "1", "client_email": "node@example.org"}
+    store, chunk = start(url=url.replace("s3:", "gs:"), secret=json.dumps(account)), random_chunk(chunk_id=ID)
+    store.put(chunk)
+    assert (store.get(ID), store.page("", 9), store.delete([ID]), store.page("", 9)) == (chunk, [ID], [], [])

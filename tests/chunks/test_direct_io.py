@@ -1,0 +1,67 @@
+"""Direct I/O, also where a file system accepts the flag O_DIRECT and then refuses it, as CIFS did before Linux 6.10."""
+
+from __future__ import annotations
+
+import errno
+import fcntl
+import os
+from typing import TYPE_CHECKING, Any
+
+import pytest
+
+from cloudgrpc.chunks.durable import BLOCK, DIRECT_FROM, FileImage, NewFile, Os, write_durably
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+pytestmark = [
+    pytest.mark.quick,
+    pytest.mark.skipif(not hasattr(os, "O_DIRECT"), reason="this system has no direct I/O"),
+]
+DATA = os.urandom(DIRECT_FROM + 5)
+
+
+def refuse_direct_io(monkeypatch: pytest.MonkeyPatch, code: int) -> list[int]:
+    """Replace the system calls, and return a list that gets the size of each flushed file."""
+    flags: dict[int, int] = {}
+    flushed: list[int] = []
+    real_writev = os.writev
+
+    def writev(descriptor: int, pieces: Any) -> int:
+        if flags.get(descriptor):
+            os.write(descriptor, bytes(len(DATA) + BLOCK))  # what a failed write leaves is unknown
+            raise OSError(code, os.strerror(code))
+        return real_writev(descriptor, pieces)
+
+    def preadv(*_: object) -> int:
+        raise OSError(code, os.strerror(code))
+
+    monkeypatch.setattr(fcntl, "fcntl", lambda descriptor, _, value: flags.update({descriptor: value}))
+    monkeypatch.setattr(os, "writev", writev)
+    monkeypatch.setattr(os, "preadv", preadv)
+    monkeypatch.setattr(os, "fdatasync", lambda descriptor: flushed.append(os.fstat(descriptor).st_size))
+    return flushed
+
+
+def test_a_chunk_is_written_flushed_and_read_through_the_cache(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    flushed = refuse_direct_io(monkeypatch, errno.EINVAL)
+    write_durably(Os(), NewFile(tmp_path / "aside", tmp_path / "chunk", [b"head", DATA]))
+    assert flushed == [4 + len(DATA)]
+    assert Os().read(tmp_path / "chunk", 4) == (b"head", DATA)
+
+
+def test_a_failing_disk_is_not_hidden_by_the_cache(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    refuse_direct_io(monkeypatch, errno.EIO)
+    with pytest.raises(OSError, match="Input/output"):
+        write_durably(Os(), NewFile(tmp_path / "aside", tmp_path / "chunk", [DATA]))
+    assert not list(tmp_path.iterdir())
+
+
+@pytest.mark.on_disk
+def test_a_buffer_that_is_written_without_a_copy_leaves_nothing_of_its_last_use(tmp_path: Path) -> None:
+    image = FileImage(2 * len(DATA))
+    for head, data in ((b"long", DATA * 2), (b"head", DATA[1:]), (b"larger head", DATA)):
+        content = image.content(4, len(data))
+        content[:] = data
+        write_durably(Os(), NewFile(tmp_path / "aside", tmp_path / "chunk", [head, content]))
+        assert (tmp_path / "chunk").read_bytes() == head + data

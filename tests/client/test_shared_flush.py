@@ -1,0 +1,55 @@
+"""Test when many files share one flush, and that each gets its own otherwise."""
+
+import os
+from contextlib import ExitStack
+from pathlib import Path
+
+import pytest
+
+from cloudgrpc.system import shared_flush
+
+pytestmark = [pytest.mark.quick, pytest.mark.skipif(shared_flush._libc() is None, reason="needs Linux 5.17")]
+
+
+@pytest.fixture
+def handles(tmp_path):
+    with ExitStack() as stack:
+        yield [stack.enter_context((tmp_path / str(number)).open("wb")).fileno() for number in range(20)]
+
+
+@pytest.fixture
+def flushes(tmp_path, monkeypatch):
+    """A function that flushes files on a machine as described, and returns those that got an fsync."""
+
+    def flush(handles, kind="ext4", dirty_kib=300):
+        device, flushed = tmp_path.stat().st_dev, []
+        mounts = f"9 1 999:9 / / rw - xfs b rw\n21 9 {os.major(device)}:{os.minor(device)} / /a rw - {kind} a rw\n"
+        for name, text in {"MOUNTS": mounts, "MEMORY": f"MemTotal: 900000 kB\nDirty:   {dirty_kib} kB\n"}.items():
+            (tmp_path / name).write_text(text)
+            monkeypatch.setattr(shared_flush, name, tmp_path / name)
+        monkeypatch.setattr(os, "fsync", flushed.append)
+        shared_flush.flush_all(handles)
+        return flushed
+
+    return flush
+
+
+def test_many_files_share_one_flush(handles, flushes):
+    assert flushes(handles) == handles[:1]
+
+
+@pytest.mark.parametrize("machine", [{"kind": "fuseblk"}, {"kind": "cifs"}, {"dirty_kib": 500_000}])
+def test_each_file_is_flushed_where_one_flush_would_be_unsafe_or_slow(handles, flushes, machine):
+    assert flushes(handles, **machine) == handles
+
+
+def test_files_of_two_file_systems_are_each_flushed(handles, flushes):
+    with Path(os.devnull).open("rb") as other:
+        assert flushes([*handles, other.fileno()]) == [*handles, other.fileno()]
+
+
+def test_a_failure_of_the_shared_flush_is_raised(handles, flushes, tmp_path):
+    refused = os.open(tmp_path, os.O_PATH)
+    with pytest.raises(OSError, match="Bad file descriptor"):
+        flushes([refused, *handles])
+    os.close(refused)

@@ -1,0 +1,173 @@
+"""PostgreSQL with silent gateways, held locks, slow statements, a standby and a pooler."""
+
+from __future__ import annotations
+
+import asyncio
+import io
+import socket
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor, wait
+from contextlib import closing, contextmanager
+from typing import TYPE_CHECKING
+
+import psycopg2
+import pytest
+from msgspec.structs import replace
+
+from cloudgrpc.errors import DatabaseUnavailable
+from cloudgrpc.meta import db, schema
+from cloudgrpc.meta.database import backup, inspection, restoring
+from cloudgrpc.meta.models import DATABASE
+from support.metadata.meta_database import Meta, opened, settings_of
+from support.program import HOST, PATIENCE_S
+from support.servers.pgbouncer import pooled
+from support.servers.postgres import Database, Postgres
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+    from pathlib import Path
+    from typing import Any
+
+pytestmark = [pytest.mark.quick, pytest.mark.usefixtures("keyring")]
+
+COUNTERS = "CREATE TABLE counter AS SELECT unnest(ARRAY['anna', 'ben']) AS name, 0 AS n"
+
+
+@pytest.fixture(params=["direct", "pooled"])
+def place(request: pytest.FixtureRequest, postgres_database: Database, tmp_path: Path) -> Iterator[Database]:
+    if request.param == "direct":
+        yield postgres_database
+    else:
+        with pooled(postgres_database, tmp_path) as database:
+            yield database
+
+
+@contextmanager
+def session(place: Database) -> Iterator[Any]:
+    with closing(psycopg2.connect(host=place.host, port=place.port, dbname=place.name, user=place.user)) as other:
+        yield other.cursor()
+
+
+def count(name: str) -> int:
+    return DATABASE.execute_sql("UPDATE counter SET n = n + 1 WHERE name = %s RETURNING n", [name]).fetchone()[0]
+
+
+def test_a_silent_gateway_loses_its_locks_and_changes_once_when_it_wakes(place: Database, tmp_path: Path) -> None:
+    has_lock, wakes = threading.Event(), threading.Event()
+
+    def fall_silent() -> None:
+        count("anna")
+        has_lock.set()
+        wakes.wait(PATIENCE_S)
+        count("ben")
+
+    with opened(replace(settings_of(place), idle_timeout_s=1), tmp_path) as meta, ThreadPoolExecutor() as threads:
+        meta.sql(COUNTERS)
+        silent = threads.submit(meta.run, fall_silent)
+        assert has_lock.wait(PATIENCE_S)
+        assert meta.run(count, "anna") == 1
+        wakes.set()
+        silent.result()
+        assert meta.rows("SELECT n FROM counter ORDER BY name") == [(2,), (1,)]
+
+
+def test_calls_that_wait_for_one_lock_leave_connections_for_others(place: Database, tmp_path: Path) -> None:
+    async def crowd(database: db.Database) -> None:
+        with session(place) as other:
+            other.execute("SELECT FROM counter WHERE name = 'anna' FOR UPDATE")
+            waiting = [asyncio.create_task(database.run(count, "anna")) for _ in range(60)]
+            others = asyncio.gather(database.run(count, "ben"), database.read(db.now))
+            await asyncio.wait([others], timeout=PATIENCE_S)
+            assert others.result()[0] == 1
+        assert sorted(await asyncio.gather(*waiting)) == list(range(1, 61))
+
+    with opened(settings_of(place), tmp_path) as meta:
+        meta.sql(COUNTERS)
+        asyncio.run(crowd(meta.database))
+
+
+def test_endless_locks_and_statements_end_as_unavailable_but_scans_go_on(place: Database, tmp_path: Path) -> None:
+    settings = replace(settings_of(place), lock_timeout_s=0.1, statement_timeout_s=1)
+    with opened(settings, tmp_path) as meta, session(place) as other, ThreadPoolExecutor(30) as threads:
+        meta.sql(COUNTERS)
+        other.execute("SELECT FROM counter FOR UPDATE")
+        with pytest.raises(DatabaseUnavailable, match="lock timeout"):
+            meta.run(count, "anna")
+        crowd = [threads.submit(meta.run, count, "anna") for _ in range(30)]
+        assert {type(one.exception()) for one in crowd} == {DatabaseUnavailable}
+        scan = threads.submit(meta.read, DATABASE.execute_sql, "SELECT pg_sleep(1.1)")
+        with pytest.raises(DatabaseUnavailable, match="statement timeout"):
+            meta.sql("SELECT pg_sleep(5)")
+        scan.result()
+
+
+def test_migration_backup_and_restore_have_no_timeouts(place: Database, tmp_path: Path) -> None:
+    def timeouts_of(work: Callable[..., object], *arguments: object) -> set[str]:
+        work(*arguments)
+        names = ("lock", "statement", "idle_in_transaction_session")
+        return {DATABASE.execute_sql(f"SHOW {name}_timeout").fetchone()[0] for name in names}
+
+    file = io.BytesIO()
+    with opened(settings_of(place), tmp_path) as meta:
+        assert meta.run(timeouts_of, schema.migrate) == {"0"}
+        meta.run(schema.cluster_id)
+        assert meta.read(timeouts_of, backup.write, file, "1") == {"0"}
+        assert meta.run(timeouts_of, restoring.restore, file, "operator") == {"0"}
+        assert meta.run(timeouts_of, db.now) == {"30s", "10min", "15s"}
+
+
+def test_the_server_watches_for_a_vanished_gateway(postgres_meta: Meta) -> None:
+    engine = postgres_meta.database.engine
+    assert postgres_meta.run(lambda: engine.execute_sql("SHOW tcp_keepalives_idle").fetchone()) == ("15",)
+
+
+def test_events_and_doctor_work_through_a_pooler_and_leave_its_sessions_clean(
+    postgres_database: Database, tmp_path: Path
+) -> None:
+    with pooled(postgres_database, tmp_path, sessions=1) as place, opened(settings_of(place), tmp_path) as meta:
+        checks = threading.Semaphore(0)
+        meta.database.bell.hear(checks.release)
+        assert all(checks.acquire(timeout=PATIENCE_S) for _ in range(2))
+        assert meta.rows("SELECT pg_listening_channels()") == []
+        with session(place) as other:
+            other.execute("SHOW statement_timeout")
+            assert other.fetchone() == ("0",)
+        assert not inspection.look_at_postgres(settings_of(place)).is_standby
+
+
+def test_a_silent_first_server_delays_only_the_first_connections(postgres_database: Database, tmp_path: Path) -> None:
+    with socket.create_server((HOST, 0)) as silent:
+        settings = replace(settings_of(postgres_database), host=f"{HOST}:{silent.getsockname()[1]},{HOST}")
+        with opened(settings, tmp_path) as meta:
+            for connections, most_s in ((4, 15), (6, 5)):  # one attempt to connect takes 5 s
+                began = time.monotonic()
+                meta.race([db.now] * connections)
+                assert time.monotonic() - began < most_s
+
+
+def test_nothing_is_confirmed_without_the_standby_which_serves_once_promoted(
+    postgres: Postgres, tmp_path: Path
+) -> None:
+    servers = [primary := Postgres(postgres.reaper)]
+    try:
+        settings = settings_of(primary.fresh_database())
+        servers.append(standby := primary.standby())
+        with opened(replace(settings, statement_timeout_s=1), tmp_path) as meta, ThreadPoolExecutor() as threads:
+            meta.sql(COUNTERS)
+            meta.run(count, "anna")
+            standby._run("pg_ctl", "stop", "-D", standby.folder / "data", "-m", "fast", "-w")
+            unconfirmed = threads.submit(meta.run, count, "anna")
+            wait([unconfirmed], 1.5)  # a timeout that cancelled the wait for the standby would look like success
+            primary.kill()
+            assert isinstance(unconfirmed.exception(), DatabaseUnavailable)
+        standby.start()
+        with opened(replace(settings, port=standby.port), tmp_path) as meta:
+            for call in (meta.run, meta.read):
+                with pytest.raises(DatabaseUnavailable, match="standby"):
+                    call(db.now)
+            standby.promote()
+            assert meta.run(count, "anna") == 2
+    finally:
+        for server in servers:
+            server.stop()

@@ -1,0 +1,136 @@
+"""The connection to PostgreSQL: failover to another server, and TLS."""
+
+from __future__ import annotations
+
+import select
+import socket
+import socketserver
+import threading
+from contextlib import closing, contextmanager, suppress
+from typing import TYPE_CHECKING
+
+import peewee
+import pytest
+from msgspec.structs import replace
+
+from cloudgrpc import config
+from cloudgrpc.doctor import checks_database
+from cloudgrpc.errors import DatabaseUnavailable, SettingsWrong
+from cloudgrpc.meta import db
+from cloudgrpc.meta.database import inspection
+from support.clients.admin_cli import admin
+from support.cluster import CALM, Cluster
+from support.metadata.meta_database import opened, settings_of
+from support.program import HOST
+from support.servers.postgres import Database, Postgres
+from support.servers.smtp import Certificate
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+    from pathlib import Path
+
+pytestmark = [pytest.mark.quick, pytest.mark.usefixtures("keyring")]
+
+DEMOTE = "SET default_transaction_read_only = on"
+
+
+def test_a_server_that_only_reads_is_unavailable_until_it_writes_again(
+    postgres: Postgres, postgres_database: Database, tmp_path: Path
+) -> None:
+    postgres._sql(f"ALTER DATABASE {postgres_database.name} {DEMOTE}")
+    with opened(settings_of(postgres_database), tmp_path) as meta:
+        with pytest.raises(DatabaseUnavailable, match="read-only"):
+            meta.sql("CREATE TABLE written ()")
+        meta.race([db.now] * 8)  # more connections to the reader than a call has tries
+        postgres._sql(f"ALTER DATABASE {postgres_database.name} RESET ALL")
+        meta.sql("CREATE TABLE written ()")
+        with pytest.raises(peewee.InternalError):
+            meta.read(meta.database.engine.execute_sql, "DROP TABLE written")
+
+
+def test_writes_follow_the_primary_to_another_host(
+    postgres: Postgres, postgres_database: Database, tmp_path: Path
+) -> None:
+    second = Postgres(postgres.reaper)
+    try:
+        second._sql(f"CREATE DATABASE {postgres_database.name}")
+        settings = replace(settings_of(postgres_database), host=f"{HOST}, {HOST}:{second.port}")
+        with opened(settings, tmp_path) as meta:
+            assert meta.rows("SELECT inet_server_port()") == [(postgres.port,)]
+            postgres._sql(f"ALTER DATABASE {postgres_database.name} {DEMOTE}")
+            meta.sql(DEMOTE)
+            meta.sql("CREATE TABLE written AS SELECT inet_server_port()")
+            assert meta.rows("SELECT * FROM written") == [(second.port,)]
+        assert not inspection.look_at_postgres(settings).is_standby
+    finally:
+        second.stop()
+
+
+@contextmanager
+def with_tls(certificate: Certificate, port: int) -> Iterator[int]:
+    """Yield the port of a proxy that adds TLS, which the PostgreSQL of the tests was built without."""
+
+    class Proxy(socketserver.BaseRequestHandler):
+        def handle(self) -> None:
+            self.request.recv(8)  # SSLRequest
+            self.request.send(b"S")
+            with (
+                suppress(OSError),
+                certificate.context().wrap_socket(self.request, server_side=True) as client,
+                closing(socket.create_connection((HOST, port))) as server,
+            ):
+                while data := (source := select.select([client, server], [], [])[0][0]).recv(1 << 16):
+                    (server if source is client else client).sendall(data)
+
+    with socketserver.ThreadingTCPServer((HOST, 0), Proxy) as proxy:
+        threading.Thread(target=proxy.serve_forever, args=(0.01,)).start()
+        try:
+            yield proxy.server_address[1]
+        finally:
+            proxy.shutdown()
+
+
+def test_verify_full_accepts_only_the_right_server_with_tls(postgres_database: Database, tmp_path: Path) -> None:
+    certificate = Certificate.make(tmp_path, names="DNS:localhost")
+    with with_tls(certificate, postgres_database.port) as port:
+        right = replace(
+            settings_of(postgres_database),
+            host="localhost",
+            port=port,
+            sslmode="verify-full",
+            ca_file=str(certificate.file),
+        )
+        with opened(right, tmp_path) as meta:
+            assert meta.rows("SELECT 1") == [(1,)]
+        for wrong in (
+            replace(right, host=HOST),
+            replace(right, ca_file=""),
+            replace(right, port=postgres_database.port),
+        ):
+            with opened(wrong, tmp_path) as meta, pytest.raises(DatabaseUnavailable):
+                meta.rows("SELECT 1")
+            with pytest.raises(DatabaseUnavailable, match=r"SSL|certificate"):
+                inspection.look_at_postgres(wrong)
+
+
+@pytest.mark.parametrize(
+    "variables", [{"DB_HOST": "a,,b"}, {"DB_HOST": "a:0"}, {"DB_HOST": "a:b"}, {"DB_SSLMODE": "on"}]
+)
+def test_a_wrong_list_of_hosts_or_sslmode_is_refused(variables: dict[str, str], tmp_path: Path) -> None:
+    with pytest.raises(SettingsWrong):
+        config.load(environment=variables, folder=tmp_path)
+
+
+def test_hosts_may_be_ipv6_addresses_and_sockets() -> None:
+    assert config.Database(host="::1,[::1]:7,/run/pg").servers == [("::1", 5432), ("::1", 7), ("/run/pg", 5432)]
+
+
+def test_a_gateway_without_sslmode_goes_on_and_says_so(
+    make_cluster: Callable[..., Cluster], postgres_database: Database
+) -> None:
+    hosts = f"{HOST},standby.invalid"  # the first one answers, so the second is never looked up
+    cluster = make_cluster(nodes=0, database=postgres_database, database_host=hosts, **CALM)
+    assert "! The connection to PostgreSQL uses sslmode prefer" in admin(cluster, "--status")
+    assert "verify-full" in cluster.gateway.err.read_text()
+    findings = checks_database.look(config.Config(database=replace(settings_of(postgres_database), host=hosts)))
+    assert any("verify-full" in finding.to_do for finding in findings)

@@ -1,0 +1,71 @@
+"""Check that names in archives can be extracted everywhere, and only into the chosen folder."""
+
+from __future__ import annotations
+
+from pathlib import PurePosixPath, PureWindowsPath
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from cloudgrpc.core.files.archive_names import FolderNames, portable
+from cloudgrpc.core.files.paths import check_name
+from cloudgrpc.errors import InvalidField
+
+pytestmark = pytest.mark.quick
+
+
+def is_valid(name: str) -> bool:
+    try:
+        check_name(name, "name")
+    except InvalidField:
+        return False
+    return True
+
+
+NAMES = st.one_of(
+    st.text(st.sampled_from('.\\: aCNULcon1"?*|<>é'), max_size=12), st.text(max_size=20), st.just("..\\..\\x")
+).filter(is_valid)
+
+
+@given(NAMES)
+def test_a_name_stays_in_its_folder(name: str) -> None:
+    stored = portable(name)
+    for kind in (PurePosixPath, PureWindowsPath):
+        path = kind(stored)
+        assert path.parts == (stored,)
+        assert not path.is_absolute()
+        assert not path.drive
+    assert stored.strip(". ")
+    assert stored[-1] not in ". "
+
+
+@pytest.mark.parametrize("name", ["IMG_1.jpg", "Été à Douala.pdf", ".profile", "a b (2).txt", "console.log", "Ⅷ.txt"])
+def test_ordinary_names_stay_as_they_are(name: str) -> None:
+    assert portable(name) == name
+
+
+@pytest.mark.parametrize(
+    ("name", "stored"),
+    [("C:", "C_"), ("..\\x", ".._x"), ("nul", "_nul"), ("Con.txt", "_Con.txt"), ("a.", "a_"), ("who?", "who_")],
+)
+def test_names_that_some_system_refuses_are_changed(name: str, stored: str) -> None:
+    assert portable(name) == stored
+
+
+@given(st.lists(NAMES, max_size=12))
+def test_no_name_is_there_twice(names: list[str]) -> None:
+    folder = FolderNames()
+    stored = [folder.add(name).casefold() for name in names]
+    assert len(set(stored)) == len(stored)
+
+
+def test_equal_names_are_numbered() -> None:
+    folder = FolderNames()
+    assert [folder.add(name) for name in ("a.txt", "a.txt", "A.TXT", "a:b", "a_b")] == [
+        "a.txt",
+        "a (2).txt",
+        "A (3).TXT",
+        "a_b",
+        "a_b (2)",
+    ]

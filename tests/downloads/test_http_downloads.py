@@ -1,0 +1,220 @@
+"""Download files over HTTP: whole, in parts, with conditions, and when readers stall, leave or data is lost."""
+
+from __future__ import annotations
+
+import asyncio
+import email.utils
+import sys
+import time
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+from urllib.parse import quote, unquote
+
+import pytest
+import requests
+
+from cloudgrpc.servers.http_listener import HttpListener
+from support.clients.cookie_client import Browser
+from support.clients.file_transfers import CHUNK, MIB, content, digest, someone
+from support.program import HOST, PATIENCE_S, free_port
+
+if TYPE_CHECKING:
+    import socket
+    from collections.abc import Callable
+
+    from starlette.types import Receive, Scope, Send
+
+    from support.cluster import Cluster
+
+STALLED = 12  # more readers than the gateway's memory budget has chunks
+
+
+@pytest.fixture
+def browser(calm: Cluster) -> Browser:
+    return Browser(someone(calm))
+
+
+def path(file: Any, name: str = "x") -> str:
+    return f"/files/{file['fileId']}/{name}"
+
+
+def test_a_file_arrives_whole_with_its_facts(browser: Browser) -> None:
+    data = content(CHUNK + 5)
+    file = browser.upload("a.bin", data)
+    answer = browser.get(path(file))
+    assert answer.content == data
+    assert answer.headers["Content-Length"] == str(len(data))
+    assert answer.headers["ETag"] == f'"{digest(data).removeprefix("blake3:")}"'
+    changed_at = email.utils.parsedate_to_datetime(answer.headers["Last-Modified"]).timestamp()
+    assert abs(changed_at - time.time()) < 60
+    head = browser.head(path(file))
+    assert (head.status_code, head.content) == (200, b"")
+    for name in ("Content-Length", "ETag", "Last-Modified", "Content-Disposition", "Accept-Ranges"):
+        assert head.headers[name] == answer.headers[name]
+
+
+def test_an_empty_file_is_empty(browser: Browser) -> None:
+    answer = browser.get(path(browser.upload("empty", b"")), headers={"Range": "bytes=0-"})
+    assert (answer.status_code, answer.content, answer.headers["Content-Length"]) == (200, b"", "0")
+
+
+@pytest.mark.parametrize(
+    ("wanted", "part"),
+    [("0-0", slice(1)), (f"{CHUNK - 3}-{CHUNK + 2}", slice(CHUNK - 3, CHUNK + 3)), ("-7", slice(-7, None))],
+)
+def test_a_range_brings_only_that_part(browser: Browser, wanted: str, part: slice) -> None:
+    data = content(CHUNK + 9)
+    file = browser.upload("a.bin", data)
+    answer = browser.get(path(file), headers={"Range": f"bytes={wanted}"})
+    assert (answer.status_code, answer.content) == (206, data[part])
+    start, stop, _ = part.indices(len(data))
+    assert answer.headers["Content-Range"] == f"bytes {start}-{stop - 1}/{len(data)}"
+    assert answer.headers["Content-Length"] == str(stop - start)
+
+
+def test_several_ranges_bring_the_whole_file_and_one_outside_it_nothing(browser: Browser) -> None:
+    file = browser.upload("a.txt", b"0123456789")
+    several = browser.get(path(file), headers={"Range": "bytes=0-1,4-5"})
+    assert (several.status_code, several.content) == (200, b"0123456789")
+    outside = browser.get(path(file), headers={"Range": "bytes=10-"})
+    assert (outside.status_code, outside.headers["Content-Range"]) == (416, "bytes */10")
+    assert outside.json()["error"] == "invalid_field"
+
+
+def test_a_download_resumes_only_if_the_file_is_still_the_same(browser: Browser) -> None:
+    file = browser.upload("a.txt", b"first content")
+    tag = browser.head(path(file)).headers["ETag"]
+    resumed = {"Range": "bytes=6-", "If-Range": tag}
+    assert browser.get(path(file), headers=resumed).content == b"content"
+    browser.upload("a.txt", b"another content")
+    answer = browser.get(path(file), headers=resumed)
+    assert (answer.status_code, answer.content) == (200, b"another content")
+
+
+def test_known_content_is_not_sent_again(browser: Browser) -> None:
+    file = browser.upload("a.txt", b"content")
+    tag = browser.head(path(file)).headers["ETag"]
+    for known in (tag, f'"other", W/{tag}', "*"):
+        answer = browser.get(path(file), headers={"If-None-Match": known})
+        assert (answer.status_code, answer.content, answer.headers["ETag"]) == (304, b"", tag)
+    assert browser.get(path(file), headers={"If-None-Match": '"other"'}).content == b"content"
+
+
+def test_older_versions_stay_available(browser: Browser) -> None:
+    file = browser.upload("a.txt", b"old")
+    browser.upload("a.txt", b"new")
+    assert browser.get(path(file), params={"version": 1}).content == b"old"
+    assert browser.get(path(file)).content == b"new"
+    missing = browser.get(path(file), params={"version": 3})
+    assert (missing.status_code, missing.json()["error"]) == (404, "version_unknown")
+    assert browser.get(path(file), params={"version": "-1"}).status_code == 400
+
+
+@pytest.mark.parametrize(
+    "name",
+    [
+        "Été à Douala.txt",
+        'a"b;c\\d%.txt',
+        "..\\x",
+        "日本.txt",
+        "javascript:alert(1)",
+        "<b>.html",
+        "a\u00a0b",
+        "x" * 255,
+    ],
+)
+def test_every_name_arrives_unchanged(browser: Browser, name: str) -> None:
+    file = browser.upload(name, b"1")
+    disposition = browser.get(path(file, quote(name, safe=""))).headers["Content-Disposition"]
+    assert disposition.isascii()
+    assert unquote(disposition.partition("filename*=UTF-8''")[2]) == name
+
+
+def test_only_people_with_access_get_a_file(calm: Cluster) -> None:
+    owner, other = someone(calm), someone(calm)
+    browser = Browser(owner)
+    file = browser.upload("a.txt", b"content")
+    answer = Browser(other).get(path(file))
+    assert (answer.status_code, answer.json()["error"]) == (404, "not_found")
+    owner.share(file["fileId"], other.email)
+    assert Browser(other).get(path(file)).content == b"content"
+    browser.cookies.clear()
+    answer = browser.get(path(file))
+    assert (answer.status_code, answer.json()["error"]) == (401, "session_ended")
+
+
+def test_addresses_of_the_page_below_files_stay_with_the_page(browser: Browser) -> None:
+    answer = browser.get("/files/Photos/2026")
+    assert (answer.status_code, answer.headers["Content-Type"]) == (200, "text/html; charset=utf-8")
+
+
+def test_a_download_that_loses_data_breaks_off(make_cluster: Callable[..., Cluster]) -> None:
+    cluster = make_cluster(nodes=1, web_port=free_port(), cluster_write_quorum=1, upkeep_round_s=3600)
+    browser = Browser(someone(cluster))
+    data = content(2 * CHUNK)
+    file = browser.upload("a.bin", data)
+    cluster.chunk_files("node1")[cluster.chunks_of(file["fileId"])[1]].unlink()
+    with pytest.raises(requests.exceptions.ChunkedEncodingError):
+        browser.get(path(file))
+    assert "Traceback" not in cluster.gateway.err.read_text()
+    assert browser.get(path(file), headers={"Range": f"bytes=0-{CHUNK - 1}"}).content == data[:CHUNK]
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="peaks of memory are read from /proc")
+def test_readers_that_stall_hold_neither_others_nor_memory(make_cluster: Callable[..., Cluster]) -> None:
+    cluster = make_cluster(nodes=2, web_port=free_port(), drive_silence_s=4, cluster_node_timeout_s=20)
+    user = someone(cluster)
+    browser, size = Browser(user), 64 * MIB
+    piece = content(MIB)
+    file = {"fileId": user.upload("long.bin", [piece] * 64, size=size).file_id}
+    before = peak_mib(cluster)
+    lines = [browser.connect(f"GET {path(file)} HTTP/1.1", receive_buffer=4096) for _ in range(STALLED)]
+    assert all(line.recv(100).startswith(b"HTTP/1.1 200") for line in lines)
+    assert browser.get(path(file)).content == piece * 64
+    cluster.wait(
+        lambda: cluster.gateway.err.read_text().count("peer_silent") == STALLED, what="the stalled readers dropped"
+    )
+    assert peak_mib(cluster) - before < 100
+    assert all(len(rest(line)) < size for line in lines)
+
+
+def test_a_response_stops_when_its_reader_leaves() -> None:
+    async def check() -> None:
+        stopped = asyncio.Event()
+
+        async def endless(_scope: Scope, _receive: Receive, send: Send) -> None:
+            try:
+                await send({"type": "http.response.start", "status": 200, "headers": []})
+                while True:
+                    await send({"type": "http.response.body", "body": bytes(MIB), "more_body": True})
+            finally:
+                stopped.set()
+
+        listener = HttpListener(endless, HOST, 0, "--port")
+        reader, writer = await asyncio.open_connection(HOST, await listener.start())
+        writer.write(b"GET / HTTP/1.1\r\nHost: a\r\n\r\n")
+        await reader.readuntil(b"200")
+        assert not stopped.is_set()
+        writer.close()
+        async with asyncio.timeout(PATIENCE_S):
+            await stopped.wait()
+        await listener.stop()
+
+    asyncio.run(check())
+
+
+def peak_mib(cluster: Cluster) -> float:
+    lines = Path(f"/proc/{cluster.gateway.pid}/status").read_text(encoding="ascii").splitlines()
+    return next(int(line.split()[1]) for line in lines if line.startswith("VmHWM:")) / 1024
+
+
+def rest(line: socket.socket) -> bytes:
+    """Return what still arrives on a connection until it ends, and close it."""
+    data = bytearray()
+    with line:
+        try:
+            while piece := line.recv(MIB):
+                data += piece
+        except ConnectionResetError:
+            pass
+    return bytes(data)

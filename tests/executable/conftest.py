@@ -1,0 +1,25 @@
+"""Fixtures for the tests of the executable.
+
+Only `scripts/test.py --release` runs these tests, since it builds the executable.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import pytest
+
+from support.executable import Demo
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+
+@pytest.fixture(scope="module")
+def demo(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Demo]:
+    """Start a demo cluster with two nodes from the one-file executable, in an empty folder."""
+    demo = Demo(tmp_path_factory.mktemp("demo"))
+    try:
+        yield demo.started()
+    finally:
+        demo.close()

@@ -1,0 +1,103 @@
+"""The program as a folder, which suits frequent starts. Its archive is complete, and its gateway runs on PostgreSQL."""
+
+from __future__ import annotations
+
+import re
+import sys
+import tarfile
+from contextlib import contextmanager
+from typing import TYPE_CHECKING
+
+import psutil
+import pytest
+
+from cloudgrpc import __version__
+from cloudgrpc.errors import Exit
+from support.executable import ARCHIVE, FOLDER, Place, maps
+from support.program import HOST, PATIENCE_S, ROOT, free_port
+
+if TYPE_CHECKING:
+    import subprocess
+    from collections.abc import Iterator
+    from pathlib import Path
+
+    from support.servers.postgres import Database
+
+pytestmark = pytest.mark.executable
+
+
+@pytest.fixture
+def place(tmp_path: Path) -> Place:
+    """Unpack the program's archive outside of the folder where it was built."""
+    with tarfile.open(ARCHIVE) as archive:
+        archive.extraction_filter = getattr(tarfile, "data_filter", None)  # since Python 3.11.4
+        archive.extractall(tmp_path)
+    return Place(tmp_path, tmp_path / FOLDER.name / "cloudgrpc")
+
+
+def test_it_holds_what_belongs_to_a_program(place: Place) -> None:
+    told = place.run("--version")
+    assert told.stdout == f"cloudgrpc {__version__}\n", told.stderr
+    beside = {path.relative_to(place.program.parent).as_posix() for path in place.program.parent.rglob("*")}
+    wanted = {
+        "LICENSE",
+        "config.toml",
+        "cloudgrpc.1",
+        *(f"completion/{name}" for name in ("cloudgrpc.bash", "_cloudgrpc")),
+    }
+    assert wanted <= beside
+    assert place.run("config").stdout == (ROOT / "config.toml").read_text(encoding="utf-8")
+    assert place.folders() == []
+
+
+def test_a_gateway_on_postgres_starts_and_stops_as_from_source(place: Place, postgres_database: Database) -> None:
+    settings = [f"{name}={value}" for name, value in postgres_database.environment.items()]
+    (place.folder / ".env").write_text("\n".join(settings))
+    with gateway_of(place) as (gateway, address):
+        process = psutil.Process(gateway.pid)
+        assert process.children() == []
+        if sys.platform == "linux":
+            assert re.search(r"_internal/psycopg2_binary\.libs/libpq", maps(process))
+        told = place.run("shell", "--gateway", address, "ls")
+        assert told.returncode == Exit.NOT_SIGNED_IN, told.stderr
+    assert gateway.returncode == Exit.OK
+
+
+def test_certificates_are_made_and_whom_nobody_vouches_for_is_refused(place: Place) -> None:
+    made = place.run("certs", "init", "--yes")
+    assert made.returncode == Exit.OK, made.stderr
+    with gateway_of(place) as (_, address):
+        # The bundled root certificates do not include the new authority. Without them, the reason would differ.
+        refused = place.run("shell", "--gateway", address, "--tls", "login", "alice@example.com")
+        assert (refused.returncode, "trusted authority" in refused.stderr) == (Exit.NOT_NOW, True), refused.stderr
+        ca = place.folder / "cloudgrpc-data" / "certs" / "ca.crt"
+        trusted = place.run("shell", "--gateway", address, "--ca", str(ca), "ls")
+        assert trusted.returncode == Exit.NOT_SIGNED_IN, trusted.stderr
+
+
+@contextmanager
+def gateway_of(place: Place) -> Iterator[tuple[subprocess.Popen[str], str]]:
+    """Run a gateway, and yield it with its address; stop it at the end."""
+    port = free_port()
+    with place.start("gateway", "--port", str(port)) as gateway:
+        try:
+            assert gateway.stdout
+            said = []
+            while "listens on" not in (line := gateway.stdout.readline()):
+                said.append(line)
+                assert line, said
+            yield gateway, f"{HOST}:{port}"
+        finally:
+            gateway.terminate()
+            gateway.wait(PATIENCE_S)
+
+
+def test_the_archive_names_nobody_and_no_hour() -> None:
+    """Owners and times in the archive would make two builds of the same sources differ."""
+    with tarfile.open(ARCHIVE) as archive:
+        entries = archive.getmembers()
+    assert len({entry.mtime for entry in entries}) == 1
+    assert {(entry.uid, entry.gid, entry.uname, entry.gname) for entry in entries} == {(0, 0, "", "")}
+    assert [entry.name for entry in entries] == sorted(
+        (entry.name for entry in entries), key=lambda name: name.split("/")
+    )

@@ -1,0 +1,70 @@
+"""The program installed by pip without a checkout, with the newest packages that pyproject.toml allows."""
+
+from __future__ import annotations
+
+import os
+import shutil
+import subprocess
+import sys
+from typing import TYPE_CHECKING
+
+import pytest
+
+from cloudgrpc.errors import Exit
+from support.program import ROOT, package_index_environment
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+pytestmark = pytest.mark.executable
+
+
+@pytest.fixture(scope="module")
+def program(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """Install the program, delete its source, and return the path of the command `cloudgrpc`."""
+    folder = tmp_path_factory.mktemp("installed")
+    source, venv = folder / "source", folder / "venv"
+    listed = ["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"]
+    for name in subprocess.run(listed, cwd=ROOT, capture_output=True, text=True, check=True).stdout.split("\0"):
+        if name and os.path.lexists(ROOT / name):
+            (source / name).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy(ROOT / name, source / name, follow_symlinks=False)
+    subprocess.run([sys.executable, "-m", "venv", str(venv)], check=True)
+    # -I makes pip ignore our PYTHONPATH, which contains the checkout.
+    pip = [str(venv / "bin" / "python"), "-I", "-m", "pip", "install", "--quiet", str(source)]
+    subprocess.run(pip, env=package_index_environment(), check=True)
+    shutil.rmtree(source)
+    return venv / "bin" / "cloudgrpc"
+
+
+def run(program: Path, folder: Path, *words: str) -> subprocess.CompletedProcess[str]:
+    return subprocess.run(
+        [program, *words],
+        cwd=folder,
+        env={"PATH": os.defpath, "HOME": str(folder)},
+        stdin=subprocess.DEVNULL,
+        capture_output=True,
+        text=True,
+        check=False,
+    )
+
+
+@pytest.mark.timeout(1200)  # includes the time for the installation
+def test_the_self_test_passes_in_an_empty_folder(program: Path, tmp_path: Path) -> None:
+    done = run(program, tmp_path, "demo-cluster", "--self-test")
+    assert done.returncode == Exit.OK, done.stdout + done.stderr
+    assert "compared every byte again, without" in done.stdout
+
+
+def test_a_wrong_setting_names_a_command_that_explains_all_of_them(program: Path, tmp_path: Path) -> None:
+    (tmp_path / "config.toml").write_text("[gateway]\nprot = 1\n")
+    refused = run(program, tmp_path, "gateway")
+    assert refused.returncode == Exit.USAGE
+    assert refused.stderr.endswith("with: cloudgrpc config\n")
+    assert run(program, tmp_path, "config").stdout == (ROOT / "config.toml").read_text(encoding="utf-8")
+
+
+def test_the_licences_are_there(program: Path, tmp_path: Path) -> None:
+    told = run(program, tmp_path, "version", "--licences")
+    assert told.returncode == Exit.OK, told.stderr
+    assert (ROOT / "LICENSE").read_text(encoding="utf-8").strip() in told.stdout

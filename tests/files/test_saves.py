@@ -1,0 +1,365 @@
+"""A file keeps its ID, links, shares and versions, by whichever steps a program saves it."""
+
+from __future__ import annotations
+
+import random
+import shlex
+from contextlib import closing
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+from urllib.parse import quote, urlsplit
+
+import pytest
+import requests
+
+from cloudgrpc.library.filesystem import DriveFileSystem
+from cloudgrpc.meta.files.vacated_names import MOMENT_US
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+from support.clients.cookie_client import Browser
+from support.clients.dav_client import LOCK, Dav
+from support.clients.file_transfers import CHUNK, content, digest, limit_quota, someone
+from support.clients.grpc_user import CALL_S, small_file
+from support.clients.mounts import davfs2, rclone_mount, run
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from support.clients.grpc_user import User
+    from support.cluster import Cluster
+
+RECORDINGS = sorted(Path(__file__).with_name("saves").glob("*.txt"))
+NAME = "report.odt"
+KEEP_VERSIONS = 10
+WRITERS = ("owner", "guest of the folder", "guest of the file")
+
+
+def trashed(user: User) -> list[str]:
+    found = user.cluster.history.ListTrash(pb.ListTrashRequest(session_token=user.token))
+    return sorted(one.name for one in found.entries)
+
+
+class Document:
+    """A file with a link and a share, and a client that may write it. `contents`: what it should have had so far."""
+
+    def __init__(self, cluster: Cluster, writer: str = "owner") -> None:
+        self.owner, self.guest, self.contents = someone(cluster), someone(cluster), [b"original"]
+        for user in (self.owner, self.guest):
+            limit_quota(user, 10 * CHUNK)  # many tests share the cluster's pool
+        self.folder_id = self.owner.mkdir("work")
+        self.file_id = self.owner.upload(NAME, self.contents[0], folder=self.folder_id).file_id
+        self.owner.share(self.file_id, self.guest.email, "write")
+        self.dav, self.folder = Dav(self.owner if writer == "owner" else self.guest), "/work"
+        if writer == "guest of the folder":
+            self.owner.share(self.folder_id, self.guest.email, "write")
+            self.folder = f"/shared/{self.owner.email}/work"
+        elif writer == "guest of the file":
+            self.folder = f"/shared/{self.owner.email}"
+        self.path = f"{self.folder}/{NAME}"
+        self._link = self.dav.origin + urlsplit(self.owner.link(self.file_id).url).path
+
+    def by_link(self) -> bytes | None:
+        answer = requests.get(self._link, params={"download": 1}, timeout=CALL_S)
+        return answer.content if answer.ok else None
+
+    def history(self) -> list[str]:
+        request = pb.ListVersionsRequest(session_token=self.owner.token, file_id=self.file_id)
+        return [one.checksum for one in reversed(self.owner.cluster.history.ListVersions(request).versions)]
+
+    def check(self, *contents: bytes, beside: tuple[str, ...] = ()) -> None:
+        """Check that the file is the same one, has these further versions, and that nothing else is left."""
+        self.contents += contents
+        assert self.owner.resolve(f"/work/{NAME}").file.file_id == self.file_id
+        assert self.dav.read(self.path) == self.by_link() == self.guest.download(self.file_id) == self.contents[-1]
+        assert self.history()[-KEEP_VERSIONS:] == [digest(one) for one in self.contents[-KEEP_VERSIONS:]]
+        assert sorted(self.owner.names(self.folder_id)) == sorted([NAME, *beside])
+        assert set(self.dav.find(self.folder)) == {f"{self.folder}/{name}" for name in ("", NAME, *beside)}
+        assert trashed(self.owner) == trashed(self.guest) == []
+        if not beside and len(self.contents) <= KEEP_VERSIONS:
+            assert self.owner.cluster.used_bytes(self.owner.email) == (sum(map(len, self.contents)), 0)
+            counts = f"SELECT entry_count, version_count FROM account WHERE account_id = '{self.owner.user_id}'"
+            assert self.owner.cluster.rows(counts) == [(2, len(self.contents))]
+        assert self.owner.cluster.used_bytes(self.guest.email) == (0, 0)
+
+    def play(self, recording: Path) -> Iterator[None]:
+        """Send one request of a recording at each step. Work out the contents as a local disk would have them."""
+        title, *lines = recording.read_text().splitlines()
+        known, tokens, disk = {"0": b"", "1": self.contents[-1]}, dict[str, str](), dict[str, bytes]()
+        for line in lines:
+            verb, status, name, *words = shlex.split(line.replace(title.split()[1], NAME))
+            pairs = [word.split("=", 1) for word in words]
+            path, headers = f"{self.folder}/{name}", dict(pairs)
+            held = [tokens[value] for key, value in pairs if key == "token"]
+            number, gets, to, _ = (headers.pop(key, "") for key in ("content", "gets", "to", "token"))
+            body = known.setdefault(number, f"{len(self.contents)} {number} {recording.stem}".encode())
+            if held:
+                headers["Lock-Token" if verb == "UNLOCK" else "If"] = held[0] if verb == "UNLOCK" else _if(held)
+            if verb == "CUT":
+                with closing(self.dav.connect(f"PUT /dav{quote(path)} HTTP/1.1\r\nContent-Length: 100")) as line_:
+                    line_.sendall(b"half")
+            elif verb == "PROPPATCH":
+                self.dav.patch(path, '<executable xmlns="http://apache.org/dav/props/">F</executable>', **headers)
+            elif verb == "LOCK":
+                reply = self.dav(verb, path, int(status), "" if held else LOCK, **headers)
+                tokens.setdefault(gets, reply.headers.get("Lock-Token", ""))
+            else:
+                headers |= {"to": f"{self.folder}/{to}"} if to else {}
+                self.dav(verb, path, int(status), body if verb == "PUT" else None, **headers)
+            if verb == "PUT" and body:
+                disk[name] = body
+            elif verb in {"MOVE", "DELETE"} and name in disk:
+                disk[to] = disk.pop(name)
+            if disk.get(NAME, self.contents[-1]) != self.contents[-1]:
+                self.contents.append(disk[NAME])
+            yield
+
+
+def _if(tokens: list[str]) -> str:
+    return " ".join(f"({token})" for token in tokens)
+
+
+@pytest.fixture
+def document(calm: Cluster) -> Document:
+    return Document(calm)
+
+
+def recordings_for(writer: str) -> list[Path]:
+    """Leave out rclone's retry for the guest of a file, whose DELETE is refused. rclone tries again all the same."""
+    return [one for one in RECORDINGS if (one.stem, writer) != ("rclone-retry", "guest of the file")]
+
+
+@pytest.mark.parametrize(
+    ("recording", "writer"),
+    [pytest.param(one, writer, id=f"{one.stem}-{writer}") for writer in WRITERS[::2] for one in recordings_for(writer)],
+)
+def test_the_requests_of_a_program_keep_the_file(calm: Cluster, recording: Path, writer: str) -> None:
+    document = Document(calm, writer)
+    for _ in document.play(recording):
+        assert document.by_link() != b""
+    assert len(document.contents) > 1
+    document.check()
+
+
+def test_random_saves_in_all_styles_keep_content_links_and_shares(calm_on_either: Cluster) -> None:
+    chance = random.Random(34)
+
+    def saving(document: Document, recordings: list[Path]) -> Iterator[None]:
+        for recording in recordings:
+            yield from document.play(recording)
+            document.check()
+
+    players = [saving(Document(calm_on_either, writer), chance.sample(recordings_for(writer), 3)) for writer in WRITERS]
+    while players:
+        player = chance.choice(players)
+        if next(player, "end") == "end":
+            players.remove(player)
+
+
+def test_placeholders_never_push_out_versions(document: Document) -> None:
+    dav = document.dav
+    for _ in range(KEEP_VERSIONS + 1):
+        token = dav.lock("/work/lu1.tmp", 201)
+        dav("COPY", "/work/lu1.tmp", 204, to=document.path)
+        dav("MOVE", "/work/lu1.tmp", 204, to=document.path, If=f"({token})")
+    dav("PUT", "/work/new", 201, User_Agent="WebDAVFS/3.0.0")
+    dav("DELETE", document.path, 204)
+    dav("MOVE", "/work/new", 201, to=document.path)
+    document.check()
+
+
+def test_a_placeholder_on_a_deleted_name_is_empty_until_its_content_continues_the_file(document: Document) -> None:
+    document.dav("DELETE", document.path, 204)
+    token = document.dav.lock(document.path, 201)
+    assert document.dav.read(document.path) == b""
+    _let_time_pass(document)  # the editor keeps the file open
+    document.dav("PUT", document.path, 204, b"new", If=f"({token})")
+    document.check(b"new")
+
+
+def test_a_file_can_be_emptied_on_purpose(document: Document) -> None:
+    dav = document.dav
+    dav("PUT", "/work/sedAbCdEf", 201)
+    dav("MOVE", "/work/sedAbCdEf", 204, to=document.path)
+    document.check(b"")
+    _let_time_pass(document)
+    dav("PUT", document.path, 204, b"again")
+    dav("PUT", document.path, 204, If=f"({dav.lock(document.path)})", User_Agent="WebDAVFS/3.0.0")
+    document.check(b"again", b"")
+
+
+def test_a_backup_that_stays_is_a_copy(document: Document) -> None:
+    dav, backup = document.dav, f"{document.path}~"
+    for text in (b"one", b"two"):
+        dav("MOVE", document.path, 201, to=backup)
+        dav("PUT", document.path, 201, text)
+        assert dav.read(backup) == document.contents[-1]
+        document.check(text, beside=(f"{NAME}~",))
+        _let_time_pass(document)
+        dav("DELETE", backup, 204)
+    document.check()
+
+
+@pytest.mark.parametrize("aside", ["/work/anything", "/elsewhere", "/work/report.odt.bak"])
+def test_a_file_that_is_moved_away_and_deleted_continues_even_on_a_full_drive(document: Document, aside: str) -> None:
+    limit_quota(document.owner, len(b"original" + b"new"))
+    document.dav("MOVE", document.path, 201, to=aside)
+    document.dav("PUT", document.path, 201, b"new")
+    assert document.dav.read(aside) == document.by_link() == b"original"
+    document.dav("DELETE", aside, 204)
+    document.check(b"new")
+
+
+@pytest.mark.parametrize("difference", ["another key", "a session", "later", "restored", "an old file", "a shared one"])
+def test_other_new_files_get_nothing_of_the_old_one(document: Document, difference: str) -> None:
+    dav, owner = document.dav, document.owner
+    other_id = owner.upload("other", b"private").file_id
+    if difference == "a session":
+        owner.delete(document.file_id)
+    else:
+        dav("DELETE", document.path, 204)
+    if difference == "later":
+        _let_time_pass(document)
+    elif difference == "restored":
+        owner.cluster.history.RestoreFile(pb.RestoreFileRequest(session_token=owner.token, file_id=document.file_id))
+        owner.delete(document.file_id)
+    elif difference == "an old file":
+        owner.cluster.change(f"UPDATE entry SET created_at = 1 WHERE entry_id = '{other_id}'")
+    elif difference == "a shared one":
+        owner.link(other_id)
+    (Dav(owner) if difference == "another key" else dav)("MOVE", "/other", 201, to=document.path)
+    assert owner.resolve(document.path).file.file_id == other_id
+    assert (document.by_link(), trashed(owner)) == (None, [NAME])
+
+
+def test_a_key_for_backups_continues_nothing(document: Document) -> None:
+    dav = Dav(document.owner, for_backups=True)
+    dav("MOVE", document.path, 201, to=f"{document.path}.bak")
+    dav("PUT", document.path, 201, b"new")
+    assert document.by_link() == b"original"
+
+
+def test_a_guest_cannot_get_the_owners_new_file_past_the_trash(calm: Cluster) -> None:
+    document = Document(calm, "guest of the folder")
+    document.owner.upload("draft", b"draft", folder=document.folder_id)
+    document.dav("MOVE", f"{document.folder}/draft", 204, to=document.path)
+    assert (document.by_link(), trashed(document.owner)) == (b"draft", ["draft"])
+
+
+def test_a_persons_files_go_to_the_trash_whatever_their_names(document: Document) -> None:
+    dav, owner = document.dav, document.owner
+    names = ["budget.tmp", f"{NAME}~", f"{NAME}.bak", "4913", "sediments", "~$other.docx", ".other.swp", f"~${NAME}"]
+    for name in names:
+        dav("PUT", f"/work/{name}", 201, name.encode() * 200)
+    owner.upload(f".~lock.{NAME}#", b"by a session", folder=document.folder_id)
+    Dav(owner)("PUT", f"/work/.{NAME}.swp", 201, b"by another key")
+    dav("PUT", "/work/empty", 201)
+    dav("PUT", "/work/linked.tmp", 201, b"original")
+    owner.link(owner.resolve("/work/linked.tmp").file.file_id)
+    names += [f".~lock.{NAME}#", f".{NAME}.swp", "empty", "linked.tmp"]
+    for name in names:
+        dav("DELETE", f"/work/{name}", 204)
+    assert trashed(owner) == sorted(names)
+
+
+@pytest.mark.parametrize("size", [100, CHUNK + 1])
+def test_equal_content_makes_a_version_only_by_rpc(document: Document, size: int) -> None:
+    dav, owner, data = document.dav, document.owner, content(size)
+    for seconds in (1, 2):
+        dav("PUT", document.path, 204, data, X_OC_Mtime=str(seconds))
+    assert dav.properties(document.path)["getlastmodified"] == "Thu, 01 Jan 1970 00:00:02 GMT"
+    dav("PUT", document.path, 204)
+    dav("PUT", document.path, 204, iter([data]))
+    dav("PUT", "/work/new", 201, data)
+    dav("COPY", "/work/new", 204, to=document.path)
+    dav("MOVE", "/work/new", 204, to=document.path)
+    answer = Browser(owner).upload(NAME, data, document.folder_id, only_if_changed=1, request_id="once")
+    assert answer == Browser(owner).upload(NAME, data, document.folder_id, only_if_changed=1, request_id="once")
+    newest = owner.resolve(document.path).file
+    assert (answer["fileId"], answer["version"]) == (newest.file_id, newest.version)
+    document.check(data)
+    owner.upload(NAME, data, folder=document.folder_id)
+    document.check(data)
+
+
+def test_equal_content_replaces_a_damaged_version(document: Document) -> None:
+    (chunk_id,) = document.owner.cluster.chunks_of(document.file_id)
+    with document.owner.cluster.transaction("rw") as cursor:
+        cursor.execute(f"UPDATE copy SET state = 'bad' WHERE chunk_id = '{chunk_id}'")
+    document.dav("PUT", document.path, 204, b"original")
+    document.check(b"original")
+
+
+def test_a_batch_continues_files(document: Document) -> None:
+    document.dav("DELETE", document.path, 204)
+    files = [small_file(name, b"new", folder=document.folder_id) for name in ("a", NAME, "b")]
+    request = pb.UploadFilesRequest(session_token=document.dav.key, files=files)
+    outcome = document.owner.cluster.files.UploadFiles(request, timeout=CALL_S).outcomes[1]
+    assert (outcome.file_id, outcome.version) == (document.file_id, 2)
+    document.check(b"new", beside=("a", "b"))
+
+
+def test_fsspec_with_a_key_keeps_the_file(document: Document, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path))
+    fs = DriveFileSystem(document.owner.cluster.address, key=document.dav.key, skip_instance_cache=True)
+    path, temporary = document.path, f"{document.path}.tmp"
+    with fs.drive:
+        fs.rm(path)
+        fs.pipe(path, b"one")
+        fs.pipe(temporary, b"two")
+        fs.rm(path)
+        fs.mv(temporary, path)
+        fs.pipe(temporary, b"three")
+        fs.mv(temporary, path)
+        fs.mv(path, f"{path}.old")
+        fs.pipe(path, b"four")
+        fs.rm(f"{path}.old")
+    document.check(b"one", b"two", b"three", b"four")
+
+
+def test_the_guest_of_a_file_can_neither_remove_it_nor_put_files_beside_it(calm: Cluster) -> None:
+    document = Document(calm, "guest of the file")
+    dav, path = document.dav, document.path
+    dav("PUT", f"{document.folder}/photo.jpg", 403, b"looks delivered")
+    dav("MOVE", path, 403, to="/mine")
+    dav("PUT", f"{document.folder}/.~lock.{NAME}#", 201, b"open")
+    dav("DELETE", path, 403)
+    dav("MOVE", path, 201, to=f"{path}~")
+    dav("GET", path, 404)
+    assert Dav(document.guest).read(path) == document.by_link() == b"original"
+    assert document.owner.names(document.folder_id) == [NAME]
+    _let_time_pass(document)
+    assert dav.read(path) == b"original"
+    document.owner.share(document.file_id, document.guest.email, "read")
+    dav("PUT", f"{path}.tmp", 403)
+    dav("MOVE", path, 403, to=f"{path}.bak")
+
+
+SED = ("sed", "-i", "s/original/edited/")
+VIM = ("vim", "-N", "-u", "NONE", "--not-a-term", "+set backupskip= nofixeol", "+s/original/edited/", "+wq")
+
+
+@pytest.mark.parametrize("writer", ["owner", "guest of the file"])
+@pytest.mark.parametrize(
+    ("editor", "mount", "options"),
+    [
+        pytest.param(SED, davfs2, [1], id="sed-davfs2"),
+        pytest.param(VIM, davfs2, [1], id="vim-davfs2"),
+        pytest.param(SED, rclone_mount, [], id="sed-rclone"),
+        pytest.param(VIM, rclone_mount, ["--vfs-cache-mode=writes", "--vfs-write-back=1s"], id="vim-rclone"),
+    ],
+)
+def test_an_editor_on_a_real_mount_keeps_the_file(
+    calm: Cluster, tmp_path: Path, *, writer: str, editor: tuple[str, ...], mount: Any, options: list[Any]
+) -> None:
+    document = Document(calm, writer)
+    with mount(tmp_path, document.dav.address, document.dav.key, *options) as mounted:
+        run(tmp_path, *editor, str(mounted / document.path[1:]))
+        calm.wait(lambda: document.by_link() == b"edited" and len(document.dav.find(document.folder)) == 2)
+    document.check(b"edited")
+
+
+def _let_time_pass(document: Document) -> None:
+    mine = f"entry_id IN (SELECT entry_id FROM entry WHERE account_id = '{document.owner.user_id}')"
+    with document.owner.cluster.transaction("rw") as cursor:
+        for table, column in (("vacated_name", "vacated_at"), ("version", "created_at"), ("entry", "modified_at")):
+            earlier = f"UPDATE {table} SET {column} = {column} - {2 * MOMENT_US}"
+            cursor.execute(f"{earlier} WHERE {mine}")

@@ -1,0 +1,178 @@
+"""Run fsspec's own suite against a real cluster, and test what that suite leaves out."""
+
+from __future__ import annotations
+
+import os
+import pickle
+import uuid
+from contextlib import suppress
+from typing import TYPE_CHECKING
+
+import fsspec
+import pytest
+from fsspec.callbacks import Callback
+from fsspec.tests import abstract
+
+from cloudgrpc.library.filesystem import DriveFileSystem
+from support.clients.file_transfers import someone
+from support.servers.tcp_proxy import Line
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from pathlib import Path
+
+    from support.clients.grpc_user import User
+    from support.cluster import Cluster
+
+
+@pytest.fixture(scope="module")
+def user(calm: Cluster) -> User:
+    return someone(calm)
+
+
+class Fixtures(abstract.AbstractFixtures):  # type: ignore[misc]
+    @pytest.fixture
+    def fs(self, user: User, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[DriveFileSystem]:
+        monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path / "config"))
+        fs = DriveFileSystem(user.cluster.address, key=user.add_key("fs").key, skip_instance_cache=True)
+        with fs.drive:
+            yield fs
+        user.end_key("fs")
+
+    @pytest.fixture
+    def fs_path(self) -> str:
+        return f"/{uuid.uuid4().hex}"
+
+
+@pytest.mark.soak
+class TestCopy(abstract.AbstractCopyTests, Fixtures):  # type: ignore[misc]
+    pass
+
+
+@pytest.mark.soak
+class TestGet(abstract.AbstractGetTests, Fixtures):  # type: ignore[misc]
+    pass
+
+
+@pytest.mark.soak
+class TestPut(abstract.AbstractPutTests, Fixtures):  # type: ignore[misc]
+    pass
+
+
+class TestOpenAndPipe(abstract.AbstractOpenTests, abstract.AbstractPipeTests, Fixtures):  # type: ignore[misc]
+    pass
+
+
+class TestDrive(Fixtures):
+    def test_a_folder_goes_up_is_copied_and_comes_back(self, fs: DriveFileSystem, tmp_path: Path) -> None:
+        (tmp_path / "up/empty").mkdir(parents=True)
+        (tmp_path / "up/a").write_text("text")
+        fs.put(str(tmp_path / "up"), "/up", recursive=True)
+        fs.cp("/up", "/copy", recursive=True)
+        fs.get("/copy", str(tmp_path / "down"), recursive=True)
+        assert (tmp_path / "down/a").read_text() == "text"
+        assert (tmp_path / "down/empty").is_dir()
+
+    def test_moving_keeps_versions_and_a_folder_is_one_item_in_the_trash(self, fs: DriveFileSystem) -> None:
+        fs.pipe({"/m/a": b"old", "/m/b": b"new"})
+        fs.mv("/m/b", "/m/a")
+        fs.mv("/m/a", "/m")
+        fs.mv("/m/*", "/n")
+        fs.mv("cloudgrpc://n", "/m")
+        fs.rm("/m", recursive=True)
+        fs.drive.restore(next(item for item in fs.drive.trash() if item.path == "/m"))
+        assert fs.cat("/m", recursive=True, on_error="omit") == {"/m/n/a": b"new"}
+        assert fs.cat_file("/m/n/a", -2, version=1) == b"ld"
+
+    def test_a_transaction_stores_only_at_a_successful_end(self, fs: DriveFileSystem) -> None:
+        with fs.transaction:
+            fs.write_text("/t/a", "kept")
+            assert not fs.exists("/t/a")
+        with pytest.raises(IsADirectoryError), fs.transaction:
+            fs.pipe({"/t/a": b"dropped", "/t": b""})
+        assert pickle.loads(pickle.dumps(fs)).cat("/t/a") == b"kept"
+
+    def test_a_failure_does_not_look_like_missing_data(self, fs: DriveFileSystem, user: User) -> None:
+        user.end_key("fs")
+        user.add_key("fs")
+        for look in (fs.exists, fs.isdir, fs.isfile, lambda path: list(fs.walk(path))):
+            with pytest.raises(PermissionError):
+                look("/a")
+
+    def test_a_gateway_in_a_url_does_not_become_a_folder(self, fs: DriveFileSystem, user: User) -> None:
+        with pytest.raises(ValueError, match="option gateway"):
+            fs.touch(f"cloudgrpc://{user.cluster.address}/a")
+
+    @pytest.mark.parametrize("compression", ["gzip", "bz2", "xz", "zip"])
+    @pytest.mark.parametrize("content", [b"bytes", "t\u00e9xt"])
+    def test_a_compressed_file_is_stored_when_it_is_closed(self, fs: DriveFileSystem, compression, content) -> None:
+        form = "b" if isinstance(content, bytes) else "t"
+        with fs.open("/packed", f"w{form}", compression=compression) as file:
+            file.write(content)
+        with fs.open("/packed", f"r{form}", compression=compression) as file:
+            assert file.read() == content
+        fs.rm("/packed")
+
+    def test_a_failed_block_leaves_a_compressed_file_as_it_was(self, fs: DriveFileSystem) -> None:
+        fs.pipe("/kept.gz", b"old")
+        with suppress(KeyError), fs.open("/kept.gz", "wb", compression="infer") as file:
+            file.write(b"half")
+            raise KeyError
+        assert fs.cat("/kept.gz") == b"old"
+
+    def test_an_exact_name_comes_before_a_pattern(self, fs: DriveFileSystem, tmp_path: Path) -> None:
+        (tmp_path / "a[1]").write_text("local exact")
+        (tmp_path / "a1").write_text("local other")
+        fs.pipe({"/e/a[1]": b"exact", "/e/a1": b"other", "/e/d[1]/x.txt": b"", "/e/d1/y.txt": b""})
+        assert fs.cat("/e/a[1]") == b"exact"
+        assert fs.glob("/e/d[1]/*.txt") == ["/e/d[1]/x.txt"]
+        assert fs.glob("/e/a[12]") == ["/e/a1"]
+        fs.get("/e/a[1]", str(tmp_path / "got"))
+        assert (tmp_path / "got").read_text() == "exact"
+        fs.cp("/e/a[1]", "/e/copy")
+        fs.put(str(tmp_path / "a[1]"), "/e/put")
+        assert fs.cat(["/e/copy", "/e/put"]) == {"/e/copy": b"exact", "/e/put": b"local exact"}
+        fs.rm(["/e/a[1]", "/e/d[1]"], recursive=True)
+        assert fs.ls("/e", detail=False) == ["/e/d1", "/e/a1", "/e/copy", "/e/put"]
+
+    def test_many_small_files_travel_in_a_few_calls(self, fs: DriveFileSystem, user: User, tmp_path: Path) -> None:
+        contents = {f"{number}.txt": os.urandom(number) for number in range(200)} | {"large": os.urandom(300_000)}
+        (tmp_path / "up").mkdir()
+        for name, content in contents.items():
+            (tmp_path / "up" / name).write_bytes(content)
+        sent, fetched = Callback(), Callback()
+        with Line(int(user.cluster.address.rpartition(":")[2])) as line:
+            key = user.add_key("far").key
+            far = DriveFileSystem(line.address, key=key, skip_instance_cache=True)
+            with far.drive:
+                far.put(str(tmp_path / "up"), "/many", recursive=True, callback=sent)
+                far.get("/many/*", f"{tmp_path}/down/", callback=fetched)
+        assert {path.name: path.read_bytes() for path in (tmp_path / "down").iterdir()} == contents
+        assert line.down.reads < 300  # with a call for each file there are over 1,000
+        assert (sent.value, sent.size, fetched.value, fetched.size) == (202, 202, 201, 201)
+
+    def test_listed_pairs_may_rename_files(self, fs: DriveFileSystem, tmp_path: Path) -> None:
+        for name in "abc":
+            (tmp_path / name).write_text(name)
+        remote = ["/pairs/a", "/pairs/renamed", "/pairs/deep/er/c"]
+        fs.put([str(tmp_path / name) for name in "abc"], remote)
+        fs.get(remote, [str(tmp_path / "new" / name) for name in "xyz"])
+        assert [(tmp_path / "new" / name).read_text() for name in "xyz"] == ["a", "b", "c"]
+        with pytest.raises(FileNotFoundError):
+            fs.get(["/pairs/a", "/pairs/missing"], f"{tmp_path}/new/")
+
+    @pytest.mark.filterwarnings("ignore::ResourceWarning")  # fsspec leaves its cache file to the garbage collector
+    def test_blockcache_fetches_a_block_once(self, fs: DriveFileSystem, tmp_path: Path) -> None:
+        content = os.urandom(300_000)
+        fs.pipe("/blocks", content)
+        cached = fsspec.filesystem("blockcache", fs=fs, cache_storage=str(tmp_path / "cache"))
+        for _ in range(2):
+            with cached.open("/blocks", block_size=65_536) as file:
+                file.seek(70_000)
+                assert file.read(100_000) == content[70_000:170_000]
+            fs.pipe("/blocks", bytes(len(content)))
+
+    def test_an_open_file_names_its_path_and_file_system(self, fs: DriveFileSystem) -> None:
+        for mode in ("wb", "rb"):
+            with fs.open("cloudgrpc://named", mode) as file:
+                assert (file.path, file.fs) == ("/named", fs)

@@ -1,0 +1,303 @@
+"""Use a real cluster through `cloudgrpc.Drive`, as a program does."""
+
+from __future__ import annotations
+
+import asyncio
+import io
+import os
+import re
+import subprocess
+import sys
+import tomllib
+import uuid
+import zipfile
+from contextlib import suppress
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import grpc
+import pytest
+
+from cloudgrpc import AsyncDrive, Drive, errors
+from cloudgrpc.client.remote_file import RemoteFile
+from cloudgrpc.client.session import SessionStore, SignIn, config_folder
+from cloudgrpc.client.uploads import unfinished_uploads
+from support.manual import PAGES, blocks
+from support.program import PATIENCE_S, ROOT
+from support.servers.tcp_proxy import Line
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+
+    from support.clients.grpc_user import User
+    from support.cluster import Cluster
+
+MIB = 1 << 20
+
+
+@pytest.fixture
+def user(calm: Cluster, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> User:
+    """A new user who has signed in with the shell."""
+    monkeypatch.chdir(tmp_path)
+    for name in ("XDG_CONFIG_HOME", "XDG_CACHE_HOME"):
+        monkeypatch.setenv(name, str(tmp_path / name))
+    return sign_in(calm)
+
+
+@pytest.fixture
+def drive(user: User) -> Iterator[Drive]:
+    with Drive(user.cluster.address) as drive:
+        yield drive
+
+
+@pytest.fixture
+def line(calm: Cluster, monkeypatch: pytest.MonkeyPatch) -> Iterator[Line]:
+    monkeypatch.setenv("CLOUDGRPC_DIRECT", "0")  # so that all traffic passes the line
+    with Line(int(calm.address.rpartition(":")[2])) as line:
+        yield line
+
+
+def sign_in(cluster: Cluster) -> User:
+    user, store = cluster.enroll(f"{uuid.uuid4().hex}@example.org"), SessionStore(config_folder())
+    store.remember(cluster.address, SignIn(user.email, user.token))
+    store.remember_last(cluster.address)
+    return user
+
+
+def python(program: str) -> list[str]:
+    environment = {**os.environ, "PYTHONPATH": str(ROOT)}
+    ran = subprocess.run(
+        [sys.executable, "-c", program],
+        env=environment,
+        capture_output=True,
+        text=True,
+        timeout=PATIENCE_S,
+        check=False,
+    )
+    assert (ran.returncode, ran.stderr) == (0, "")
+    return ran.stdout.splitlines()
+
+
+def test_the_examples_print_what_their_comments_say(user: User) -> None:
+    declared = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["entry-points"]["fsspec.specs"]
+    Path("cloudgrpc-0.dist-info").mkdir()  # as pip leaves it
+    Path("cloudgrpc-0.dist-info/entry_points.txt").write_text(f"[fsspec.specs]\ncloudgrpc = {declared['cloudgrpc']}\n")
+    Path("config.toml").write_text("[another_program]\n")
+    program = "\n".join(text for kind, text in blocks(PAGES["docs/programming/python.md"]) if kind == "python")
+    assert python(program) == re.findall(r"print\(.*  # (.*)", program) != []
+
+
+def test_the_library_imports_neither_server_nor_terminal(user: User) -> None:
+    loaded = python("import sys, cloudgrpc\ncloudgrpc.Drive().write_bytes('a', b'')\nprint(*sys.modules, sep='\\n')")
+    ours = [f"cloudgrpc.{name}" for name in ("actions", "api", "chunks", "meta", "servers", "shell", "trust", "cli")]
+    assert {*ours, "rich", "cryptography", "peewee", "fsspec"} & set(loaded) == set()
+
+
+def test_a_key_comes_before_the_sign_in(user: User, drive: Drive, monkeypatch: pytest.MonkeyPatch) -> None:
+    drive.mkdir("/backup")
+    Path("key").write_text(user.add_key("nightly", folder="/backup").key + "\n")
+    monkeypatch.setenv("CLOUDGRPC_KEY_FILE", "key")
+    with Drive(user.cluster.address) as confined:
+        confined.write_bytes("/a", b"1")
+        confined.write_bytes("/a", b"2")
+        confined.download_folder("/", "here")
+        confined.upload_folder("here", "/b/c")
+        assert drive.read_bytes("/backup/b/c/a") == b"2"
+        user.end_key("nightly")
+        with pytest.raises(errors.NotSignedIn):
+            confined.exists("/a")
+    with pytest.raises(errors.InvalidField):
+        Drive(user.cluster.address, key="")
+
+
+def test_a_file_keeps_time_and_mode_under_another_name(drive: Drive) -> None:
+    Path("a").touch(0o600)
+    os.utime("a", (5, 5))
+    drive.upload("a", "/x/b.png")
+    entry = drive.stat("x/b.png")
+    assert (entry.mode, entry.modified_at, entry.mime_type) == (0o600, datetime.fromtimestamp(5, UTC), "image/png")
+    assert drive.download(entry.path, "new/").path == "new/b.png"
+    assert Path("new/b.png").stat().st_mtime == 5
+    assert list(drive.find(name="b.png", newer_than=datetime.fromtimestamp(6, UTC))) == []
+
+
+def test_paths_are_exact_and_bad_input_changes_nothing(drive: Drive) -> None:
+    name = "/d/a\N{NO-BREAK SPACE}b"
+    drive.write_bytes(name, io.BytesIO(b"1"))
+    before = set(drive.find())
+    refused: list[tuple[type[Exception], Callable[[], object]]] = [
+        (errors.Missing, lambda: drive.remove("/d/a b")),
+        (errors.Missing, lambda: drive.remove("/d/*")),
+        (errors.Missing, lambda: drive.remove(drive.stat(name).id)),
+        (errors.FolderNotEmpty, lambda: drive.remove("/d")),
+        (errors.InvalidField, lambda: drive.remove("/d", recursive=True, if_version=1)),
+        (errors.InvalidField, lambda: drive.upload_folder("", "/new")),
+        (errors.InvalidField, lambda: drive.write_bytes("/new/\0", b"")),
+        (errors.InvalidField, lambda: drive.write_bytes("/d", b"")),
+        (errors.InvalidField, lambda: drive.open(name, "r+")),
+        (errors.LocalFile, lambda: drive.upload("absent", "/new/")),
+        (errors.VersionMoved, lambda: drive.write_bytes("/new/a", b"", if_version=1)),
+        (errors.NameTaken, lambda: drive.mkdir("/d", exist_ok=False)),
+        (errors.UsageWrong, lambda: drive.move("/", "/new/a")),
+    ]
+    for error, call in refused:
+        with pytest.raises(error):
+            call()
+    assert set(drive.find()) == before
+
+
+@pytest.mark.parametrize(("mode", "half"), [("w", "half"), ("wb", b"half")])
+def test_half_a_file_is_never_stored(drive: Drive, mode: str, half: str | bytes) -> None:
+    drive.write_bytes("a", b"whole")
+    with pytest.raises(ZeroDivisionError), drive.open("a", mode) as file:
+        file.writelines(half * (1 // number) for number in (1, 0))
+    with pytest.warns(RuntimeWarning, match="never closed"):
+        drive.open("a", mode).write(half)
+    assert drive.read_bytes("a") == b"whole"
+
+
+@pytest.mark.parametrize(("mode", "error"), [("a", errors.VersionMoved), ("x", errors.NameTaken)])
+def test_a_writer_notices_a_quicker_one(drive: Drive, mode: str, error: type[Exception]) -> None:
+    with pytest.raises(error), drive.open("a", mode):
+        drive.write_bytes("a", b"quicker")
+    assert drive.read_bytes("a") == b"quicker"
+
+
+def test_a_reader_fetches_parts_of_the_version_that_it_opened(user: User, drive: Drive, line: Line) -> None:
+    large = os.urandom(3 * MIB)
+    with drive.open("a.zip", "wb") as file, zipfile.ZipFile(file, "w") as archive:
+        archive.writestr("small", "text")
+        archive.writestr("large", large)
+    with Drive(line.address, key=user.add_key("k").key) as far, far.open("a.zip", "rb") as file:
+        drive.write_bytes("a.zip", b"newer")
+        assert zipfile.ZipFile(file).read("small") == b"text"
+        assert line.down.count < MIB
+        line.cut()
+        assert zipfile.ZipFile(file).read("large") == large
+
+
+def test_a_file_that_is_read_in_pieces_is_verified(drive: Drive) -> None:
+    drive.write_bytes("a", bytes(2 * MIB))
+    place = drive._paths.file("a")
+    assert place.file
+    place.file.checksum = drive.write_bytes("b", b"other").checksum
+    with RemoteFile(drive._operation().transfers, place) as file:
+        assert file.read(MIB) == bytes(MIB)
+        with pytest.raises(errors.ContentDiffers):
+            file.read(MIB)
+
+
+def test_the_same_call_resumes_what_progress_has_stopped(user: User, drive: Drive) -> None:
+    def stop(done_bytes: int, _: int) -> None:
+        if done_bytes > 12 * MIB:
+            raise InterruptedError
+
+    def stop_once_stored(done_bytes: int, total_bytes: int) -> None:
+        if done_bytes > 12 * MIB:
+            user.cluster.wait(lambda: any(one.stored_bytes for one in unfinished_uploads(drive._session)))
+        stop(done_bytes, total_bytes)
+
+    Path("a").write_bytes(os.urandom(24 * MIB))
+    with pytest.raises(InterruptedError):
+        drive.upload("a", progress=stop_once_stored)
+    assert not drive.exists("a")
+    seen = []
+    assert drive.upload("a", progress=lambda *both: seen.append(both)).resumed_bytes
+    assert seen[-1] == (24 * MIB, 24 * MIB)
+    with pytest.raises(InterruptedError):
+        drive.download("a", "b", progress=stop)
+    assert drive.download("a", "b").resumed_bytes
+    assert Path("b").read_bytes() == Path("a").read_bytes()
+
+
+def test_an_interrupted_upload_is_listed_and_dropped(user: User, drive: Drive) -> None:
+    free_bytes, upload_id = drive.storage().free_bytes, user.begin("film", 9 * MIB, user.mkdir("videos"))
+    (upload,) = drive.uploads()
+    assert (upload.id, upload.folder, upload.name) == (upload_id, "/videos", "film")
+    assert (upload.size_bytes, upload.stored_bytes) == (9 * MIB, 0)
+    assert upload.created_at < upload.expires_at
+    assert drive.storage().free_bytes == free_bytes - 9 * MIB
+    drive.drop_upload(upload)
+    assert (list(drive.uploads()), drive.storage().free_bytes) == ([], free_bytes)
+
+
+def test_the_history_begins_with_the_newest_event_and_needs_a_sign_in(user: User, drive: Drive) -> None:
+    drive.write_bytes("/a", b"a")
+    newest, *_, oldest = drive.history()
+    assert (newest.type, newest.created_by) == ("file.uploaded", user.email)
+    assert newest.details["file_id"] == drive.stat("/a").id
+    assert oldest.created_at <= newest.created_at
+    with Drive(user.cluster.address, key=user.add_key().key) as program, pytest.raises(errors.NotAllowed):
+        next(program.history())
+
+
+def test_cancelling_a_task_stops_its_transfer(user: User, drive: Drive, line: Line) -> None:
+    async def main() -> None:
+        async with AsyncDrive(line.address, key=user.add_key("k").key) as far:
+            line.up.hold_after(MIB)
+            task = asyncio.create_task(far.write_bytes("a", bytes(6 * MIB)))
+            await asyncio.to_thread(line.up.wait_held)
+            task.cancel()
+            await asyncio.wait([task], timeout=10)
+            line.cut()
+            assert task.cancelled()
+
+    asyncio.run(main())
+    assert not drive.exists("a")
+
+
+def test_a_folder_is_mirrored_but_never_emptied(drive: Drive) -> None:
+    drive.write_bytes("/d/old", b"old")
+    Path("d").mkdir()
+    with pytest.raises(errors.InvalidField, match="is empty"):
+        drive.upload_folder("d", "/d", delete=True)
+    for name in ("new", "x.tmp", "huge"):
+        Path("d", name).write_text(name)
+    os.truncate("d/huge", drive.storage().quota_bytes + 1)
+    os.mkfifo("d/pipe")
+    with pytest.raises(errors.QuotaExceeded):
+        drive.upload_folder("d", "/d", delete=True, exclude="*.tmp")
+    assert [entry.name for entry in drive.ls("/d")] == ["new", "old"]
+    synced = drive.upload_folder("d", "/d", delete=True, exclude=["*.tmp", "huge"])
+    assert (synced.unchanged, synced.deleted, len(synced.skipped)) == (1, 1, 1)
+
+
+def test_versions_and_the_trash_bring_contents_back(drive: Drive) -> None:
+    drive.write_bytes("a", b"1")
+    drive.write_bytes("a", b"22")
+    assert drive.restore_version("a", 1) == 3
+    drive.remove_version("a", 1)
+    assert [(one.number, one.size_bytes) for one in drive.versions("a")] == [(3, 1), (2, 2)]
+    assert drive.download("a", version=2).size_bytes == 2
+    drive.remove("a")
+    assert drive.restore(next(drive.trash()), "/back/") == "/back/a"
+    drive.remove("/back", recursive=True)
+    assert (drive.storage().used_bytes, drive.empty_trash()) == (3, 3)
+
+
+def test_shares_and_links_begin_and_end(calm: Cluster, user: User, drive: Drive) -> None:
+    friend, until = sign_in(calm), datetime.now(UTC).replace(microsecond=0) + timedelta(days=1)
+    drive.write_bytes("/d/a", b"1")
+    with Drive(calm.address) as theirs:
+        for shared, path in (("/d/a", "a"), ("/d", "d/a")):
+            drive.share(shared, friend.email, write=True, until=until)
+            assert [(one.path, one.expires_at) for one in drive.shares()] == [(shared, until)]
+            theirs.write_bytes(f"shared:{user.email}/{path}", path.encode())
+            assert drive.read_bytes("/d/a") == path.encode()
+            drive.unshare(shared, friend.email)
+        assert list(theirs.ls("shared:")) == []
+    link = drive.link("/d", access="drop", until=until)
+    assert (list(drive.links()), link.access, link.expires_at) == ([link], "drop", until)
+    drive.end_link(link)
+    assert list(drive.links()) == []
+
+
+def test_a_loop_waits_at_the_rate_limit(user: User, make_cluster: Callable[..., Cluster]) -> None:
+    cluster = make_cluster(nodes=1, limits_calls_per_second=2)
+    busy = sign_in(cluster)
+    with Drive(cluster.address) as drive:
+        with suppress(grpc.RpcError):
+            while True:
+                busy.quota()
+        assert [drive.exists(name) for name in "ab"] == [False, False]

@@ -1,0 +1,23 @@
+"""A proxy hangs up while its gateway restarts. That is an outage, which transfers retry, and no fault of TLS."""
+
+import socket
+import socketserver
+import threading
+
+import pytest
+
+from cloudgrpc.network import rpc
+from cloudgrpc.network.tls_diagnosis import diagnose
+from support.program import HOST
+
+
+@pytest.mark.parametrize("tls", [None, rpc.Tls(b"", b"", b"")], ids=["plaintext", "TLS"])
+@pytest.mark.parametrize("flags", [0, socket.MSG_PEEK], ids=["closed", "reset"])
+def test_a_port_that_hangs_up_has_no_fault_of_tls(tls, flags):
+    def hang_up(connection, *_):
+        connection.recv(65536, flags)
+        connection.close()
+
+    with socketserver.TCPServer((HOST, 0), hang_up) as proxy:
+        threading.Thread(target=proxy.handle_request, daemon=True).start()
+        assert diagnose(*proxy.server_address, tls) is None

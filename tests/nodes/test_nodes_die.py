@@ -1,0 +1,88 @@
+"""Kill storage nodes and start them again. All files must stay readable."""
+
+from __future__ import annotations
+
+import os
+from typing import TYPE_CHECKING, Any
+
+import pytest
+
+from support.cluster import PATIENT, Cluster
+from support.faults.backdating import end_leases, execute, wait_offline
+from support.faults.failing_nodes import CHUNK, SMALL, copies_made_at, told
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+
+OFFLINE_AFTER_S = 3.0
+REPAIR_DELAY_US = 1_000_000
+
+
+@pytest.fixture(scope="module")
+def repairing(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
+    """Start three nodes with two copies of each chunk. Lost copies are restored after a second."""
+    settings: dict[str, Any] = {**PATIENT, "upkeep_repair_delay_s": REPAIR_DELAY_US / 1_000_000}
+    cluster = Cluster(tmp_path_factory.mktemp("repairing"), **settings)
+    try:
+        yield cluster.start()
+    finally:
+        cluster.close()
+
+
+def test_a_file_outlives_the_death_of_a_node_and_its_copies_are_made_anew_elsewhere(repairing: Cluster) -> None:
+    alice, data = repairing.enroll("outlive@example.com"), os.urandom(2 * CHUNK + SMALL)
+    file_id = alice.upload("movie.mp4", data).file_id
+    chunks = repairing.chunks_of(file_id)
+    victim = repairing.holders(chunks[0])[0]
+    living = {"node1", "node2", "node3"} - {victim}
+    lost = [chunk_id for chunk_id in chunks if victim in repairing.holders(chunk_id)]
+
+    def are_made_anew() -> bool:
+        return all(living <= set(repairing.holders(chunk_id)) for chunk_id in lost)
+
+    assert not are_made_anew()
+    repairing.kill(victim)
+    assert alice.download(file_id) == data
+    wait_offline(repairing, victim)
+    repairing.wait(are_made_anew, what="the lost copies on the other nodes")
+    ((offline_since,),) = repairing.rows(f"SELECT offline_since_at FROM node WHERE node_id = '{victim}'")
+    repairing.wait(lambda: len(copies_made_at(repairing)) == len(lost), what="the copies noted")
+    assert min(copies_made_at(repairing)) >= offline_since + REPAIR_DELAY_US
+    assert alice.download(file_id) == data
+    repairing.start_node(victim)
+
+
+def test_after_the_death_of_everything_at_once_the_files_are_there_and_no_node_is_called_late_too_early(
+    repairing: Cluster,
+) -> None:
+    """A new gateway knows only old heartbeats. It must wait for new ones before it calls a node offline."""
+    alice, data = repairing.enroll("restart@example.com"), os.urandom(CHUNK + SMALL)
+    file_id = alice.upload("kept.bin", data).file_id
+    repairing.kill("gateway", "node1", "node2", "node3")
+    execute(repairing, "UPDATE node SET last_heartbeat_at = 1")
+    end_leases(repairing)  # otherwise the new gateway would wait until its predecessor's lease expires
+    assert len(repairing.online()) == 3
+
+    repairing.start_gateway(cluster_offline_after_s=OFFLINE_AFTER_S)
+    began_at = repairing.gateway.out.stat().st_mtime_ns // 1000  # the time of its first output, just after its start
+    repairing.wait(lambda: not repairing.online(), what="the dead nodes going offline")
+    went = [since for (since,) in repairing.rows("SELECT offline_since_at FROM node")]
+    assert min(went) >= began_at + OFFLINE_AFTER_S * 1_000_000 / 2
+
+    repairing.start_nodes("node1", "node2", "node3")
+    repairing.wait(lambda: told(lambda: alice.download(file_id)) == data, what="the file being readable")
+
+
+def test_with_one_node_there_is_one_copy_and_the_second_is_made_when_a_second_node_joins(
+    make_cluster: Callable[..., Cluster],
+) -> None:
+    cluster = make_cluster(nodes=1, **PATIENT)
+    alice, data = cluster.enroll("alice@example.com"), os.urandom(CHUNK + SMALL)
+    file_id = alice.upload("early.bin", data).file_id
+    chunks = cluster.chunks_of(file_id)
+    assert [cluster.holders(chunk_id) for chunk_id in chunks] == [["node1"]] * 2
+    cluster.start_node("node2")
+    cluster.wait(lambda: all(len(cluster.holders(chunk_id)) == 2 for chunk_id in chunks), what="second copies")
+    cluster.wait(lambda: len(copies_made_at(cluster)) == 2, what="the copies noted")
+    cluster.kill("node1")
+    assert alice.download(file_id) == data

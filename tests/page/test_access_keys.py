@@ -1,0 +1,39 @@
+"""Access keys on the account's page."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from playwright.sync_api import expect
+
+from support.clients.grpc_user import refused
+
+
+def test_a_person_creates_a_key_sees_its_use_and_ends_it(visit, user):
+    user.upload("a.jpg", b"x", folder=user.mkdir("Été"))
+    tab = visit(user, "/account", "phone", "fr")
+    tab.press("New key")
+    tab.field("What is it for?").fill("<b>frame")
+    tab.field("Only this folder").fill("Été")
+    tab.field("The key can").select_option("read")
+    tab.field("Ends").select_option("date")
+    tab.press("Create the key")
+    program = replace(user, token=tab.page.get_by_label(tab.say("Key"), exact=True).input_value())
+    assert program.names() == ["a.jpg"]
+    with refused("PERMISSION_DENIED"):
+        program.mkdir("new")
+    dialog = tab.page.get_by_role("dialog")
+    dialog.locator("summary").click()
+    dialog.locator("select").select_option("macOS")
+    expect(dialog.locator("ol textarea")).to_have_value(tab.page.url.replace("/account", "/dav/"))
+    tab.is_accessible()
+
+    tab.page.reload()
+    listed = tab.page.locator(".access-keys")
+    for text in ("<b>frame", "/Été", "127.0.0.1", tab.say("ends on {day}", day="")):
+        expect(listed).to_contain_text(text)
+    listed.get_by_role("button").click()
+    tab.press("End the key")
+    expect(listed).to_have_count(0)
+    with refused("UNAUTHENTICATED"):
+        program.ls()

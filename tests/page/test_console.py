@@ -1,0 +1,213 @@
+"""Operate a cluster in the console."""
+
+from __future__ import annotations
+
+import csv
+import os
+import shlex
+
+import pytest
+from playwright.sync_api import expect
+
+from support.clients.admin_cli import admin_key
+from support.clients.browser_tab import FRENCH, Tab, french_in
+from support.clients.grpc_user import refused
+from support.cluster import CALM, PATIENT, Cluster
+from support.program import free_port
+from support.servers.campay_sandbox import SandboxServer
+from support.tls_cluster import TlsCluster
+
+CONSOLE_FRENCH = FRENCH | french_in("admin")
+HEALTHY = "All files have all their copies."
+
+
+class Console(Tab):
+    def say(self, sentence, **facts):
+        return (CONSOLE_FRENCH[sentence] if self.language == "fr" else sentence).format(**facts)
+
+    def enter(self, key):
+        self.field("Admin key").fill(key)
+        self.press("Sign in")
+
+    def answer(self, button, fields=None, **facts):
+        """Fill in the topmost dialog, press its button, and wait until it has closed."""
+        form = self.page.locator("dialog form").last
+        asked = form.element_handle()
+        for label, text in (fields or {}).items():
+            form.get_by_label(self.say(label, **facts), exact=True).first.fill(text)
+        self.press(button, **facts)
+        asked.wait_for_element_state("hidden")
+
+    def copied(self, button):
+        self.press(button)
+        return self.page.evaluate("navigator.clipboard.readText()")
+
+    def change(self, setting):
+        self.page.get_by_role("listitem").filter(has_text=setting).get_by_role("button", name="Change").click()
+
+
+@pytest.fixture
+def console(chromium):
+    tabs = []
+
+    def open_console(cluster, path="", *how):
+        tab = Console(chromium, cluster, *how, permissions=["clipboard-read", "clipboard-write"])
+        tabs.append(tab)
+        tab.page.goto(f"/admin{path}")
+        tab.enter(admin_key(cluster))
+        return tab
+
+    yield open_console
+    for tab in tabs:
+        tab.context.close()
+    assert not [fault for tab in tabs for fault in tab.faults]
+
+
+@pytest.fixture(scope="module")
+def shop(tmp_path_factory):
+    with SandboxServer() as sandbox:
+        settings = {**CALM, **sandbox.variables(), "web_port": free_port()}
+        cluster = Cluster(tmp_path_factory.mktemp("shop"), nodes=1, capacity_gb=100, **settings)
+        try:
+            yield cluster.start()
+        finally:
+            cluster.close()
+
+
+@pytest.fixture
+def pair(tmp_path):
+    cluster = TlsCluster(tmp_path, nodes=2, web_port=free_port(), upkeep_inventory_s=3600, **PATIENT)
+    try:
+        yield cluster.start()
+    finally:
+        cluster.close()
+
+
+def test_the_mouse_alone_brings_a_cluster_from_a_dead_node_back_to_health(pair, console):
+    alice, content = pair.enroll("alice@example.org"), os.urandom(1 << 20)
+    file_id = alice.upload("thesis.pdf", content).file_id
+    tab = console(pair)
+    tab.sees(HEALTHY)
+    tab.sees("1 MB in 24 h")
+    pair.silence("node2")
+    tab.sees("node2 has been offline")
+    expect(tab.page.get_by_title("node.offline")).to_be_visible()
+    expect(tab.page.locator("h1")).not_to_contain_text(HEALTHY)
+    tab.is_accessible()
+    tab.press("Open node2", "link")
+    tab.press("Remove")
+    tab.sees("No file will be lost.")
+    tab.answer("Remove node2")
+    tab.press("Add a node")
+    tab.answer("Continue")
+    command, code = shlex.split(tab.copied("Copy")), tab.copied("Copy the code")
+    assert command[:3] + command[4:] == ["cloudgrpc", "node", "node3", "2", "--host", "127.0.0.1", "--join", "-"]
+    assert code not in tab.page.content()
+    tab.sees("Waiting for node3")
+    (pair.folder / "code").write_text(code)
+    pair.start_node("node3", data=pair.folder / "other", more_words=["--join", str(pair.folder / "code")])
+    tab.sees("node3 has joined")
+    tab.press("Close")
+    tab.press("Overview", "link")
+    tab.sees(HEALTHY)
+    pair.silence("node1")
+    assert alice.download(file_id) == content
+
+    # The last copy is not given up by a click.
+    tab.press("Open node1", "link")
+    tab.press("Remove")
+    tab.answer("Remove node1")
+    pair.silence("node3")
+    tab.press("Overview", "link")
+    tab.sees("Some files cannot be read until an offline node is back.")
+    tab.press("Open node3", "link")
+    tab.press("Remove")
+    tab.sees("1 file exists only on node3")
+    tab.sees("thesis.pdf")
+    expect(tab.page.get_by_role("button", name="Remove node3")).to_be_disabled()
+    tab.press("Cancel")
+    tab.press("Overview", "link")
+    pair.kill_gateway()
+    tab.sees("The state of the cluster is not known.")
+
+
+@pytest.mark.soak
+def test_an_account_is_managed_in_french_on_a_phone(shop, console):
+    tab = console(shop, "/people", "phone", "fr")
+    tab.press("Create an account")
+    tab.answer("Create", {"Name": "<b>Aïcha</b>", "E-mail address": "aicha@example.cm"})
+    expect(tab.page.locator("h1")).to_have_text("<b>Aïcha</b>")
+    tab.press("Create a key")
+    tab.answer("Create", {"Name": "backup"})
+    assert tab.copied("Copy").startswith("cgk_")
+    tab.press("Close")
+    tab.press("Revoke")
+    tab.answer("Revoke")
+    expect(tab.page.get_by_role("rowheader")).to_have_count(0)
+    aicha = shop.login("aicha@example.cm")
+    aicha.link(aicha.mkdir("Photos"))
+    tab.press("Change the quota")
+    tab.answer("Change the quota", {"Quota": "+1,5 Go"})
+    assert aicha.quota() == 2560 << 20
+    tab.press("End")
+    tab.answer("End")
+    assert not aicha.links()
+    tab.press("Disable")
+    tab.answer("Disable", {"Reason, which the person sees": "impayé"})
+    with refused("PERMISSION_DENIED", "account_disabled"):
+        shop.login("aicha@example.cm")
+    tab.press("Enable")
+    tab.answer("Enable")
+    shop.login("aicha@example.cm")
+    tab.is_accessible()
+    tab.press("Delete")
+    tab.answer("Delete", {"Type {name} to continue": "aicha@example.cm"}, name="aicha@example.cm")
+    with refused("NOT_FOUND"):
+        shop.login("aicha@example.cm")
+
+
+def test_payments_are_decided_and_exported(shop, console):
+    buyer = shop.enroll("buyer@example.org")
+    before = buyer.quota()
+    paid = buyer.buy("237670000001").payment_id
+    shop.wait(lambda: buyer.payment(paid).status == "completed")
+    odd = buyer.buy("237670000021").payment_id
+    shop.wait(lambda: buyer.payment(odd) and shop.rows("SELECT 1 FROM payment WHERE attention <> ''"))
+    tab = console(shop)
+    tab.press("Decide", "link")
+    tab.press("Close the payment")
+    tab.answer("Close the payment", {"Reason, which the person sees": "paid back"})
+    tab.press("Details")
+    tab.press("Record a refund")
+    tab.answer("Record a refund", {"Reason, which the person sees": "=1+1"})
+    assert buyer.quota() == before
+    tab.press("Close")
+    _, file = tab.download(lambda: tab.press("Download as CSV"))
+    rows = csv.DictReader(file.read_text(encoding="utf-8-sig").splitlines())
+    assert [(row["status"], row["refund_reason"]) for row in rows] == [("failed", ""), ("refunded", "'=1+1")]
+
+
+@pytest.mark.soak
+def test_the_owner_changes_settings_and_a_viewer_sees_them_without_buttons(shop, console):
+    tab = console(shop, "/settings")
+    tab.change("Prices")
+    tab.answer("Save", {"Price in XAF": "1234"})
+    tab.change("Who may join")
+    tab.field("Who").select_option("domain")
+    tab.answer("Save", {"Domains, if you chose them": "example.org, example.cm"})
+    tab.press("Keys", "link")
+    tab.press("Create a key")
+    tab.answer("Create", {"Name": "marie"})
+    key = tab.copied("Copy")
+    tab.press("Close")
+    tab.press("Sign out")
+    tab.enter("wrong")
+    tab.sees("The admin key is wrong.")
+    tab.enter(key)
+    tab.press("Settings", "link")
+    tab.sees("1,234 XAF")
+    tab.sees("invited people · example.")
+    expect(tab.page.locator("main button")).to_have_count(0)
+    tab.press("Upkeep", "link")
+    tab.press("Check")
+    tab.sees("No problems found")

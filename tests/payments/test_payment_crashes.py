@@ -1,0 +1,71 @@
+"""Kill the gateway at each step of a payment.
+
+Money that was paid must add its storage once, and nobody may pay twice.
+"""
+
+from __future__ import annotations
+
+import contextlib
+from typing import TYPE_CHECKING
+
+import grpc
+import pytest
+
+from support.cluster import PATIENT, Cluster
+from support.faults.backdating import end_leases, execute
+from support.program import FAULTS
+from support.servers.campay_sandbox import SandboxServer
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+
+LAUNCHER = FAULTS / "crash_launcher.py"
+AT_ONCE = "237670000015"  # this test number pays after 3 s, and its webhook is never called
+ROOM = 250 << 20
+# The request was certainly not sent, so the client's retry sends it.
+UNCLAIMED = ["before begin 1", "after begin 1", "before claim 1"]
+CLAIMED = ["after claim 1", "before collect 1"]  # the request may have been sent, as far as the next gateway knows
+SENT = ["after collect 1", "before collected 1", "after collected 1", "before complete 1", "after complete 1"]
+SHORT_RUN = {"after claim 1", "after collect 1", "before complete 1"}
+MOMENTS = [
+    pytest.param(moment, marks=[] if moment in SHORT_RUN else [pytest.mark.soak], id=moment)
+    for moment in UNCLAIMED + CLAIMED + SENT
+]
+
+
+@pytest.fixture
+def campay() -> Iterator[SandboxServer]:
+    with SandboxServer() as campay:
+        yield campay
+
+
+@pytest.mark.parametrize("moment", MOMENTS)
+def test_a_gateway_that_dies_loses_no_money_and_asks_nobody_twice(
+    make_cluster: Callable[..., Cluster], campay: SandboxServer, monkeypatch: pytest.MonkeyPatch, moment: str
+) -> None:
+    settings = {**PATIENT, **campay.variables(), "payments_look_s": 0.2}
+    cluster = make_cluster(nodes=1, capacity_gb=100, start=False, **settings)
+    monkeypatch.setenv("CRASH_ORDERS", "orders")
+    orders = cluster.logs / "orders"
+    cluster.start_gateway(LAUNCHER)
+    cluster.start_node("node1")
+    alice = cluster.enroll("alice@example.org")
+    before = alice.quota()
+    orders.write_text(moment)
+    with contextlib.suppress(grpc.RpcError):
+        alice.buy(AT_ONCE, request_id="one")
+    cluster.wait(lambda: not cluster.gateway.is_running, what="the gateway to be dead")
+    orders.unlink()
+    # Make the next check of the payment due, and end the lease of the killed gateway.
+    execute(cluster, "UPDATE payment SET look_at = 1 WHERE state = 'processing'")
+    end_leases(cluster)
+    cluster.start_gateway()
+    again = alice.buy(AT_ONCE, request_id="one")
+    if moment in CLAIMED:  # the request was not sent, but the gateway cannot know that and must not send another one
+        assert len(campay.sandbox.transactions) == 0
+        assert again.payment.status == "processing"
+        assert alice.quota() == before
+        return
+    cluster.wait(lambda: alice.payment(again.payment_id).status == "completed", what="the room")
+    assert len(campay.sandbox.transactions) == 1
+    assert alice.quota() == before + ROOM

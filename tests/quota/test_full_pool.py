@@ -1,0 +1,95 @@
+"""A pool that is full of deleted files, and one with too few or too many copies."""
+
+from __future__ import annotations
+
+import time
+from typing import TYPE_CHECKING
+
+import pytest
+
+from cloudgrpc.errors import Exit
+from cloudgrpc.network import rpc
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+from cloudgrpc.pb.cloud_storage_pb2_grpc import NodeServiceStub
+from support.clients.admin_cli import admin, admin_json, exit_code_of
+from support.clients.grpc_user import CALL_S, refused
+from support.cluster import PATIENT, Cluster
+from support.faults.backdating import execute
+from support.faults.failing_nodes import CHUNK, told
+from support.faults.wrong_clock import AHEAD, LAUNCHER, set_clock, wait_rounds
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+
+@pytest.fixture(scope="module")
+def tiny(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
+    """Start two nodes with space for one chunk each."""
+    folder = tmp_path_factory.mktemp("tiny")
+    cluster = Cluster(folder, nodes=2, capacity_gb=4.2 / 1024, drive_new_account_mb=20, drive_overcommit=100, **PATIENT)
+    try:
+        yield cluster.start()
+    finally:
+        cluster.close()
+
+
+def test_deleted_files_make_room_unless_a_backup_needs_them_and_then_an_operator_can(tiny: Cluster) -> None:
+    alice = tiny.enroll("alice@example.org")
+
+    def is_stored() -> bool:
+        return not isinstance(told(lambda: alice.upload("file", bytes(CHUNK))), str)
+
+    def delete_a_minute_ago() -> None:
+        alice.delete(alice.resolve("/file").file.file_id, permanent=True)
+        tiny.wait(lambda: not tiny.rows("SELECT 1 FROM extent"))
+        execute(
+            tiny,
+            "UPDATE backup SET began_at = began_at - 60000000",
+            "UPDATE chunk SET unreferenced_at = unreferenced_at - 60000000, created_at = created_at - 60000000",
+        )
+
+    assert is_stored()
+    delete_a_minute_ago()
+    tiny.wait(is_stored, what="room")
+    admin(tiny, "backup", tiny.folder / "drive.backup")
+    delete_a_minute_ago()
+    tiny.wait(lambda: "8.0 MB  deleted but kept" in admin(tiny, "--status"))
+    status = admin(tiny, "--status")
+    assert "8.0 of 8.4 MB, 95%" in status
+    assert "The pool is 95% full: add a node, or free 8.0 MB" in status
+    assert "loses 4.0 MB" in admin(tiny, "reclaim", "--dry-run")
+    with refused("RESOURCE_EXHAUSTED", "pool_full"):
+        alice.upload("file", bytes(CHUNK))
+    assert "Freed 8.0 MB" in admin(tiny, "reclaim", "--yes")
+    assert not tiny.chunk_files("node1")
+    tiny.wait(lambda: not admin_json(tiny, "--status")["disk"]["used_bytes"])
+
+
+def test_a_cluster_with_fewer_copies_than_promised_says_so_until_it_has_them(tiny: Cluster) -> None:
+    bob = tiny.enroll("bob@example.org")
+    tiny.wait(lambda: not isinstance(told(lambda: bob.upload("file", b"content")), str))
+    admin(tiny, "node", "drain", "node2", "--yes", "--wait")
+    tiny.wait(lambda: exit_code_of(tiny, "--status") == Exit.MISSING)
+    status = admin_json(tiny, "--status", exit_code=Exit.MISSING)
+    assert status["state"] != "healthy"
+    assert status["health"] <= 0.5
+    assert any("only 1 of the 2 promised copies" in line for line in status["warnings"])
+    admin(tiny, "node", "undrain", "node2", "--yes")
+    tiny.wait(lambda: exit_code_of(tiny, "--status") == Exit.OK)
+
+
+def test_surplus_copies_stay_until_a_node_on_another_machine_confirms_the_time(tiny: Cluster) -> None:
+    carol = tiny.enroll("carol@example.org")
+    (chunk_id,) = tiny.chunks_of(carol.upload("file", b"content").file_id)
+    tiny.stop_gateway()
+    execute(tiny, "DELETE FROM lease")
+    set_clock(tiny, AHEAD)
+    tiny.start_gateway(LAUNCHER, cluster_replication_factor=1, cluster_write_quorum=1, upkeep_round_s=0.1)
+    wait_rounds(tiny, 10)
+    assert tiny.holders(chunk_id) == ["node1", "node2"]
+    secret = ((rpc.SECRET_KEY, (tiny.data / "secrets" / "cluster.key").read_text().strip()),)
+    at = int((time.time() + AHEAD.total_seconds()) * 1e6)
+    for node_id, instance_id in tiny.rows("SELECT node_id, instance_id FROM node"):
+        request = pb.HeartbeatRequest(node_id=node_id, instance_id=instance_id, clock_id=node_id, clock_us=at)
+        NodeServiceStub(tiny.channel).Heartbeat(request, metadata=secret, wait_for_ready=True, timeout=CALL_S)
+    tiny.wait(lambda: len(tiny.holders(chunk_id)) == 1, what="the surplus copy going")

@@ -1,0 +1,66 @@
+"""Upkeep finds the uploads and locks of guests who lost their access in any way, on both engines."""
+
+from __future__ import annotations
+
+from dataclasses import asdict
+from typing import TYPE_CHECKING
+
+import pytest
+
+from cloudgrpc.core.clock import ClockState
+from cloudgrpc.core.webdav.locks import LockTerms
+from cloudgrpc.meta.db import now
+from cloudgrpc.meta.files import changes, sharing
+from cloudgrpc.meta.files.sharing import Terms
+from cloudgrpc.meta.models import Clock
+from cloudgrpc.meta.transfers import lapsed
+from cloudgrpc.meta.webdav import locks
+from cloudgrpc.meta.webdav.places import locate
+from support.metadata.meta_database import HOUR, LIMITS, Meta
+
+if TYPE_CHECKING:
+    from cloudgrpc.meta.accounts.accounts import Caller
+
+pytestmark = pytest.mark.quick
+
+
+def visit(database: Meta) -> tuple[Caller, Caller, str, str]:
+    """Let a guest begin an upload and take a lock. Return owner, guest, the share and the folder inside it."""
+    owner, guest = database.enroll(), database.enroll()
+    top = database.mkdir(owner, "Top")
+    inner = database.mkdir(owner, "inner", top)
+    share_id = database.run(sharing.share, owner, top, guest.email, Terms("write", database.run(now) + HOUR))
+    database.begin(guest, "film", 5, parent_id=inner)
+    place = database.run(locate, owner, ("Top", "inner"))
+    database.run(locks.add, place, guest.account_id, LockTerms(True, True, "", 60))
+    return owner, guest, share_id, inner
+
+
+@pytest.mark.parametrize("way", ["expired", "left", "disabled", "closed", "moved", "trashed"])
+def test_what_a_guest_began_ends_with_the_access(database: Meta, way: str) -> None:
+    (owner, guest, share_id, inner), (bystander, *_) = visit(database), visit(database)
+    assert database.read(lapsed.drives, "", 10) == ([], "")
+    is_guest = f"account_id = '{guest.account_id}'"
+    {
+        "expired": lambda: database.age("share", "until_at", 2 * HOUR, f"share_id = '{share_id}'"),
+        "left": lambda: database.run(sharing.unshare, guest, share_id),
+        "disabled": lambda: database.sql(f"UPDATE account SET disabled_at = 1 WHERE {is_guest}"),
+        "closed": lambda: database.sql(f"UPDATE account SET closes_at = 1 WHERE {is_guest}"),
+        "moved": lambda: database.run(changes.move, owner, inner, changes.Move(owner.root_id, ""), LIMITS),
+        "trashed": lambda: database.run(changes.trash, owner, inner),
+    }[way]()
+    first, after = database.read(lapsed.drives, "", 1)
+    assert first + database.read(lapsed.drives, after, 1)[0] == [owner.account_id]
+    for person in (owner, bystander):
+        database.run(lapsed.end, person.account_id)
+    assert (database.used(owner.account_id), database.used(bystander.account_id)) == ((0, 0), (0, 5))
+    # A lock belongs to a path, and the guest may still write to that one.
+    assert len(database.rows("SELECT 1 FROM dav_lock")) == (2 if way in {"moved", "trashed"} else 1)
+
+
+def test_nothing_ends_while_the_time_is_in_doubt(database: Meta) -> None:
+    owner, *_ = visit(database)
+    database.age("share", "until_at", 2 * HOUR)
+    database.run(Clock.create, name="database", **asdict(ClockState(database.run(now), is_confirmed=False)))
+    database.run(lapsed.end, owner.account_id)
+    assert database.used(owner.account_id) == (0, 5)

@@ -1,0 +1,69 @@
+"""The consistency check reports no false findings when the cluster changes during the check."""
+
+from __future__ import annotations
+
+import asyncio
+import bisect
+from typing import TYPE_CHECKING, cast
+
+import pytest
+
+from cloudgrpc import config
+from cloudgrpc.actions.nodes.node_watch import NodeWatch
+from cloudgrpc.actions.nodes.nodes import Nodes
+from cloudgrpc.actions.replication.consistency import ConsistencyCheck
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from cloudgrpc.actions.nodes.nodes import NodeStore
+    from cloudgrpc.actions.replication.consistency import Finding
+    from support.metadata.meta_database import Meta
+
+pytestmark = pytest.mark.quick
+
+
+class Listed:
+    """A node that lists these chunk ids. `afterwards` is called once, after the first page."""
+
+    def __init__(self, *chunk_ids: str) -> None:
+        self.chunk_ids = {*chunk_ids}
+        self.afterwards: Callable[[], object] = lambda: None
+
+    async def page(self, after: str, limit: int) -> list[str]:
+        listed = sorted(self.chunk_ids)
+        page = listed[bisect.bisect_right(listed, after) :][:limit]
+        afterwards, self.afterwards = self.afterwards, lambda: None
+        afterwards()
+        return page
+
+
+def check(database: Meta, stores: dict[str, Listed]) -> list[Finding]:
+    def connect(node_id: str) -> NodeStore:
+        return cast("NodeStore", stores[node_id])
+
+    nodes = Nodes(database.database, config.Cluster(), "", NodeWatch(), lambda node: connect(node.node_id))
+
+    async def run() -> list[Finding]:
+        return [finding async for finding in ConsistencyCheck(database.database, nodes, pause_s=0).run()]
+
+    return asyncio.run(run())
+
+
+def test_a_copy_that_went_to_a_node_that_joined_meanwhile_is_not_missing(database: Meta) -> None:
+    alice = database.enroll()
+    database.add_node("n1")
+    (chunk_id,) = database.chunks_of(database.put(alice, "a", 5, on=("pool", "n1")))
+    stores = {"pool": Listed(chunk_id), "n1": Listed(chunk_id), "n2": Listed()}
+
+    def move() -> None:
+        database.add_node("n2")
+        stores["n2"].chunk_ids = {chunk_id}
+        database.sql("UPDATE copy SET node_id = 'n2' WHERE node_id = 'n1'")
+        stores["n1"].chunk_ids.clear()
+
+    stores["n1"].afterwards = move
+    *found, last = check(database, stores)
+    assert [finding.message for finding in found if finding.level != "progress"] == []
+    assert last.summary is not None
+    assert (last.summary.nodes, last.summary.nodes_unreachable, last.summary.missing) == (3, 0, 0)

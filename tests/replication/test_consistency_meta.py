@@ -1,0 +1,152 @@
+"""The consistency check finds each kind of fault in the metadata, and reports nothing if there is none."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import pytest
+
+from cloudgrpc.meta.files import changes, copying, purging
+from cloudgrpc.meta.files.copying import CopyTo
+from cloudgrpc.meta.models import new_id
+from cloudgrpc.meta.replication import consistency
+from cloudgrpc.meta.transfers import uploads
+from cloudgrpc.meta.transfers.uploads import Planned
+from support.metadata.backups import faults_of
+from support.metadata.meta_database import KEEP, LIMITS, Meta, plan
+
+if TYPE_CHECKING:
+    from cloudgrpc.meta.accounts.accounts import Caller
+
+pytestmark = pytest.mark.quick
+
+
+@pytest.fixture
+def alice(database: Meta) -> Caller:
+    """Create a person with live, copied, trashed and deleted entries, and with unfinished uploads."""
+    alice = database.enroll()
+    folder = database.mkdir(alice, "folder")
+    database.put(alice, "a.txt", 10, 20, parent_id=folder)
+    database.put(alice, "a.txt", 5, parent_id=folder)
+    database.put(alice, "empty")
+    database.run(copying.copy, alice, folder, CopyTo("", "twin"), LIMITS, KEEP)
+    database.run(changes.trash, alice, database.put(alice, "trashed", 3))
+    database.run(changes.trash, alice, database.mkdir(alice, "trashed folder"))
+    database.orphan(database.enroll())
+    gone = database.mkdir(alice, "gone")
+    database.put(alice, "in it", 7, parent_id=gone)
+    database.run(changes.purge, alice, gone)  # its rows still exist until the next sweep
+    upload_id = database.begin(alice, "half", 50)
+    database.send(upload_id, 0, 20)
+    database.run(uploads.abandon, database.begin(alice, "given up", 50))
+    return alice
+
+
+def test_nothing_is_found_where_all_is_well(database: Meta, alice: Caller) -> None:
+    assert database.used(alice.account_id)[1] == 50
+    assert faults_of(database) == []
+    assert faults_of(database, limit=2) == []
+    database.sweep()
+    assert faults_of(database) == []
+
+
+FAULTS = {
+    "used": ("UPDATE account SET used_bytes = used_bytes + 1", "its account says"),
+    "reserved": ("UPDATE account SET reserved_bytes = reserved_bytes - 1 WHERE reserved_bytes > 0", "reserve 50"),
+    "root": ("UPDATE account SET root_id = 'nowhere'", "root folder nowhere"),
+    "no version": ("UPDATE entry SET version_id = 'none' WHERE name = 'empty'", "/empty: its version none"),
+    "another's version": (
+        "UPDATE entry SET version_id = (SELECT version_id FROM entry WHERE name = 'trashed') WHERE name = 'empty'",
+        "does not belong to it",
+    ),
+    "a folder's version": ("UPDATE entry SET version_id = 'v' WHERE name = 'twin'", "is a folder but has a version"),
+    "in a file": (
+        "UPDATE entry SET parent_id = (SELECT entry_id FROM entry WHERE name = 'trashed') WHERE name = 'empty'",
+        "which is not a folder",
+    ),
+    "adrift": (
+        "UPDATE entry SET parent_id = NULL WHERE name = 'empty'",
+        "1 of its files and folders cannot be reached",
+    ),
+    "in itself": (
+        "UPDATE entry SET parent_id = entry_id WHERE name = 'folder'",
+        "2 of its files and folders cannot be reached",
+    ),
+    "a gap": ("UPDATE extent SET position = 2 WHERE position = 1", "has 30 bytes"),
+    "too few": ("DELETE FROM extent WHERE length = 20", "its 1 chunks have 10"),
+    "too long": ("UPDATE version SET size_bytes = 6 WHERE size_bytes = 5", "has 6 bytes"),
+    "other length": ("UPDATE chunk SET length = length + 1 WHERE length = 26", "or one is missing"),
+    "aging": ("UPDATE chunk SET unreferenced_at = 1 WHERE length = 21", "a file needs it"),
+    "not as sealed": ("UPDATE chunk SET is_sealed = FALSE WHERE length = 26", "or one is missing"),
+    "no key": ("UPDATE version SET wrapped_key = '' WHERE size_bytes = 30", "are encrypted, but it has no key"),
+    "another's key": (
+        "UPDATE version SET wrapped_key = (SELECT MIN(wrapped_key) FROM version) WHERE size_bytes <> 30",
+        "cannot be decrypted",
+    ),
+    "the account's key": ("UPDATE account SET wrapped_key = ''", "cannot be decrypted"),
+    "ageless": ("UPDATE chunk SET unreferenced_at = NULL", "it is not marked as unused"),
+}
+
+
+@pytest.mark.parametrize("name", FAULTS)
+def test_each_fault_is_found(database: Meta, alice: Caller, name: str) -> None:
+    statement, words = FAULTS[name]
+    database.sql(statement)
+    assert [found for found in faults_of(database) if words in found], faults_of(database)
+
+
+def test_what_nodes_must_hold_is_told_stretch_by_stretch(database: Meta, alice: Caller) -> None:
+    chunks = {chunk_id for (chunk_id,) in database.rows("SELECT chunk_id FROM chunk")}
+    planned = sorted(new_id() for _ in range(5))
+    upload_id = database.begin(alice, "coming", 5)
+    for place, chunk_id in enumerate(planned):
+        database.run(plan, upload_id, Planned(place, chunk_id))
+    database.compare("pool", *chunks, *planned, new_id())
+    seen: list[str] = []
+    on_the_way: set[str] = set()
+    for limit in (2, 1000):
+        seen.clear()
+        after = ""
+        while True:
+            part = database.read(consistency.stretch, after, "", limit)
+            assert all(after < chunk_id and (not part.last or chunk_id <= part.last) for chunk_id in part.chunks)
+            assert len(part.chunks) <= limit
+            seen += sorted(part.chunks)
+            on_the_way |= part.on_the_way
+            if not part.last:
+                break
+            after = part.last
+        assert seen == sorted(chunks)
+        assert set(planned) <= on_the_way
+    ended = database.read(consistency.stretch, "", seen[1], 1000)
+    assert (sorted(ended.chunks), ended.last) == (seen[:2], seen[1])
+    assert database.read(consistency.stretch_of, seen).chunks == database.read(consistency.stretch, "", "", 1000).chunks
+
+
+def test_lost_files_are_named_with_their_owner(database: Meta, alice: Caller) -> None:
+    assert database.read(consistency.lost, 100) == consistency.Lost(0, 0, [])
+    standing = {name: file_id for file_id, name in database.rows("SELECT entry_id, name FROM entry")}
+    lost = [database.chunks_of(standing[name])[0] for name in ("trashed", "in it")]
+    (newest,) = database.rows("SELECT chunk_id FROM extent WHERE length = 5")[:1]
+    (older,) = database.rows("SELECT DISTINCT chunk_id FROM extent WHERE length = 20")
+    for chunk_id in [*lost, newest[0], older[0]]:
+        database.lose(chunk_id, "pool")
+    found = database.read(consistency.lost, 100)
+    places = {f"{alice.email}: /folder/a.txt", f"{alice.email}: /twin/a.txt", f"{alice.email}: /trashed"}
+    assert {one.removesuffix(" (an older version)") for one in found.some} == places
+    assert (found.chunks, found.files) == (3, 3)  # the fourth lost chunk belongs to a permanently deleted file
+    assert len(database.read(consistency.lost, 1).some) == 1
+    assert database.read(consistency.files_of, older[0]) == [f"{alice.email}: /folder/a.txt (an older version)"]
+    assert database.read(consistency.files_of, lost[1]) == []
+
+
+def test_dropped_versions_and_half_swept_files_are_no_faults(database: Meta) -> None:
+    person = database.enroll()
+    for _ in range(KEEP + 1):
+        database.put(person, "often replaced", 1)
+    assert faults_of(database) == []
+    folder = database.mkdir(person, "gone")
+    database.put(person, "long", 1, 2, 3, parent_id=folder)
+    database.run(changes.purge, person, folder)
+    while database.run(purging.sweep, 1):
+        assert faults_of(database) == []

@@ -1,0 +1,163 @@
+"""Unused chunks on full nodes, and the parts of the disk space, on both engines."""
+
+from __future__ import annotations
+
+from dataclasses import asdict, replace
+from typing import TYPE_CHECKING
+
+import pytest
+
+from cloudgrpc.core.clock import ClockState
+from cloudgrpc.core.encryption.sealing import TAG_BYTES
+from cloudgrpc.core.replication.pool import DiskUse, excess_bytes
+from cloudgrpc.errors import DriveRestored
+from cloudgrpc.meta.database import recent_backups
+from cloudgrpc.meta.db import now
+from cloudgrpc.meta.files import changes, copying
+from cloudgrpc.meta.models import Chunk, Clock, new_id
+from cloudgrpc.meta.monitoring import census
+from cloudgrpc.meta.replication import orphans, reclaiming
+from cloudgrpc.meta.transfers import uploads
+from cloudgrpc.meta.transfers.uploads import Planned
+from support.metadata.meta_database import GB, HOUR, KEEP, LIMITS, Meta, plan
+
+if TYPE_CHECKING:
+    from cloudgrpc.meta.accounts.accounts import Caller
+
+pytestmark = pytest.mark.quick
+
+HOLDS = reclaiming.Holds(transfer_us=0, unsealed_us=0, backup_us=72 * HOUR)
+STORED = 1 + TAG_BYTES
+
+
+def relieved(database: Meta, excess: int = GB, holds: reclaiming.Holds = HOLDS) -> set[str]:
+    database.run(reclaiming.relieve, "pool", excess, holds, 100)
+    return set(database.run(orphans.doomed_on, "pool", 100))
+
+
+def test_only_a_nearly_full_or_read_only_node_frees_space() -> None:
+    assert [excess_bytes(used * GB, 100 * GB, is_read_only=False) for used in (0, 90, 91)] == [0, 0, 11 * GB]
+    assert excess_bytes(10 * GB, 100 * GB, is_read_only=True) == 2 * GB
+
+
+def test_the_oldest_unused_chunks_go_first_and_nothing_that_is_needed(database: Meta) -> None:
+    alice = database.enroll()
+    database.add_node("roomy")
+    database.run(changes.trash, alice, database.put(alice, "trashed", 1))
+    database.send(database.begin(alice, "running", 1), 0, 1)
+    newer, older = (database.orphan(alice, on=("pool", "roomy")) for _ in range(2))
+    database.age("chunk", "unreferenced_at", HOUR, f"chunk_id = '{older}'")
+    assert not relieved(database, holds=replace(HOLDS, transfer_us=2 * HOUR))
+    assert relieved(database, STORED) == relieved(database, STORED) == {older}
+    assert relieved(database) == {older, newer}
+    assert database.state(older, "roomy") == "good"
+
+
+def test_a_recent_backup_keeps_its_chunks_until_an_operator_pays_the_price(database: Meta) -> None:
+    alice = database.enroll()
+    before, file_id = database.orphan(alice), database.put(alice, "saved", 1)
+    (saved,) = database.chunks_of(file_id)
+    backup_id, made_at = database.run(recent_backups.begin), database.run(now)
+    database.run(changes.purge, alice, file_id)
+    after = database.orphan(alice)
+    assert relieved(database) == {before}  # the backup is still being written
+    database.run(recent_backups.finish, backup_id, made_at)
+    assert relieved(database) == {before, after}
+    assert not database.read(reclaiming.price, None, 0).backups  # once it is old
+    price = database.read(reclaiming.price, None, HOLDS.backup_us)
+    assert (price.disk_bytes, [size for _, size in price.backups]) == (STORED, [STORED])
+    unpriced = database.orphan(alice)
+    database.run(reclaiming.reclaim, price.until_at, "boss", 100)
+    assert [database.state(one, "pool") for one in (saved, unpriced)] == ["doomed", "good"]
+
+
+def test_nothing_goes_early_while_the_time_or_the_database_is_in_doubt(database: Meta) -> None:
+    chunk_id = database.orphan(database.enroll())
+    database.run(Clock.create, name="database", **asdict(ClockState(database.run(now), is_confirmed=False)))
+    relieved(database)
+    database.sql("DELETE FROM clock")
+    database.sql("UPDATE node SET is_collecting = FALSE")
+    relieved(database)
+    database.sql("UPDATE node SET is_collecting = TRUE")
+    database.sql("UPDATE cluster SET restored_at = 1")
+    relieved(database)
+    with pytest.raises(DriveRestored):
+        database.run(reclaiming.reclaim, 1 << 62, "boss", 100)
+    assert database.state(chunk_id, "pool") == "good"
+
+
+def test_each_byte_on_disk_counts_in_one_part(database: Meta, unsealed: None) -> None:
+    alice, both = database.enroll(), ("pool", "other")
+    database.add_node("other")
+    database.orphan(alice, on=both)
+    database.put(alice, "file", 20, on=both)
+    file_id, folder_id = database.put(alice, "file", 300, on=both), database.mkdir(alice, "folder")
+    database.put(alice, "inside", 4000, parent_id=folder_id)
+    database.run(copying.copy, alice, file_id, copying.CopyTo(folder_id, "twin"), LIMITS, KEEP)
+    database.run(changes.trash, alice, folder_id)
+    expected = DiskUse(live_bytes=300, history_bytes=4020, deleted_bytes=2, replica_bytes=320)
+    assert database.read(census.count, 2).disk == expected
+
+
+def trimmed(database: Meta, account_id: str, allowed: int, holds: reclaiming.Holds = HOLDS) -> tuple[set[str], int]:
+    excess_bytes = database.run(reclaiming.trim, account_id, allowed, holds, 100).excess_bytes
+    return set(database.run(orphans.doomed_on, "pool", 100)), excess_bytes
+
+
+def unconfirmed(database: Meta, person: Caller) -> str:
+    """Return a chunk that an upload planned before it was abandoned."""
+    upload_id, chunk_id = database.begin(person, "never", 1), new_id()
+    database.run(plan, upload_id, Planned(0, chunk_id))
+    database.run(uploads.abandon, upload_id)
+    return chunk_id
+
+
+def test_an_account_loses_only_its_own_excess_and_first_what_never_was_a_file(database: Meta) -> None:
+    alice, bob = database.enroll(), database.enroll()
+    database.orphan(bob)
+    database.put(alice, "live", 1)
+    older, newer, attempt = database.orphan(alice), database.orphan(alice), unconfirmed(database, alice)
+    assert trimmed(database, alice.account_id, 3 * STORED) == (set(), 0)
+    assert trimmed(database, alice.account_id, 0, replace(HOLDS, transfer_us=HOUR)) == (set(), 3 * STORED)
+    assert trimmed(database, alice.account_id, 2 * STORED) == ({attempt}, 0)
+    assert trimmed(database, alice.account_id, STORED) == ({attempt, older}, 0)
+    assert trimmed(database, alice.account_id, 0) == ({attempt, older, newer}, 0)
+
+
+def test_what_a_backup_contains_stays_and_does_not_count_against_the_account(database: Meta) -> None:
+    alice = database.enroll()
+    file_id = database.put(alice, "saved", 1)
+    backup_id, made_at = database.run(recent_backups.begin), database.run(now)
+    database.run(changes.purge, alice, file_id)
+    database.sweep()
+    assert trimmed(database, alice.account_id, 0) == (set(), STORED)
+    database.run(recent_backups.finish, backup_id, made_at)
+    assert trimmed(database, alice.account_id, 0) == (set(), 0)
+    assert not database.read(reclaiming.is_freeing, HOLDS, HOUR, HOUR)
+    database.orphan(alice)
+    assert database.read(reclaiming.is_freeing, replace(HOLDS, transfer_us=HOUR), HOUR, 0)
+
+
+def test_an_account_loses_nothing_early_while_the_time_or_the_database_is_in_doubt(database: Meta) -> None:
+    alice = database.enroll()
+    database.orphan(alice)
+    unconfirmed(database, alice)
+    database.run(Clock.create, name="database", **asdict(ClockState(database.run(now), is_confirmed=False)))
+    assert trimmed(database, alice.account_id, 0) == (set(), 2 * STORED)
+    database.sql("DELETE FROM clock")
+    database.sql("UPDATE node SET is_collecting = FALSE")
+    trimmed(database, alice.account_id, 0)
+    database.sql("UPDATE node SET is_collecting = TRUE")
+    database.sql("UPDATE cluster SET restored_at = 1")
+    trimmed(database, alice.account_id, 0)
+    database.sql("UPDATE cluster SET restored_at = NULL")
+    assert not database.run(orphans.doomed_on, "pool", 100)
+
+
+def test_a_chunk_that_background_encryption_is_storing_is_never_deleted_early(database: Meta) -> None:
+    chunk_id = new_id()
+    database.add_node("pool")
+    database.run(Chunk.create, chunk_id=chunk_id, length=1, checksum="", created_at=1, unreferenced_at=1)
+    database.compare("pool", chunk_id)
+    database.run(reclaiming.reclaim, 1 << 62, "boss", 100)
+    assert not relieved(database)

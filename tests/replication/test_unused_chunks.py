@@ -1,0 +1,216 @@
+"""Bytes on nodes that no quota counts: tickets without receipts, chunks sent again, abandoned and deleted uploads."""
+
+from __future__ import annotations
+
+import os
+import uuid
+from contextlib import suppress
+from typing import TYPE_CHECKING
+
+import grpc
+import pytest
+
+from cloudgrpc.core.encryption.sealing import TAG_BYTES
+from cloudgrpc.core.replication.pool import unchecked_bytes, unused_limit_bytes
+from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+from support.clients.admin_cli import admin
+from support.clients.cookie_client import Browser
+from support.clients.dav_client import Dav
+from support.clients.direct_client import ask, call, connected, deliver
+from support.clients.grpc_user import CALL_S, small_file
+from support.cluster import CALM, Cluster
+from support.program import free_port
+from uploads.test_http_uploads import Upload
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+    from pathlib import Path
+
+    from support.clients.grpc_user import User
+
+MIB = 1 << 20
+FILM = os.urandom(3 * CHUNK_BYTES)
+SEALED = bytes(CHUNK_BYTES + TAG_BYTES)
+QUOTA = 13 * MIB
+BOUND = QUOTA + unused_limit_bytes(QUOTA) + unchecked_bytes(QUOTA) + len(FILM)  # on each node
+ROUNDS = 9  # of FILM, which is well above BOUND
+# Upkeep does not run, so only the uploads themselves can free space.
+SETTINGS = {
+    **CALM,
+    "cluster_heartbeat_s": 0.5,
+    "drive_silence_s": 3,
+    "drive_new_account_mb": 13,
+    "drive_overcommit": 99,
+}
+
+
+def started(folder: Path, nodes: int, capacity_mb: int) -> Iterator[Cluster]:
+    cluster = Cluster(folder, nodes=nodes, capacity_gb=capacity_mb / 1024, web_port=free_port(), **SETTINGS)
+    try:
+        yield cluster.start()
+    finally:
+        cluster.close()
+
+
+@pytest.fixture(scope="module")
+def large(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
+    yield from started(tmp_path_factory.mktemp("large"), 3, 1024)
+
+
+@pytest.fixture(scope="module")
+def small(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
+    """Start two nodes that FILM nearly fills."""
+    yield from started(tmp_path_factory.mktemp("small"), 2, 14)
+
+
+def someone(cluster: Cluster) -> User:
+    return cluster.enroll(f"{uuid.uuid4().hex}@example.org")
+
+
+def on_nodes(cluster: Cluster) -> int:
+    """Return the size of all chunks on the nodes, each counted once."""
+    files = {name: path for node_id in cluster.online() for name, path in cluster.chunk_files(node_id).items()}
+    return sum(path.stat().st_size for path in files.values())
+
+
+def cancel(user: User, upload_id: str) -> None:
+    request = pb.CancelUploadRequest(session_token=user.token, upload_id=upload_id)
+    user.cluster.uploads.CancelUpload(request, timeout=CALL_S)
+
+
+def put(user: User, upload_id: str) -> None:
+    header = pb.PutChunksHeader(session_token=user.token, upload_id=upload_id, first=0, count=3)
+    pieces = [pb.PutChunksRequest(chunk_data=FILM[start : start + MIB]) for start in range(0, len(FILM), MIB)]
+    user.cluster.uploads.PutChunks(iter([pb.PutChunksRequest(header=header), *pieces]), timeout=CALL_S)
+
+
+def tickets(user: User, upload_id: str) -> list[pb.ChunkTickets]:
+    return list(call(user, "GetUploadTickets", upload_id=upload_id, first=0, count=3).chunks)
+
+
+def send_without_receipts(user: User) -> Iterator[None]:
+    upload_id = user.begin("film", len(FILM))
+    while True:
+        for chunk in tickets(user, upload_id):
+            for ticket in chunk.tickets:
+                ask(ticket, chunk.chunk_id, SEALED)
+        yield
+
+
+def hide_a_copy(user: User) -> Iterator[None]:
+    while True:
+        upload_id = user.begin("film", len(FILM))
+        for chunk in tickets(user, upload_id):
+            for ticket in chunk.tickets:
+                ask(ticket, chunk.chunk_id, SEALED)
+            call(user, "RecordReceipts", upload_id=upload_id, chunks=[deliver(chunk, SEALED)])
+        cancel(user, upload_id)
+        yield
+
+
+def send_again(user: User) -> Iterator[None]:
+    upload_id = user.begin("film", len(FILM))
+    while True:
+        put(user, upload_id)
+        yield
+
+
+def send_too_little(user: User) -> Iterator[None]:
+    while True:
+        with suppress(grpc.RpcError):
+            user.upload("film", FILM, size=len(FILM) + 1)
+        yield
+
+
+def upload_and_delete(user: User) -> Iterator[None]:
+    while True:
+        user.delete(user.upload("film", FILM).file_id, permanent=True)
+        yield
+
+
+def upload_batches_and_delete(user: User) -> Iterator[None]:
+    while True:
+        folder_id = user.mkdir("folder")
+        for batch in range(6):
+            files = [small_file(f"{batch}-{number}", FILM[: MIB // 4], folder=folder_id) for number in range(7)]
+            assert all(outcome.file_id for outcome in user.upload_small(*files))
+        user.delete(folder_id, permanent=True)
+        yield
+
+
+@pytest.mark.parametrize(
+    "loop",
+    [send_without_receipts, hide_a_copy, send_again, send_too_little, upload_and_delete, upload_batches_and_delete],
+)
+def test_no_loop_takes_more_than_the_limit_and_an_operator_can_free_it_all(
+    large: Cluster, loop: Callable[[User], Iterator[None]]
+) -> None:
+    user = someone(large)
+    admin(large, "reclaim", "--yes")
+    before, rounds = on_nodes(large), loop(user)
+    for _ in range(ROUNDS):
+        next(rounds)
+        assert on_nodes(large) - before <= BOUND
+    for (upload_id,) in large.rows("SELECT upload_id FROM upload WHERE state = 'open' AND is_resumable"):
+        cancel(user, upload_id)
+    large.wait(lambda: large.used_bytes(user.email) == (0, 0))
+    assert "Freed" in admin(large, "reclaim", "--yes")
+    assert on_nodes(large) == before
+
+
+def test_a_ticket_does_not_bring_back_a_deleted_chunk(large: Cluster) -> None:
+    user = someone(large)
+    upload_id = user.begin("film", len(FILM))
+    chunk = tickets(user, upload_id)[0]
+    cancel(user, upload_id)
+    admin(large, "reclaim", "--yes")
+    assert {ask(ticket, chunk.chunk_id, SEALED)[0] for ticket in chunk.tickets} == {409}
+
+
+def by_stream(user: User, _: Path) -> None:
+    user.upload("film", FILM)
+
+
+def by_library(user: User, folder: Path) -> None:
+    (folder / "film").write_bytes(FILM)
+    with connected(user) as (transfers, _):
+        transfers.upload_file(folder / "film")
+
+
+def by_tus(user: User, _: Path) -> None:
+    Upload(Browser(user), FILM, "film").finish()
+
+
+def by_webdav(user: User, _: Path) -> None:
+    Dav(user)("PUT", "/film", 201, FILM)
+
+
+@pytest.mark.parametrize("upload", [by_stream, by_library, by_tus, by_webdav])
+def test_an_upload_waits_until_a_deleted_file_has_left_the_full_nodes(
+    small: Cluster, upload: Callable[[User, Path], None], tmp_path: Path
+) -> None:
+    user = someone(small)
+    admin(small, "reclaim", "--yes")
+    user.delete(user.upload("earlier", FILM).file_id, permanent=True)
+    upload(user, tmp_path)
+    file_id = user.resolve("/film").file.file_id
+    try:
+        assert user.download(file_id) == FILM
+    finally:
+        user.delete(file_id, permanent=True)
+
+
+def test_full_nodes_free_what_was_sent_without_receipts_for_somebody_else(small: Cluster) -> None:
+    admin(small, "reclaim", "--yes")
+    user, other = someone(small), someone(small)
+    upload_id = user.begin("film", len(FILM))
+    small.wait(lambda: tickets(user, upload_id), what="tickets")
+    for chunk in tickets(user, upload_id):
+        assert [ask(ticket, chunk.chunk_id, SEALED)[0] for ticket in chunk.tickets] == [200, 200]
+    cancel(user, upload_id)
+    folder_id = other.mkdir("folder")
+    for batch in range(2):
+        files = [small_file(f"{batch}-{number}", FILM[: MIB // 4], folder=folder_id) for number in range(7)]
+        assert all(outcome.file_id for outcome in other.upload_small(*files))
+    other.delete(folder_id, permanent=True)

@@ -1,0 +1,169 @@
+"""Check how .venv is set up, with the oldest supported pip and a package index that the test creates."""
+
+from __future__ import annotations
+
+import hashlib
+import os
+import shutil
+import socket
+import subprocess
+import sys
+import zipfile
+from contextlib import closing
+from pathlib import Path
+
+import pytest
+
+from support.program import ROOT, package_index_environment
+
+# For each Python version, the pip that `python -m venv` installs in its first release, with the digest of the wheel.
+OLDEST_PIP = {
+    (3, 11): ("22.3", "1daab4b8d3b97d1d763caeb01a4640a2250a0ea899e257b1e44b9eded91e15ab"),
+    (3, 12): ("23.2.1", "7ccf472345f20d35bdc9d1841ff5f313260c2c33fe417f48c30ac46cccabf5be"),
+    (3, 13): ("24.2", "2cd581cf58ab7fcfca4ce8efa6dcacd0de5bf8d0a3eb9ec927e07405f4d9e2a2"),
+    (3, 14): ("25.2", "6d67a2b4e7f14d8b31b8b52648866fa717f45a1eb70e83002f4331d07e953717"),
+}
+
+pytestmark = pytest.mark.timeout(600)  # each test starts pip several times, which takes seconds of CPU time
+
+
+class Checkout:
+    """A checkout of the project with its own package index, the folder `index`.
+
+    Its run.txt names packages from there.
+    """
+
+    def __init__(self, folder: Path) -> None:
+        self.folder = folder / "checkout"
+        self.index = folder / "index"
+        self.index.mkdir()
+        shutil.copytree(ROOT / "scripts", self.folder / "scripts", ignore=shutil.ignore_patterns("__pycache__"))
+        shutil.copytree(ROOT / "proto", self.folder / "proto")
+        (self.folder / "cloudgrpc" / "pb").mkdir(parents=True)
+        shutil.copy(ROOT / "cloudgrpc" / "pb" / "__init__.py", self.folder / "cloudgrpc" / "pb")
+
+    def offer(self, name: str, version: str, *metadata: str) -> str:
+        """Add a package to the index. Return the line that names it in a lock file."""
+        wheel = self.index / f"{name}-{version}-py3-none-any.whl"
+        about = f"{name}-{version}.dist-info"
+        with zipfile.ZipFile(wheel, "w") as file:
+            file.writestr(f"{name}.py", "")
+            file.writestr(
+                f"{about}/METADATA",
+                "\n".join(["Metadata-Version: 2.1", f"Name: {name}", f"Version: {version}", *metadata]),
+            )
+            file.writestr(f"{about}/WHEEL", "Wheel-Version: 1.0\nRoot-Is-Purelib: true\nTag: py3-none-any\n")
+            file.writestr(f"{about}/RECORD", f"{name}.py,,\n{about}/METADATA,,\n{about}/WHEEL,,\n{about}/RECORD,,\n")
+        return f"{name}=={version} --hash=sha256:{hashlib.sha256(wheel.read_bytes()).hexdigest()}\n"
+
+    def lock(self, *lines: str) -> None:
+        (self.folder / "scripts" / "locks" / "run.txt").write_text("".join(lines))
+
+    def set_up(self, **settings: str) -> subprocess.CompletedProcess[str]:
+        """Set up .venv as scripts/run.py does."""
+        kept = {name: value for name, value in os.environ.items() if not name.startswith(("PIP_", "PYTHON"))}
+        own = {"PIP_CONFIG_FILE": os.devnull, "PIP_NO_INDEX": "1", "PIP_FIND_LINKS": str(self.index)}
+        return subprocess.run(
+            [sys.executable, "-c", "import environment; environment.ensure('run')"],
+            cwd=self.folder / "scripts",
+            env={**kept, **own, **settings},
+            capture_output=True,
+            text=True,
+            check=False,
+        )
+
+    def installed(self) -> set[str]:
+        """Return the installed packages with their versions, without pip and setuptools."""
+        found = {path.stem for path in self.folder.glob(".venv/lib/*/site-packages/*.dist-info")}
+        return {each for each in found if not each.startswith(("pip-", "setuptools-"))}
+
+
+@pytest.fixture
+def checkout(tmp_path: Path, unpacked_pip: Path) -> Checkout:
+    """A checkout whose .venv contains only the oldest pip."""
+    checkout = Checkout(tmp_path)
+    venv = checkout.folder / ".venv"
+    subprocess.run([sys.executable, "-m", "venv", "--without-pip", str(venv)], check=True)
+    (packages,) = venv.glob("lib/*/site-packages")
+    shutil.copytree(unpacked_pip, packages, dirs_exist_ok=True)
+    return checkout
+
+
+@pytest.fixture(scope="module")
+def unpacked_pip(oldest_pip: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """The files of that pip, compiled once for all tests."""
+    folder = tmp_path_factory.mktemp("pip")
+    with zipfile.ZipFile(oldest_pip) as wheel:
+        wheel.extractall(folder)
+    subprocess.run([sys.executable, "-Em", "pip", "install", "--help"], cwd=folder, capture_output=True, check=True)
+    return folder
+
+
+@pytest.fixture(scope="module")
+def oldest_pip() -> Path:
+    """The wheel of the oldest pip. It is downloaded once from this machine's package index, and stored in .venv."""
+    version, digest = OLDEST_PIP.get(sys.version_info[:2], OLDEST_PIP[max(OLDEST_PIP)])
+    folder = Path(sys.prefix) / "oldest-pip"
+    wheel = folder / f"pip-{version}-py3-none-any.whl"
+    if not wheel.exists():
+        folder.mkdir(exist_ok=True)
+        wanted = folder / "wanted.txt"
+        wanted.write_text(f"pip=={version} --hash=sha256:{digest}\n")
+        command = [sys.executable, "-m", "pip", "download", "--quiet", "--no-deps", "--require-hashes"]
+        subprocess.run(
+            [*command, "--dest", str(folder), "-r", str(wanted)], env=package_index_environment(), check=True
+        )
+    return wheel
+
+
+@pytest.mark.parametrize("others", ["", "abcd"], ids=["one pip", "several pips"])
+def test_a_newer_release_of_a_locked_package_changes_nothing(checkout: Checkout, others: str) -> None:
+    """Old versions of pip request the newest version of a package if another package requires it with an extra."""
+    extra = ("Provides-Extra: links", "Requires-Dist: linker; extra == 'links'")
+    checkout.lock(
+        *(checkout.offer(name, "1.0") for name in others),
+        checkout.offer("viewer", "1.0", "Requires-Dist: parser[links]>=1"),
+        checkout.offer("parser", "1.0", *extra),
+        checkout.offer("linker", "1.0"),
+    )
+    checkout.offer("parser", "1.1", *extra)
+    done = checkout.set_up()
+    assert done.returncode == 0, done.stderr
+    assert checkout.installed() == {"viewer-1.0", "parser-1.0", "linker-1.0", *(f"{name}-1.0" for name in others)}
+
+
+def test_an_older_environment_is_replaced_when_the_lock_changes(checkout: Checkout) -> None:
+    checkout.lock(checkout.offer("viewer", "1.0", "Requires-Dist: parser<2"), checkout.offer("parser", "1.0"))
+    assert checkout.set_up().returncode == 0
+    checkout.lock(checkout.offer("parser", "2.0"))
+    done = checkout.set_up()
+    assert done.returncode == 0, done.stderr
+    assert checkout.installed() == {"parser-2.0"}
+
+
+def test_a_lock_without_a_dependency_is_reported(checkout: Checkout) -> None:
+    checkout.lock(checkout.offer("viewer", "1.0", "Requires-Dist: parser"))
+    done = checkout.set_up()
+    assert done.returncode == 1
+    assert "viewer 1.0 requires parser, which is not installed." in done.stderr
+    assert "scripts/locks/run.txt does not fit this Python" in done.stderr
+
+
+def test_packages_in_the_callers_pythonpath_do_not_count_as_installed(checkout: Checkout, tmp_path: Path) -> None:
+    checkout.lock(checkout.offer("parser", "1.0"))
+    with zipfile.ZipFile(checkout.index / "parser-1.0-py3-none-any.whl") as wheel:
+        wheel.extractall(tmp_path / "others")
+    done = checkout.set_up(PYTHONPATH=str(tmp_path / "others"))
+    assert done.returncode == 0, done.stderr
+    assert checkout.installed() == {"parser-1.0"}
+
+
+def test_without_a_package_index_the_cause_and_a_way_out_are_told(checkout: Checkout) -> None:
+    checkout.lock(checkout.offer("parser", "1.0"))
+    # The port is reserved, but nothing listens on it, so it refuses every connection.
+    with closing(socket.socket()) as silent:
+        silent.bind(("127.0.0.1", 0))
+        index = f"http://127.0.0.1:{silent.getsockname()[1]}/simple"
+        done = checkout.set_up(PIP_NO_INDEX="0", PIP_FIND_LINKS="", PIP_INDEX_URL=index, PIP_RETRIES="1", no_proxy="*")
+    assert done.returncode == 1
+    assert "The package index cannot be reached: check the network" in done.stderr

@@ -1,0 +1,88 @@
+"""Check the lock files: they pin every package with its digests, match pyproject.toml, and name no package index."""
+
+from __future__ import annotations
+
+import re
+import shutil
+import subprocess
+import sys
+import tomllib
+from importlib.metadata import requires
+from pathlib import Path
+
+import pytest
+from packaging.markers import default_environment
+from packaging.requirements import Requirement
+from packaging.utils import canonicalize_name
+
+ROOT = Path(__file__).resolve().parents[2]
+FLAVOURS = ("run", "build", "dev")
+
+
+def locked(flavour: str) -> dict[str, list[str]]:
+    """Return the digests of each package. The key is the package with its version and conditions."""
+    text = (ROOT / "scripts" / "locks" / f"{flavour}.txt").read_text(encoding="utf-8")
+    entries = re.findall(r"^([\w.-]+==.*?)(?: \\)?\n((?:    --hash=.*\n)*)", text, re.MULTILINE)
+    return {name: re.findall(r"sha256:([0-9a-f]{64})", digests) for name, digests in entries}
+
+
+@pytest.mark.parametrize("flavour", FLAVOURS)
+def test_every_package_is_pinned_with_digests_and_no_registry_is_named(flavour: str) -> None:
+    text = (ROOT / "scripts" / "locks" / f"{flavour}.txt").read_text(encoding="utf-8")
+    packages = locked(flavour)
+    assert len(packages) > 30
+    assert [name for name, digests in packages.items() if not digests] == []
+    assert not re.search(r"://|--index|--find-links|--extra-index|--trusted", text)
+
+
+def test_a_package_is_the_same_in_every_flavour() -> None:
+    run, build, dev = (locked(flavour) for flavour in FLAVOURS)
+    assert run.items() <= build.items() <= dev.items()
+
+
+@pytest.mark.parametrize("python", ["3.11", "3.12", "3.13", "3.14"])
+@pytest.mark.parametrize("flavour", FLAVOURS)
+def test_a_lock_holds_every_dependency_on_every_python(flavour: str, python: str) -> None:
+    """pip installs only what the lock file names, so nothing may be missing.
+
+    `pip check` ignores the requirements of extras.
+    """
+    machine = {**default_environment(), "python_version": python, "python_full_version": f"{python}.0", "extra": ""}
+    pinned = [Requirement(entry) for entry in locked(flavour)]
+    versions = {each.name: each.specifier for each in pinned if not each.marker or each.marker.evaluate(machine)}
+    project = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
+    extras = FLAVOURS[1 : FLAVOURS.index(flavour) + 1]
+    wanted = [*project["dependencies"], *(each for extra in extras for each in project["optional-dependencies"][extra])]
+    seen = set()
+    while wanted:
+        requirement = Requirement(wanted.pop())
+        name = canonicalize_name(requirement.name)
+        if (requirement.marker and not requirement.marker.evaluate(machine)) or str(requirement) in seen:
+            continue
+        seen.add(str(requirement))
+        assert name in versions, f"{requirement} is not in {flavour}.txt"
+        (version,) = versions[name]
+        assert requirement.specifier.contains(version.version, prereleases=True), f"{requirement}, not {version}"
+        wanted += [
+            each for extra in ("", *requirement.extras) for each in required_by(name, machine | {"extra": extra})
+        ]
+
+
+def required_by(name: str, machine: dict[str, str]) -> list[str]:
+    asked = [Requirement(each) for each in requires(name) or []]
+    taken = [each for each in asked if not each.marker or each.marker.evaluate(machine)]
+    for each in taken:
+        each.marker = None
+    return [str(each) for each in taken]
+
+
+def test_a_lock_that_does_not_fit_is_told(tmp_path: Path) -> None:
+    shutil.copytree(ROOT / "scripts", tmp_path / "scripts")
+    project = (ROOT / "pyproject.toml").read_text(encoding="utf-8")
+    for wanted, exit_code in ((project, 0), (project.replace('"pytest>=9', '"pytest>=8'), 1)):
+        (tmp_path / "pyproject.toml").write_text(wanted)
+        told = subprocess.run(
+            [sys.executable, tmp_path / "scripts" / "lock.py", "--check"], capture_output=True, text=True, check=False
+        )
+        assert told.returncode == exit_code, told.stderr
+    assert told.stdout == ("pyproject.toml asks for something else than dev.txt; run: python3 scripts/lock.py\n")

@@ -1,0 +1,228 @@
+"""Check README.md and docs/: commands must be valid, links must work, and quoted messages must exist in the code."""
+
+from __future__ import annotations
+
+import ast
+import difflib
+import functools
+import importlib
+import re
+import shlex
+from typing import TYPE_CHECKING
+
+import pytest
+
+from cloudgrpc import cli
+from cloudgrpc.about.command_tree import tree
+from cloudgrpc.admin.certs import role as certs_role
+from cloudgrpc.admin.role import ACTS
+from cloudgrpc.admin.secrets import role as secrets_role
+from cloudgrpc.admin.views import selection
+from cloudgrpc.client.session import Gateway, SessionStore
+from cloudgrpc.errors import CATALOGUE
+from cloudgrpc.shell.shell import Shell
+from support.manual import PAGES, ROOT, anchors, blocks, prose, spans
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from pathlib import Path
+
+    from cloudgrpc.about.command_tree import Word
+
+# What can stand before a command: a prompt, a line of a systemd unit, or variables.
+BEFORE = re.compile(r"^(?:\w*\$ +|ExecStart=\S*/|(?:[A-Z_]+=\S+ )+)")
+# Placeholders for which the parser expects a number or one of a few words. Such commands cannot be parsed.
+PLACEHOLDER = re.compile(r"[…\[|]|\b(?:PORT CAPACITY_GB|SIZE|SHELL)\b")
+
+
+def lines_to_type(text: str) -> Iterator[str]:
+    """Yield the lines of every code block."""
+    for _, block in blocks(text):
+        yield from block.splitlines()
+    for line in prose(text).splitlines():
+        if line.startswith("    "):
+            yield line.strip()
+
+
+def commands(text: str) -> Iterator[tuple[str, ...]]:
+    """Yield the words of every cloudgrpc command, from code blocks and from inline code."""
+    for typed in lines_to_type(text):
+        line = BEFORE.sub("", typed).replace("python3 scripts/run.py", "cloudgrpc")
+        if line.startswith("cloudgrpc "):
+            lexer = shlex.shlex(line, posix=True, punctuation_chars=True)
+            lexer.whitespace_split = True
+            words = list(lexer)
+            yield tuple(words[1 : next((at for at, word in enumerate(words) if word in {">", "<", "&&", "|"}), None)])
+    for span in spans(text):
+        if span.startswith("cloudgrpc ") and not PLACEHOLDER.search(span):
+            yield tuple(shlex.split(span.partition(" < ")[0])[1:])
+
+
+ALL = sorted({(page, words) for page, text in PAGES.items() for words in commands(text)})
+
+
+@pytest.mark.parametrize(("page", "words"), ALL, ids=lambda value: value if isinstance(value, str) else " ".join(value))
+def test_a_command_on_a_page_is_understood(page: str, words: tuple[str, ...], tmp_path: Path) -> None:
+    """Check a command with the role's parser, and then with the parser of its subcommand.
+
+    A wrong command raises an exception.
+    """
+    args = cli.parsed(words)
+    behind = list(getattr(args, "words", None) or [])
+    if args.module == cli.SANDBOX:
+        return
+    if args.role in {"shell", "pay"} and behind:
+        with Gateway("127.0.0.1:1") as gateway:
+            shell = Shell(gateway, SessionStore(tmp_path))
+            shell.commands[behind[0]].parser.parse_args(behind[1:])
+    elif args.role == "admin" and behind and behind[0] not in cli.ON_DATABASE:
+        importlib.import_module(ACTS[behind[0]]).parsed(behind)
+    elif args.role == "admin" and selection.given(args):
+        selection.chosen(args)
+    elif args.role == "certs" and behind:
+        certs_role.build_parser().parse_args(behind)
+    elif args.role == "secrets" and behind:
+        secrets_role.build_parser().parse_args(behind)
+
+
+def test_the_pages_show_commands_of_every_part() -> None:
+    """Check that the search for commands really finds them."""
+    roles = {"demo-cluster", "gateway", "node", "shell", "pay", "admin", "certs", "secrets"}
+    assert {words[0] for _, words in ALL} >= roles
+    assert len(ALL) >= 100
+
+
+@functools.cache
+def command_tree() -> Word:
+    args = cli.parsed(["man"])
+    return tree(args.parser, args.further)
+
+
+def unknown_word(words: list[str]) -> str:
+    """Return the first subcommand or option that does not exist, or "" if all exist. Arguments may be missing."""
+    at, options = command_tree(), {"-", "--help"}
+    for word in words:
+        below = {each.name: each for each in at.words}
+        at = below.get(word, at)
+        options |= {name for option in at.options for name in option.names}
+        is_option = word.startswith("-")
+        is_subcommand = below and not at.arguments and re.fullmatch(r"[a-z][a-z-]+", word)
+        if (is_option and word.partition("=")[0] not in options) or (is_subcommand and word not in below):
+            return word
+    return ""
+
+
+def test_every_short_mention_of_a_command_is_one() -> None:
+    """Check mentions such as `admin key add`, which omit the program's name and often the arguments."""
+    roles = {word.name: [word.name] for word in command_tree().words}
+    shell = next(word for word in command_tree().words if word.name == "shell")
+    roles = {**{word.name: ["shell", word.name] for word in shell.words}, **roles}
+    found, wrong = 0, []
+    for page, text in PAGES.items():
+        for span in spans(text):
+            words = re.sub(r"[\[\]…]|\.\.\.", " ", span).split()
+            if len(words) > 1 and words[0] in roles:
+                found += 1
+                if unknown := unknown_word([*roles[words[0]], *words[1:]]):
+                    wrong.append(f"{page}: `{span}`: there is no {unknown}")
+    assert wrong == []
+    assert found >= 100
+
+
+@pytest.mark.parametrize("page", PAGES)
+def test_every_script_that_a_page_names_exists(page: str) -> None:
+    named = set(re.findall(r"(?<![\w/])(?:scripts|tests|docs|proto)/[\w./-]*\w", PAGES[page]))
+    assert [name for name in sorted(named) if not (ROOT / name).exists()] == []
+
+
+@pytest.mark.parametrize("page", PAGES)
+def test_every_link_leads_somewhere(page: str) -> None:
+    text, folder = PAGES[page], (ROOT / page).parent
+    if page != "CHANGELOG.md":  # each release has the same headings
+        assert len(set(anchors(text))) == len(anchors(text)), "a second heading of one name has another anchor"
+    broken = []
+    for link in re.findall(r"\]\(([^)\s]+)\)", prose(text)):
+        path, _, anchor = link.partition("#")
+        target = (folder / path).resolve() if path else ROOT / page
+        if link.startswith("http"):
+            continue
+        if not target.exists() or (anchor and anchor not in anchors(target.read_text(encoding="utf-8"))):
+            broken.append(link)
+    assert broken == []
+
+
+def test_the_readme_leads_to_the_index_and_the_index_to_every_page() -> None:
+    assert "](docs/README.md)" in PAGES["README.md"]
+    pages = {page.removeprefix("docs/") for page in PAGES if page.startswith("docs/")} - {"README.md"}
+    assert [page for page in sorted(pages) if f"]({page})" not in PAGES["docs/README.md"]] == []
+
+
+def test_the_speeds_in_the_readme_are_measured_ones_with_tls() -> None:
+    speeds = re.findall(r"with TLS \| ([\d,]+) and ([\d,]+) ", PAGES["README.md"])
+    rows = re.findall(r"^\|(.*)\|$", PAGES["docs/running/performance.md"], flags=re.MULTILINE)
+    head, *table = [[cell.strip() for cell in row.split("|")] for row in rows]
+    measured = {cell for row in table for title, cell in zip(head, row, strict=False) if "TLS" in title}
+    assert speeds
+    assert {speed for pair in speeds for speed in pair} <= measured
+
+
+def test_the_readme_stays_short() -> None:
+    assert len(PAGES["README.md"].splitlines()) <= 150
+
+
+def quotes() -> Iterator[tuple[str, str]]:
+    """Yield the messages that a page quotes, with the page.
+
+    They are in table columns named "message" and in example sessions.
+    """
+    for page, text in PAGES.items():
+        for table in re.findall(r"^\| message \|.*\n((?:\|.*\n)+)", text, flags=re.MULTILINE):
+            yield from ((page, quote) for quote in re.findall(r"^\| `([^`]+)` \|", table, flags=re.MULTILINE))
+        for session in re.findall(r"^ {4}\$ cloudgrpc pay .*\n((?: {4}.*\n|\n)+)", text, flags=re.MULTILINE):
+            yield from ((page, line.strip()) for line in session.splitlines() if line.strip())
+
+
+FACT = re.compile(r"…|\[y/N\].*|\d[\d.,: ]*(?:[KMG]?B|XAF)?|(?<=[?:\]]) \S+$|\(MTN MoMo\)|^\w+:| {2,}")
+
+
+@functools.cache
+def spoken() -> list[str]:
+    """Return all string literals of the program and of scripts/."""
+    sources = [*(ROOT / "cloudgrpc").rglob("*.py"), *(ROOT / "scripts").glob("*.py")]
+    trees = [ast.parse(path.read_text(encoding="utf-8")) for path in sources]
+    return [
+        node.value
+        for each in trees
+        for node in ast.walk(each)
+        if isinstance(node, ast.Constant) and isinstance(node.value, str)
+    ]
+
+
+@pytest.mark.parametrize(("page", "quote"), list(quotes()))
+def test_a_quoted_message_is_the_programs(page: str, quote: str) -> None:
+    """Compare only the parts between names, sizes and other values."""
+    if quote == "cloudgrpc: command not found":  # a message of the system's shell
+        return
+    pieces = [piece.strip(" .") for piece in FACT.split(quote) if len(piece.strip(" .")) > 3]
+    missing = [piece for piece in pieces if not any(piece in literal for literal in spoken())]
+    if missing:
+        literals = [*(kind.words for kind in CATALOGUE.values()), *spoken()]
+        nearest = difflib.get_close_matches(missing[0], [one for one in literals if len(one) < 300], 1, 0.3)
+        pytest.fail(f'{page} quotes "{quote}", but the program does not say "{missing[0]}". Nearest: {nearest}')
+
+
+def test_the_pages_quote_messages() -> None:
+    """Check that the search for quoted messages really finds them."""
+    assert len(list(quotes())) >= 10
+
+
+@pytest.mark.parametrize(
+    "page", ["docs/developing/architecture.md", "docs/developing/CONTRIBUTING.md", "docs/developing/tuning.md"]
+)
+def test_every_module_that_a_page_names_exists(page: str) -> None:
+    """The page may name a module by its path in the package or in the repository."""
+    named = {span for span in spans(PAGES[page]) if re.fullmatch(r"(?:\w+/)*(?:\w+/|\w+\.py)", span)}
+    assert named
+    assert [
+        name for name in sorted(named) if not any((top / name).exists() for top in (ROOT / "cloudgrpc", ROOT))
+    ] == []

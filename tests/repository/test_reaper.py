@@ -1,0 +1,165 @@
+"""Check that the processes, folders and shared memory of a test run are removed, however the run ends."""
+
+from __future__ import annotations
+
+import os
+import signal
+import subprocess
+import sys
+import time
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import psutil
+import pytest
+
+from support.program import PATIENCE_S, ROOT
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+
+# A test run that starts a process in its own session, which ignores SIGHUP, SIGINT and SIGTERM. It prints the process
+# ID and the name of a folder.
+RUN = """
+import subprocess, sys, time
+from pathlib import Path
+from support.reaper import Reaper
+
+reaper = Reaper()
+folder = reaper.new_folder("cloudgrpc-test-reaper-")
+stubborn = "import signal, time; [signal.signal(n, signal.SIG_IGN) for n in (1, 2, 15)]; print(flush=1); time.sleep(99)"
+child = subprocess.Popen([sys.executable, "-c", stubborn], start_new_session=True, stdout=subprocess.PIPE)
+child.stdout.readline()
+print(child.pid, folder, flush=True)
+sys.stdin.readline()
+reaper.close()
+"""
+
+# scripts/test.py runs these tests on one worker. The worker is killed during the first test, and the whole run during
+# the second.
+TESTS = r"""
+import os, time
+from pathlib import Path
+
+def note(cluster, *more):
+    (Path(__file__).parent / "noted").write_text(" ".join(map(str, [os.getpid(), cluster.gateway.pid, *more])) + "\n")
+    time.sleep(600)
+
+def test_with_postgres(make_cluster, postgres):
+    server = (postgres.folder / "data" / "postmaster.pid").read_text().split()[0]
+    note(make_cluster(nodes=0), server, postgres.folder)
+
+def test_after_it(make_cluster, tmp_path):
+    note(make_cluster(nodes=0), tmp_path)
+"""
+
+
+class Run:
+    """A test run in a separate process, with the process and the folder that it created."""
+
+    def __init__(self) -> None:
+        self.process = subprocess.Popen(
+            [sys.executable, "-c", RUN],
+            env={**os.environ, "PYTHONPATH": str(ROOT / "tests"), "PYTHONSAFEPATH": "1"},
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            text=True,
+        )
+        assert self.process.stdout is not None
+        pid, folder = self.process.stdout.readline().split()
+        self.child, self.folder = psutil.Process(int(pid)), Path(folder)
+
+
+@pytest.fixture
+def start_run() -> Iterator[Callable[[], Run]]:
+    made: list[Run] = []
+
+    def start() -> Run:
+        made.append(Run())
+        return made[-1]
+
+    yield start
+    for run in made:
+        run.process.kill()
+        run.process.communicate()
+
+
+def wait(predicate: Callable[[], object], what: str, seconds: float = PATIENCE_S) -> None:
+    deadline = time.monotonic() + seconds
+    while not predicate():
+        assert time.monotonic() < deadline, f"not within {seconds:g} s: {what}"
+        time.sleep(0.02)
+
+
+def has_ended(process: psutil.Process) -> bool:
+    return not process.is_running() or process.status() == psutil.STATUS_ZOMBIE
+
+
+@pytest.mark.parametrize("number", [signal.SIGKILL, signal.SIGTERM, signal.SIGHUP, signal.SIGINT])
+def test_a_killed_run_takes_its_processes_and_folders_along_and_no_other_runs(
+    start_run: Callable[[], Run], number: signal.Signals
+) -> None:
+    ours, beside = start_run(), start_run()
+    ours.process.send_signal(number)
+    wait(lambda: has_ended(ours.child), "the end of its process")
+    wait(lambda: not ours.folder.exists(), "the end of its folder")
+    assert beside.child.is_running()
+    assert beside.folder.exists()
+
+
+def test_a_run_that_ends_well_returns_after_its_processes_and_keeps_what_it_did_not_remove(
+    start_run: Callable[[], Run],
+) -> None:
+    run = start_run()
+    run.process.communicate("\n", timeout=PATIENCE_S)
+    assert has_ended(run.child)
+    assert run.folder.exists()
+    run.folder.rmdir()
+
+
+def test_a_killed_worker_and_a_killed_script_leave_nothing(tmp_path: Path) -> None:
+    tests = tmp_path / "test_noting.py"
+    tests.write_text(TESTS)
+    noted = tmp_path / "noted"
+
+    def is_noted() -> bool:
+        return noted.exists() and noted.read_text().endswith("\n")
+
+    command = [ROOT / "scripts" / "test.py", "-c", ROOT / "pyproject.toml", "-p", "conftest", "-n", "1", tests]
+    environment = {**os.environ, "PYTHONPATH": str(ROOT / "tests")}
+    with (tmp_path / "said").open("wb") as said:
+        script = subprocess.Popen([sys.executable, *map(str, command)], env=environment, stdout=said, stderr=said)
+    try:
+        wait(is_noted, "the first test", 60)
+        worker, gateway, server, folder = noted.read_text().split()
+        noted.unlink()
+        first = [psutil.Process(int(pid)) for pid in (gateway, server)]
+        shared_memory = shared_memory_of(first[1])
+        os.kill(int(worker), signal.SIGKILL)
+        wait(lambda: all(map(has_ended, first)), "the end of the killed worker's processes")
+        wait(lambda: not Path(folder).exists(), "the end of PostgreSQL's folder")
+        assert not any(map(Path.exists, shared_memory))
+
+        wait(is_noted, "the second test, on a new worker", 60)
+        worker, gateway, folder = noted.read_text().split()
+        rest = [*psutil.Process(script.pid).children(recursive=True), psutil.Process(int(gateway))]
+        assert int(worker) in {process.pid for process in rest}
+        script.kill()
+        wait(lambda: all(map(has_ended, rest)), "the end of everything else")
+        wait(lambda: not Path(folder).exists(), "the end of the test's folder")
+    finally:
+        script.kill()
+        script.wait()
+        print((tmp_path / "said").read_text())
+
+
+def shared_memory_of(process: psutil.Process) -> list[Path]:
+    """Return the files of a process in shared memory, which remain if the process is killed.
+
+    This works only on Linux.
+    """
+    if not psutil.LINUX:
+        return []
+    files = [Path(mapped.path) for mapped in process.memory_maps() if mapped.path.startswith("/dev/shm/")]
+    assert files
+    return files

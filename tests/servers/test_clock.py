@@ -1,0 +1,259 @@
+"""Jumps of the clock, on both engines: who notices them, what waits for a confirmation, and what is corrected."""
+
+from __future__ import annotations
+
+import asyncio
+import inspect
+import re
+import time
+from typing import TYPE_CHECKING
+
+import pytest
+
+from cloudgrpc import config
+from cloudgrpc.actions.accounts.own_account import OwnAccount
+from cloudgrpc.actions.clock_watch import ClockWatch
+from cloudgrpc.actions.files.sharing import Sharing
+from cloudgrpc.actions.files.trash import Trash
+from cloudgrpc.core.accounts.rate_limit import RateLimit
+from cloudgrpc.core.clock import DAY_US
+from cloudgrpc.errors import ClockDiffers
+from cloudgrpc.meta import schema
+from cloudgrpc.meta.accounts import closed_accounts, rate_limits
+from cloudgrpc.meta.clock import confirmed, moments
+from cloudgrpc.meta.database.backup import columns_of
+from cloudgrpc.meta.db import now
+from cloudgrpc.meta.events import events
+from cloudgrpc.meta.files import changes
+from cloudgrpc.meta.models import Share, new_id
+from cloudgrpc.meta.nodes import nodes
+from cloudgrpc.meta.replication import orphans
+from cloudgrpc.meta.tables import TABLES
+from cloudgrpc.meta.transfers import uploads
+from cloudgrpc.system.machine_clocks import MachineClocks, clock_id
+from cloudgrpc.trust.authority import Authority
+from cloudgrpc.trust.credentials import Credentials
+from cloudgrpc.trust.gateway_credentials import FOLDER, certify, open_gateway_credentials
+from cloudgrpc.trust.identity import THE_GATEWAY
+from support.faults.backdating import postgres_clock
+from support.metadata.meta_database import HOUR, SECOND, Meta, opened, shortages, visitor
+from support.metadata.payments import BOSS, TIER, Shop
+from support.servers.campay_sandbox import SandboxServer
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from pathlib import Path
+
+pytestmark = [pytest.mark.quick, pytest.mark.usefixtures("keyring")]
+
+REAL_NS = time.time_ns
+GRACE = 3 * DAY_US
+
+
+class Machine(MachineClocks):
+    """A gateway and its database on one machine without a time server."""
+
+    def __init__(self, meta: Meta) -> None:
+        self.meta = meta
+        self.ahead_us = self.own_us = self.slept_us = 0
+        self.has_time_server = False
+
+    def wall(self) -> int:
+        return REAL_NS() // 1000 + self.ahead_us + self.own_us
+
+    def monotonic(self) -> int:
+        return super().monotonic() + self.slept_us
+
+    def synchronized(self) -> int | None:
+        return self.wall() if self.has_time_server else None
+
+    def set(self, days: float) -> None:
+        self.ahead_us = int(days * DAY_US)
+        if self.meta.is_postgres:
+            self.meta.sql(postgres_clock(self.ahead_us // SECOND))
+
+    def start(self) -> bool:
+        self.watch = ClockWatch(self.meta.database, config.Config(), self)
+        return self.check()
+
+    def check(self) -> bool:
+        """Check the clock, and return whether the time is confirmed."""
+        asyncio.run(self.watch.check())
+        return self.meta.read(confirmed.is_confirmed)
+
+    def jump(self, days: float) -> bool:
+        self.set(days)
+        return self.check()
+
+    def confirm(self) -> None:
+        asyncio.run(self.watch.confirm(BOSS, self.meta.run(now)))
+
+
+@pytest.fixture
+def machine(settings: config.Database, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Machine]:
+    monkeypatch.setenv("PGOPTIONS", "-c search_path=public,pg_catalog")
+    with opened(settings, tmp_path) as meta:
+        machine = Machine(meta)
+        monkeypatch.setattr(time, "time_ns", lambda: REAL_NS() + machine.ahead_us * 1000)
+        meta.run(schema.migrate)
+        meta.run(schema.cluster_id)
+        assert machine.start()
+        yield machine
+
+
+def store_what_expires(meta: Meta) -> None:
+    alice, bob = meta.enroll(), meta.enroll()
+    meta.run(changes.trash, alice, meta.put(alice, "trashed", 1))
+    meta.run(closed_accounts.close, bob, meta.prove(bob.email), 30 * DAY_US, visitor())
+    meta.orphan(alice)
+    meta.compare("pool", new_id(), listed_at=0)
+    meta.begin(alice, "unfinished", 1)
+    at = meta.run(now)
+    meta.sql(f"UPDATE upload SET is_resumable = TRUE, lease_until_at = {at + 2 * DAY_US} WHERE state = 'open'")
+    meta.sql(f"UPDATE session SET expires_at = {at + DAY_US}")
+    share = {"entry": alice.root_id, "account": alice.account_id, "email": bob.email, "permission": "read"}
+    meta.run(Share.create, share_id=new_id(), created_at=at, until_at=at + HOUR, **share)
+
+
+EVERYTHING = {"trash.ended", "account.removed", "session.expired", "share.ended", "orphan", "stray", "upload"}
+
+
+def expire(meta: Meta) -> set[str]:
+    """Run everything that deletes by age, and return what found something."""
+    asyncio.run(Trash(meta.database, config.Drive()).end_old())
+    asyncio.run(OwnAccount(meta.database, 30 * 86400).tidy())
+    asyncio.run(Sharing(meta.database).end_expired())
+    found = {kind: meta.events(kind) for kind in EVERYTHING} | {
+        "orphan": meta.run(orphans.doom_orphans, GRACE, 10),
+        "stray": meta.run(orphans.due_strays, "pool", GRACE, 1, 10),
+        "upload": meta.run(uploads.expired, 10),
+    }
+    return {kind for kind, some in found.items() if some}
+
+
+def test_nothing_expires_after_a_jump_until_an_operator_confirms_it(machine: Machine) -> None:
+    meta = machine.meta
+    store_what_expires(meta)
+    meta.run(events.number, 100)
+    machine.set(35)
+    for _ in ("before the jump is noticed", "afterwards"):
+        assert not expire(meta)
+        assert not meta.run(events.sweep, DAY_US, 100)
+        assert not meta.run(nodes.call_late, HOUR)
+        assert not machine.check()
+    with pytest.raises(ClockDiffers):
+        asyncio.run(machine.watch.confirm(BOSS, REAL_NS() // 1000))
+    assert not machine.start()
+    machine.confirm()
+    assert expire(meta) == EVERYTHING
+    assert meta.events("clock.jumped") == meta.events("clock.confirmed") == 1
+
+
+def test_what_was_stored_in_the_future_expires_by_its_own_rule(machine: Machine) -> None:
+    machine.jump(350)
+    store_what_expires(machine.meta)
+    assert machine.jump(0)
+    assert not expire(machine.meta)
+    machine.has_time_server = True
+    assert machine.jump(31)
+    assert expire(machine.meta) == EVERYTHING
+
+
+def test_a_clock_that_was_behind_shortens_no_lifetime(machine: Machine) -> None:
+    store_what_expires(machine.meta)
+    assert not machine.jump(-3500)
+    machine.meta.sql("UPDATE upload SET state = 'abandoned'")
+    machine.meta.sql("DELETE FROM session")
+    store_what_expires(machine.meta)
+    assert machine.jump(0)
+    assert expire(machine.meta) == {"share.ended"}  # whose end its owner chose
+
+
+def test_moments_from_the_future_hold_nothing_back_even_without_a_confirmation(machine: Machine) -> None:
+    meta, resend = machine.meta, [RateLimit("code", HOUR, 1)]
+    machine.jump(35)
+    machine.confirm()
+    alice = meta.enroll()
+    meta.add_node("dead")
+    meta.add_node("spare")
+    meta.run(changes.trash, alice, meta.put(alice, "trashed", 1, on=("pool", "dead")))
+    meta.set_offline("dead")
+    meta.run(nodes.note_inventory, "pool", is_collecting=True, files=0, unknown=0)
+    meta.run(nodes.take_lease, "upkeep", "one", 15 * SECOND)
+    meta.run(rate_limits.take, resend)
+    assert not machine.jump(0)
+    assert meta.run(nodes.take_lease, "upkeep", "other", 15 * SECOND)
+    assert meta.run(rate_limits.take, resend) == 0
+    assert 0 < meta.run(rate_limits.take, resend) <= HOUR
+    assert meta.run(shortages, 2, 0, 10)
+    assert "pool" in meta.run(nodes.due_for_inventory, 0)
+    assert meta.compare("pool").missing == 1
+    assert "pool" in meta.run(nodes.call_late, 0)
+    assert asyncio.run(Trash(meta.database, config.Drive()).empty(alice)).entries == 1
+
+
+def test_payments_complete_whichever_way_the_clock_jumped(machine: Machine) -> None:
+    meta = machine.meta
+    with SandboxServer() as campay:
+        shop = Shop(meta.database, campay.settings())
+        shop.act(shop.payments.buy(meta.enroll(), TIER, "mtn_momo", "237670000012", ""))  # stays pending
+        machine.jump(35)
+        shop.act(shop.settling.look_due())
+        shop.act(shop.payments.buy(meta.enroll(), TIER, "mtn_momo", "237670000018", ""))  # unclear
+        machine.jump(0)
+        for transaction in campay.sandbox.transactions.values():
+            transaction.status = "SUCCESSFUL"
+        shop.act(shop.settling.look_due())
+        shop.close()
+    assert meta.rows("SELECT state FROM payment") == [("completed",)] * 2
+
+
+def test_a_night_asleep_or_off_needs_no_confirmation_but_a_week_needs_another_machine(machine: Machine) -> None:
+    machine.slept_us = DAY_US // 2
+    assert machine.jump(0.5)
+    machine.set(1)
+    assert machine.start()
+    machine.set(8)
+    assert not machine.start()
+    machine.watch.hear("here", clock_id(), machine.wall())
+    assert not machine.check()
+    machine.watch.hear("wrong", "a", machine.wall() - HOUR)
+    machine.watch.hear("right", "b", machine.wall())
+    machine.watch.hear("beside it", "b", machine.wall())
+    assert not machine.check()
+    machine.watch.hear("third", "c", machine.wall())
+    assert machine.check()
+    assert machine.meta.events("clock.jumped") == 1
+
+
+def test_two_gateways_count_one_jump_once(machine: Machine) -> None:
+    other = Machine(machine.meta)
+    other.start()
+    assert not machine.jump(0.1)
+    assert not other.jump(0.1)
+    assert machine.meta.events("clock.jumped") == 1
+    machine.set(0)
+    assert other.jump(0)
+
+
+def test_a_gateway_that_starts_with_another_time_than_the_database_needs_a_second_opinion(machine: Machine) -> None:
+    wrong = Machine(machine.meta)
+    wrong.own_us = 35 * DAY_US
+    assert not wrong.start()
+    assert not wrong.check()
+    assert machine.check()
+    assert wrong.check()
+    assert asyncio.run(wrong.watch.warnings()) == ["This gateway's clock is 35 days ahead of the database's."]
+
+
+def test_a_gateway_replaces_its_certificate_from_the_future(tmp_path: Path) -> None:
+    Authority.create(tmp_path / FOLDER)
+    early = Authority.open(tmp_path / FOLDER, clock=lambda: time.time() + 35 * 86400)
+    serial = certify(early, Credentials(tmp_path / FOLDER, THE_GATEWAY), ["localhost"])
+    assert open_gateway_credentials(config.Config(data=config.Data(str(tmp_path)))).serial != serial
+
+
+def test_every_column_that_holds_a_moment_has_a_limit_or_a_reason_for_none() -> None:
+    named = re.findall(r"\b[A-Z]\w+\.(?:\w+_)?at\b", inspect.getsource(moments))
+    columns = {f"{table.__name__}.{column}" for table in TABLES for column in columns_of(table)}
+    assert set(named) == {one for one in columns if one.endswith(("_at", ".at"))}

@@ -1,0 +1,194 @@
+"""Kill gateways, nodes and the primary database under load. All that was acknowledged must be there, once."""
+
+from __future__ import annotations
+
+import itertools
+import random
+import shutil
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, closing
+from dataclasses import replace
+from functools import partial
+from typing import TYPE_CHECKING
+
+import pytest
+
+from support.acknowledged_files import RECOUNT, dice
+from support.clients.busy_user import BusyUser
+from support.faults.backdating import execute
+from support.program import FAULTS, HOST, free_port
+from support.servers.campay_sandbox import SandboxServer
+from support.servers.pgbouncer import pooled
+from support.servers.postgres import Postgres
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+    from pathlib import Path
+
+    from support.cluster import Cluster
+    from support.servers.s3 import S3Server
+
+LAUNCHER = FAULTS / "sandbox_launcher.py"
+NODES = ("node1", "node2", "node3", "node4")
+STARTER_BYTES = 250 << 20
+WRITES_WITHIN_S = 30
+START_S = 90  # on a busy machine
+FAULT_EVERY_S = 5
+
+
+class Site:
+    """Two gateways with default intervals, four nodes, a primary and a standby. The second gateway uses poolers."""
+
+    def __init__(self, make_cluster: Callable[..., Cluster], primary: Postgres, folder: Path, stack: ExitStack) -> None:
+        self.primary = primary
+        self._stack = stack
+        stack.callback(primary.stop)
+        self.database = primary.fresh_database()
+        self.standby = primary.standby()
+        stack.callback(self.standby.stop)
+        self.campay = stack.enter_context(SandboxServer())
+        direct = [self.database, replace(self.database, port=self.standby.port)]
+        self.gateways = [
+            make_cluster(
+                start=False,
+                quick=False,
+                capacity_gb=500,
+                database=self.database,
+                database_host=",".join(f"{HOST}:{place.port}" for place in places),
+                web_port=free_port(),
+                payments_look_s=1,
+                **self.campay.variables(),
+            )
+            for places in (direct, [stack.enter_context(pooled(place, folder)) for place in direct])
+        ]
+        self.first, second = self.gateways
+        self.addresses = [gateway.address for gateway in self.gateways]
+        self._start_gateway(self.first)
+        shutil.copytree(self.first.data / "secrets", second.data / "secrets")
+        self._start_gateway(second)
+
+    def start_nodes(self, s3: S3Server) -> None:
+        """Start the nodes, the last one on the object store."""
+        for node_id in NODES:
+            how = s3.node_arguments(s3.new_url()) if node_id == NODES[-1] else {"more_words": []}
+            how["more_words"] += ["--gateway", ",".join(self.addresses)]
+            self.first.start_node(node_id, **how)
+
+    def faults(self, rng: random.Random) -> Iterator[Callable[[Callable[[], None]], None]]:
+        """Yield functions that kill something, call their argument, and mend it. Each four have every kind."""
+        for node_id in itertools.cycle(reversed(NODES)):
+            gateways = [partial(self._kill_gateway, gateway) for gateway in self.gateways]
+            yield from rng.sample([self._kill_primary, partial(self._kill_node, node_id), *gateways], 4)
+
+    def _start_gateway(self, cluster: Cluster) -> None:
+        cluster.wait_ready(cluster.start_gateway(LAUNCHER, ready=False), cluster.port, START_S)
+
+    def _kill_gateway(self, cluster: Cluster, meanwhile: Callable[[], None]) -> None:
+        cluster.kill_gateway()
+        meanwhile()
+        self._start_gateway(cluster)
+
+    def _kill_node(self, node_id: str, meanwhile: Callable[[], None]) -> None:
+        self.first.kill(node_id)
+        meanwhile()
+        self.first.node(node_id).start()
+        self.first.wait(lambda: "joined" in self.first.node(node_id).said, START_S, f"{node_id} back")
+
+    def _kill_primary(self, meanwhile: Callable[[], None]) -> None:
+        self.primary.kill()
+        self.standby.promote()
+        former, self.primary = self.primary, self.standby
+        former.stop()
+        self.first.database = replace(self.database, port=self.primary.port)
+        meanwhile()
+        self.standby = self.primary.standby(former.port)
+        self._stack.callback(self.standby.stop)
+
+
+@pytest.mark.parametrize(
+    ("seconds", "people", "pause_s"),
+    [
+        pytest.param(60, 2, 1.0, id="one minute", marks=pytest.mark.timeout(500)),
+        pytest.param(600, 6, 0.5, id="ten minutes", marks=[pytest.mark.soak, pytest.mark.timeout(1800)]),
+    ],
+)
+def test_all_that_was_acknowledged_survives_the_death_of_any_part(
+    *,
+    make_cluster: Callable[..., Cluster],
+    postgres: Postgres,
+    s3: S3Server,
+    tmp_path: Path,
+    seconds: int,
+    people: int,
+    pause_s: float,
+) -> None:
+    rng = dice()
+    with ExitStack() as stack:
+        site = Site(make_cluster, Postgres(postgres.reaper), tmp_path, stack)
+        site.start_nodes(s3)
+        friend = site.first.enroll("friend@example.org").email
+        users = []
+        for number in range(people):
+            addresses = ",".join(site.addresses[:: -1 if number % 2 else 1])
+            user = BusyUser(
+                site.first.enroll(f"user{number}@example.org"), addresses, friend, random.Random(rng.random())
+            )
+            users.append(stack.enter_context(closing(user)))
+        run_with_faults(site, users, rng, seconds, pause_s)
+        check_payments(site, users)
+        for user in users:
+            user.check()
+        assert site.first.rows(f"SELECT 1 FROM copy WHERE node_id = '{NODES[-1]}'"), "the object store got nothing"
+    for kind in ("files", "shares", "links", "payments"):
+        print(kind, count := sum(len(getattr(user, kind)) for user in users))
+        assert count, f"no {kind} were acknowledged"
+    for gateway in site.gateways:
+        assert "Traceback" not in gateway.gateway.err.read_text()
+
+
+def run_with_faults(site: Site, users: list[BusyUser], rng: random.Random, seconds: int, pause_s: float) -> None:
+    stop, ends_s = threading.Event(), time.monotonic() + seconds
+
+    def has_everybody_written(since_s: float) -> bool:
+        for one in working:
+            if one.done():
+                one.result()
+        return all(user.wrote_s > since_s for user in users)
+
+    def wait_for_writes() -> None:
+        began_s = time.monotonic()
+        site.first.wait(partial(has_everybody_written, began_s), WRITES_WITHIN_S, "an upload by every user")
+        print(f"{getattr(fault, 'func', fault).__name__}: writes went on after {time.monotonic() - began_s:.1f} s")
+
+    with ThreadPoolExecutor(len(users)) as threads:
+        working = [threads.submit(user.work, stop, pause_s) for user in users]
+        try:
+            for number, fault in enumerate(site.faults(rng), 1):
+                next_s = time.monotonic() + FAULT_EVERY_S
+                fault(wait_for_writes)
+                time.sleep(max(next_s - time.monotonic(), 0))
+                if number >= 4 and time.monotonic() > ends_s:
+                    break
+        finally:
+            stop.set()
+    for one in working:
+        one.result()
+
+
+def check_payments(site: Site, users: list[BusyUser]) -> None:
+    """Check that all money that Campay collected has bought storage once, and that the books are right."""
+    cluster = site.first
+    execute(cluster, "UPDATE payment SET look_at = 1 WHERE state = 'processing'")
+    completed = "SELECT account_id FROM payment WHERE state = 'completed'"
+    collected = site.campay.sandbox.transactions
+    cluster.wait(lambda: len(cluster.rows(completed)) == len(collected), START_S, "storage for all that was paid")
+    for busy in users:
+        is_own = f"account_id = '{busy.user.user_id}'"
+        stored = [one for (one,) in cluster.rows(f"SELECT payment_id FROM payment WHERE {is_own} ORDER BY created_at")]
+        assert busy.payments in (stored, stored[:-1])  # the last answer may have been lost
+        bought = len(cluster.rows(f"{completed} AND {is_own}")) * STARTER_BYTES
+        assert cluster.rows(f"SELECT quota_bytes FROM account WHERE {is_own}") == [(busy.first_quota + bought,)]
+    for email, used, reserved, *recounted in cluster.rows(RECOUNT):
+        assert [used, reserved] == recounted, email

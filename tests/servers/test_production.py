@@ -1,0 +1,195 @@
+"""Test the files of scripts/deploy, and `doctor --production` with a drive behind their proxy."""
+
+from __future__ import annotations
+
+import json
+import os
+import shutil
+import socket
+import subprocess
+from contextlib import closing
+from pathlib import Path
+from string import Template
+
+import pytest
+import requests
+
+from cloudgrpc import Drive, cli
+from cloudgrpc.doctor.checks_recovery import judge_space, judge_standbys
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+from support.cluster import CALM
+from support.manual import ROOT
+from support.program import HOST, _is_heard, free_port
+from support.servers.campay_sandbox import SandboxServer
+from support.servers.smtp import Certificate
+from support.tls_cluster import TlsCluster
+
+DEPLOY = ROOT / "scripts" / "deploy"
+
+
+def tool(name: str) -> str:
+    found = shutil.which(name) or shutil.which(f"/usr/sbin/{name}")
+    return found or (pytest.fail if os.environ.get("CI") else pytest.skip)(f"needs {name}")
+
+
+@pytest.fixture(scope="module")
+def site(real_disk):
+    """A cluster with certificates behind nginx. `url`: its public address; `roots`: whom its clients trust."""
+    folder, port, web, http = real_disk, free_port(), free_port(), free_port()
+    nginx = [tool("nginx"), "-p", folder, "-c", "nginx.conf", "-e", "stderr"]
+    settings = {"web_port": web, "http_port": http, "gateway_behind_proxy": True, "campay_webhook_key": "k" * 32}
+    cluster = TlsCluster(folder, nodes=2, web_public_url=f"https://{HOST}:{port}", **settings, **CALM)
+    cluster.settings["node_direct"] = False  # all bytes must pass the proxy
+    shown = Certificate.make(folder)
+    cluster.url, cluster.roots = cluster.settings["web_public_url"], str(folder / "roots.pem")
+    Path(cluster.roots).write_bytes(shown.file.read_bytes() + cluster.ca.read_bytes())
+    server = (
+        Template((DEPLOY / "nginx.conf.template").read_text())
+        .safe_substitute(DRIVE_PORT=f"{HOST}:{port}", DRIVE_GATEWAY=HOST, DRIVE_GRPC="grpcs")
+        .replace(":50051;", f":{cluster.port};")
+        .replace(":8080;", f":{web};")
+        .replace(":9090;", f":{http};")
+        .replace("/etc/cloudgrpc/tls/fullchain.pem", str(shown.file))
+        .replace("/etc/cloudgrpc/tls/privkey.pem", str(shown.key))
+    )
+    folders = "".join(f"{kind}_temp_path {kind};" for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
+    whole = f"daemon off; master_process off; pid pid; events {{}} http {{ access_log access; {folders}\n{server} }}"
+    (folder / "nginx.conf").write_text(whole)
+    subprocess.run([*nginx, "-t"], check=True)
+    with closing(cluster), subprocess.Popen(nginx) as proxy:
+        try:
+            cluster.start().wait(lambda: _is_heard(port))
+            alice = cluster.enroll("alice@example.org")
+            alice.upload("first", b"needs the master key")
+            cluster.key = alice.add_key().key
+            yield cluster
+        finally:
+            proxy.kill()
+
+
+@pytest.fixture
+def run(tmp_path, monkeypatch, capsys):
+    """Return a function that runs a command, for `site` or for an empty folder, and returns exit code and output."""
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path))
+
+    def command(line, site=None, **settings):
+        usual = {"gateway_port": free_port(), "web_port": 0}
+        if site:
+            usual = site.settings | {"gateway_port": site.port, "data_folder": site.data, "tls_ca_file": site.roots}
+        with monkeypatch.context() as environment:
+            for name, value in (usual | {"logging_level": "info"} | settings).items():
+                environment.setenv(name if name.isupper() else f"CLOUDGRPC_{name.upper()}", str(value))
+            return cli.run(line.split()), capsys.readouterr().out
+
+    return command
+
+
+@pytest.fixture
+def problems(run):
+    def ask(site=None, flags="--production", standing="wrong", **settings):
+        checks = json.loads(run(f"doctor --json {flags}", site, **settings)[1])["checks"]
+        return {each["check"]: each["words"] for each in checks if each["standing"] == standing}
+
+    return ask
+
+
+def test_the_proxy_carries_webdav_and_grpc_and_logs_no_secret(site, run, tmp_path):
+    def call(verb, path, **more):
+        return requests.request(verb, site.url + path, auth=("", site.key), verify=site.roots, timeout=60, **more)
+
+    assert call("GET", "/s/hush").status_code == 404
+    assert call("GET", "/webhooks/campay?signature=hush").status_code == 403
+    assert "cloudgrpc_can_write" not in call("GET", "/metrics").text
+    data = os.urandom(5 << 20)
+    assert call("PUT", "/dav/a", data=data).status_code == 201
+    assert call("MOVE", "/dav/a", headers={"Destination": f"{site.url}/dav/b%20c"}).status_code == 201
+    with Drive(site.url.removeprefix("https://"), key=site.key, ca_file=site.roots) as drive:
+        drive.download("/b c", tmp_path / "got")
+        drive.upload(tmp_path / "got", "/again")
+    assert call("GET", "/dav/again").content == data
+    logged = (site.folder / "access").read_text()
+    assert "/dav/a" in logged
+    assert "hush" not in logged
+
+
+def test_each_step_takes_its_line_off_the_checklist(site, run, problems):
+    assert {*problems(site)} == {"mail", "spare space", "keys", "backup", "restore"}
+    for step in ("secrets backup saved", "admin backup backup", "doctor --try-restore backup"):
+        assert run(step, site)[0] == 0
+    assert {*problems(site)} == {"mail", "spare space"}
+    assert not [*site.data.glob("restore-trial-*")]
+
+    os.utime(site.data / "restore-tried", (0, 0))
+    site.change("UPDATE event SET at = at - 27 * 3600 * 1000000 WHERE kind = 'backup.made'")
+    Path("cut").write_bytes(Path("backup").read_bytes()[:-9])
+    assert {*problems(site, "--try-restore cut")} == {*problems(site, "--try-restore none")} == {"restore"}
+    assert "Master key" in problems(site, "--try-restore backup", encryption_master_key="A" * 43 + "=")["restore"]
+    assert {*problems(site)} == {"mail", "spare space", "backup", "restore"}
+
+
+def test_the_public_address_is_tried_from_outside(site, problems):
+    assert "not trusted" in problems(site, tls_ca_file="")["tls"]
+    assert "rate limit" in problems(site, gateway_behind_proxy=False)["tls"]
+    with SandboxServer() as sandbox:
+        campay = sandbox.variables()
+        assert "checks signatures" in problems(site, standing="ok", **campay)["webhook"]
+        found = problems(site, f"--production --webhook {site.url}/", **campay)
+    assert "answers with 200" in found["webhook"]
+    assert "sandbox mode" in found["payments"]
+
+
+def test_a_page_port_of_another_program_is_found(site, problems):
+    with socket.create_server((HOST, 0)) as other:
+        for beside in (None, site):
+            found = problems(beside, "", web_port=other.getsockname()[1])
+            assert "is in use" in found.get("ports", ""), found
+
+
+def test_the_checklist_ends_with_what_is_left_and_creates_nothing(run, postgres_database, tmp_path):
+    code, out = run("doctor --production", **postgres_database.environment)
+    left = [tuple(line.split()[:2]) for line in out.partition("Left to do:\n")[2].splitlines()]
+    assert code == 1
+    assert {("must", "tls"), ("must", "monitoring"), ("must", "cluster"), ("should", "replica")} <= {*left}
+    assert left == sorted(left, key=lambda line: line[0])
+    assert "Please report" not in out
+    assert not [*tmp_path.iterdir()]
+
+
+@pytest.mark.parametrize(
+    ("sizes", "last", "standing"),
+    [
+        ([10, 10, 10], {}, "ok"),
+        ([7, 7, 7, 7], {}, "ok"),
+        ([6, 6, 6, 99], {}, "wrong"),
+        ([99, 99, 9], {}, "wrong"),
+        *(([99, 99, 99], {state: "x"}, "wrong") for state in ("offline_since", "draining_since", "reason")),
+    ],
+)
+def test_two_copies_of_ten_bytes_must_fit_without_the_largest_node(sizes, last, standing):
+    nodes = [pb.NodeInfo(storage_capacity=size) for size in sizes]
+    nodes[-1].MergeFrom(pb.NodeInfo(**last))
+    assert judge_space(nodes, 2, 10).standing == standing
+
+
+def test_only_a_connected_synchronous_standby_is_enough():
+    states = [(1, True), (1, False), (0, True), (0, False)]
+    assert [judge_standbys(*state).standing for state in states] == ["ok", "wrong", "wrong", "note"]
+
+
+def test_systemd_accepts_the_units(tmp_path):
+    for unit in (DEPLOY / "systemd").iterdir():
+        (tmp_path / unit.name).write_text(unit.read_text().replace("/opt/cloudgrpc/bin/cloudgrpc", "/bin/true"))
+    ran = subprocess.run([tool("systemd-analyze"), "verify", *tmp_path.iterdir()], capture_output=True, check=True)
+    assert b"cloudgrpc" not in ran.stderr
+
+
+def test_the_containers_settings_accept_the_secrets_which_are_made_once(run):
+    Path("config.toml").write_text((DEPLOY / "gateway.toml").read_text().replace("/run/keys", "secrets"))
+    made = []
+    for _ in range(2):
+        subprocess.run([DEPLOY / "make-secrets.sh"], check=True)
+        made.append({path.read_text() for path in Path("secrets").iterdir()})
+    assert made[0] == made[1]
+    assert len(made[0]) == 5
+    assert run("secrets list")[0] == 0

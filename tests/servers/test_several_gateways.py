@@ -1,0 +1,219 @@
+"""Clients and nodes that know several gateways, and a gateway that starts before its database."""
+
+from __future__ import annotations
+
+import os
+import shutil
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+import pytest
+import requests
+
+from cloudgrpc import Drive, cli, config
+from cloudgrpc.client.session import Gateway
+from cloudgrpc.client.trusted_gateways import connect
+from cloudgrpc.errors import Exit, GatewayUnreachable, PlaintextCall, TlsExpected
+from cloudgrpc.network import rpc
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+from support.clients import direct_client
+from support.clients.admin_cli import admin, admin_key
+from support.clients.grpc_user import CALL_S, refused
+from support.clients.json_client import WebClient
+from support.cluster import CALM, Cluster
+from support.program import HOST, PATIENCE_S, free_port
+from support.servers.tcp_proxy import Line
+from support.tls_cluster import TlsCluster
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+    from pathlib import Path
+
+    from support.servers.postgres import Database, Postgres
+
+    Pair = tuple[Cluster, Cluster]
+
+PUBLIC_URL = "https://drive.invalid"
+
+
+@pytest.fixture(scope="module")
+def pair(postgres: Postgres, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Pair]:
+    database = postgres.fresh_database()
+    settings = {**CALM, "cluster_heartbeat_s": 0.5, "limits_codes_per_hour": 1, "web_public_url": PUBLIC_URL}
+    first, second = (
+        Cluster(tmp_path_factory.mktemp(name), 0, 100, database, web_port=free_port(), **settings)
+        for name in ("first", "second")
+    )
+    with closing(first), closing(second):
+        first.start()
+        shutil.copytree(first.data / "secrets", second.data / "secrets")
+        first.start_node("node1", more_words=["--gateway", both((first, second))])
+        second.start()
+        yield first, second
+    postgres.drop(database)
+
+
+def both(pair: Pair) -> str:
+    return ",".join(one.address for one in pair)
+
+
+def test_what_begins_at_one_gateway_goes_on_at_the_other(pair: Pair) -> None:
+    first, second = pair
+    events = second.admin.StreamSystemEvents(pb.StreamEventsRequest(admin_key=admin_key(first)), timeout=CALL_S)
+    events.initial_metadata()
+    here, there = WebClient(first), WebClient(second)
+    here.session.headers["Origin"] = there.session.headers["Origin"] = PUBLIC_URL
+    there.cluster = first  # which sends and verifies the code
+    there.sign_in("page@example.org")
+    here.session.headers["Cookie"] = "; ".join(map("=".join, there.session.cookies.items()))
+    assert here.call("AuthService/WhoAmI")["email"] == "page@example.org"
+    anna = first.enroll("anna@example.org")
+    assert any(anna.email in str(event) for event in events)
+    events.cancel()
+    with refused("RESOURCE_EXHAUSTED"):
+        second.send_code(anna.email)
+    path = anna.link(anna.upload("letter", b"words").file_id).url.split("/", 3)[3]
+    assert requests.get(f"{there.address}/{path}?download=1", timeout=CALL_S).content == b"words"
+
+
+def test_an_upload_goes_on_at_the_next_gateway_without_starting_over(
+    pair: Pair, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("CLOUDGRPC_DIRECT", "0")  # so that the line can hold the content
+    first, second = pair
+    token, data = first.enroll("ben@example.org").token, os.urandom(24 << 20)
+    with ThreadPoolExecutor() as threads, Line(second.port) as other:
+        with Line(first.port) as line:
+            drive = Drive(f"{line.address},{other.address}", key=token)
+            line.up.hold_after(22 << 20)
+            upload = threads.submit(drive.write_bytes, "/film", data)
+            line.up.wait_held()
+            first.wait(lambda: first.rows("SELECT 1 FROM receipt"))
+            line.cut()
+        with drive:
+            assert upload.result().version == 1
+            assert 0 < other.up.count < len(data)
+            assert drive.read_bytes("/film") == data
+
+
+def test_one_gateway_takes_the_receipt_for_a_ticket_of_another(pair: Pair) -> None:
+    first, second = pair
+    user = first.enroll("tina@example.org")
+    upload_id = user.begin("film", len(direct_client.DATA))
+    (chunk,) = direct_client.call(user, "GetUploadTickets", upload_id=upload_id, first=2, count=1).chunks
+    sent = [direct_client.deliver(chunk, bytes(21))]
+    reply = direct_client.call(replace(user, cluster=second), "RecordReceipts", upload_id=upload_id, chunks=sent)
+    assert not reply.failed_chunk_ids
+
+
+def test_a_read_whose_answer_was_lost_is_repeated_but_a_change_is_not(pair: Pair) -> None:
+    first, second = pair
+    cara = first.enroll("cara@example.org")
+    request = pb.CreateLinkRequest(session_token=cara.token, file_id=cara.mkdir("photos"))
+    with ThreadPoolExecutor() as threads:
+        with Line(first.port) as line:
+            gateway = Gateway(f"{line.address},{second.address}")
+            gateway.is_serving(CALL_S)
+            line.down.hold_after(0)
+            listing = gateway.begin(gateway.files.ListFiles, pb.ListFilesRequest(session_token=cara.token))
+            call = threads.submit(gateway.call, gateway.sharing.CreateLink, request, CALL_S)
+            first.wait(cara.links)
+            line.cut()
+        with gateway:
+            assert isinstance(call.exception(), GatewayUnreachable)
+            assert len(listing().folders) == 1
+    assert len(cara.links()) == 1
+
+
+def test_shell_admin_and_node_pass_a_frozen_gateway(pair: Pair, tmp_path: Path) -> None:
+    first, _ = pair
+    key = tmp_path / "key"
+    key.touch(0o600)
+    key.write_text(first.enroll("dora@example.org").add_key().key)
+    first.pause("gateway")
+    try:
+        made = first.run("shell", "--gateway", both(pair), "--key-file", str(key), "mkdir", "new")
+        assert made.returncode == Exit.OK, made.stderr
+        assert "dora@" in admin(first, "--gateway", both(pair), "--users")
+        wait_for_heartbeat(first)
+    finally:
+        first.resume("gateway")
+
+
+def wait_for_heartbeat(cluster: Cluster) -> None:
+    before = cluster.rows("SELECT last_heartbeat_at FROM node")
+    cluster.wait(lambda: cluster.rows("SELECT last_heartbeat_at FROM node") != before, what="a heartbeat")
+
+
+def test_a_rolling_restart_fails_no_call(pair: Pair) -> None:
+    token, stop = pair[0].enroll("emil@example.org").token, threading.Event()
+    rounds = threading.Semaphore(0)
+
+    def work(drive: Drive, path: str) -> None:
+        version = 0
+        while not stop.is_set():
+            data, version = os.urandom(1000), version + 1
+            assert drive.write_bytes(path, data).version == version
+            assert drive.read_bytes(path) == data
+            rounds.release()
+
+    with Drive(both(pair), key=token) as drive, ThreadPoolExecutor() as threads:
+        for number, cluster in enumerate(pair):
+            stop.clear()
+            working = [threads.submit(work, drive, f"/{name}{number}") for name in "abc"]
+            try:
+                assert rounds.acquire(timeout=PATIENCE_S)
+                assert cluster.stop_gateway() == Exit.OK
+                wait_for_heartbeat(cluster)
+            finally:
+                stop.set()
+            cluster.start_gateway()
+            for one in working:
+                one.result()
+            drive.mkdir(f"/folder{number}")
+
+
+def test_lists_work_with_tls_and_never_fall_back_to_plaintext(tmp_path: Path) -> None:
+    dead = f"{HOST}:{free_port()}"
+    with closing(TlsCluster(tmp_path, nodes=0, **CALM)) as cluster:
+        cluster.start()
+        cluster.start_node("node1").stop()
+        with Line(cluster.cluster_port) as line:
+            cluster.start_node("node1", more_words=["--gateway", f"{dead},{line.address}"])
+            assert line.up.count
+        with Gateway(f"{dead},{cluster.address}") as gateway, pytest.raises(TlsExpected):
+            gateway.is_serving(CALL_S)
+        with_ca = config.Config(tls=config.Tls(ca_file=str(cluster.ca)))
+        for settings, listed in ((with_ca, cluster.address), (config.Config(), f"{dead},{cluster.address}")):
+            with connect(settings, listed) as gateway:
+                assert gateway.is_serving(CALL_S) is not None
+    with pytest.raises(PlaintextCall):
+        rpc.check_call(f"{dead},far.invalid:1", allow_plaintext=False)
+
+
+@pytest.mark.parametrize("listed", ["localhost:1,", ",localhost:1", "localhost,localhost:1", "localhost:0,localhost:1"])
+@pytest.mark.parametrize("role", [["admin", "--status"], ["node", "node1", "0", "1"]])
+def test_a_wrong_list_is_refused(
+    role: list[str], listed: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    assert cli.run([*role, "--data-dir", str(tmp_path), "--gateway", listed]) == Exit.USAGE
+    assert "HOST:PORT" in capsys.readouterr().err
+
+
+def test_a_gateway_waits_for_its_database_but_not_for_wrong_settings(
+    make_cluster: Callable[..., Cluster], postgres: Postgres, postgres_database: Database
+) -> None:
+    cluster = make_cluster(nodes=0, start=False, database=postgres_database, **CALM)
+    assert cluster.start_gateway(ready=False, database_name="misspelled").wait() == Exit.UNAVAILABLE
+    waiting = f"waiting for PostgreSQL {postgres_database.name} on {HOST}"
+    gateway = cluster.start_gateway(ready=False, database_port=free_port())
+    cluster.wait(lambda: waiting in gateway.err.read_text())
+    assert gateway.stop() == Exit.OK
+    postgres._sql(f"ALTER DATABASE {postgres_database.name} ALLOW_CONNECTIONS false")
+    gateway = cluster.start_gateway(ready=False)
+    cluster.wait(lambda: f"{waiting}:{postgres.port}" in gateway.err.read_text())
+    postgres._sql(f"ALTER DATABASE {postgres_database.name} ALLOW_CONNECTIONS true")
+    cluster.wait_ready(gateway, cluster.port)

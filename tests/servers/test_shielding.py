@@ -1,0 +1,35 @@
+"""Shielded work outlives its caller, and its failure then leaves nothing in the log."""
+
+import asyncio
+import gc
+
+import pytest
+
+from cloudgrpc.errors import DatabaseUnavailable
+from cloudgrpc.system.shielding import shielded
+
+pytestmark = pytest.mark.quick
+
+
+def test_work_fails_quietly_after_its_caller_has_left():
+    ended, reported = [], []
+
+    async def work(may_end):
+        await may_end.wait()
+        ended.append(True)
+        raise DatabaseUnavailable(reason="it is a standby")
+
+    async def main():
+        asyncio.get_running_loop().set_exception_handler(lambda _, context: reported.append(context["message"]))
+        may_end = asyncio.Event()
+        task = asyncio.create_task(work(may_end))
+        with pytest.raises(TimeoutError):
+            await asyncio.wait_for(shielded(task), 0.01)
+        may_end.set()
+        await asyncio.wait({task})
+        with pytest.raises(DatabaseUnavailable):
+            await shielded(asyncio.create_task(work(may_end)))
+
+    asyncio.run(main())
+    gc.collect()
+    assert (ended, reported) == ([True, True], [])

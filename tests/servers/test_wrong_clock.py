@@ -1,0 +1,73 @@
+"""A cluster of real processes whose clock is 35 days ahead for a while."""
+
+from __future__ import annotations
+
+import time
+from datetime import UTC, datetime, timedelta
+from typing import TYPE_CHECKING
+
+import pytest
+
+from cloudgrpc import cli, config
+from cloudgrpc.client.session import SessionStore, SignIn, config_folder
+from cloudgrpc.doctor import checks_database
+from cloudgrpc.errors import ClockDiffers
+from support.clients.admin_cli import admin, admin_json
+from support.faults.wrong_clock import AHEAD, LAUNCHER, set_clock, wait_rounds
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from support.cluster import Cluster
+
+
+@pytest.mark.parametrize("engine", ["sqlite", "postgres"])
+def test_a_clock_that_was_ahead_destroys_nothing_and_holds_nothing_back(
+    make_cluster: Callable[..., Cluster],
+    request: pytest.FixtureRequest,
+    engine: str,
+    capsys: pytest.CaptureFixture[str],
+) -> None:
+    database = request.getfixturevalue("postgres_database") if engine == "postgres" else None
+    cluster = make_cluster(start=False, database=database, upkeep_round_s=0.1, cluster_write_quorum=1)
+    set_clock(cluster, timedelta())
+    cluster.start_gateway(None if database else LAUNCHER)
+    cluster.start_nodes("node1")
+    alice = cluster.enroll("alice@example.org")
+    alice.mkdir("shared")
+    alice.delete(alice.upload("trashed", b"").file_id)
+    trash = "SELECT name FROM entry WHERE trashed_at IS NOT NULL"
+
+    set_clock(cluster, AHEAD)
+    wait_rounds(cluster, 3)
+    assert cluster.rows(trash) == [("trashed",)]
+    cluster.wait(lambda: not admin_json(cluster, "clock")["confirmed"])
+    assert "! The time is unconfirmed" in admin(cluster, "--status")
+    recent = admin(cluster, "--events", "--since", "1h")
+    assert "jumped 35 days ahead" in recent
+    assert "enrolled" not in recent
+    settings = config.load(environment=cluster.environment(data_folder=cluster.data), folder=cluster.logs)
+    assert any(one.standing == "wrong" and "jumped 35 days" in one.words for one in checks_database.look(settings))
+
+    again = cluster.login(alice.email)
+    SessionStore(config_folder()).remember(cluster.address, SignIn(again.email, again.token))
+    shell = ["shell", "--gateway", cluster.address]
+    assert cli.run([*shell, "find", "--newer", "1h"]) == 0
+    assert "shared" not in capsys.readouterr().out
+    assert cli.run([*shell, "share", "bob@example.org", "shared", "--until", "1h"]) == 0
+    left = datetime.fromisoformat(again.shares()[0].until) - AHEAD - datetime.now(UTC)
+    assert timedelta(minutes=50) < left <= timedelta(hours=1)
+    cluster.wait(lambda: cluster.rows("SELECT last_heartbeat_at FROM node")[0][0] > (time.time() + 86400) * 1e6)
+    cluster.kill("node1")
+
+    set_clock(cluster, timedelta())
+    cluster.wait(lambda: admin_json(cluster, "clock")["confirmed"] and not cluster.online(), what="node1 offline")
+    assert alice.storage().success
+    cluster.send_code(alice.email)
+
+    set_clock(cluster, AHEAD)
+    cluster.wait(lambda: not admin_json(cluster, "clock")["confirmed"])
+    admin(cluster, "clock", "--confirm", "--yes", exit_code=ClockDiffers.exit_code)
+    assert cluster.rows(trash)
+    admin(cluster, "clock", "--confirm", "--force", "--yes")
+    cluster.wait(lambda: not cluster.rows(trash), what="the trash expiring")

@@ -1,0 +1,192 @@
+"""Use the drive's page in a real Chromium, as a person does: by what the page says, in the person's language."""
+
+from __future__ import annotations
+
+import re
+import shutil
+from contextlib import contextmanager
+from typing import TYPE_CHECKING, Any
+
+from axe_playwright_python.sync_playwright import Axe  # type: ignore[import-untyped]
+from playwright.sync_api import expect, sync_playwright
+
+from support.program import HOST, PATIENCE_S, ROOT
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+    from pathlib import Path
+
+    from playwright.sync_api import Browser, Locator
+
+    from support.clients.grpc_user import User
+    from support.cluster import Cluster
+
+PROGRAMS = (
+    "chromium",
+    "chromium-browser",
+    "google-chrome",
+    "/Applications/Google Chrome.app/Contents/MacOS/Google Chrome",
+)
+SHELL = "chromium-headless-shell"  # the same engine without the browser's own windows
+PATIENCE_MS = 3000 * PATIENCE_S  # one step may be a whole upload on a slow line
+# Chromium takes only the last such list, so this one repeats what matters of Playwright's.
+UNWANTED_FEATURES = (
+    *("WebUIOmniboxPopup", "WebUIOmniboxAimPopup", "SpareRendererForSitePerProcess"),  # a CPU second for each window
+    *("AimEnabled", "MediaRouter", "NetworkTimeServiceQuerying", "OptimizationHints", "PreconnectToSearch"),
+    *("AvoidUnnecessaryBeforeUnloadCheckSync", "AvoidCorsURLLoaderRestartOnRedirect", "DestroyProfileOnBrowserClose"),
+    *("HttpsUpgrades", "HttpsFirstBalancedModeAutoEnable", "LensOverlay", "PaintHolding"),
+)
+FLAGS = ["--disable-gpu", f"--disable-features={','.join(UNWANTED_FEATURES)}"]  # a server would emulate a GPU
+MISSING = "the page's tests need Chromium or Chrome (Debian: apt install chromium)"
+SCREENS: dict[str, dict[str, Any]] = {
+    "desktop": {"viewport": {"width": 1366, "height": 768}},
+    "phone": {"viewport": {"width": 390, "height": 844}, "is_mobile": True, "has_touch": True},
+}
+SOURCES = ROOT / "cloudgrpc" / "web" / "src"
+SENTENCE = re.compile(r'^  "(.*)":\s*"(.*)",$', re.MULTILINE)
+TITLE = re.compile(r'title: \["(.*?)", "(.*?)"\]')
+
+
+def french_in(*folders: str) -> dict[str, str]:
+    """Return the French of the sentences and of the routes' titles in folders of the page's sources."""
+    found: dict[str, str] = {}
+    for folder in folders:
+        for path in sorted((SOURCES / folder).rglob("*.ts*")):
+            found.update((SENTENCE if path.name == "words.ts" else TITLE).findall(path.read_text(encoding="utf-8")))
+    return found
+
+
+FRENCH = french_in("lib", "features", "app")
+
+
+def find_chromium() -> str | None:
+    return next(filter(None, map(shutil.which, PROGRAMS)), None)
+
+
+@contextmanager
+def launched(*, is_shell_enough: bool = False) -> Iterator[Browser]:
+    program = (is_shell_enough and shutil.which(SHELL)) or find_chromium()
+    expect.set_options(timeout=PATIENCE_MS)
+    with (
+        sync_playwright() as playwright,
+        playwright.chromium.launch(executable_path=program, args=FLAGS) as browser,
+    ):
+        yield browser
+
+
+class Tab:
+    """The page in a new browser profile. `faults`: errors of scripts, refusals by the page's policy, and alerts."""
+
+    def __init__(
+        self, browser: Browser, cluster: Cluster, screen: str = "desktop", language: str = "en", **options: Any
+    ) -> None:
+        self.cluster, self.screen, self.language = cluster, screen, language
+        self.address = options.setdefault("base_url", f"http://{HOST}:{cluster.settings['web_port']}")
+        self.context = browser.new_context(locale=language, reduced_motion="reduce", **{**SCREENS[screen], **options})
+        self.context.set_default_timeout(PATIENCE_MS)
+        self.faults: list[str] = []
+        self.context.on("weberror", lambda failure: self.faults.append(str(failure.error.stack)))
+        self.context.on("console", lambda said: self.faults.extend(re.findall(".*Security Policy.*", said.text)))
+        self.context.on("dialog", self._answer)
+        self.page = self.context.new_page()
+        self.devtools = self.context.new_cdp_session(self.page)
+
+    def _answer(self, dialog: Any) -> None:
+        if dialog.type != "beforeunload":
+            self.faults.append(f"alert: {dialog.message}")
+        dialog.accept()
+
+    def sign_in_as(self, user: User) -> None:
+        name = f"cloudgrpc-{self.cluster.settings['web_port']}"
+        self.context.add_cookies([{"name": name, "value": user.token, "url": self.address, "httpOnly": True}])
+
+    def enrol(self, email: str) -> None:
+        self.field("E-mail address").fill(email)
+        self.enter_code(email, lambda: self.press("Send me a code"))
+        self.page.get_by_text(re.compile("sends no mail|envoie pas d.e-mail")).wait_for()
+        self.field("Your name").fill("Aïcha Ndi")
+        self.press("Open my files")
+        self.sees("This folder is empty")
+
+    def enter_code(self, email: str, ask: Callable[[], object]) -> None:
+        """Do what makes the gateway send a code, then type that code."""
+        seen = self.cluster.gateway.out.stat().st_size
+        ask()
+        field = self.page.locator("#code")
+        field.wait_for()
+        self.cluster.wait(lambda: self.cluster._code_after(seen, email), what="a code")
+        field.fill(self.cluster._code_after(seen, email))
+        field.press("Enter")
+
+    def slow_down(self, latency_ms: float, bits_per_s: float) -> None:
+        """Limit the line in both directions. 0 bits a second means no limit."""
+        speeds = dict.fromkeys(["downloadThroughput", "uploadThroughput"], bits_per_s / 8 or -1)
+        self.devtools.send("Network.enable")
+        self.devtools.send("Network.emulateNetworkConditions", {"offline": False, "latency": latency_ms, **speeds})
+
+    # Finding
+
+    def say(self, sentence: str, **facts: object) -> str:
+        return (FRENCH[sentence] if self.language == "fr" else sentence).format(**facts)
+
+    def field(self, label: str) -> Locator:
+        return self.page.get_by_label(self.say(label), exact=True)
+
+    def link(self, name: str) -> Locator:
+        return self.page.get_by_title(name, exact=True)
+
+    def row(self, name: str) -> Locator:
+        return self.page.locator("[data-id]").filter(has=self.link(name))
+
+    # Doing
+
+    def touch(self, element: Locator) -> None:
+        (element.tap if self.screen == "phone" else element.click)()
+
+    def press(self, sentence: str, role: Any = "button", **facts: object) -> None:
+        """Press the topmost element of this name."""
+        self.touch(self.page.get_by_role(role, name=self.say(sentence, **facts), exact=True).last)
+
+    def keys(self, *keys: str) -> None:
+        for key in keys:
+            self.page.keyboard.press(key)
+
+    def menu(self, name: str, item: str) -> None:
+        self.press("More for {name}", name=name)
+        self.press(item, "menuitem")
+
+    def search(self, words: str) -> None:
+        self.field("Search all files").fill(words)
+        self.keys("Enter")
+
+    def give(self, *paths: Path) -> None:
+        """Upload files or one folder by the button "Add"."""
+        self.page.locator("[role=grid], .empty").wait_for()
+        self.press("Add")
+        with self.page.expect_file_chooser() as chooser:
+            self.press("A whole folder" if paths[0].is_dir() else "Photos and files", "menuitem")
+        chooser.value.set_files(paths)
+
+    def download(self, begin: Callable[[], object]) -> tuple[str, Path]:
+        """Return the name and the place of what the browser saves."""
+        with self.page.expect_download() as saved:
+            begin()
+        return saved.value.suggested_filename, saved.value.path()
+
+    # Checking
+
+    def sees(self, sentence: str, **facts: object) -> None:
+        expect(self.page.get_by_text(self.say(sentence, **facts)).filter(visible=True).first).to_be_visible()
+
+    def lists(self, *names: str) -> None:
+        expect(self.page.locator("[data-id] .file")).to_have_text(list(names))
+
+    def has_selected(self, *names: str) -> None:
+        expect(self.page.locator("[aria-selected=true] .file")).to_have_text(list(names))
+
+    def is_accessible(self) -> None:
+        """Check that axe-core finds nothing, and that nothing is wider than the screen."""
+        axe = Axe("undefined") if self.page.evaluate("'axe' in window") else Axe()  # loading it takes longest
+        found = axe.run(self.page, options={"resultTypes": ["violations"], "preload": False})
+        assert not found.violations_count, found.generate_report()
+        assert self.page.evaluate("document.documentElement.scrollWidth <= document.documentElement.clientWidth")

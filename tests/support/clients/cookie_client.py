@@ -1,0 +1,57 @@
+"""Call the gateway's [web] port as a browser does, for tests: with the session's cookie, and from the drive's page."""
+
+from __future__ import annotations
+
+import socket
+from typing import TYPE_CHECKING, Any
+
+import requests
+
+from support.program import HOST
+
+if TYPE_CHECKING:
+    from support.clients.grpc_user import User
+
+CALL_S = 60.0
+
+
+class Browser(requests.Session):
+    """The browser of a person who is signed in. Addresses are relative to the drive's, as in `get("/files/…")`."""
+
+    def __init__(self, user: User, port: int | None = None) -> None:
+        super().__init__()
+        self.cluster = user.cluster
+        self.port = port or int(str(user.cluster.settings["web_port"]))
+        self.address = f"http://{HOST}:{self.port}"
+        self.trust_env = False
+        self.headers["Origin"] = self.address
+        self.sign_in(user)
+
+    def sign_in(self, user: User) -> None:
+        self.cookies.set(f"cloudgrpc-{self.port}", user.token)
+
+    def request(self, method: str | bytes, url: str | bytes, *arguments: Any, **options: Any) -> requests.Response:
+        options.setdefault("timeout", CALL_S)
+        return super().request(method, f"{self.address}{url!s}", *arguments, **options)
+
+    def upload(self, name: str, content: bytes, parent: str = "", **parameters: str | int) -> Any:
+        """Store a small file, and return the answer. Raise an error if it is refused."""
+        answer = self.put("/files", params={"name": name, "parent": parent, **parameters}, data=content)
+        answer.raise_for_status()
+        return answer.json()
+
+    def connect(self, head: str, *, receive_buffer: int | None = None) -> socket.socket:
+        """Send the first lines of a request on a connection of its own, and return it.
+
+        `head`: without the lines that every request needs. `receive_buffer`: in bytes; a reader with a small one stalls
+        sooner.
+        """
+        line = socket.socket()
+        if receive_buffer is not None:
+            line.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, receive_buffer)
+        line.settimeout(CALL_S)
+        line.connect((HOST, self.port))
+        cookie = "; ".join(f"{name}={value}" for name, value in self.cookies.items())
+        common = f"Host: {HOST}:{self.port}\r\nOrigin: {self.address}\r\nCookie: {cookie}"
+        line.sendall(f"{head}\r\n{common}\r\n\r\n".encode())
+        return line

@@ -1,0 +1,97 @@
+"""Use the direct way step by step with an ordinary HTTP client, and act in the middle of transfers."""
+
+from __future__ import annotations
+
+import os
+from contextlib import closing, contextmanager
+from http.client import HTTPConnection
+from io import BytesIO
+from typing import TYPE_CHECKING, Any
+
+from cloudgrpc.chunks.base import checksum_of
+from cloudgrpc.client.session import Gateway, Session
+from cloudgrpc.client.transfers.file_download import Extent
+from cloudgrpc.client.transfers.transfer import Transfers
+from cloudgrpc.core.encryption.sealing import TAG_BYTES, Seal
+from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, chunk_count
+from cloudgrpc.core.transfers.content import ids_digest
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+from cloudgrpc.pb.cloud_storage_pb2_grpc import DirectServiceStub
+from support.clients.grpc_user import CALL_S
+from support.servers.fake_gateway import Progress
+from support.servers.tcp_proxy import Line
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+
+    from cloudgrpc.network.rpc import Tls
+    from support.clients.grpc_user import User
+
+DATA = os.urandom(2 * CHUNK_BYTES + 5)
+CALLS_BYTES = 100_000  # more than all calls of a transfer take without content
+
+
+class Midway(Progress):
+    """Call `act` once, when more than `after` bytes have moved."""
+
+    def __init__(self, act: Callable[[], object], after: int = CHUNK_BYTES) -> None:
+        super().__init__()
+        self._acts, self._after = [act], after
+
+    def moved(self, count: int) -> None:
+        super().moved(count)
+        if self._acts and self.total > self._after:
+            self._acts.pop()()
+
+
+@contextmanager
+def connected(user: User, tls: Tls | None = None, **options: Any) -> Iterator[tuple[Transfers, Line]]:
+    """Yield a new client, and the line that counts what passes the gateway."""
+    with Line(user.cluster.port) as line, Gateway(line.address, tls) as gateway:
+        yield Transfers(Session(gateway, user.token), owns_process=False, **options), line
+
+
+def read(transfers: Transfers, file_id: str, *extent: int, meter: Progress | None = None) -> bytes:
+    out = BytesIO()
+    transfers.copy_out(transfers.reader(file_id), out, Extent(*extent), meter or Progress())
+    return out.getvalue()
+
+
+def call(user: User, method: str, **fields: Any) -> Any:
+    request = getattr(pb, f"{method}Request")(session_token=user.token, **fields)
+    return getattr(DirectServiceStub(user.cluster.channel), method)(request, timeout=CALL_S)
+
+
+def ask(ticket: pb.NodeTicket, chunk_id: str, data: bytes | None = None) -> tuple[int, bytes]:
+    """Read a chunk, or write `data`. Return the status, and the chunk or the receipt."""
+    headers = {"Ticket": ticket.ticket, "Checksum": checksum_of(data or b"")}
+    with closing(HTTPConnection(ticket.node.host, ticket.node.port, timeout=CALL_S)) as connection:
+        connection.request("GET" if data is None else "PUT", f"/chunks/{chunk_id}", data, headers)
+        with connection.getresponse() as response:
+            return response.status, response.read() or response.getheader("Receipt", "").encode()
+
+
+def deliver(chunk: pb.ChunkTickets, data: bytes) -> pb.ChunkReceipts:
+    """Send a chunk to one node."""
+    status, receipt = ask(chunk.tickets[0], chunk.chunk_id, data)
+    assert status == 200
+    receipts = [pb.NodeReceipt(node_id=chunk.tickets[0].node.node_id, receipt=receipt.decode())]
+    return pb.ChunkReceipts(chunk_id=chunk.chunk_id, checksum=checksum_of(data), receipts=receipts)
+
+
+def upload_claiming(user: User, name: str, data: bytes, checksum: str, folder: str = "") -> str:
+    """Store a large file by the direct way, report any checksum for it, and return its ID."""
+    upload_id = user.begin(name, len(data), folder)
+    tickets = call(user, "GetUploadTickets", upload_id=upload_id, count=chunk_count(len(data)))
+    receipts = []
+    for chunk in tickets.chunks:
+        part = data[chunk.position * CHUNK_BYTES :][:CHUNK_BYTES]
+        sealed = bytearray(len(part) + TAG_BYTES)
+        Seal(tickets.data_key).close(chunk.chunk_id, chunk.position, [part], memoryview(sealed))
+        receipts.append(deliver(chunk, bytes(sealed)))
+    call(user, "RecordReceipts", upload_id=upload_id, chunks=receipts)
+    covered = ids_digest(chunk.chunk_id for chunk in tickets.chunks)
+    finish = pb.FinishUploadRequest(
+        session_token=user.token, upload_id=upload_id, checksum=checksum, chunk_ids_digest=covered
+    )
+    return user.cluster.uploads.FinishUpload(finish, timeout=CALL_S).file_id

@@ -1,0 +1,53 @@
+"""Call a gateway's JSON API as its page does."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+import requests
+
+from support.program import HOST
+
+if TYPE_CHECKING:
+    from support.cluster import Cluster
+
+CALL_S = 60.0
+
+
+class WebClient:
+    """A browser without a session, with a cookie store of its own. The cluster needs the setting `web_port`."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        self.cluster = cluster
+        self.address = f"http://{HOST}:{cluster.settings['web_port']}"
+        self.session = requests.Session()
+        self.session.headers["Origin"] = self.address
+
+    def post(self, method: str, **options: Any) -> requests.Response:
+        return self.session.post(f"{self.address}/api/{method}", timeout=CALL_S, **options)
+
+    def get(self, path: str, **options: Any) -> requests.Response:
+        return self.session.get(f"{self.address}{path}", timeout=CALL_S, **options)
+
+    def call(self, method: str, **fields: Any) -> dict[str, Any]:
+        """Return the answer of an RPC. Raise AssertionError if it fails."""
+        response = self.post(method, json=fields)
+        assert response.ok, response.text
+        answer: dict[str, Any] = response.json()
+        return answer
+
+    def error(self, method: str, **fields: Any) -> tuple[int, dict[str, Any]]:
+        """Return the HTTP status and the error of an RPC that must fail."""
+        response = self.post(method, json=fields)
+        assert not response.ok, response.text
+        return response.status_code, response.json()
+
+    def sign_in(self, email: str, **fields: Any) -> dict[str, Any]:
+        """Enroll a new person, or sign in."""
+        proof = self.cluster.prove(email)
+        request = {"email": email, "verificationToken": proof, **fields}
+        response = self.post("AuthService/Login", json=request)
+        if response.status_code == 404:
+            return self.call("AuthService/Enroll", fullName="Test Person", **request)
+        assert response.ok, response.text
+        return dict(response.json())

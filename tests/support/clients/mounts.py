@@ -1,0 +1,81 @@
+"""Run WebDAV clients, and mount a drive with davfs2 or rclone, for tests."""
+
+from __future__ import annotations
+
+import os
+import shutil
+import subprocess
+import time
+from contextlib import contextmanager
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import pytest
+
+from support.clients.grpc_user import CALL_S
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+
+
+def run(home: Path, program: str, *words: object, typed: str = "", **settings: str) -> str:
+    """Run a client without the developer's own settings and proxies, and return its output."""
+    command, environment = [program, *map(str, words)], _environment(home, program) | settings
+    ran = subprocess.run(command, input=typed.encode(), capture_output=True, cwd=home, env=environment, check=False)
+    output = (ran.stdout + ran.stderr).decode(errors="replace")
+    assert ran.returncode == 0, output
+    return output
+
+
+@contextmanager
+def davfs2(home: Path, address: str, key: str, delay_s: int = 0) -> Iterator[Path]:
+    """Mount an address. `delay_s`: how long a closed file waits for its upload; davfs2's own default is 10."""
+    mounted, settings = _mount_point(home), home / "davfs2.conf"
+    settings.write_text(f"delay_upload {delay_s}\nbuf_size 64\n")  # new kernels list more than the default holds
+    run(home, "mount.davfs", address, mounted, "-o", f"conf={settings},username=ada", typed=f"{key}\n")
+    try:
+        yield mounted
+    finally:
+        run(home, "umount", "--internal-only", mounted)
+        _wait_until(lambda: not any(Path("/var/run/mount.davfs").glob(f"*{mounted.name}.pid")))  # it uploads the rest
+        for cache in Path("/var/cache/davfs2").glob(f"*{mounted.name}*"):
+            shutil.rmtree(cache, ignore_errors=True)
+
+
+@contextmanager
+def rclone_mount(home: Path, address: str, key: str, *options: str) -> Iterator[Path]:
+    mounted = _mount_point(home)
+    command = ["rclone", "mount", ":webdav:", str(mounted), *rclone_options(address, key), *options]
+    with subprocess.Popen(command, env=_environment(home, "rclone")) as rclone:
+        try:
+            _wait_until(lambda: mounted.is_mount() or rclone.poll() is not None)
+            assert mounted.is_mount()
+            yield mounted
+        finally:
+            rclone.terminate()  # it unmounts
+
+
+def rclone_options(address: str, key: str) -> tuple[str, ...]:
+    return "--webdav-url", address, "--webdav-vendor=owncloud", "--webdav-bearer-token", key
+
+
+def _environment(home: Path, program: str) -> dict[str, str]:
+    path = f"{os.environ['PATH']}:/usr/sbin"
+    if not shutil.which(program, path=path):
+        (pytest.fail if os.environ.get("CI") else pytest.skip)(f"needs {program}; .ci/run names the packages")
+    return {"PATH": path, "HOME": str(home), "LC_ALL": "C.UTF-8"}
+
+
+def _mount_point(home: Path) -> Path:
+    if os.geteuid() or not Path("/dev/fuse").exists():
+        pytest.skip("mounting needs root and /dev/fuse")
+    mounted = home / f"drive{os.urandom(4).hex()}"
+    mounted.mkdir()
+    return mounted
+
+
+def _wait_until(is_done: Callable[[], bool]) -> None:
+    deadline = time.monotonic() + CALL_S
+    while not is_done():
+        assert time.monotonic() < deadline
+        time.sleep(0.05)

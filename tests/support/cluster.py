@@ -1,0 +1,440 @@
+"""Run a cluster of real processes, for tests that kill, freeze, corrupt and restart them.
+
+  <folder>/
+    data/         the data folder of gateway and nodes: metadata.sqlite3, node_storage_<id>/
+    home/         the home folder of every process, so that no test uses the developer's own files
+    logs/         <name>.out and <name>.err of every process; a restart appends to them
+
+This module never sleeps for a fixed time to wait for something. It polls until a condition is true. If that takes too
+long, the test fails and shows the logs.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+import sqlite3
+import sys
+import threading
+import time
+from contextlib import ExitStack, closing, contextmanager, suppress
+from typing import TYPE_CHECKING, Any, TypeVar, cast
+
+import grpc
+import psycopg2
+
+from cloudgrpc.network import rpc
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+from cloudgrpc.pb import cloud_storage_pb2_grpc as stubs
+from support import warm_start
+from support.clients.grpc_user import CALL_S, User
+from support.faults.backdating import wait_offline
+from support.program import HOST, PATIENCE_S, Program, answers, clean_environment, free_port, kill_all
+
+if TYPE_CHECKING:
+    import subprocess
+    from collections.abc import Callable, Iterator, Sequence
+    from pathlib import Path
+
+    from support.servers.postgres import Database
+
+T = TypeVar("T")
+
+CHUNK_FILE = re.compile(r"[0-9a-f]{32}\Z")
+CODE_LINE = "OTP code for {email}: "
+JOINED = "joined the gateway"
+
+# Short intervals, so that tests do not wait long. A test can override the settings that it tests.
+QUICK: dict[str, object] = {
+    "cluster_heartbeat_s": 0.3,
+    "cluster_offline_after_s": 1.5,
+    "cluster_node_timeout_s": 2,
+    "node_disk_reserve_mb": 1,
+    "upkeep_round_s": 0.3,
+    "upkeep_repair_delay_s": 1,
+    "upkeep_repair_mib_s": 10_000,
+    "upkeep_inventory_s": 1,
+    "logging_level": "debug",
+}
+
+# Overrides for QUICK: a node that does not respond for three seconds, as on a busy machine, must not count as offline.
+PATIENT: dict[str, Any] = {"cluster_offline_after_s": 5, "cluster_node_timeout_s": 10}
+
+# For clusters that live long, and whose tests seldom wait for maintenance.
+UNHURRIED: dict[str, Any] = {**PATIENT, "cluster_heartbeat_s": 0.8, "upkeep_round_s": 1, "upkeep_inventory_s": 5}
+
+# Long intervals, for tests that do not need maintenance. With those of QUICK, an idle gateway uses a sixth of a CPU
+# core.
+CALM: dict[str, Any] = {
+    "upkeep_round_s": 3600,
+    "upkeep_inventory_s": 36000,
+    "cluster_heartbeat_s": 5,
+    "cluster_offline_after_s": 3600,
+    "cluster_node_timeout_s": PATIENCE_S,  # a busy machine may not run a node for seconds
+}
+
+# All tests use the same IP address and sign in often, so they would exceed the usual rate limits.
+UNLIMITED = {
+    "limits_resend_s": 1e-6,
+    **dict.fromkeys(["limits_codes_per_hour", "limits_peer_codes_per_hour"], 1_000_000),
+    **dict.fromkeys(["limits_tries_per_hour", "limits_peer_tries_per_hour"], 1_000_000),
+    "limits_codes_per_day": 1_000_000,
+    "limits_payments_per_hour": 1_000_000,
+}
+
+
+class Cluster:
+    """A gateway and its nodes. Settings are given as `section_key=value`, such as `upkeep_grace_s=30`.
+
+    `nodes`: the number of nodes, which are named node1, node2, … `database`: PostgreSQL; None for SQLite. `quick`:
+    False to use the program's default intervals instead of QUICK.
+    """
+
+    def __init__(
+        self,
+        folder: Path,
+        nodes: int = 3,
+        capacity_gb: float = 2,
+        database: Database | None = None,
+        quick: bool = True,
+        **settings: object,
+    ) -> None:
+        self.folder = folder
+        self.data = folder / "data"
+        self.logs = folder / "logs"
+        self.database = database
+        self.capacity_gb = capacity_gb
+        self.settings = {**(QUICK if quick else {}), **UNLIMITED, **settings}
+        self.port = free_port()
+        self.programs: dict[str, Program] = {}
+        self._node_ports: dict[str, int] = {}
+        self._first_nodes = [f"node{number}" for number in range(1, nodes + 1)]
+        self._channel: grpc.Channel | None = None
+        self._stubs: dict[object, object] = {}
+        self._polling = threading.local()
+        for part in (self.data, self.logs, folder / "home"):
+            part.mkdir(parents=True, exist_ok=True)
+
+    def start(self) -> Cluster:
+        self.start_gateway()
+        self.start_nodes(*self._first_nodes)
+        return self
+
+    def restart(self) -> None:
+        """Stop all running processes with SIGTERM, and start them again."""
+        running = [program for program in self.programs.values() if program.is_running]
+        for program in running:
+            program.stop()
+        for program in running:
+            program.start()
+        self.wait_ready(self.gateway, self.port)
+        for node_id in self._node_ports:
+            if self.programs[node_id] in running:
+                self.wait_joined(node_id)
+
+    def close(self) -> None:
+        """Kill every process, even a frozen one, and wait until all have ended."""
+        kill_all(self.programs.values())
+        if self._channel is not None:
+            self._channel.close()
+
+    # Processes
+
+    def start_gateway(self, launcher: Path | None = None, ready: bool = True, **settings: object) -> Program:
+        """Start the gateway.
+
+        `launcher`: a Python file to run instead of `-m cloudgrpc`, such as one that makes certain functions crash.
+        """
+        words = ["gateway", "--host", HOST, "--port", str(self.port), "--data-dir", str(self.data)]
+        gateway = self._program("gateway", words, settings)
+        gateway.launcher = launcher
+        gateway.start()
+        if ready:
+            self.wait_ready(gateway, self.port)
+        return gateway
+
+    def kill_gateway(self) -> None:
+        self.gateway.kill()
+
+    def stop_gateway(self) -> int:
+        return self.gateway.stop()
+
+    @property
+    def gateway(self) -> Program:
+        return self.programs["gateway"]
+
+    @property
+    def address(self) -> str:
+        return f"{HOST}:{self.port}"
+
+    def start_node(
+        self,
+        node_id: str,
+        *,
+        ready: bool = True,
+        capacity_gb: float | None = None,
+        data: Path | None = None,
+        launcher: Path | None = None,
+        more_words: Sequence[str] = (),
+        **settings: object,
+    ) -> Program:
+        """Start or restart a node. Its port stays the same. `ready`: wait until the gateway has registered it."""
+        port = self._node_ports.setdefault(node_id, free_port())
+        capacity = f"{self.capacity_gb if capacity_gb is None else capacity_gb:g}"
+        words = ["node", node_id, str(port), capacity, "--host", HOST, "--data-dir", str(data or self.data)]
+        node = self._program(node_id, [*words, "--gateway", self.address, *more_words], settings)
+        node.launcher = launcher
+        node.start()
+        if ready:
+            self.wait_joined(node_id)
+        return node
+
+    def start_nodes(self, *node_ids: str) -> None:
+        """Start several nodes at the same time."""
+        for node_id in node_ids:
+            self.start_node(node_id, ready=False)
+        for node_id in node_ids:
+            self.wait_joined(node_id)
+
+    def node(self, node_id: str) -> Program:
+        return self.programs[node_id]
+
+    def node_port(self, node_id: str) -> int:
+        return self._node_ports[node_id]
+
+    def kill(self, *names: str) -> None:
+        kill_all(self.programs[name] for name in names)
+
+    def stop(self, name: str) -> int:
+        return self.programs[name].stop()
+
+    def pause(self, *names: str) -> None:
+        """Freeze processes with SIGSTOP: their connections stay open, but they do not respond."""
+        for name in names:
+            self.programs[name].pause()
+
+    def resume(self, *names: str) -> None:
+        for name in names:
+            self.programs[name].resume()
+
+    def silence(self, node_id: str) -> None:
+        """Kill a node, and wait until the gateway counts it as offline.
+
+        The last heartbeat is changed to be old, so this is quick.
+        """
+        self.kill(node_id)
+        wait_offline(self, node_id)
+
+    # Waiting
+
+    def wait(self, predicate: Callable[[], object], seconds: float = PATIENCE_S, what: str = "") -> None:
+        """Wait until `predicate` returns true. If it takes too long, raise AssertionError with the logs."""
+        deadline = time.monotonic() + seconds
+        with self.polling():
+            while not predicate():
+                if time.monotonic() > deadline:
+                    raise AssertionError(f"not within {seconds:g} s: {what or 'what was waited for'}\n{self.tail()}")
+                time.sleep(0.02)
+
+    @contextmanager
+    def polling(self) -> Iterator[None]:
+        """Keep this thread's connections to the database open. A new one costs ten times as much as a query."""
+        outer, self._polling.kept = getattr(self._polling, "kept", None), {}
+        try:
+            yield
+        finally:
+            for connection in self._polling.kept.values():
+                connection.close()
+            self._polling.kept = outer
+
+    def wait_ready(self, program: Program, port: int, seconds: float = PATIENCE_S) -> None:
+        """Wait until the port answers gRPC calls. Raise AssertionError if the process ends before."""
+        self.wait(lambda: answers(port) or not program.is_running, seconds, f"{program.name} listening")
+        if not program.is_running:
+            raise AssertionError(f"{program.name} ended with exit code {program.wait()}\n{program.tail()}")
+
+    def wait_joined(self, node_id: str) -> None:
+        """Wait until the node reports that the gateway has registered it.
+
+        Its database row is not enough: it may be from an earlier process, or be newer than the gateway's own list of
+        nodes.
+        """
+        node = self.programs[node_id]
+        self.wait(lambda: JOINED in node.said or not node.is_running, what=f"{node_id} taken in")
+        if JOINED not in node.said:
+            raise AssertionError(f"{node_id} ended with exit code {node.wait()}\n{node.tail()}")
+
+    def tail(self) -> str:
+        return "\n".join(program.tail() for program in self.programs.values())
+
+    # Users
+
+    def send_code(self, email: str) -> str:
+        """Request a sign-in code, and return it. The gateway prints the code."""
+        seen = self.gateway.out.stat().st_size
+        self.auth.SendOTP(pb.SendOTPRequest(email=email), timeout=CALL_S)
+        self.wait(lambda: self._code_after(seen, email), what=f"a code for {email}")
+        return self._code_after(seen, email)
+
+    def prove(self, email: str) -> str:
+        """Return a verification token for the methods Enroll and Login."""
+        verified = pb.VerifyOTPRequest(email=email, otp=self.send_code(email))
+        return self.auth.VerifyOTP(verified, timeout=CALL_S).verification_token
+
+    def enroll(self, email: str, full_name: str = "Test Person") -> User:
+        request = pb.EnrollRequest(email=email, full_name=full_name, verification_token=self.prove(email))
+        answer = self.auth.Enroll(request, timeout=CALL_S)
+        return User(self, email, answer.user_id, answer.session_token)
+
+    def login(self, email: str) -> User:
+        request = pb.LoginRequest(email=email, verification_token=self.prove(email))
+        answer = self.auth.Login(request, timeout=CALL_S)
+        return User(self, email, answer.user_id, answer.session_token)
+
+    def run(self, *words: str, timeout_s: float = 120, **settings: object) -> subprocess.CompletedProcess[str]:
+        """Run another subcommand to its end, such as `cluster.run("shell", "ls")`. All runs share a home folder."""
+        command = [sys.executable, "-m", "cloudgrpc", *words]
+        return warm_start.run(command, timeout_s=timeout_s, cwd=self.logs, env=self.environment(**settings), text=True)
+
+    # Files and database
+
+    def node_folder(self, node_id: str) -> Path:
+        return self.data / f"node_storage_{node_id}"
+
+    def chunk_files(self, node_id: str) -> dict[str, Path]:
+        """Return the chunk files on a node's disk by chunk ID, without incomplete files and files in quarantine."""
+        top = self.node_folder(node_id)
+        folders = [name for name in os.listdir(top) if len(name) == 2] if top.exists() else []  # noqa: PTH208 - slow
+        found = ((folder, name) for folder in folders for name in os.listdir(f"{top}/{folder}"))  # noqa: PTH208
+        return {name: top / folder / name for folder, name in found if CHUNK_FILE.match(name)}
+
+    def holders(self, chunk_id: str) -> list[str]:
+        """Return the nodes that have a file for this chunk on their disk."""
+        return [
+            node for node in sorted(self._node_ports) if (self.node_folder(node) / chunk_id[:2] / chunk_id).exists()
+        ]
+
+    def chunks_of(self, file_id: str) -> list[str]:
+        """Return the chunk IDs of a file's newest version, in order."""
+        query = "SELECT extent.chunk_id FROM extent JOIN entry ON entry.version_id = extent.version_id"
+        return [row[0] for row in self.rows(f"{query} WHERE entry.entry_id = '{file_id}' ORDER BY extent.position")]
+
+    def online(self) -> list[str]:
+        """Return the nodes that the gateway counts as online."""
+        # The database does not exist yet or is busy, and callers try again.
+        with suppress(sqlite3.OperationalError, psycopg2.Error):
+            return [row[0] for row in self.rows("SELECT node_id FROM node WHERE is_online ORDER BY node_id")]
+        return []
+
+    def rows(self, query: str) -> list[tuple[Any, ...]]:
+        """Read the metadata directly from the database, without the gateway."""
+        with self.transaction("ro") as cursor:
+            cursor.execute(query)
+            return list(cursor.fetchall())
+
+    def change(self, statement: str) -> None:
+        """Change one row of the metadata directly in the database, without the gateway."""
+        with self.transaction("rw") as cursor:
+            cursor.execute(statement)
+            assert cursor.rowcount == 1, statement
+
+    @contextmanager
+    def transaction(self, mode: str) -> Iterator[Any]:
+        """Yield a cursor, and commit if the block succeeds. `mode`: "ro" or "rw"."""
+        kept = getattr(self._polling, "kept", None)
+        connection = (kept or {}).pop(mode, None) or self._connect(mode)
+        with ExitStack() as stack:
+            stack.callback(connection.close)
+            with closing(connection.cursor()) as cursor:
+                yield cursor
+            connection.commit()
+            if kept is not None:
+                kept[mode] = connection
+                stack.pop_all()
+
+    def used_bytes(self, email: str) -> tuple[int, int]:
+        """Return how many bytes an account uses, and how many are reserved for its uploads."""
+        (row,) = self.rows(f"SELECT used_bytes, reserved_bytes FROM account WHERE email = '{email}'")
+        return cast("tuple[int, int]", row)
+
+    # gRPC calls
+
+    @property
+    def channel(self) -> grpc.Channel:
+        """The connection that all test users share. It reconnects after a restart of the gateway."""
+        if self._channel is None:
+            self._channel = grpc.insecure_channel(self.address, options=rpc.CHANNEL_OPTIONS)
+        return self._channel
+
+    @property
+    def auth(self) -> stubs.AuthServiceStub:
+        return self._stub(stubs.AuthServiceStub)
+
+    @property
+    def files(self) -> stubs.FileServiceStub:
+        return self._stub(stubs.FileServiceStub)
+
+    @property
+    def history(self) -> stubs.HistoryServiceStub:
+        return self._stub(stubs.HistoryServiceStub)
+
+    @property
+    def payments(self) -> stubs.PaymentServiceStub:
+        return self._stub(stubs.PaymentServiceStub)
+
+    @property
+    def admin(self) -> stubs.AdminServiceStub:
+        return self._stub(stubs.AdminServiceStub)
+
+    @property
+    def sharing(self) -> stubs.SharingServiceStub:
+        return self._stub(stubs.SharingServiceStub)
+
+    @property
+    def uploads(self) -> stubs.UploadServiceStub:
+        return self._stub(stubs.UploadServiceStub)
+
+    @property
+    def storage(self) -> stubs.StorageServiceStub:
+        return self._stub(stubs.StorageServiceStub)
+
+    def environment(self, **settings: object) -> dict[str, str]:
+        """Return the environment variables of the cluster's processes. `settings` override those of the cluster."""
+        said = {f"CLOUDGRPC_{key.upper()}": str(value) for key, value in {**self.settings, **settings}.items()}
+        return {
+            **clean_environment(),
+            "HOME": str(self.folder / "home"),
+            "XDG_CONFIG_HOME": str(self.folder / "home" / ".config"),
+            **(self.database.environment if self.database else {}),
+            "GRPC_SERVER_PORT": str(self.port),
+            **said,
+        }
+
+    def _stub(self, kind: Callable[[grpc.Channel], T]) -> T:
+        if (kind, self.channel) not in self._stubs:
+            self._stubs[kind, self.channel] = kind(self.channel)
+        return cast("T", self._stubs[kind, self.channel])
+
+    def _program(self, name: str, words: list[str], settings: dict[str, object]) -> Program:
+        known = self.programs.get(name)
+        if known is not None and known.is_running:
+            raise RuntimeError(f"{name} is running already")
+        self.programs[name] = Program(name, words, self.environment(**settings), self.logs)
+        return self.programs[name]
+
+    def _code_after(self, position: int, email: str) -> str:
+        """Return the newest code for this address that the gateway printed after `position`, or "" if there is none
+        yet.
+        """
+        with self.gateway.out.open("rb") as out:
+            out.seek(position)
+            told = out.read().decode(errors="replace")
+        codes = re.findall(re.escape(CODE_LINE.format(email=email)) + r"(\d{6}) ", told)
+        return str(codes[-1]) if codes else ""
+
+    # Any, because both databases' connections have the same methods but no common type.
+    def _connect(self, mode: str = "ro") -> Any:
+        if self.database is None:
+            return sqlite3.connect(f"file:{self.data / 'metadata.sqlite3'}?mode={mode}", uri=True, timeout=10)
+        place = self.database
+        return psycopg2.connect(host=place.host, port=place.port, dbname=place.name, user=place.user)

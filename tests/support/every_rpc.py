@@ -1,0 +1,679 @@
+"""List every gRPC method with the credentials that it needs and a request that succeeds, and call methods with any
+bytes.
+
+A test fails if a method of the proto file is missing in `RPCS`. So the tests that try all methods cannot skip a new
+one.
+"""
+
+from __future__ import annotations
+
+import secrets
+import threading
+import time
+from dataclasses import dataclass, field
+from datetime import UTC, datetime
+from enum import Enum
+from typing import TYPE_CHECKING, Any
+
+import grpc
+
+from cloudgrpc.chunks.base import checksum_of
+from cloudgrpc.network import rpc
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+from support.clients.grpc_user import CALL_S, User, upload_messages
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator, Sequence
+
+    from google.protobuf.message import Message
+
+    from support.cluster import Cluster
+
+METHODS = {
+    f"{service.name}/{method.name}": method
+    for service in pb.DESCRIPTOR.services_by_name.values()
+    for method in service.methods
+}
+
+# Rate limits have their own tests, and would only disturb these.
+UNLIMITED: dict[str, object] = {
+    "limits_resend_s": 0.001,
+    "limits_codes_per_hour": 1_000_000_000,
+    "limits_peer_codes_per_hour": 1_000_000_000,
+    "limits_tries_per_hour": 1_000_000_000,
+    "limits_peer_tries_per_hour": 1_000_000_000,
+    "limits_calls_per_second": 1_000_000,
+    "limits_peer_calls_per_second": 1_000_000,
+    "limits_admin_tries_per_hour": 1_000_000_000,
+    "web_public_url": "http://drive.example.org",  # without a page, no links can be created
+}
+
+FREE = "00000000000000000000000000000000"  # an ID that does not exist
+CONTENT = b"what is in it"
+# How long the request stream of a call to cancel stays open, so that the cancellation arrives before its end.
+LINGER_S = 0.05
+
+
+class Needs(Enum):
+    """The credentials that a method requires."""
+
+    NOTHING = "nothing"
+    PROOF = "a verified address"
+    SESSION = "a session"
+    LATER = "not offered yet"
+    ADMIN_KEY = "the admin key"
+    JOIN_CODE = "a join code"
+    SECRET_OF_GATEWAY = "the cluster's secret, at a gateway"
+    SECRET_OF_NODE = "the cluster's secret, at a node"
+
+
+@dataclass
+class Person:
+    """A user who owns one item of each kind.
+
+    All names begin with `name`, so that tests can find them in replies and in the database.
+    """
+
+    user: User
+    name: str
+    file_id: str = ""
+    inner_id: str = ""  # a file in the folder `folder_id`
+    folder_id: str = ""
+    trashed_id: str = ""
+    root_id: str = ""
+    version_id: str = ""
+    chunk_id: str = ""
+    chunk_checksum: str = ""
+    upload_id: str = ""  # an upload of one chunk, which was not sent
+    whole_upload_id: str = ""  # an upload of an empty file, which can be finished
+    share_token: str = ""  # shares `folder_id` with an address that has no account
+    given_token: str = ""  # shares a folder of another user with this one
+    given_id: str = ""
+    link_id: str = ""  # a public link to `folder_id`
+    access_key_id: str = ""
+    session_id: str = ""  # another session than the one that `user` uses
+    payment_id: str = ""  # an open payment
+    key_name: str = ""  # name of an admin key
+    request_id: str = ""
+    proof: str = ""  # a verification token for the e-mail address
+    more_tokens: list[str] = field(default_factory=list)
+
+    @property
+    def cluster(self) -> Cluster:
+        return self.user.cluster
+
+    @property
+    def token(self) -> str:
+        return self.user.token
+
+    @property
+    def email(self) -> str:
+        return self.user.email
+
+    @property
+    def ids(self) -> dict[str, str]:
+        """Return all IDs that only this user may know, by what they identify."""
+        return {
+            "a file": self.file_id,
+            "a file in a folder": self.inner_id,
+            "a folder": self.folder_id,
+            "a trashed file": self.trashed_id,
+            "the root folder": self.root_id,
+            "a version": self.version_id,
+            "a chunk": self.chunk_id,
+            "an upload": self.upload_id,
+            "a whole upload": self.whole_upload_id,
+            "a share": self.share_token,
+            "a share with them": self.given_token,
+            "what is shared with them": self.given_id,
+            "a link": self.link_id,
+            "an access key": self.access_key_id,
+            "a session": self.session_id,
+            "a payment": self.payment_id,
+            "the account": self.user.user_id,
+        }
+
+    @property
+    def words(self) -> list[str]:
+        """Return everything that no other user may see: IDs, tokens, and the prefix of all names."""
+        return [*self.ids.values(), self.request_id, self.token, *self.more_tokens, self.proof, self.name]
+
+
+def settle(cluster: Cluster, name: str, giver: User) -> Person:
+    """Create a user who owns one item of each kind. `giver`: the user who shares a folder with them."""
+    user = cluster.enroll(f"{name}@example.org", f"{name} Person")
+    person = Person(user, name, request_id=f"{name}-request")
+    person.given_id = giver.mkdir(f"{name}-given")
+    person.given_token = giver.share(person.given_id, user.email)
+    person.folder_id = user.mkdir(f"{name}-folder")
+    person.inner_id = user.upload(f"{name}-inner", CONTENT, folder=person.folder_id).file_id
+    person.share_token = user.share(person.folder_id, f"friend-of-{name}@example.org")
+    person.file_id = user.upload(f"{name}-file", CONTENT, request_id=person.request_id).file_id
+    user.upload(f"{name}-file", CONTENT)  # creates the second version
+    person.upload_id = user.begin(f"{name}-upload", len(CONTENT))
+    person.whole_upload_id = user.begin(f"{name}-whole", 0)
+    person.trashed_id = user.upload(f"{name}-trashed", CONTENT).file_id
+    user.delete(person.trashed_id)
+    sign_in_again(person)
+    person.root_id = str(cluster.rows(f"SELECT root_id FROM account WHERE account_id = '{user.user_id}'")[0][0])
+    person.version_id = str(cluster.rows(f"SELECT version_id FROM entry WHERE entry_id = '{person.file_id}'")[0][0])
+    person.chunk_id = cluster.chunks_of(person.file_id)[0]
+    query = f"SELECT checksum FROM chunk WHERE chunk_id = '{person.chunk_id}'"
+    person.chunk_checksum = str(cluster.rows(query)[0][0])
+    person.proof = cluster.prove(user.email)
+    pay_again(person)
+    give_key_again(person)
+    person.link_id = user.link(person.folder_id, label=f"{name}-link").link_id
+    person.access_key_id = user.add_key(f"{name}-key").info.key_id
+    return person
+
+
+def pay_again(person: Person) -> None:
+    """Create an open payment, and store its ID in `payment_id`. An operator can close it."""
+    person.payment_id = secrets.token_hex(16)
+    values = {
+        "payment_id": person.payment_id,
+        "account_id": person.user.user_id,
+        "email": person.email,
+        "tier_id": f"tier-{person.payment_id}",
+        "tier_name": f"{person.name}-tier",
+        "mode": "sandbox",
+        "provider": "mtn_momo",
+        "phone": "23767*****12",
+        "state": "processing",
+        "reference": f"{person.name}-{person.payment_id}",
+        "attention": f"{person.name}-attention",
+    }
+    told = ", ".join(f"'{value}'" for value in values.values())
+    person.cluster.change(
+        f"INSERT INTO payment ({', '.join(values)}, storage_bytes, price_xaf, amount_xaf, created_at)"
+        f" VALUES ({told}, 1, 500, 10, 1)"
+    )
+
+
+def give_key_again(person: Person) -> None:
+    """Create an admin key, and store its name in `key_name`. The key itself is unknown."""
+    person.key_name = f"{person.name}-{secrets.token_hex(8)}"
+    person.cluster.change(
+        "INSERT INTO admin_key (name, role, digest, created_at, created_by)"
+        f" VALUES ('{person.key_name}', 'operate', '{secrets.token_hex(32)}', 1, 'a test')"
+    )
+
+
+def sign_in_again(person: Person) -> None:
+    """Create another session, and store its ID in `session_id`."""
+    person.more_tokens.append(person.cluster.login(person.email).token)
+    newest = f"account_id = '{person.user.user_id}' ORDER BY created_at DESC LIMIT 1"
+    person.session_id = str(person.cluster.rows(f"SELECT session_id FROM session WHERE {newest}")[0][0])
+
+
+@dataclass(frozen=True)
+class Rpc:
+    """A gRPC method.
+
+    `ask` returns the messages of a call that succeeds.
+
+    `to_others`: the status if another user sends these messages with their own session. It is "OK" if the request names
+    no item, so that the reply is about the caller.
+    """
+
+    needs: Needs
+    ask: Callable[[Person], list[Message]]
+    to_others: str = "OK"
+
+
+def _session(make: Callable[[Person], Message], to_others: str = "OK") -> Rpc:
+    return Rpc(Needs.SESSION, lambda person: [make(person)], to_others)
+
+
+def _ones_own(make: Callable[[Person], Message]) -> Rpc:
+    """Return an entry for a method that accesses an item of the user. For other users, the item does not exist."""
+    return _session(make, "NOT_FOUND")
+
+
+def _admins(make: Callable[[Person], Any]) -> Rpc:
+    """Return an entry for a method that needs the admin key. The key is added to the request."""
+
+    def ask(person: Person) -> list[Message]:
+        request = make(person)
+        request.admin_key = admin_key(person.cluster)
+        return [request]
+
+    return Rpc(Needs.ADMIN_KEY, ask)
+
+
+def _later(make: Callable[[Person], Message]) -> Rpc:
+    return Rpc(Needs.LATER, lambda person: [make(person)], "UNIMPLEMENTED")
+
+
+def _gateways(make: Callable[[Person], Message]) -> Rpc:
+    return Rpc(Needs.SECRET_OF_GATEWAY, lambda person: [make(person)])
+
+
+def _nodes(make: Callable[[Person], Message]) -> Rpc:
+    return Rpc(Needs.SECRET_OF_NODE, lambda person: [make(person)])
+
+
+RPCS: dict[str, Rpc] = {
+    "AuthService/SendOTP": Rpc(Needs.NOTHING, lambda person: [pb.SendOTPRequest(email=person.email)]),
+    "AuthService/VerifyOTP": Rpc(Needs.NOTHING, lambda p: [pb.VerifyOTPRequest(email=p.email, otp="000000")]),
+    "AuthService/Enroll": Rpc(
+        Needs.PROOF,
+        lambda p: [pb.EnrollRequest(email=p.email, full_name=f"{p.name} Person", verification_token=p.proof)],
+    ),
+    "AuthService/Login": Rpc(Needs.PROOF, lambda p: [pb.LoginRequest(email=p.email, verification_token=p.proof)]),
+    "AuthService/Logout": _session(lambda p: pb.LogoutRequest(session_token=p.token)),
+    "AuthService/WhoAmI": _session(lambda p: pb.WhoAmIRequest(session_token=p.token)),
+    "AuthService/ListSessions": _session(lambda p: pb.ListSessionsRequest(session_token=p.token)),
+    "AuthService/EndSession": _ones_own(lambda p: pb.EndSessionRequest(session_token=p.token, session_id=p.session_id)),
+    "AuthService/ChangeName": _session(lambda p: pb.ChangeNameRequest(session_token=p.token, full_name="Another Name")),
+    "AuthService/ChangeEmail": _session(
+        # To the address that the account has, because the other tests need it.
+        lambda p: pb.ChangeEmailRequest(
+            session_token=p.token, verification_token=p.proof, new_email=p.email, new_verification_token=p.proof
+        ),
+        "UNAUTHENTICATED",
+    ),
+    "AuthService/ExportAccount": _session(lambda p: pb.ExportAccountRequest(session_token=p.token)),
+    "AuthService/CloseAccount": _session(
+        lambda p: pb.CloseAccountRequest(session_token=p.token, verification_token=p.proof), "UNAUTHENTICATED"
+    ),
+    "AuthService/ReopenAccount": _session(lambda p: pb.ReopenAccountRequest(session_token=p.token)),
+    "AuthService/AddAccessKey": _session(
+        lambda p: pb.AddAccessKeyRequest(session_token=p.token, options={"name": secrets.token_hex(8)})
+    ),
+    "AuthService/ListAccessKeys": _session(lambda p: pb.ListAccessKeysRequest(session_token=p.token)),
+    "AuthService/EndAccessKey": _ones_own(
+        lambda p: pb.EndAccessKeyRequest(session_token=p.token, key_id=p.access_key_id)
+    ),
+    "FileService/UploadFile": Rpc(
+        Needs.SESSION,
+        lambda p: list(upload_messages(p.token, "new", CONTENT, folder=p.folder_id, request_id="new")),
+        "NOT_FOUND",
+    ),
+    "FileService/UploadFiles": _session(
+        lambda p: pb.UploadFilesRequest(
+            session_token=p.token,
+            files=[
+                pb.SmallFile(
+                    metadata=pb.FileMetadata(filename="small", file_size=len(CONTENT), parent_folder_id=p.folder_id),
+                    content=CONTENT,
+                )
+            ],
+        )
+    ),
+    "FileService/DownloadFile": _ones_own(lambda p: pb.DownloadFileRequest(session_token=p.token, file_id=p.file_id)),
+    "FileService/DownloadFiles": _ones_own(
+        lambda p: pb.DownloadFilesRequest(session_token=p.token, file_ids=[p.file_id])
+    ),
+    "FileService/ListFiles": _ones_own(
+        lambda p: pb.ListFilesRequest(session_token=p.token, folder_id=p.folder_id, page_size=1)
+    ),
+    "FileService/DeleteFile": _ones_own(
+        lambda p: pb.DeleteFileRequest(session_token=p.token, file_id=p.file_id, permanent=True)
+    ),
+    "FileService/GetFileMetadata": _ones_own(
+        lambda p: pb.FileMetadataRequest(session_token=p.token, file_id=p.file_id)
+    ),
+    "FileService/CreateFolder": _ones_own(
+        lambda p: pb.CreateFolderRequest(session_token=p.token, folder_name="made", parent_folder_id=p.folder_id)
+    ),
+    "FileService/ShareFile": _ones_own(
+        lambda p: pb.ShareFileRequest(
+            session_token=p.token, file_id=p.file_id, share_with_email="x@example.org", permission="read"
+        )
+    ),
+    "FileService/GetSharedFiles": _session(lambda p: pb.GetSharedFilesRequest(session_token=p.token)),
+    "FileService/ResolvePath": _ones_own(
+        lambda p: pb.ResolvePathRequest(session_token=p.token, path=f"/{p.name}-folder/{p.name}-inner")
+    ),
+    "FileService/MoveFile": _ones_own(
+        lambda p: pb.MoveFileRequest(session_token=p.token, file_id=p.file_id, target_folder_id=p.folder_id)
+    ),
+    "FileService/RenameFile": _ones_own(
+        lambda p: pb.RenameFileRequest(session_token=p.token, file_id=p.file_id, new_name="renamed", expected_version=2)
+    ),
+    "FileService/SetAttributes": _ones_own(
+        lambda p: pb.SetAttributesRequest(
+            session_token=p.token, file_id=p.file_id, attributes=pb.FileAttributes(modified_ns=1, mode=0o600)
+        )
+    ),
+    "FileService/CopyFile": _ones_own(
+        lambda p: pb.CopyFileRequest(session_token=p.token, file_id=p.folder_id, new_name="copy")
+    ),
+    "FileService/DeleteFolder": _ones_own(
+        lambda p: pb.DeleteFolderRequest(session_token=p.token, folder_id=p.folder_id, recursive=True)
+    ),
+    "FileService/SearchFiles": _ones_own(
+        lambda p: pb.SearchFilesRequest(session_token=p.token, folder_id=p.folder_id, name="*inner")
+    ),
+    "HistoryService/ListTrash": _session(lambda p: pb.ListTrashRequest(session_token=p.token)),
+    "HistoryService/RestoreFile": _ones_own(
+        lambda p: pb.RestoreFileRequest(session_token=p.token, file_id=p.trashed_id)
+    ),
+    "HistoryService/RestoreSince": _session(
+        lambda p: pb.RestoreSinceRequest(session_token=p.token, since="2020-01-01T00:00:00Z")
+    ),
+    "HistoryService/EmptyTrash": _session(lambda p: pb.EmptyTrashRequest(session_token=p.token)),
+    "HistoryService/ListVersions": _ones_own(
+        lambda p: pb.ListVersionsRequest(session_token=p.token, file_id=p.file_id)
+    ),
+    "HistoryService/RestoreVersion": _ones_own(
+        lambda p: pb.RestoreVersionRequest(session_token=p.token, file_id=p.file_id, version=1)
+    ),
+    "HistoryService/DeleteVersion": _ones_own(
+        lambda p: pb.DeleteVersionRequest(session_token=p.token, file_id=p.file_id, version=1)
+    ),
+    "HistoryService/DeleteOlderVersions": _ones_own(
+        lambda p: pb.DeleteOlderVersionsRequest(session_token=p.token, file_id=p.file_id)
+    ),
+    "HistoryService/ListHistory": _session(lambda p: pb.ListHistoryRequest(session_token=p.token)),
+    "SharingService/ListShares": _ones_own(lambda p: pb.ListSharesRequest(session_token=p.token, file_id=p.folder_id)),
+    "SharingService/UnshareFile": _ones_own(
+        lambda p: pb.UnshareFileRequest(session_token=p.token, share_token=p.share_token)
+    ),
+    "SharingService/OpenShare": _ones_own(
+        lambda p: pb.OpenShareRequest(session_token=p.token, share_token=p.given_token)
+    ),
+    "SharingService/CreateLink": _ones_own(lambda p: pb.CreateLinkRequest(session_token=p.token, file_id=p.folder_id)),
+    "SharingService/ListLinks": _ones_own(lambda p: pb.ListLinksRequest(session_token=p.token, file_id=p.folder_id)),
+    "SharingService/ChangeLink": _ones_own(
+        lambda p: pb.ChangeLinkRequest(session_token=p.token, link_id=p.link_id, options=pb.LinkOptions(access="drop"))
+    ),
+    "SharingService/EndLink": _ones_own(lambda p: pb.EndLinkRequest(session_token=p.token, link_id=p.link_id)),
+    "UploadService/BeginUpload": _ones_own(
+        lambda p: pb.BeginUploadRequest(
+            metadata=pb.FileMetadata(session_token=p.token, filename="begun", parent_folder_id=p.folder_id)
+        )
+    ),
+    "UploadService/PutChunks": Rpc(
+        Needs.SESSION,
+        lambda p: [
+            pb.PutChunksRequest(header=pb.PutChunksHeader(session_token=p.token, upload_id=p.upload_id, count=1)),
+            pb.PutChunksRequest(chunk_data=CONTENT),
+        ],
+        "NOT_FOUND",
+    ),
+    "UploadService/GetUpload": _ones_own(lambda p: pb.GetUploadRequest(session_token=p.token, upload_id=p.upload_id)),
+    "UploadService/ListUploads": _session(lambda p: pb.ListUploadsRequest(session_token=p.token)),
+    "DirectService/ListDirectNodes": _session(lambda p: pb.ListDirectNodesRequest(session_token=p.token)),
+    "DirectService/GetDownloadTickets": _ones_own(
+        lambda p: pb.GetDownloadTicketsRequest(session_token=p.token, file_id=p.file_id, length=1)
+    ),
+    "DirectService/GetUploadTickets": _ones_own(
+        lambda p: pb.GetUploadTicketsRequest(session_token=p.token, upload_id=p.upload_id, count=1)
+    ),
+    "DirectService/RecordReceipts": _ones_own(
+        lambda p: pb.RecordReceiptsRequest(session_token=p.token, upload_id=p.upload_id)
+    ),
+    "UploadService/FinishUpload": _ones_own(
+        lambda p: pb.FinishUploadRequest(session_token=p.token, upload_id=p.whole_upload_id)
+    ),
+    "UploadService/CancelUpload": _ones_own(
+        lambda p: pb.CancelUploadRequest(session_token=p.token, upload_id=p.upload_id)
+    ),
+    "StorageService/GetStorageInfo": _session(lambda p: pb.StorageInfoRequest(session_token=p.token)),
+    "StorageService/SetAutoFree": _session(lambda p: pb.SetAutoFreeRequest(session_token=p.token, enabled=True)),
+    "StorageService/GetStorageUsage": _session(lambda p: pb.StorageUsageRequest(session_token=p.token)),
+    "PaymentService/GetStorageTiers": Rpc(Needs.NOTHING, lambda p: [pb.GetStorageTiersRequest()]),
+    "PaymentService/InitiatePayment": _session(
+        lambda p: pb.InitiatePaymentRequest(
+            session_token=p.token, tier_id="basic", provider="mtn_momo", phone_number="237670000012", request_id="buy"
+        ),
+        "UNAVAILABLE",  # for every caller, because these clusters have no account at Campay
+    ),
+    "PaymentService/CheckPaymentStatus": _ones_own(
+        lambda p: pb.CheckPaymentStatusRequest(session_token=p.token, payment_id=p.payment_id)
+    ),
+    "PaymentService/GetPaymentHistory": _session(lambda p: pb.GetPaymentHistoryRequest(session_token=p.token, limit=9)),
+    "PaymentService/CancelPayment": _ones_own(
+        lambda p: pb.CancelPaymentRequest(session_token=p.token, payment_id=p.payment_id)
+    ),
+    "JoinService/Join": Rpc(
+        Needs.JOIN_CODE, lambda p: [pb.JoinRequest(secret=p.name, node_id="node9", csr=b"no request for a certificate")]
+    ),
+    "NodeService/RenewCertificate": _gateways(
+        lambda p: pb.RenewCertificateRequest(node_id="node1", csr=b"no request for a certificate")
+    ),
+    "NodeService/RegisterNode": _gateways(
+        lambda p: pb.RegisterNodeRequest(
+            node_id="stranger", host="127.0.0.1", port=1, storage_capacity=1, cpu_cores=1, instance_id=FREE
+        )
+    ),
+    "NodeService/Heartbeat": _gateways(
+        lambda p: pb.HeartbeatRequest(node_id="node1", storage_used=1, instance_id=_instance_id(p.cluster))
+    ),
+    "NodeService/StoreChunk": _nodes(lambda p: _new_chunk()),
+    "NodeService/RetrieveChunk": _nodes(lambda p: pb.RetrieveChunkRequest(chunk_id=p.chunk_id)),
+    "NodeService/DeleteChunk": _nodes(lambda p: pb.DeleteChunkRequest(chunk_id=p.chunk_id)),
+    "NodeService/ListChunks": _nodes(lambda p: pb.ListChunksRequest(page_size=1)),
+    "NodeService/RetrieveChunks": _nodes(lambda p: pb.RetrieveChunksRequest(chunk_ids=[p.chunk_id])),
+    "NodeService/StoreChunks": _nodes(lambda p: pb.StoreChunksRequest(chunks=[_new_chunk()])),
+    "NodeService/DeleteChunks": _nodes(lambda p: pb.DeleteChunksRequest(chunk_ids=[p.chunk_id])),
+    "NodeService/VerifyChunks": _nodes(
+        lambda p: pb.VerifyChunksRequest(chunks=[pb.ChunkClaim(chunk_id=p.chunk_id, checksum=p.chunk_checksum)])
+    ),
+    "NodeService/GetDirectAccess": _nodes(lambda p: pb.GetDirectAccessRequest()),
+    "NodeService/CopyChunk": _nodes(
+        lambda p: pb.CopyChunkRequest(
+            chunk_id=p.chunk_id,
+            checksum=p.chunk_checksum,
+            source_host="127.0.0.1",
+            source_port=p.cluster.node_port("node1"),
+        )
+    ),
+    "AdminService/GetSystemStatus": _admins(lambda p: pb.SystemStatusRequest()),
+    "AdminService/StreamSystemEvents": _admins(lambda p: pb.StreamEventsRequest(user=p.email, stop_at_end=True)),
+    "AdminService/ListAllUsers": _admins(lambda p: pb.ListUsersRequest(search=p.email, page_size=1)),
+    "AdminService/ListAllNodes": _admins(lambda p: pb.ListNodesRequest()),
+    "AdminService/ListPayments": _admins(lambda p: pb.ListPaymentsRequest(user=p.email, page_size=1)),
+    "AdminService/GetPaymentTotals": _admins(lambda p: pb.PaymentTotalsRequest(user=p.email)),
+    "AdminService/GetPaymentStats": _admins(lambda p: pb.PaymentStatsRequest()),
+    "AdminService/GetAllPayments": _admins(lambda p: pb.GetAllPaymentsRequest(limit=1)),
+    "AdminService/ReconcilePayment": _admins(lambda p: pb.ReconcilePaymentRequest(payment_id=p.payment_id)),
+    "AdminService/SetPaymentReference": _admins(
+        lambda p: pb.SetPaymentReferenceRequest(payment_id=p.payment_id, transaction_ref="a-reference")
+    ),
+    "AdminService/ClosePayment": _admins(
+        lambda p: pb.ClosePaymentRequest(payment_id=p.payment_id, reason="nothing came")
+    ),
+    "AdminService/RefundPayment": _admins(
+        lambda p: pb.RefundPaymentRequest(payment_id=p.payment_id, reason="paid twice")
+    ),
+    # Do not start a drain, because the other tests need the node.
+    "AdminService/DrainNode": _admins(lambda p: pb.DrainNodeRequest(node_id="node1", undrain=True)),
+    "AdminService/RemoveNode": _admins(lambda p: pb.RemoveNodeRequest(node_id="node1", dry_run=True)),
+    "AdminService/StartRepair": _admins(lambda p: pb.StartRepairRequest(now=True)),
+    "AdminService/StartScrub": _admins(lambda p: pb.StartScrubRequest(node_id="node1")),
+    "AdminService/ConfirmClock": _admins(lambda p: pb.ConfirmClockRequest(time=datetime.now(UTC).isoformat())),
+    "AdminService/ReclaimSpace": _admins(lambda p: pb.ReclaimSpaceRequest(dry_run=True)),
+    "AdminService/CheckCluster": _admins(lambda p: pb.CheckClusterRequest()),
+    "AdminService/BackupMetadata": _admins(lambda p: pb.BackupMetadataRequest()),
+    "AdminService/RestoreMetadata": _admins(lambda p: pb.RestoreMetadataRequest(data=CONTENT)),
+    "AdminService/ReconcileCluster": _admins(lambda p: pb.ReconcileClusterRequest()),
+    "AdminService/ReviewRestoredAccess": _admins(lambda p: pb.ReviewRestoredAccessRequest()),
+    "AdminService/GetUserDetails": _admins(lambda p: pb.UserDetailsRequest(user_id=p.user.user_id)),
+    "AdminService/AddAdminKey": _admins(
+        lambda p: pb.AddAdminKeyRequest(name=f"key-{secrets.token_hex(8)}", role="view")
+    ),
+    "AdminService/ListAdminKeys": _admins(lambda p: pb.ListAdminKeysRequest()),
+    "AdminService/RevokeAdminKey": _admins(lambda p: pb.RevokeAdminKeyRequest(name=p.key_name)),
+    # These clusters have no certificate authority, so nodes cannot be invited and have no certificates.
+    "AdminService/InviteNode": _admins(lambda p: pb.InviteNodeRequest(node_id="node9")),
+    "AdminService/RevokeNode": _admins(lambda p: pb.RevokeNodeRequest(node_id="node9")),
+    "AdminService/ListCertificates": _admins(lambda p: pb.ListCertificatesRequest()),
+    "AdminService/ListMasterKeys": _admins(lambda p: pb.ListMasterKeysRequest()),
+    "AdminService/SetQuota": _admins(lambda p: pb.SetQuotaRequest(user=p.email, quota_bytes=1 << 30)),
+    "AdminService/CreateUser": _admins(
+        lambda p: pb.CreateUserRequest(email=f"{secrets.token_hex(8)}@example.org", full_name="New", quota_bytes=1)
+    ),
+    "AdminService/RenameUser": _admins(lambda p: pb.RenameUserRequest(user=p.email, full_name=f"{p.name} Person")),
+    # Refused, because the other tests need the account.
+    "AdminService/RemoveUser": _admins(lambda p: pb.RemoveUserRequest(user=p.email, confirmation="no")),
+    "AdminService/InviteUsers": _admins(lambda p: pb.InviteUsersRequest(emails=["invited@example.org"])),
+    "AdminService/ListInvitations": _admins(lambda p: pb.ListInvitationsRequest()),
+    "AdminService/RevokeInvitation": _admins(lambda p: pb.RevokeInvitationRequest(email="invited@example.org")),
+    "AdminService/GetSite": _admins(lambda p: pb.GetSiteRequest()),
+    "AdminService/SetSite": _admins(
+        lambda p: pb.SetSiteRequest(
+            settings=pb.SiteSettings(name="A drive"), change=["name", "text", "terms_url", "logo"]
+        )
+    ),
+    # Refused, because the person has signed in.
+    "AdminService/AddUserKey": _admins(lambda p: pb.AddUserKeyRequest(user=p.email, options={"name": "robot"})),
+    "AdminService/ListUserKeys": _admins(lambda p: pb.ListUserKeysRequest(user=p.email)),
+    "AdminService/EndUserKey": _admins(lambda p: pb.EndUserKeyRequest(user=p.email, key_id=p.access_key_id)),
+    "AdminService/ListAllLinks": _admins(lambda p: pb.ListAllLinksRequest(user=p.user.user_id)),
+    "AdminService/EndLinks": _admins(lambda p: pb.EndLinksRequest(user=p.user.user_id)),
+    "AdminService/SetUserDisabled": _admins(
+        # Enables the account, because `disabled` is not set.
+        lambda p: pb.SetUserDisabledRequest(user=p.user.user_id, reason="no reason")
+    ),
+}
+
+
+def names(*needs: Needs) -> list[str]:
+    """Return the names of the methods that need one of these credentials."""
+    return [name for name, row in RPCS.items() if row.needs in needs]
+
+
+def with_fields(messages: Sequence[Message], **values: Any) -> list[Message]:
+    """Return copies of the messages.
+
+    In each copy, all fields with these names have the new values, even in nested messages.
+    """
+    copies = []
+    for message in messages:
+        copy = type(message)()
+        copy.CopyFrom(message)
+        _set(copy, values)
+        copies.append(copy)
+    return copies
+
+
+def _set(message: Any, values: dict[str, Any]) -> None:
+    for name in set(message.DESCRIPTOR.fields_by_name) & set(values):
+        setattr(message, name, values[name])
+    for told, value in message.ListFields():
+        if told.message_type and not told.is_repeated:
+            _set(value, values)
+
+
+def _new_chunk() -> pb.StoreChunkRequest:
+    return pb.StoreChunkRequest(chunk_id=FREE, chunk_data=CONTENT, checksum=checksum_of(CONTENT))
+
+
+def _instance_id(cluster: Cluster) -> str:
+    return str(cluster.rows("SELECT instance_id FROM node WHERE node_id = 'node1'")[0][0])
+
+
+def admin_key(cluster: Cluster) -> str:
+    return (cluster.data / "secrets" / "admin.key").read_text().strip()
+
+
+def cluster_secret(cluster: Cluster) -> str:
+    return (cluster.data / "secrets" / "cluster.key").read_text().strip()
+
+
+@dataclass(frozen=True)
+class Outcome:
+    """The result of a call.
+
+    `status`: the gRPC status. `code`: the error's code, or "". `words`: the error's message. `replies`: all replies
+    that arrived before the end.
+    """
+
+    status: str
+    code: str
+    words: str
+    replies: tuple[bytes, ...]
+
+    @property
+    def told(self) -> bytes:
+        """Everything that the caller received, as bytes."""
+        return b"\n".join([self.words.encode(), *self.replies])
+
+
+def call(
+    channel: grpc.Channel,
+    name: str,
+    messages: Sequence[Message | bytes],
+    metadata: Sequence[tuple[str, str]] = (),
+    *,
+    take: int | None = None,
+    leave: Callable[[Any], None] | None = None,
+    timeout_s: float = CALL_S,
+) -> Outcome:
+    """Call a method with these messages, which may be any bytes, and return the result.
+
+    `take`: cancel the call after so many replies.
+
+    `leave`: a function that gets the running call when all messages are sent. A request stream is still open then.
+    """
+    if leave is None and not (METHODS[name].client_streaming or METHODS[name].server_streaming):
+        return _call_and_wait(channel, name, messages[0], metadata, timeout_s)
+    sent = threading.Event()
+    under_way = _start(channel, name, _sending(messages, sent, stays_open=leave is not None), metadata, timeout_s)
+    if leave is not None:
+        under_way.add_done_callback(lambda _: sent.set())  # the server may answer before all messages are sent
+        sent.wait(timeout_s)
+        leave(under_way)
+    replies: list[bytes] = []
+    try:
+        for reply in under_way if METHODS[name].server_streaming else _only(under_way):
+            replies.append(reply)
+            if take is not None and len(replies) >= take:
+                under_way.cancel()
+    except grpc.FutureCancelledError:
+        return Outcome("CANCELLED", "", "", ())
+    except grpc.RpcError:
+        return _failed(under_way, replies)
+    return Outcome("OK", "", "", tuple(replies))
+
+
+def _call_and_wait(
+    channel: grpc.Channel, name: str, message: Message | bytes, metadata: Sequence[tuple[str, str]], timeout_s: float
+) -> Outcome:
+    """Make a unary call without a future, for which gRPC would start a thread."""
+    packed = message if isinstance(message, bytes) else message.SerializeToString()
+    try:
+        reply: bytes = channel.unary_unary(f"/cloudstorage.{name}")(packed, timeout_s, tuple(metadata))
+    except grpc.RpcError as failure:
+        return _failed(failure, [])
+    return Outcome("OK", "", "", (reply,))
+
+
+def _failed(ended: Any, replies: Sequence[bytes]) -> Outcome:
+    code = next((str(value) for key, value in ended.trailing_metadata() or () if key == rpc.ERROR_KEY), "")
+    return Outcome(ended.code().name, code, ended.details() or "", tuple(replies))
+
+
+def _start(
+    channel: grpc.Channel,
+    name: str,
+    messages: Iterator[bytes],
+    metadata: Sequence[tuple[str, str]],
+    timeout_s: float,
+) -> Any:
+    """Start the call, and return it. Its replies are bytes."""
+    method, path = METHODS[name], f"/cloudstorage.{name}"
+    options: dict[str, Any] = {"metadata": tuple(metadata), "timeout": timeout_s}
+    if method.client_streaming:
+        return channel.stream_unary(path).future(messages, **options)
+    only = next(messages)
+    next(messages, None)  # lets the generator `_sending` report that the message was sent
+    if method.server_streaming:
+        return channel.unary_stream(path)(only, **options)
+    return channel.unary_unary(path).future(only, **options)
+
+
+def _only(under_way: Any) -> Iterator[bytes]:
+    yield under_way.result()
+
+
+def _sending(messages: Sequence[Message | bytes], sent: threading.Event, *, stays_open: bool) -> Iterator[bytes]:
+    for message in messages:
+        yield message if isinstance(message, bytes) else message.SerializeToString()
+    sent.set()
+    if stays_open:
+        time.sleep(LINGER_S)

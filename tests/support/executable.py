@@ -1,0 +1,174 @@
+"""Run the built executable as on a user's machine: in its own folder, with an almost empty environment."""
+
+from __future__ import annotations
+
+import platform
+import re
+import signal
+import subprocess
+import sys
+import time
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import psutil
+
+from cloudgrpc import __version__
+from support.clients.shell_user import Terminal
+from support.program import HOST, PATIENCE_S, ROOT, free_port, free_ports
+from support.reaper import mark
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+FILE = ROOT / "dist" / "cloudgrpc"
+FOLDER = ROOT / "dist" / f"cloudgrpc-{__version__}-{platform.system().lower()}-{platform.machine()}"
+ARCHIVE = FOLDER.with_name(f"{FOLDER.name}.tar.gz")
+NODES = 2
+CHILDREN = NODES + 2  # the nodes, the gateway and the payment sandbox
+# Makes the terminal the process's controlling terminal, as a login does. Ctrl-C then sends a signal to the process.
+AT_HOME = "import fcntl, os, sys, termios; fcntl.ioctl(0, termios.TIOCSCTTY, 0); os.execv(sys.argv[1], sys.argv[1:])"
+
+
+class Place:
+    """A folder for running the executable. It contains the home folder and the unpacked files."""
+
+    def __init__(self, folder: Path, program: Path = FILE) -> None:
+        self.folder, self.program = folder, program
+        self.unpacked = folder / "tmp"
+        self.unpacked.mkdir()
+
+    @property
+    def environment(self) -> dict[str, str]:
+        """The environment variables of the executable. Without PATH, it cannot find an installed Python."""
+        return {"TMPDIR": str(self.unpacked), "HOME": str(self.folder), **mark()}
+
+    def run(self, *words: str, said: str = "", **environment: str) -> subprocess.CompletedProcess[str]:
+        return subprocess.run(
+            [str(self.program), *words],
+            cwd=self.folder,
+            env={**self.environment, **environment},
+            input=said,
+            capture_output=True,
+            text=True,
+            timeout=90,
+            check=False,
+        )
+
+    def start(self, *words: str) -> subprocess.Popen[str]:
+        return subprocess.Popen(
+            [str(self.program), *words],
+            cwd=self.folder,
+            env=self.environment,
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+            start_new_session=True,
+        )
+
+    def terminal(self, *words: str) -> Terminal:
+        command = [sys.executable, "-c", AT_HOME, str(self.program), *words]
+        told = {**self.environment, "TERM": "xterm-256color", "PROMPT_TOOLKIT_NO_CPR": "1"}
+        return Terminal(command, self.folder, told)
+
+    def folders(self) -> list[str]:
+        """Return the names of the folders into which the executable is unpacked now."""
+        return sorted(path.name for path in self.unpacked.iterdir())
+
+
+class Demo(Place):
+    """A demo cluster that runs until `close` is called."""
+
+    def __init__(self, folder: Path, program: Path = FILE) -> None:
+        super().__init__(folder, program)
+        self.port, self.node_port = free_port(), free_ports(NODES)
+        self.address = f"{HOST}:{self.port}"
+        self.log = folder / "demo.out"
+        self._process: subprocess.Popen[bytes] | None = None
+
+    @property
+    def words(self) -> list[str]:
+        ports = ["--gateway-port", str(self.port), "--node-port", str(self.node_port)]
+        return ["demo-cluster", "--nodes", str(NODES), *ports]
+
+    @property
+    def environment(self) -> dict[str, str]:
+        quick = {"CLOUDGRPC_NODE_DISK_RESERVE_MB": "1", "CLOUDGRPC_CLUSTER_HEARTBEAT_S": "1"}
+        return {**super().environment, **quick}
+
+    def started(self) -> Demo:
+        with self.log.open("wb") as log:
+            self._process = subprocess.Popen(
+                [str(self.program), *self.words],
+                cwd=self.folder,
+                env=self.environment,
+                stdin=subprocess.DEVNULL,
+                stdout=log,
+                stderr=log,
+                start_new_session=True,
+            )
+        wait(lambda: "Press Ctrl-C to stop" in self.screen, "the demo's screen", lambda: self.screen)
+        return self
+
+    @property
+    def screen(self) -> str:
+        return self.log.read_text()
+
+    @property
+    def process(self) -> subprocess.Popen[bytes]:
+        assert self._process is not None
+        return self._process
+
+    @property
+    def loader(self) -> psutil.Process:
+        """The process that the user started: PyInstaller's loader."""
+        return psutil.Process(self.process.pid)
+
+    @property
+    def main(self) -> psutil.Process:
+        """The loader's child process, in which the program runs."""
+        (main,) = self.loader.children()
+        return main
+
+    def shell(self, *words: str, said: str = "") -> subprocess.CompletedProcess[str]:
+        return self.run("shell", "--gateway", self.address, *words, said=said)
+
+    def code(self, email: str, seen: int = 0) -> str:
+        """Wait until the gateway has printed more than `seen` codes for an address, and return the newest."""
+        wait(lambda: len(self._codes(email)) > seen, "a code", lambda: self.screen)
+        return self._codes(email)[-1]
+
+    def _codes(self, email: str) -> list[str]:
+        return re.findall(rf"OTP code for {email}: (\d{{6}}) ", self.screen)
+
+    def close(self) -> None:
+        if self._process is not None and self._process.poll() is None:
+            self._process.send_signal(signal.SIGINT)
+            self._process.wait(PATIENCE_S)
+
+
+def family(process: psutil.Process) -> list[psutil.Process]:
+    return [process, *process.children(recursive=True)]
+
+
+def running(processes: list[psutil.Process]) -> list[psutil.Process]:
+    return [each for each in processes if each.is_running() and each.status() != psutil.STATUS_ZOMBIE]
+
+
+def kill(processes: list[psutil.Process]) -> None:
+    """Kill processes that a failed test left behind."""
+    for each in running(processes):
+        each.kill()
+
+
+def maps(process: psutil.Process) -> str:
+    """Return the list of libraries that a process has loaded. This works only on Linux."""
+    return Path(f"/proc/{process.pid}/maps").read_text()
+
+
+def wait(predicate: Callable[[], object], what: str, told: Callable[[], str] = str) -> None:
+    deadline = time.monotonic() + 2 * PATIENCE_S
+    while not predicate():
+        assert time.monotonic() < deadline, f"it never came: {what}\n{told()}"
+        time.sleep(0.05)

@@ -1,0 +1,41 @@
+"""Helpers for tests with nodes that die, hang or are full."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+import grpc
+
+from cloudgrpc.network import rpc
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+
+    from support.cluster import Cluster
+
+MIB = 1 << 20
+CHUNK = 4 * MIB
+SMALL = 50_000
+# Settings that prevent repair and rebalancing during a test.
+NOTHING_MOVES: dict[str, Any] = {"upkeep_repair_delay_s": 600, "upkeep_rebalance_percent": 100}
+
+
+def cut(data: bytes) -> Iterator[bytes]:
+    return (data[start : start + MIB] for start in range(0, len(data), MIB))
+
+
+def copies_made_at(cluster: Cluster) -> list[int]:
+    return [at for (at,) in cluster.rows("SELECT at FROM event WHERE kind = 'copy.made'")]
+
+
+def failures_of(cluster: Cluster, node: str) -> int:
+    """Return how many calls for chunks to this node failed, by the gateway's log."""
+    return cluster.gateway.err.read_text().count(f"{node} failed at chunk")
+
+
+def told(call: Callable[[], object]) -> object:
+    """Return the result of a call, or its error code."""
+    try:
+        return call()
+    except grpc.RpcError as failure:
+        return rpc.error_of(failure, "the gateway").code  # type: ignore[arg-type]

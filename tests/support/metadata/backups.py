@@ -1,0 +1,97 @@
+"""Helpers that back up a metadata database, and restore the backup into a new one."""
+
+from __future__ import annotations
+
+import io
+from contextlib import contextmanager
+from typing import TYPE_CHECKING, Any
+
+from cloudgrpc import config
+from cloudgrpc.core.database.backup_format import Seal
+from cloudgrpc.core.payments.payment_states import State
+from cloudgrpc.meta import schema
+from cloudgrpc.meta.database import backup, restoring
+from cloudgrpc.meta.db import now
+from cloudgrpc.meta.models import DATABASE, new_id
+from cloudgrpc.meta.payment_models import Payment, StorageGrant
+from cloudgrpc.meta.replication import consistency
+from support.metadata.meta_database import Meta, opened, settings_of
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from pathlib import Path
+
+    import pytest
+
+    from cloudgrpc.meta.accounts.accounts import Caller
+
+LOOKS = (consistency.accounts, consistency.entries, consistency.versions, consistency.chunks)
+
+
+def pay(meta: Meta, person: Caller, state: State, **more: Any) -> str:
+    payment_id = new_id()
+    values: dict[str, Any] = {
+        "tier_id": payment_id,
+        "tier_name": "Starter",
+        "storage_bytes": 5,
+        "price_xaf": 500,
+        "amount_xaf": 10,
+        "mode": "demo",
+        "provider": "mtn_momo",
+        "phone": "23767*****12",
+        "state": state,
+        "created_at": meta.run(now),
+        **more,
+    }
+    account = {"account_id": person.account_id, "email": person.email}
+    meta.run(lambda: Payment.create(payment_id=payment_id, **account, **values))
+    if state == State.COMPLETED:
+        grant = {"storage_bytes": 5, "granted_at": 1}
+        meta.run(lambda: StorageGrant.create(payment=payment_id, account_id=person.account_id, **grant))
+    return payment_id
+
+
+def back_up(meta: Meta) -> bytes:
+    file = io.BytesIO()
+    made = meta.read(backup.write, file, "test")
+    assert made.size_bytes == len(file.getvalue())
+    return file.getvalue()
+
+
+def restore(meta: Meta, data: bytes) -> restoring.Restored:
+    """Verify the backup's checksum and then restore it, as the gateway does."""
+    seal = Seal()
+    seal.update(data)
+    seal.check()
+    return meta.run(restoring.restore, io.BytesIO(data), "boss")
+
+
+@contextmanager
+def another(request: pytest.FixtureRequest, engine: str, folder: Path) -> Iterator[Meta]:
+    """Open a new database on this engine as the current one.
+
+    Afterwards, the previous database is the current one again.
+    """
+    before = DATABASE.obj
+    settings = config.Database() if engine == "sqlite" else settings_of(request.getfixturevalue("postgres_database"))
+    try:
+        with opened(settings, folder / "another") as meta:
+            meta.run(schema.migrate)
+            meta.run(schema.cluster_id)
+            yield meta
+    finally:
+        DATABASE.initialize(before)
+
+
+def faults_of(meta: Meta, limit: int = consistency.PAGE) -> list[str]:
+    """Return every fault that the consistency check finds in the metadata, read in pages of `limit` rows."""
+    found = []
+    for look in LOOKS:
+        after = ""
+        while True:
+            page = meta.read(look, after, limit)
+            found += [f"{fault.subject}: {fault.message}" for fault in page.faults]
+            if not page.last:
+                break
+            after = page.last
+    return found

@@ -1,0 +1,78 @@
+"""Fixtures for the tests of the metadata, which run on SQLite and on a real PostgreSQL."""
+
+from __future__ import annotations
+
+import shutil
+from typing import TYPE_CHECKING
+
+import pytest
+
+from cloudgrpc import config
+from cloudgrpc.meta import schema
+from cloudgrpc.meta.db import SQLITE_FILE
+from cloudgrpc.meta.encryption import sealing
+from cloudgrpc.meta.models import DATABASE
+from cloudgrpc.meta.tables import TABLES
+from support.metadata.meta_database import MASTER_KEYS, Meta, fresh_meta, opened, settings_of
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from pathlib import Path
+
+    from support.servers.postgres import Postgres
+
+
+@pytest.fixture
+def keyring() -> Iterator[None]:
+    """Encrypt new contents, as a cluster does by default."""
+    sealing.bind(lambda: MASTER_KEYS)
+    yield
+    sealing.bind(None)
+
+
+@pytest.fixture
+def unsealed(keyring: None) -> None:
+    """Store new contents unencrypted, so that a stored chunk is exactly as long as its data."""
+    sealing.bind(None)
+
+
+@pytest.fixture(params=["sqlite", "postgres"])
+def settings(request: pytest.FixtureRequest, keyring: None) -> config.Database:
+    """Return the settings of an empty database for this test, once on SQLite and once on PostgreSQL."""
+    if request.param == "sqlite":
+        return config.Database()
+    return settings_of(request.getfixturevalue("postgres_database"))
+
+
+@pytest.fixture(scope="session")
+def postgres_meta(postgres: Postgres, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Meta]:
+    """Open one database for many tests. Each test empties it, which is ten times faster than creating a new one."""
+    with fresh_meta(postgres, tmp_path_factory) as meta:
+        yield meta
+
+
+@pytest.fixture(scope="session")
+def sqlite_file(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """Create a SQLite file with the schema and no data, which the tests copy."""
+    folder = tmp_path_factory.mktemp("schema")
+    with opened(config.Database(), folder) as meta:
+        meta.run(schema.migrate)
+        meta.run(schema.cluster_id)
+    return folder / SQLITE_FILE
+
+
+@pytest.fixture(params=["sqlite", "postgres"])
+def database(request: pytest.FixtureRequest, tmp_path: Path, keyring: None) -> Iterator[Meta]:
+    """Open a metadata database with the schema and no data, once on SQLite and once on PostgreSQL."""
+    if request.param == "sqlite":
+        shutil.copy(request.getfixturevalue("sqlite_file"), tmp_path)
+        with opened(config.Database(), tmp_path) as meta:
+            yield meta
+        return
+    meta = request.getfixturevalue("postgres_meta")
+    DATABASE.initialize(meta.database.engine)  # an earlier test may have opened another database
+    # DELETE is faster than TRUNCATE, which creates new files. The role `replica` turns off the checks of foreign keys.
+    empty = [f"DELETE FROM {table._meta.table_name}" for table in TABLES]
+    meta.sql("; ".join(["SET LOCAL session_replication_role = replica", *empty]))
+    meta.run(schema.cluster_id)
+    yield meta

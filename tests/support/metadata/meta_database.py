@@ -1,0 +1,323 @@
+"""Opens the metadata on either engine for tests, with short methods that create people, nodes and files."""
+
+from __future__ import annotations
+
+import asyncio
+import itertools
+import threading
+from contextlib import contextmanager
+from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar
+
+from cloudgrpc import config
+from cloudgrpc.core.encryption.rotation import MasterKeys
+from cloudgrpc.core.nodes.node_registration import NodeRegistration
+from cloudgrpc.core.nodes.peers import Visitor
+from cloudgrpc.meta import db as meta_db
+from cloudgrpc.meta import schema
+from cloudgrpc.meta.accounts import accounts
+from cloudgrpc.meta.accounts.accounts import Caller, NewSession
+from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
+from cloudgrpc.meta.db import now
+from cloudgrpc.meta.encryption import sealing
+from cloudgrpc.meta.files import changes, purging, tree
+from cloudgrpc.meta.models import Account, Chunk, Copy, Entry, Event, Extent, Upload, Version, new_id
+from cloudgrpc.meta.nodes import nodes
+from cloudgrpc.meta.replication import consistency, copies, orphans, spread
+from cloudgrpc.meta.transfers import beginning, committing, uploads
+from cloudgrpc.meta.transfers.uploads import Planned, Stored, UploadRequest
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable, Iterator
+    from pathlib import Path
+
+    import pytest
+
+    from cloudgrpc.core.replication.repair import Shortage
+    from cloudgrpc.meta.db import Database
+    from cloudgrpc.meta.transfers.uploads import Answer
+    from support.servers.postgres import Database as PostgresDatabase
+    from support.servers.postgres import Postgres
+
+P = ParamSpec("P")
+T = TypeVar("T")
+
+SECOND = 1_000_000
+HOUR = 3600 * SECOND
+GB = 1 << 30
+MIME = "text/plain"
+LIMITS = tree.Limits(max_depth=100, max_path_bytes=4096)
+KEEP = 10  # versions kept of each file
+NOT_IDS = ["f" * 32, "nonsense", "a\0b", "'; --", "é" * 5000]
+NUMBERS = itertools.count(1)
+MASTER_KEYS = MasterKeys({"0a0a0a0a": b"\x0a" * 32}, "0a0a0a0a")
+
+
+class Meta:
+    """An open metadata database, for tests without an event loop."""
+
+    def __init__(self, database: Database) -> None:
+        self.database = database
+
+    def run(self, function: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
+        """Run the function in one transaction."""
+        return self.database.call(function, *args, **kwargs)
+
+    def read(self, function: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
+        """Run the function on a snapshot, as readers do."""
+        return asyncio.run(self.database.read(function, *args, **kwargs))
+
+    def race(self, works: Iterable[Callable[[], Any]]) -> list[Any]:
+        """Run all functions at once, each in its own transaction. Return results and errors in the order of `works`.
+
+        On PostgreSQL all transactions are open before the first function runs, unless there are too few connections.
+        """
+        line = list(works)
+        start = threading.Barrier(len(line)) if self.is_postgres and len(line) <= meta_db.CONNECTIONS else None
+
+        async def all_at_once() -> list[Any]:
+            runs = (self.database.run(_once_all_are_there(work, start)) for work in line)
+            return await asyncio.gather(*runs, return_exceptions=True)
+
+        return asyncio.run(all_at_once())
+
+    def rows(self, sql: str) -> list[tuple[Any, ...]]:
+        return self.run(lambda: self.database.engine.execute_sql(sql).fetchall())  # type: ignore[no-untyped-call]
+
+    def sql(self, sql: str) -> None:
+        self.run(lambda: self.database.engine.execute_sql(sql))  # type: ignore[no-untyped-call]
+
+    @property
+    def is_postgres(self) -> bool:
+        return meta_db.is_postgres()
+
+    def close(self) -> None:
+        self.database.close()
+
+    def digest(self) -> dict[str, list[tuple[Any, ...]]]:
+        """Return all stored rows by table, to compare them before and after a call."""
+        names = self.run(self.database.engine.get_tables)  # type: ignore[no-untyped-call]
+        return {name: sorted(self.rows(f"SELECT * FROM {name}"), key=repr) for name in names}
+
+    def events(self, kind: str) -> int:
+        return self.run(Event.select().where(Event.kind == kind).count)
+
+    def age(self, table: str, column: str, micros: int, where: str = "1 = 1") -> None:
+        """Move the times in a column back by `micros`, as if that much time had passed."""
+        self.sql(f"UPDATE {table} SET {column} = {column} - {micros} WHERE {where}")
+
+    # People
+
+    def prove(self, email: str, peer: str = "peer") -> str:
+        """Verify an e-mail address, and return the digest of its proof."""
+        return self.run(_prove, email, peer)
+
+    def enroll(self, quota: int = GB) -> Caller:
+        """Create an account with a quota in bytes, and register a node to store its data."""
+
+        def work() -> Caller:
+            nodes.register(introduction("pool", capacity=1 << 60))
+            address = f"person{next(NUMBERS)}@example.org"
+            return accounts.enroll(
+                address, "A Person", _prove(address, "peer"), session(), OvercommitPolicy(quota, 1, 1.0)
+            )
+
+        return self.run(work)
+
+    def used(self, account_id: str) -> tuple[int, int]:
+        """Return the bytes used and the bytes reserved, as the account's row states them."""
+        account = self.run(Account.get_by_id, account_id)
+        return account.used_bytes, account.reserved_bytes
+
+    def counted(self, account_id: str) -> tuple[int, int]:
+        """Count the bytes used and the bytes reserved again, from the account's files and uploads."""
+        return self.run(_count, account_id)
+
+    # Nodes
+
+    def add_node(self, node_id: str, *, instance_id: str = "", capacity: int = GB) -> int:
+        return self.run(nodes.register, introduction(node_id, instance_id, capacity))
+
+    def set_offline(self, node_id: str, for_us: int = 0) -> None:
+        self.sql(
+            f"UPDATE node SET is_online = FALSE, offline_since_at = {self.run(now) - for_us} "
+            f"WHERE node_id = '{node_id}'"
+        )
+
+    # Files
+
+    def begin(self, person: Caller, name: str, size: int, **wish: Any) -> str:
+        """Begin an upload without planned chunks, and return its id."""
+        return self.run(_begin, wish_for(person, name, size, **wish))
+
+    def send(self, upload_id: str, position: int, length: int, on: Iterable[str] = ("pool",)) -> str:
+        """Store a chunk of the upload on these nodes, and return its id."""
+        return self.run(_send, upload_id, position, length, tuple(on))
+
+    def commit(self, upload_id: str, quorum: int = 1, keep: int = KEEP) -> Answer:
+        return self.run(committing.commit, upload_id, [], "blake3:00", quorum, keep)
+
+    def put(self, person: Caller, name: str, *lengths: int, on: Iterable[str] = ("pool",), parent_id: str = "") -> str:
+        """Upload a file with chunks of these lengths to these nodes, and return its id."""
+
+        def work() -> str:
+            upload_id = _begin(wish_for(person, name, sum(lengths), parent_id=parent_id))
+            for position, length in enumerate(lengths):
+                _send(upload_id, position, length, tuple(on))
+            return committing.commit(upload_id, [], "blake3:00", 1, KEEP).file_id
+
+        return self.run(work)
+
+    def mkdir(self, person: Caller, name: str, parent_id: str = "") -> str:
+        """Create a folder, and return its id."""
+        return self.run(changes.make_folder, person, parent_id, name, LIMITS).folder_id
+
+    def check_books(self, *people: Caller) -> None:
+        """Check the accounts' used bytes against a recount.
+
+        Then sweep, and check that exactly the chunks of no file are unused.
+        """
+        for person in people:
+            assert self.used(person.account_id) == self.counted(person.account_id)
+        assert not self.run(consistency.accounts, "").faults
+        self.sweep()
+        named = {chunk_id for (chunk_id,) in self.rows("SELECT chunk_id FROM extent")}
+        assert named == {
+            chunk_id for (chunk_id,) in self.rows("SELECT chunk_id FROM chunk WHERE unreferenced_at IS NULL")
+        }
+
+    def sweep(self) -> None:
+        """Delete all rows of permanently deleted entries."""
+        while self.run(purging.sweep, 1000):
+            pass
+
+    def chunks_of(self, file_id: str) -> list[str]:
+        """Return the ids of the chunks of all versions of a file."""
+        query = Extent.select(Extent.chunk).join(Version).where(Version.entry == file_id).order_by(Extent.position)
+        return [chunk_id for (chunk_id,) in self.run(meta_db.rows, query)]
+
+    def orphan(self, person: Caller, *, on: Iterable[str] = ("pool",)) -> str:
+        """Create a chunk that no file needs any more, and return its id."""
+        file_id = self.put(person, f"gone{next(NUMBERS)}", 1, on=on)
+        (chunk_id,) = self.chunks_of(file_id)
+        self.run(changes.purge, person, file_id)
+        self.sweep()
+        return chunk_id
+
+    def lose(self, chunk_id: str, node_id: str) -> None:
+        """Mark the chunk's copy on this node as bad."""
+        assert self.run(copies.mark_bad, chunk_id, node_id, "test")
+
+    def state(self, chunk_id: str, node_id: str) -> str | None:
+        copy = self.run(Copy.get_or_none, (Copy.chunk == chunk_id) & (Copy.node == node_id))
+        return copy.state if copy else None
+
+    def unreferenced_at(self, chunk_id: str) -> int | None:
+        at: int | None = self.run(Chunk.get_by_id, chunk_id).unreferenced_at
+        return at
+
+    def compare(self, node_id: str, *listed: str, listed_at: int | None = None, wanted: int = 1) -> orphans.Findings:
+        """Compare the list of all chunks on a node with the metadata, as one page."""
+        at = self.run(now) if listed_at is None else listed_at
+        return self.run(orphans.compare_page, node_id, sorted(listed), ("", ""), at, wanted)
+
+
+@contextmanager
+def sealing_with(keys: MasterKeys | None) -> Iterator[None]:
+    """Use these master keys for a while. With None there is no master key, and new contents stay unencrypted."""
+    sealing.bind((lambda: keys) if keys else None)
+    try:
+        yield
+    finally:
+        sealing.bind(lambda: MASTER_KEYS)
+
+
+def shortages(factor: int, delay_us: int, limit: int) -> list[Shortage]:
+    """Survey all copies, and return the chunks that have too few."""
+    return copies.short(spread.look(factor, delay_us), limit)
+
+
+def wish_for(
+    person: Caller, name: str, size: int, *, parent_id: str = "", request_id: str = "", mime_type: str = MIME
+) -> UploadRequest:
+    return UploadRequest(person, parent_id, name, size, mime_type, request_id)
+
+
+def plan(upload_id: str, planned: Planned) -> None:
+    """Record the id of a chunk before it is sent, as `beginning.begin` and `uploads.receive` do."""
+    uploads.plan(upload_id, [planned])
+
+
+def session(peer: str = "peer", valid_us: int = HOUR) -> NewSession:
+    return NewSession(new_id(), valid_us, visitor(peer))
+
+
+def visitor(peer: str = "peer") -> Visitor:
+    return Visitor(peer, "192.0.2.7", "a test")
+
+
+def introduction(node_id: str, instance_id: str = "", capacity: int = GB) -> NodeRegistration:
+    return NodeRegistration(node_id, instance_id or f"folder of {node_id}", "127.0.0.1", 9001, capacity, 0, 0, 1)
+
+
+def settings_of(database: PostgresDatabase) -> config.Database:
+    return config.Database(
+        host=database.host, port=database.port, name=database.name, user=database.user, password=database.password
+    )
+
+
+@contextmanager
+def opened(settings: config.Database, folder: Path) -> Iterator[Meta]:
+    """Open a database without touching its schema. A process can have only one open metadata database at a time."""
+    meta = Meta(meta_db.open_database(settings, folder))
+    try:
+        yield meta
+    finally:
+        meta.close()
+
+
+def _prove(email: str, peer: str) -> str:
+    proof = new_id()
+    accounts.remember_code(email, "code", [], visitor(peer))
+    accounts.judge_code(email, "code", proof, [], visitor(peer))
+    return proof
+
+
+def _begin(wish: UploadRequest) -> str:
+    upload_id = new_id()
+    assert isinstance(beginning.begin(upload_id, wish, [], HOUR, LIMITS), beginning.Opened)
+    return upload_id
+
+
+def _send(upload_id: str, position: int, length: int, on: tuple[str, ...]) -> str:
+    chunk_id = new_id()
+    plan(upload_id, Planned(position, chunk_id))
+    uploads.receive(upload_id, [Stored(chunk_id, length, f"sum-{chunk_id}", on)], [], HOUR)
+    return chunk_id
+
+
+def _once_all_are_there(work: Callable[[], Any], start: threading.Barrier | None) -> Callable[[], Any]:
+    waits = [start] if start else []  # a transaction that is retried must not wait again
+
+    def run() -> Any:
+        if waits:
+            waits.pop().wait(20)
+        return work()
+
+    return run
+
+
+def _count(account_id: str) -> tuple[int, int]:
+    """Count an account's bytes. Permanently deleted entries do not count, although their rows may still exist."""
+    kept = (Entry.account == account_id) & Entry.parent.is_null() & Entry.purged_at.is_null()
+    open_uploads = Upload.select().where((Upload.account == account_id) & (Upload.state == "open"))
+    return sum(tree.bytes_below(kept).values()), sum(one.size_bytes for one in open_uploads)
+
+
+@contextmanager
+def fresh_meta(postgres: Postgres, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Meta]:
+    """Open a new PostgreSQL database with the schema and no data, and drop it afterwards."""
+    database = postgres.fresh_database()
+    with opened(settings_of(database), tmp_path_factory.mktemp("unused")) as meta:
+        meta.run(schema.migrate)
+        yield meta
+    postgres.drop(database)

@@ -1,0 +1,194 @@
+"""Create the pictures in README.md, from the real program in temporary clusters.
+
+  .venv/bin/python tests/support/pictures.py
+
+  docs/pictures/shell.svg        a session at the shell's prompt
+  docs/pictures/dashboard.svg    the operators' dashboard, just after a node has failed
+
+This takes about two minutes. Run it when texts in the pictures have changed, and check the result.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import io
+import os
+import sys
+import tempfile
+import termios
+import time
+from contextlib import closing
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+import pyte
+from rich.console import Console
+from rich.style import Style
+from rich.terminal_theme import TerminalTheme
+from rich.text import Text
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))  # tests/
+
+from cloudgrpc.admin.client import AdminClient
+from cloudgrpc.admin.dashboard.app import Dashboard
+from cloudgrpc.client.session import Gateway
+from support.clients.admin_cli import admin, admin_key
+from support.clients.shell_user import Person
+from support.clients.terminal_screen import COLUMNS, Screen
+from support.cluster import CALM, PATIENT, Cluster
+from support.program import ROOT
+from support.reaper import Reaper
+from support.servers.campay_sandbox import SandboxServer
+
+if TYPE_CHECKING:
+    from support.clients.grpc_user import User
+
+SHELL, DASHBOARD = ROOT / "docs" / "pictures" / "shell.svg", ROOT / "docs" / "pictures" / "dashboard.svg"
+MB = 1 << 20
+LINES = 80  # lines of the terminal, enough for the whole session
+
+SESSION = [
+    'enroll alice@example.org "Alice Ndi"',
+    "upload -r holidays",
+    "cd holidays",
+    "ls",
+    "upload plan.txt",
+    "versions plan.txt",
+    "share bob@example.org . --until 2099-12-31",
+    "storage",
+]
+LAST_WORDS = "free "  # the picture ends with the line that contains this text
+# Background and text colour, then black, red, green, yellow, blue, magenta, cyan and white.
+THEME = TerminalTheme(
+    (16, 21, 31),
+    (220, 223, 228),
+    [
+        (16, 21, 31),
+        (255, 107, 107),
+        (106, 226, 141),
+        (255, 214, 102),
+        (130, 170, 255),
+        (199, 146, 234),
+        (95, 215, 175),
+        (220, 223, 228),
+    ],
+)
+COLOURS = {"default": None, "brown": "yellow"}  # names that pyte uses for colours, and rich's names for them
+
+NAMES = ["Alice Ndi", "Bob Etame", "Carol Mbarga", "David Nkeng", "Esther Fon", "Felix Tabi", "Grace Ako", "Henry Biya"]
+DASHBOARD_SIZE = (120, 34)
+REPAIR_TIME = ",&#160;about&#160;"  # the text before the remaining time of the repair, as it is encoded in the SVG file
+# The repair must be slow enough to appear in the picture.
+SLOW_REPAIR: dict[str, Any] = {**PATIENT, "upkeep_repair_mib_s": 4, "upkeep_grace_s": 3600}
+
+
+class ColouredScreen(pyte.Screen):
+    """A terminal screen that also records dim text.
+
+    pyte does not support dim text, so this class stores it as blinking text, which the shell never prints.
+    """
+
+    def select_graphic_rendition(self, *attributes: int) -> None:
+        super().select_graphic_rendition(*([5] if attributes == (2,) else attributes))
+
+
+class Session(Screen):
+    """A session at the shell's prompt, recorded with its colours."""
+
+    def __init__(self, person: Person) -> None:
+        super().__init__(person.terminal())
+        termios.tcsetwinsize(self.terminal.child_fd, (LINES, COLUMNS))
+        self._screen = ColouredScreen(COLUMNS, LINES)
+        self._stream = pyte.Stream(self._screen)
+
+    def answer(self, line: str, prompt: str = ">") -> None:
+        """Type a line, and wait for the next prompt."""
+        self.terminal.send(f"{line}\r")
+        self._wait(lambda: f" {line}\n" in self.text and self.last_line.endswith(prompt), f"{prompt} after {line}")
+
+    def lines(self) -> list[Text]:
+        return [self._line(row) for row in range(len(self.text.splitlines()))]
+
+    def _line(self, row: int) -> Text:
+        line = Text()
+        for column in range(COLUMNS):
+            cell = self._screen.buffer[row][column]
+            colour = COLOURS.get(cell.fg, cell.fg)
+            line.append(cell.data, Style(color=colour, bold=cell.bold, dim=cell.blink))
+        line.rstrip()
+        return line
+
+
+def draw_shell(folder: Path) -> None:
+    with closing(Cluster(folder / "cluster", nodes=2, **CALM)) as cluster:
+        alice = Person(cluster.start(), folder)
+        for name, size in {"beach.jpg": 2_411_724, "boat.jpg": 1_800_000}.items():
+            alice.write(f"holidays/{name}", bytes(size))
+        alice.write("holidays/plan.txt", b"Monday: the beach.\n")
+        alice.write("plan.txt", b"Monday: the mountain.\n")
+        session = Session(alice)
+        session.wait("not signed in>")
+        session.answer(SESSION[0], "Code:")
+        session.answer(alice.codes()[-1])
+        for line in SESSION[1:]:
+            session.answer(line)
+        lines = [Text("$ cloudgrpc shell"), *session.lines()]
+    last = max(number for number, line in enumerate(lines) if LAST_WORDS in line.plain)
+    shown = lines[: last + 1]
+    console = Console(record=True, file=io.StringIO(), width=max(len(line) for line in shown) + 1)
+    for line in shown:
+        console.print(line, soft_wrap=True)
+    console.save_svg(str(SHELL), title="cloudgrpc shell", theme=THEME)
+
+
+def draw_dashboard(folder: Path) -> None:
+    with SandboxServer() as campay:
+        cluster = Cluster(folder, nodes=3, **SLOW_REPAIR, **campay.variables())
+        with closing(cluster), Gateway(cluster.address) as gateway:
+            cluster.start()
+            app = Dashboard(AdminClient(gateway, admin_key(cluster)))
+            DASHBOARD.write_text(asyncio.run(_watched(app, cluster)), encoding="utf-8")
+
+
+async def _watched(app: Dashboard, cluster: Cluster) -> str:
+    """Return a picture of the dashboard while the cluster restores the copies of a failed node."""
+    async with app.run_test(size=DASHBOARD_SIZE) as pilot:
+        await asyncio.to_thread(_use, cluster)
+        deadline = time.monotonic() + 60
+        while REPAIR_TIME not in (shown := app.export_screenshot(title="cloudgrpc admin")):
+            if time.monotonic() > deadline:
+                raise TimeoutError(f"no repair was shown:\n{cluster.tail()}")
+            await pilot.pause(0.2)
+        return shown
+
+
+def _use(cluster: Cluster) -> None:
+    """Create users, transfers and events, so that the dashboard has data. Then kill a node."""
+    users = [cluster.enroll(f"{name.split()[0].lower()}@example.org", name) for name in NAMES]
+    for megabytes in (9, 5):
+        for user in users:
+            _transfer(user, megabytes)
+        time.sleep(15)
+    users[0].buy("237670000001")
+    # For this number, the sandbox reports a wrong amount, so the payment needs an operator.
+    users[1].buy("237670000021")
+    admin(cluster, "quota", "bob@example.org", "2GB", "--yes")
+    cluster.programs["node2"].kill()
+
+
+def _transfer(user: User, megabytes: int) -> None:
+    for number in range(3):
+        file = user.upload(f"photo-{megabytes}-{number}.jpg", os.urandom(megabytes * MB))
+        user.download(file.file_id)
+
+
+def main() -> None:
+    with closing(Reaper()), tempfile.TemporaryDirectory() as folder:
+        for name, draw in {"shell": draw_shell, "dashboard": draw_dashboard}.items():
+            (Path(folder) / name).mkdir()
+            draw(Path(folder) / name)
+
+
+if __name__ == "__main__":
+    main()

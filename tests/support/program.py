@@ -1,0 +1,208 @@
+"""Start, stop, freeze and kill processes of the real program, and find free ports for them."""
+
+from __future__ import annotations
+
+import fcntl
+import functools
+import os
+import random
+import signal
+import socket
+import subprocess
+import sys
+from contextlib import closing, suppress
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import grpc
+
+from cloudgrpc.network import rpc
+from support import temp_folders, warm_start
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+# Containers often set this variable. It is removed, because each of hundreds of processes would need 0.4 s to compile
+# all modules again.
+WITHOUT_BYTECODE = "PYTHONDONTWRITEBYTECODE"
+
+ROOT = Path(__file__).resolve().parents[2]
+FAULTS = ROOT / "tests" / "support" / "faults"  # holds the launchers
+HOST = "127.0.0.1"
+PATIENCE_S = 20.0  # timeout for operations that take a second on an idle machine
+
+
+class Program:
+    """One process of a test cluster. It can be started again after its end."""
+
+    def __init__(self, name: str, words: list[str], environment: dict[str, str], logs: Path) -> None:
+        self.name = name
+        self.words = words
+        self.environment = environment
+        self.out = logs / f"{name}.out"
+        self.err = logs / f"{name}.err"
+        self.launcher: Path | None = None
+        self._process: subprocess.Popen[bytes] | None = None
+        self._said_before = 0
+
+    def start(self) -> None:
+        if self.is_running:
+            raise RuntimeError(f"{self.name} is running already")
+        entry = [str(self.launcher)] if self.launcher else ["-m", "cloudgrpc"]
+        with self.out.open("ab") as out, self.err.open("ab") as err:
+            self._said_before = out.tell()
+            # The process gets its own session, so that Ctrl-C reaches only pytest. Its fixtures then stop the process.
+            self._process = warm_start.popen(
+                [sys.executable, *entry, *self.words],
+                cwd=self.out.parent,  # this folder contains neither config.toml nor .env
+                env=self.environment,
+                stdin=subprocess.DEVNULL,
+                stdout=out,
+                stderr=err,
+                start_new_session=True,
+            )
+
+    @property
+    def is_running(self) -> bool:
+        return self._process is not None and self._process.poll() is None
+
+    @property
+    def pid(self) -> int:
+        return self._running().pid
+
+    @property
+    def said(self) -> str:
+        """What the process has printed since its last start."""
+        with self.out.open("rb") as out:
+            out.seek(self._said_before)
+            return out.read().decode(errors="replace")
+
+    def wait(self, seconds: float = PATIENCE_S) -> int:
+        """Wait until the process has ended.
+
+        Return its exit code, or the negative number of the signal that ended it.
+        """
+        return self._running().wait(seconds)
+
+    def stop(self, seconds: float = PATIENCE_S) -> int:
+        """Stop the process with SIGTERM, and return its exit code."""
+        self._running().terminate()
+        return self.wait(seconds)
+
+    def kill(self) -> None:
+        """Kill the process with SIGKILL. Do nothing if it is not running."""
+        kill_all([self])
+
+    def pause(self) -> None:
+        self._running().send_signal(signal.SIGSTOP)
+
+    def resume(self) -> None:
+        self._running().send_signal(signal.SIGCONT)
+
+    def tail(self, lines: int = 60) -> str:
+        told = [f"--- {path.name}\n" + _last(path, lines) for path in (self.out, self.err) if path.exists()]
+        return "\n".join(told)
+
+    def _running(self) -> subprocess.Popen[bytes]:
+        if self._process is None:
+            raise RuntimeError(f"{self.name} was never started")
+        return self._process
+
+
+def kill_all(programs: Iterable[Program]) -> None:
+    """Kill all processes first and then wait for them, because each takes a moment to end."""
+    processes = [program._process for program in programs if program._process is not None]
+    for process in processes:
+        process.kill()
+    for process in processes:
+        process.wait()
+
+
+def clean_environment() -> dict[str, str]:
+    """Return the environment without the developer's settings for the program. `-m cloudgrpc` runs this checkout.
+
+    The web server is off, because several gateways on one machine would use the same port.
+    """
+    names = ("CLOUDGRPC_", "DB_", "GRPC_", "GMAIL_", "CAMPAY_", "ADMIN_KEY", "COV_", WITHOUT_BYTECODE)
+    kept = {key: value for key, value in os.environ.items() if not key.startswith(names)}
+    # PYTHONUNBUFFERED: the log must contain everything that a process printed before it was killed.
+    return {**kept, "PYTHONPATH": str(ROOT), "PYTHONSAFEPATH": "1", "PYTHONUNBUFFERED": "1", "CLOUDGRPC_WEB_PORT": "0"}
+
+
+def package_index_environment() -> dict[str, str]:
+    """Return an environment in which pip finds the developer's settings.
+
+    tests/conftest.py hides them from all other programs.
+    """
+    return {key: value for key, value in os.environ.items() if key != "XDG_CONFIG_HOME"}
+
+
+# These ports are below the range that systems use for outgoing connections. Such a connection could take the port of a
+# node that is stopped.
+PORTS = range(20_000, 32_000)
+_given_ports: set[int] = set()
+
+
+def free_port() -> int:
+    return free_ports(1)
+
+
+def free_ports(count: int) -> int:
+    """Return the first of `count` consecutive free ports.
+
+    A port is returned only once, and never to two test runs at the same time.
+    """
+    while True:
+        first = random.choice(PORTS)
+        row = range(first, first + count)
+        if _given_ports.isdisjoint(row) and all(map(_is_ours, row)) and all(map(_is_free, row)):
+            _given_ports.update(row)
+            return first
+
+
+def _is_ours(port: int) -> bool:
+    """Return whether this process can reserve a port.
+
+    Each port is a byte in a shared file, which one process can lock.
+    """
+    try:
+        fcntl.lockf(_port_locks(), fcntl.LOCK_EX | fcntl.LOCK_NB, 1, port)
+    except (BlockingIOError, PermissionError):
+        return False
+    return True
+
+
+@functools.cache
+def _port_locks() -> int:
+    """Return the shared lock file. It must stay open, because closing it would release all locks."""
+    path = Path(temp_folders.DISK) / f"cloudgrpc-ports-{os.getuid()}"
+    return os.open(path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
+
+
+def _is_free(port: int) -> bool:
+    with closing(socket.socket()) as listener, suppress(OSError):
+        listener.bind((HOST, port))
+        return True
+    return False
+
+
+def answers(port: int) -> bool:
+    """Return whether a gRPC server answers on this port within 0.3 s."""
+    if not _is_heard(port):  # gRPC would detect this, too, but would wait 0.2 s before it tries again
+        return False
+    with closing(grpc.insecure_channel(f"{HOST}:{port}", options=rpc.CHANNEL_OPTIONS)) as channel:
+        try:
+            grpc.channel_ready_future(channel).result(timeout=0.3)
+        except grpc.FutureTimeoutError:
+            return False
+        return True
+
+
+def _is_heard(port: int) -> bool:
+    with suppress(OSError), closing(socket.create_connection((HOST, port), timeout=1)):
+        return True
+    return False
+
+
+def _last(path: Path, lines: int) -> str:
+    return "\n".join(path.read_text(encoding="utf-8", errors="replace").splitlines()[-lines:])

@@ -1,0 +1,103 @@
+"""Run the Campay sandbox, or any other ASGI app, in a thread of the test's process, on a real port."""
+
+from __future__ import annotations
+
+import asyncio
+import threading
+from contextlib import contextmanager
+from typing import TYPE_CHECKING, Any
+
+from cloudgrpc.config import Campay
+from cloudgrpc.integrations.campay.sandbox import TOKEN_S, Sandbox
+from cloudgrpc.servers.http_listener import HttpListener
+from support.program import HOST, PATIENCE_S
+
+if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable, Iterator
+    from pathlib import Path
+
+    from starlette.types import ASGIApp
+
+USERNAME = "app-username"
+PASSWORD = "app-pass-Word"
+WEBHOOK_KEY = "the-webhook-key-of-this-test-app"
+
+
+@contextmanager
+def serving(
+    app: ASGIApp,
+    port: int = 0,
+    *,
+    begin: Callable[[], None] = lambda: None,
+    end: Callable[[], Awaitable[None]] | None = None,
+) -> Iterator[int]:
+    """Serve an app in a separate thread, and yield the port. `begin`, `end`: called in the app's event loop."""
+    ready: list[tuple[asyncio.AbstractEventLoop, asyncio.Event, int]] = []
+    is_up = threading.Event()
+
+    async def serve() -> None:
+        listener, stop = HttpListener(app, HOST, port, "a test"), asyncio.Event()
+        ready.append((asyncio.get_running_loop(), stop, await listener.start()))
+        begin()
+        is_up.set()
+        await stop.wait()
+        if end is not None:
+            await end()
+        await listener.stop()
+
+    thread = threading.Thread(target=lambda: asyncio.run(serve()), name="serving")
+    thread.start()
+    try:
+        assert is_up.wait(PATIENCE_S), "no server came up"
+        loop, stop, given = ready[0]
+        yield given
+    finally:
+        if is_up.is_set():
+            loop.call_soon_threadsafe(stop.set)
+        thread.join(PATIENCE_S)
+
+
+class SandboxServer:
+    """Runs the Campay sandbox as a context manager. `settings` returns the settings for a client of it."""
+
+    def __init__(self, webhook_url: str = "", pace: float = 0.02, journal: Path | None = None, port: int = 0) -> None:
+        self.told: list[str] = []
+        self.sandbox = Sandbox(
+            USERNAME, PASSWORD, WEBHOOK_KEY, webhook_url, pace=pace, journal=journal, tell=self.told.append
+        )
+        self.port = port
+
+    def __enter__(self) -> SandboxServer:
+        box = self.sandbox
+        self._serving = serving(box.app, self.port, begin=box.resume, end=box.close)
+        self.port = self._serving.__enter__()
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self._serving.__exit__(None, None, None)
+
+    def forget(self) -> None:
+        """Reset the sandbox, for a test that shares it with others."""
+        box = self.sandbox
+        for transaction in list(box.transactions.values()):
+            transaction.steps_done = 1000  # no further steps of this payment will happen
+        box.forget_tokens()
+        for kept in (box.transactions, box.requests, self.told):
+            kept.clear()
+        box.ring_method, box.token_s = "GET", TOKEN_S
+
+    def settings(self, **changes: Any) -> Campay:
+        """Return the settings with which a client uses this sandbox."""
+        told: dict[str, Any] = {
+            "base_url": f"http://{HOST}:{self.port}/api",
+            "username": USERNAME,
+            "password": PASSWORD,
+            "webhook_key": WEBHOOK_KEY,
+            "timeout_s": 10.0,
+        }
+        return Campay(**{**told, **changes})
+
+    def variables(self, **changes: Any) -> dict[str, object]:
+        """Return the same settings as arguments for a cluster: `make_cluster(**campay.variables())`."""
+        campay = self.settings(**changes)
+        return {f"campay_{key}": value for key in campay.__struct_fields__ if (value := getattr(campay, key)) != ""}

@@ -1,0 +1,96 @@
+"""Help tests of chunk stores to create chunks, run a node's gRPC server, and call async stores synchronously."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import inspect
+import os
+import secrets
+from typing import TYPE_CHECKING, Any
+
+import grpc
+
+from cloudgrpc.actions.nodes.node_disk import NodeDisk
+from cloudgrpc.api.grpc.interceptors import ClusterSecret, ErrorsToStatuses
+from cloudgrpc.api.grpc.services.node_disk import NodeReadyInterceptor, add_node_disk
+from cloudgrpc.chunks.base import Chunk, checksum_of
+from cloudgrpc.chunks.disk import DiskStore
+from cloudgrpc.chunks.remote import RemoteStore
+from cloudgrpc.network import rpc
+from cloudgrpc.system.meters import Meters
+from cloudgrpc.trust.secrets import Secret
+from support.program import PATIENCE_S
+
+if TYPE_CHECKING:
+    from collections.abc import AsyncIterator, Iterator
+    from pathlib import Path
+
+SECRET = "the secret of the test cluster"
+KNOWN = Secret.of(SECRET)
+GIB = 1 << 30
+
+
+def chunk_of(data: bytes, chunk_id: str = "") -> Chunk:
+    return Chunk(chunk_id or secrets.token_hex(16), data, checksum_of(data))
+
+
+def random_chunk(size: int = 1000, chunk_id: str = "") -> Chunk:
+    return chunk_of(os.urandom(size), chunk_id)
+
+
+def open_disk(folder: Path, node_id: str = "node1", **settings: Any) -> DiskStore:
+    return DiskStore.open(folder, node_id, **{"capacity_bytes": GIB, **settings})
+
+
+def tree(folder: Path) -> dict[str, bytes | None]:
+    """Return all paths below a folder, with the content of each file and None for each folder."""
+    return {str(path): path.read_bytes() if path.is_file() else None for path in folder.rglob("*")}
+
+
+@contextlib.asynccontextmanager
+async def serving(store: DiskStore, *, joined: bool = True) -> AsyncIterator[int]:
+    """Serve this disk by a real gRPC server, and yield the port.
+
+    `joined`: False for a node that is not registered yet.
+    """
+    door = NodeReadyInterceptor(store.name)
+    if joined:
+        door.open()
+    server = grpc.aio.server(interceptors=[ErrorsToStatuses(), ClusterSecret(KNOWN), door], options=rpc.SERVER_OPTIONS)
+    add_node_disk(
+        NodeDisk(store, lambda node_id, host, port: RemoteStore(node_id, host, port, KNOWN, PATIENCE_S)),
+        server,
+        Meters(),
+    )
+    port = server.add_insecure_port("127.0.0.1:0")
+    await server.start()
+    try:
+        yield port
+    finally:
+        await server.stop(None)
+
+
+class Driven:
+    """Wraps an object, such as a store, so that its async methods can be called without `await`."""
+
+    def __init__(self, runner: asyncio.Runner, inner: Any) -> None:
+        self._runner = runner
+        self.inner = inner
+
+    def __getattr__(self, name: str) -> Any:
+        found = getattr(self.inner, name)
+        if not inspect.iscoroutinefunction(found):
+            return found
+        return lambda *args, **named: self._runner.run(found(*args, **named))
+
+
+@contextlib.contextmanager
+def driving() -> Iterator[tuple[asyncio.Runner, contextlib.AsyncExitStack]]:
+    """Yield an event loop, and a stack of objects to close within this loop at the end."""
+    with asyncio.Runner() as runner:
+        stack = contextlib.AsyncExitStack()
+        try:
+            yield runner, stack
+        finally:
+            runner.run(stack.aclose())

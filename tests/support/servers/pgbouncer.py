@@ -1,0 +1,58 @@
+"""Run a real PgBouncer in transaction mode, in front of a PostgreSQL of the tests."""
+
+from __future__ import annotations
+
+import os
+import shutil
+import subprocess
+import time
+from contextlib import contextmanager
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+import pytest
+
+from support.program import PATIENCE_S, _is_heard, free_port
+from support.servers.postgres import OS_USER
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from pathlib import Path
+
+    from support.servers.postgres import Database
+
+SETTINGS = """
+[databases]
+* = host={database.host} port={database.port} user={database.user}
+[pgbouncer]
+listen_addr = {database.host}
+listen_port = {port}
+unix_socket_dir =
+auth_type = any
+pool_mode = transaction
+default_pool_size = {sessions}
+server_round_robin = 1
+server_login_retry = 1
+query_wait_timeout = 10
+"""
+
+
+@contextmanager
+def pooled(database: Database, folder: Path, sessions: int = 40) -> Iterator[Database]:
+    """Yield the same database as it is reached through the pooler."""
+    program = shutil.which("pgbouncer") or shutil.which("/usr/sbin/pgbouncer")
+    if not program:
+        (pytest.fail if os.environ.get("CI") else pytest.skip)("needs PgBouncer (Debian: apt install pgbouncer)")
+    port = free_port()
+    settings, log = folder / f"pgbouncer-{port}.ini", folder / f"pgbouncer-{port}.log"
+    settings.write_text(SETTINGS.format(database=database, port=port, sessions=sessions))
+    user = ["-u", OS_USER] if os.geteuid() == 0 else []
+    with log.open("wb") as output, subprocess.Popen([program, *user, settings], stderr=output) as process:
+        try:
+            deadline = time.monotonic() + PATIENCE_S
+            while not _is_heard(port):
+                assert time.monotonic() < deadline, log.read_text()
+                time.sleep(0.02)
+            yield replace(database, port=port)
+        finally:
+            process.kill()

@@ -1,0 +1,161 @@
+"""Run moto's S3 server on this machine, behind a proxy that fails, throttles and delays requests on demand."""
+
+from __future__ import annotations
+
+import http.client
+import math
+import re
+import secrets
+import socket
+import subprocess
+import sys
+import threading
+import time
+from contextlib import closing, contextmanager, suppress
+from dataclasses import dataclass
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from typing import TYPE_CHECKING, Any
+
+from cloudgrpc.chunks.bucket import Bucket
+from cloudgrpc.config import Store
+from support.program import HOST
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+BUCKET = "drive"
+SECRET = "the-secret-of-the-test-store"
+CODES = {403: "AccessDenied", 404: "NoSuchBucket", 500: "InternalError", 503: "SlowDown"}
+HANG_UP = -1
+LISTS = "list-type"
+
+# S3 alone starts much faster than all of moto. One thread, because moto's conditional writes are not atomic.
+SERVE = """
+import logging, sys
+from moto.moto_server.werkzeug_app import create_backend_app
+from werkzeug.serving import make_server
+logging.getLogger("werkzeug").setLevel(logging.ERROR)
+make_server("127.0.0.1", 0, create_backend_app("s3"), fd=int(sys.argv[1])).serve_forever()
+"""
+
+
+@dataclass
+class Fault:
+    """What happens to requests whose first line matches `pattern`."""
+
+    pattern: str
+    status: int = 0  # the answer in place of the server's, or HANG_UP
+    delay_s: float = 0
+    is_applied: bool = False  # the server gets the request despite `status`
+    without: str = ""  # a pattern that is removed from the path and query
+    times: float = math.inf
+    seen: int = 0
+
+
+class S3Server(ThreadingHTTPServer):
+    """The proxy, with the server behind it."""
+
+    request_queue_size = 256
+
+    def __init__(self) -> None:
+        super().__init__((HOST, 0), _Forwarder)
+        self._faults: list[Fault] = []
+        self._counting = threading.Lock()
+        with socket.create_server((HOST, 0), backlog=256) as listener:
+            self._moto_port = listener.getsockname()[1]
+            # Lists have short pages, so that a few chunks need several.
+            words = ["env", "MOTO_S3_DEFAULT_MAX_KEYS=20", sys.executable, "-c", SERVE, str(listener.fileno())]
+            self._moto = subprocess.Popen(words, pass_fds=[listener.fileno()], stdin=subprocess.DEVNULL)
+        assert self.forward("PUT", f"/{BUCKET}")[0] == 200
+        threading.Thread(target=self.serve_forever, daemon=True).start()
+
+    def close(self) -> None:
+        self.shutdown()
+        self.server_close()
+        self._moto.kill()
+        self._moto.wait()
+
+    def new_url(self) -> str:
+        return f"s3://{BUCKET}/{secrets.token_hex(6)}"
+
+    def settings(self, **changed: Any) -> dict[str, Any]:
+        """Return [store]. Without endpoint and credentials, the client would turn to Amazon."""
+        return {"endpoint": f"http://{HOST}:{self.server_port}", "key_id": "test", "secret": SECRET, **changed}
+
+    def bucket(self, url: str, **changed: Any) -> Bucket:
+        return Bucket(url, Store(**self.settings(**changed)))
+
+    def node_arguments(self, url: str, **changed: Any) -> dict[str, Any]:
+        """Return the arguments of `Cluster.start_node` for a node on this server."""
+        settings = {f"store_{key}": value for key, value in self.settings(**changed).items()}
+        return {"more_words": ["--store", url], **settings}
+
+    def objects(self, url: str) -> dict[str, bytes]:
+        """Return the objects below a prefix by their keys in it. Faults do not apply."""
+        prefix = url.removeprefix(f"s3://{BUCKET}/")
+        listed = self.forward("GET", f"/{BUCKET}?list-type=2&max-keys=1000000&prefix={prefix}/")[2].decode()
+        keys = re.findall(f"<Key>{prefix}/(.*?)</Key>", listed)
+        return {key: self.forward("GET", f"/{BUCKET}/{prefix}/{key}")[2] for key in keys}
+
+    def write(self, url: str, key: str, data: bytes) -> None:
+        assert self.forward("PUT", f"{url.removeprefix('s3:/')}/{key}", data)[0] == 200
+
+    @contextmanager
+    def failing(self, pattern: str = "", status: int = 0, **more: Any) -> Iterator[Fault]:
+        fault = Fault(pattern, status, **more)
+        self._faults.append(fault)
+        try:
+            yield fault
+        finally:
+            self._faults.remove(fault)
+
+    def fault_for(self, request_line: str) -> Fault:
+        with self._counting:
+            for fault in self._faults:
+                if re.search(fault.pattern, request_line):
+                    fault.seen += 1
+                    if fault.seen <= fault.times:
+                        return fault
+        return Fault("")
+
+    def forward(
+        self, method: str, path: str, body: bytes = b"", headers: dict[str, str] | None = None
+    ) -> tuple[int, dict[str, str], bytes]:
+        with closing(http.client.HTTPConnection(HOST, self._moto_port, timeout=100)) as connection:
+            # moto wants a signature, but does not verify it.
+            connection.request(method, path, body, headers or {"Authorization": "AWS test:unverified"})
+            response = connection.getresponse()
+            return response.status, dict(response.getheaders()), response.read()
+
+
+class _Forwarder(BaseHTTPRequestHandler):
+    server: S3Server
+
+    def do_GET(self) -> None:
+        length = int(self.headers.get("Content-Length", 0))
+        body = self.rfile.read(length)
+        if len(body) < length:  # the client was killed
+            return
+        fault = self.server.fault_for(self.requestline)
+        time.sleep(fault.delay_s)
+        if fault.is_applied or not fault.status:
+            answer = self.server.forward(self.command, re.sub(fault.without, "", self.path), body, dict(self.headers))
+        if not fault.status:
+            self._answer(*answer)
+        elif fault.status != HANG_UP:
+            error = f"<Error><Code>{CODES.get(fault.status, 'Error')}</Code></Error>".encode()
+            self._answer(fault.status, {"Content-Length": str(len(error))}, error)
+
+    do_HEAD = do_PUT = do_POST = do_DELETE = do_GET  # noqa: N815
+
+    def handle(self) -> None:
+        with suppress(ConnectionError):
+            super().handle()
+
+    def _answer(self, status: int, headers: dict[str, str], body: bytes) -> None:
+        self.send_response_only(status)
+        for name, value in headers.items():
+            self.send_header(name, value)
+        self.end_headers()
+        if self.command != "HEAD":
+            self.wfile.write(body)

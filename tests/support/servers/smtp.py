@@ -1,0 +1,261 @@
+"""Run a real mail server on this machine, with TLS and authentication.
+
+It stores mails in memory, and fails on demand.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import email
+import email.policy
+import re
+import ssl
+import subprocess
+import time
+from base64 import b64encode
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any, cast
+
+from aiosmtpd.controller import Controller
+from aiosmtpd.smtp import SMTP, AuthResult, Envelope, LoginPassword, Session
+
+from cloudgrpc.config import Mail
+from support.program import HOST, PATIENCE_S, free_port
+
+if TYPE_CHECKING:
+    from email.message import EmailMessage
+    from pathlib import Path
+
+USER = "drive@example.org"
+PASSWORD = "app pass-Word"
+OK = "250 OK"
+TRICKLE_S = 0.02  # pause between two bytes; a client's socket timeout never expires, because each byte restarts it
+
+
+@dataclass(frozen=True)
+class Certificate:
+    """A self-signed certificate, which clients can trust as its own authority."""
+
+    file: Path
+    key: Path
+
+    @classmethod
+    def make(cls, folder: Path, names: str = f"IP:{HOST},DNS:localhost") -> Certificate:
+        made = cls(folder / "mail.pem", folder / "mail.key")
+        words = [
+            "openssl",
+            "req",
+            "-x509",
+            "-newkey",
+            "ec",
+            "-pkeyopt",
+            "ec_paramgen_curve:P-256",
+            "-nodes",
+            "-days",
+            "2",
+            "-subj",
+            "/CN=mail",
+        ]
+        command = [*words, "-addext", f"subjectAltName={names}", "-out", str(made.file), "-keyout", str(made.key)]
+        subprocess.run(command, check=True, capture_output=True)
+        return made
+
+    def context(self) -> ssl.SSLContext:
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        context.load_cert_chain(self.file, self.key)
+        return context
+
+
+@dataclass(frozen=True)
+class Received:
+    """A received mail, with the sender and the recipients that the client named."""
+
+    sender: str
+    recipients: list[str]
+    message: EmailMessage
+
+    def part(self, kind: str) -> str:
+        """Return the text of the `plain` or the `html` part."""
+        found = self.message.get_body((kind,))
+        assert found is not None
+        return str(cast("EmailMessage", found).get_content())
+
+    @property
+    def code(self) -> str:
+        """The sign-in code, which is at the start of the subject."""
+        found = re.match(r"\d{6}\b", str(self.message["Subject"]))
+        assert found, f"no code in {self.message['Subject']!r}"
+        return found.group()
+
+
+class MailServer(Controller):
+    """A mail server.
+
+    `security`: "ssl" or "starttls", as in the program's settings, or "plain" for a server without TLS.
+
+    These attributes can be changed at any time:
+
+    refused     recipients that the server rejects as unknown
+    stuck       recipients after which the server stops answering
+    manner      "polite"; "silent": accept connections, but never answer; "trickling": send single bytes without end
+    quotes      "password" or "mail": reject every password or mail, and repeat the received text in the error
+    """
+
+    def __init__(self, certificate: Certificate, security: str = "ssl") -> None:
+        self.certificate = certificate
+        self.security = security
+        self.refused: set[str] = set()
+        self.stuck: set[str] = set()
+        self.manner = "polite"
+        self.quotes = ""
+        self.is_throttling = False  # answer every sign-in as Gmail does after too many
+        self.received: list[Received] = []
+        self.passwords: list[str] = []  # all passwords that clients have sent
+        self.connections = 0
+        self.transports: set[asyncio.Transport] = set()
+        tls = certificate.context()
+        super().__init__(
+            self,
+            hostname=HOST,
+            port=free_port(),
+            ssl_context=tls if security == "ssl" else None,
+            tls_context=tls if security == "starttls" else None,
+            require_starttls=security == "starttls",
+            # aiosmtpd does not count a connection that began with TLS as encrypted.
+            auth_require_tls=security == "starttls",
+            authenticator=self._authenticate,
+            server_hostname="mail.test",
+            ready_timeout=PATIENCE_S,
+        )
+
+    def __enter__(self) -> MailServer:
+        self.start()
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        asyncio.run_coroutine_threadsafe(self._hang_up(), self.loop).result(PATIENCE_S)
+        self.stop()
+
+    def settings(self, **changes: Any) -> Mail:
+        """Return the settings with which the program uses this server."""
+        told: dict[str, Any] = {"host": HOST, "port": self.port, "user": USER, "password": PASSWORD}
+        told |= {"ca_file": str(self.certificate.file), "timeout_s": 10.0}
+        if self.security != "plain":
+            told["security"] = self.security
+        return Mail(**{**told, **changes})
+
+    def variables(self, **changes: Any) -> dict[str, object]:
+        """Return the same settings as arguments for a cluster: `make_cluster(**server.variables())`."""
+        mail = self.settings(**changes)
+        return {f"mail_{key}": value for key in mail.__struct_fields__ if (value := getattr(mail, key)) != ""}
+
+    def mail_to(self, address: str, after: int = 0) -> Received:
+        """Wait for a new mail to this address, and return it.
+
+        `after`: how many mails the address had already received.
+        """
+        deadline = time.monotonic() + PATIENCE_S
+        while len(found := [each for each in self.received if address in each.recipients]) <= after:
+            assert time.monotonic() < deadline, f"no mail for {address}"
+            time.sleep(0.01)
+        return found[-1]
+
+    # Methods that aiosmtpd calls
+
+    def factory(self) -> asyncio.BaseProtocol:
+        self.connections += 1
+        if self.manner == "polite":
+            return _Polite(self, **self.SMTP_kwargs)
+        return _Rude(self.transports, is_trickling=self.manner == "trickling")
+
+    def _authenticate(
+        self, server: SMTP, session: Session, envelope: Envelope, mechanism: str, told: LoginPassword
+    ) -> AuthResult:
+        self.passwords.append(told.password.decode())
+        if self.is_throttling:
+            return AuthResult(success=False, handled=False, message="454 4.7.0 Too many login attempts")
+        if self.quotes == "password":
+            plain = b64encode(b"\0" + told.login + b"\0" + told.password).decode()
+            words = (
+                f"535 5.7.8 wrong: AUTH PLAIN {plain}, {b64encode(told.password).decode()}, {told.password.decode()}"
+            )
+            return AuthResult(success=False, handled=False, message=words)
+        if (told.login.decode(), told.password.decode()) == (USER, PASSWORD):
+            return AuthResult(success=True)
+        words = "535 5.7.8 Username and Password not accepted"
+        return AuthResult(success=False, handled=False, message=words)
+
+    async def handle_MAIL(  # noqa: N802
+        self, server: SMTP, session: Session, envelope: Envelope, address: str, options: list[str]
+    ) -> str:
+        if not session.authenticated:
+            return "530 5.7.0 Authentication required"
+        envelope.mail_from = address
+        return OK
+
+    async def handle_RCPT(  # noqa: N802
+        self, server: SMTP, session: Session, envelope: Envelope, address: str, options: list[str]
+    ) -> str:
+        if address in self.stuck:
+            await asyncio.Event().wait()
+        if address in self.refused:
+            return f"550 5.1.1 <{address}>: no such mailbox"
+        envelope.rcpt_tos.append(address)
+        return OK
+
+    async def handle_DATA(self, server: SMTP, session: Session, envelope: Envelope) -> str:  # noqa: N802
+        assert isinstance(envelope.content, bytes)
+        message = email.message_from_bytes(envelope.content, policy=email.policy.SMTP)
+        if self.quotes == "mail":
+            return f"554 5.7.1 looks like spam: {message['Subject']}"
+        self.received.append(Received(str(envelope.mail_from), list(envelope.rcpt_tos), message))
+        return OK
+
+    async def _hang_up(self) -> None:
+        """Close all connections.
+
+        Without this, those that are still being established would stay open when the event loop ends.
+        """
+        assert self.server is not None
+        self.server.close()
+        await asyncio.sleep(0)  # accepted connections get their transports in this step
+        for transport in self.transports:
+            transport.abort()
+        under_way = asyncio.all_tasks() - {asyncio.current_task()}
+        for task in under_way:
+            task.cancel()
+        await asyncio.gather(*under_way, return_exceptions=True)
+        await asyncio.sleep(0)  # the aborted connections are closed in this step
+
+
+class _Polite(SMTP):
+    def connection_made(self, transport: asyncio.BaseTransport) -> None:
+        self.event_handler.transports.add(transport)
+        super().connection_made(transport)
+
+    def connection_lost(self, error: Exception | None) -> None:
+        self.event_handler.transports.discard(self.transport)
+        super().connection_lost(error)
+
+
+class _Rude(asyncio.Protocol):
+    """Never answers, or sends a greeting that never ends."""
+
+    def __init__(self, transports: set[asyncio.Transport], *, is_trickling: bool) -> None:
+        self._transports = transports
+        self._is_trickling = is_trickling
+
+    def connection_made(self, transport: asyncio.BaseTransport) -> None:
+        self._transport = cast("asyncio.Transport", transport)
+        self._transports.add(self._transport)
+        if self._is_trickling:
+            self._trickle("220-mail.test ")
+
+    def connection_lost(self, error: Exception | None) -> None:
+        self._transports.discard(self._transport)
+
+    def _trickle(self, words: str) -> None:
+        if self._transport.is_closing():
+            return
+        self._transport.write(words[:1].encode())
+        asyncio.get_running_loop().call_later(TRICKLE_S, self._trickle, words[1:] or "and ")

@@ -1,0 +1,121 @@
+"""A proxy between clients and a gateway. It counts the bytes in each direction, and can pause them at a given byte."""
+
+from __future__ import annotations
+
+import socket
+import threading
+from contextlib import suppress
+from typing import Self
+
+from support.program import HOST, PATIENCE_S
+
+BLOCK_BYTES = 64 << 10
+
+
+class Line:
+    """Listens on a port, and forwards every connection to the gateway.
+
+    `up` controls the bytes from clients, and `down` the bytes from the gateway.
+    """
+
+    def __init__(self, port: int, own_port: int = 0) -> None:
+        """`port`: the port of the gateway."""
+        self.up = _Way()
+        self.down = _Way()
+        self.is_down = False  # new connections are closed at once
+        self._port = port
+        self._sockets: list[socket.socket] = []
+        self._pumps: list[threading.Thread] = []
+        self._listener = socket.create_server((HOST, own_port))
+        self.address = f"{HOST}:{self._listener.getsockname()[1]}"
+        self._accepting = threading.Thread(target=self._accept, daemon=True)
+        self._accepting.start()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        # Without this, `accept` would return one more connection, which nobody closes.
+        self._listener.shutdown(socket.SHUT_RDWR)
+        self._listener.close()
+        self._accepting.join(PATIENCE_S)
+        for way in (self.up, self.down):
+            way.release()
+        for each in self._sockets:
+            each.close()
+
+    @property
+    def connections(self) -> int:
+        """How many connections were made so far."""
+        return len(self._sockets) // 2
+
+    def cut(self) -> None:
+        """End all connections and lose what was paused. New connections work."""
+        for each in list(self._sockets):
+            with suppress(OSError):
+                each.shutdown(socket.SHUT_RDWR)
+        for way in (self.up, self.down):
+            way.release()
+
+    def drop(self) -> None:
+        """End all connections, and allow no new ones until `is_down` is cleared."""
+        self.is_down = True
+        self.cut()
+
+    def wait_idle(self) -> None:
+        """Wait until all connections have ended and all their bytes were forwarded."""
+        for pump in self._pumps:
+            pump.join(PATIENCE_S)
+            assert not pump.is_alive(), "a connection goes on"
+
+    def _accept(self) -> None:
+        with suppress(OSError):
+            while True:
+                client, _ = self._listener.accept()
+                try:
+                    if self.is_down:
+                        raise ConnectionResetError
+                    gateway = socket.create_connection((HOST, self._port))
+                except OSError:  # the gateway is offline
+                    client.close()
+                    continue
+                self._sockets += [client, gateway]
+                for way, source, target in ((self.up, client, gateway), (self.down, gateway, client)):
+                    pump = threading.Thread(target=way.pump, args=(source, target), daemon=True)
+                    pump.start()
+                    self._pumps.append(pump)
+
+
+class _Way:
+    def __init__(self) -> None:
+        self.count = 0  # forwarded bytes
+        self.reads = 0  # forwarded pieces; at least one for each round trip
+        self._limit: int | None = None
+        self._is_held = threading.Event()
+        self._goes_on = threading.Event()
+
+    def hold_after(self, count: int) -> None:
+        """Forward at most `count` more bytes, then pause until `release` is called."""
+        self._is_held.clear()
+        self._goes_on.clear()
+        self._limit = self.count + count
+
+    def wait_held(self) -> None:
+        assert self._is_held.wait(PATIENCE_S), f"only {self.count} bytes came"
+
+    def release(self) -> None:
+        self._limit = None
+        self._goes_on.set()
+
+    def pump(self, source: socket.socket, target: socket.socket) -> None:
+        with suppress(OSError):
+            while data := source.recv(BLOCK_BYTES):
+                if self._limit is not None and self.count + len(data) > self._limit:
+                    self._is_held.set()
+                    self._goes_on.wait()
+                target.sendall(data)
+                self.count += len(data)
+                self.reads += 1
+        for end in (source, target):
+            with suppress(OSError):
+                end.shutdown(socket.SHUT_RDWR)

@@ -1,0 +1,127 @@
+"""Compare the database and a node's disk before and after a call, to prove that it changed nothing."""
+
+from __future__ import annotations
+
+import os
+from contextlib import closing, contextmanager
+from typing import TYPE_CHECKING
+
+import grpc
+
+from cloudgrpc.network import rpc
+from support.every_rpc import with_fields
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from google.protobuf.message import Message
+
+    from support.cluster import Cluster
+    from support.every_rpc import Outcome, Person
+
+Dump = dict[str, list[object]]  # table name -> rows
+
+# Tables and columns that may change: events about refused calls, and the cluster's own maintenance data.
+UNWATCHED = {"event", "sqlite_sequence", "pace", "lease"}
+UNWATCHED_COLUMNS = {"inventory_at", "last_used_at"}
+# Error codes for items that do not exist, for methods whose code is not `not_found`.
+CODES = {"AuthService/EndSession": "session_unknown", "HistoryService/RestoreFile": "not_in_trash"}
+CODES |= dict.fromkeys(["SharingService/OpenShare", "SharingService/UnshareFile"], "share_unknown")
+CODES |= dict.fromkeys(["SharingService/ChangeLink", "SharingService/EndLink"], "link_unknown")
+CODES["AuthService/EndAccessKey"] = "access_key_unknown"
+CODES |= {
+    f"UploadService/{name}": "upload_unknown" for name in ("PutChunks", "GetUpload", "FinishUpload", "CancelUpload")
+} | {f"DirectService/{name}": "upload_unknown" for name in ("GetUploadTickets", "RecordReceipts")}
+CODES |= dict.fromkeys(["PaymentService/CheckPaymentStatus", "PaymentService/CancelPayment"], "payment_unknown")
+ID_FIELDS = (
+    "file_id",
+    "link_id",
+    "key_id",
+    "folder_id",
+    "parent_folder_id",
+    "session_id",
+    "target_folder_id",
+    "upload_id",
+    "share_token",
+    "payment_id",
+)
+
+
+class Watch:
+    """Compares every row of every table, and the chunk files on the disk of node1."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        self._connection = cluster._connect()
+        self._disk = os.open(cluster.node_folder("node1"), os.O_RDONLY)
+        self._names = [b".", *(one.name.encode() for one in os.scandir(self._disk))]  # the time of "." shows new names
+        self._seen: tuple[int, Dump] = (-1, {})
+
+    def close(self) -> None:
+        self._connection.close()
+        os.close(self._disk)
+
+    def look(self) -> Dump:
+        """Return all rows of all tables, and the chunk files.
+
+        Read the tables only if the database has changed since the last call.
+        """
+        (version,) = self._connection.execute("PRAGMA data_version").fetchone()
+        if version != self._seen[0]:
+            self._seen = (version, self._read())
+        return {**self._seen[1], "disk": self._read_disk()}
+
+    @contextmanager
+    def nothing_changes(self, because: str) -> Iterator[None]:
+        before = self.look()
+        yield
+        after = self.look()
+        changed = [key for key in before.keys() | after.keys() if before.get(key) != after.get(key)]
+        assert not changed, f"{because}: changed {changed}"
+
+    def _read(self) -> Dump:
+        found = self._connection.execute("SELECT name FROM sqlite_master WHERE type = 'table'")
+        tables = [row[0] for row in found if row[0] not in UNWATCHED]
+        return {table: self._read_table(table) for table in tables}
+
+    def _read_table(self, table: str) -> list[object]:
+        names = {row[1] for row in self._connection.execute(f"PRAGMA table_info({table})")} - UNWATCHED_COLUMNS
+        return self._connection.execute(f"SELECT {', '.join(sorted(names))} FROM {table}").fetchall()
+
+    def _read_disk(self) -> list[object]:
+        return [os.stat(name, dir_fd=self._disk).st_mtime_ns for name in self._names]
+
+
+def about(person: Person, everything: Dump) -> list[str]:
+    """Return the rows that contain an ID, a token or a name of this user."""
+    words, rows = person.words, (repr(row) for table in everything.values() for row in table)
+    return sorted(row for row in rows if any(word in row for word in words))
+
+
+def check_refused(outcome: Outcome, status: str, code: str, because: str) -> None:
+    assert (outcome.status, outcome.code) == (status, code), f"{because}: {outcome}"
+    assert not outcome.replies, f"{because}: {outcome}"
+
+
+def check_told_nothing(outcome: Outcome, person: Person, because: str, asked: bytes = b"") -> None:
+    """Check that the result of a call contains no data of this user, except what the caller had sent itself."""
+    leaked = [word for word in person.words if word and word.encode() in outcome.told and word.encode() not in asked]
+    assert not leaked, f"{because}: told {leaked}: {outcome}"
+
+
+def with_id(name: str, messages: Sequence[Message], entry_id: str) -> list[Message]:
+    """Return copies of the messages with this ID in every field that accepts an ID."""
+    fields = dict.fromkeys(ID_FIELDS, entry_id)
+    if name == "SharingService/UnshareFile":
+        del fields["file_id"]  # the request must contain either file_id or share_token
+    changed = with_fields(messages, **fields)
+    for message in changed:
+        if hasattr(message, "file_ids"):
+            message.file_ids[:] = [entry_id]
+    return changed
+
+
+@contextmanager
+def connect(address: str) -> Iterator[grpc.Channel]:
+    options = [*rpc.CHANNEL_OPTIONS, ("grpc.use_local_subchannel_pool", 1)]
+    with closing(grpc.insecure_channel(address, options=options)) as channel:
+        yield channel

@@ -1,0 +1,227 @@
+"""Kill, freeze and corrupt nodes and the gateway while a client transfers a large file, by either way."""
+
+from __future__ import annotations
+
+import json
+import os
+import signal
+import socket
+import ssl
+import sys
+import time
+import uuid
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, closing, suppress
+from typing import TYPE_CHECKING
+
+import pytest
+
+from cloudgrpc.client.node_reach import CONNECT_S
+from cloudgrpc.client.session import Gateway, Session
+from cloudgrpc.client.transfers.transfer import Transfers
+from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
+from cloudgrpc.core.transfers.tickets import reading_order
+from cloudgrpc.errors import Unavailable
+from support.clients.direct_client import CALLS_BYTES, DATA, Midway, call, connected, deliver, read
+from support.clients.shell_user import Person
+from support.cluster import CALM, Cluster
+from support.faults.failing_nodes import NOTHING_MOVES
+from support.program import FAULTS, PATIENCE_S
+from support.servers.tcp_proxy import Line
+from support.tls_cluster import TlsCluster
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+    from pathlib import Path
+
+    from support.clients.grpc_user import User
+
+FILM = os.urandom(7 * CHUNK_BYTES + 5)
+NODES = ("node1", "node2", "node3")
+LAUNCHER = FAULTS / "crash_launcher.py"
+SOAK = pytest.mark.soak
+
+
+def start_gateway(cluster: Cluster) -> None:
+    gateway = cluster.gateway
+    gateway.start()
+    cluster.wait_ready(gateway, cluster.port)
+
+
+@pytest.fixture(scope="module")
+def shared(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
+    settings = {**CALM, **NOTHING_MOVES, "cluster_node_timeout_s": 5}
+    with closing(Cluster(tmp_path_factory.mktemp("direct"), capacity_gb=50, **settings)) as cluster:
+        with pytest.MonkeyPatch.context() as environment:
+            environment.setenv("CRASH_ORDERS", str(cluster.folder / "orders"))
+            cluster.start_gateway(LAUNCHER)
+        cluster.start_nodes(*NODES)
+        yield cluster
+
+
+@pytest.fixture
+def user(shared: Cluster) -> User:
+    shared.start_nodes(*(node for node in NODES if not shared.node(node).is_running))
+    return shared.enroll(f"{uuid.uuid4().hex}@example.org")
+
+
+@pytest.fixture(params=["1", pytest.param("0", marks=SOAK)], ids=["direct", "gateway"])
+def is_direct(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> bool:
+    monkeypatch.setenv("CLOUDGRPC_DIRECT", request.param)
+    return bool(request.param == "1")
+
+
+@pytest.fixture
+def film(tmp_path: Path) -> Path:
+    (tmp_path / "film").write_bytes(FILM)
+    return tmp_path / "film"
+
+
+def check_stored(user: User) -> None:
+    (entry,) = user.ls().files
+    assert (entry.version, user.cluster.used_bytes(user.email)) == (1, (len(FILM), 0))
+    assert user.download(entry.file_id) == FILM
+    for chunk_id in user.cluster.chunks_of(entry.file_id):
+        recorded = {node for (node,) in user.cluster.rows(f"SELECT node_id FROM copy WHERE chunk_id = '{chunk_id}'")}
+        assert len(recorded) >= 2
+        assert recorded <= set(user.cluster.holders(chunk_id))
+
+
+@pytest.mark.usefixtures("is_direct")
+def test_wrong_bytes_of_a_node_are_not_delivered_and_the_node_finds_them(user: User) -> None:
+    cluster, file_id = user.cluster, user.upload("film", DATA).file_id
+    chunk_id = cluster.chunks_of(file_id)[1]
+    path = cluster.chunk_files(reading_order(chunk_id, cluster.holders(chunk_id))[0])[chunk_id]
+    path.write_bytes(path.read_bytes()[:-100] + bytes(100))
+
+    def is_found() -> bool:  # the gateway reads a random copy
+        assert read(transfers, file_id) == DATA
+        return any((path.parent.parent / "quarantine").glob(f"{chunk_id}*"))
+
+    with connected(user) as (transfers, _):
+        cluster.wait(is_found)
+    assert f"failed at chunk {chunk_id}" in cluster.gateway.err.read_text()
+
+
+@pytest.mark.parametrize(
+    "moment",
+    [
+        "after record_receipts 1",
+        *(
+            pytest.param(f"{side} {step}", marks=SOAK)
+            for step in ("begin 1", "receive 2", "record_receipts 2", "_write 1", "finish 1")
+            for side in ("before", "after")
+        ),
+    ],
+)
+def test_a_crash_of_the_gateway_leaves_the_old_state_or_the_new_one(user: User, film: Path, moment: str) -> None:
+    cluster, orders = user.cluster, user.cluster.folder / "orders"
+    orders.write_text(moment)
+    with connected(user) as (transfers, line), ThreadPoolExecutor(1) as threads:
+        upload = threads.submit(transfers.upload_file, film)
+        cluster.wait(lambda: not cluster.gateway.is_running, what="the crash")
+        orders.unlink()
+        assert cluster.used_bytes(user.email)[0] == (len(FILM) if moment == "after finish 1" else 0)
+        known = {one for (one,) in cluster.rows("SELECT chunk_id FROM chunk UNION SELECT chunk_id FROM upload_chunk")}
+        assert all(cluster.chunk_files(node).keys() <= known for node in NODES)
+        start_gateway(cluster)
+        with suppress(Unavailable):  # on a busy machine the start outlasts the client's patience
+            upload.result()
+    if not user.names():
+        with connected(user) as (transfers, _):
+            transfers.upload_file(film, unfinished=transfers.unfinished())
+    assert line.up.count < CALLS_BYTES or "begin" in moment
+    check_stored(user)
+
+
+@SOAK
+def test_tickets_and_receipts_outlive_the_gateway_that_issued_them(user: User) -> None:
+    upload_id = user.begin("film", len(DATA))
+    (chunk,) = call(user, "GetUploadTickets", upload_id=upload_id, first=2, count=1).chunks
+    user.cluster.kill_gateway()
+    sent = deliver(chunk, bytes(21))
+    start_gateway(user.cluster)
+    assert not call(user, "RecordReceipts", upload_id=upload_id, chunks=[sent]).failed_chunk_ids
+
+
+@pytest.mark.parametrize("fault", ["kill", pytest.param("pause", marks=SOAK)])
+def test_a_node_that_fails_midway_costs_seconds_and_no_byte(
+    user: User, film: Path, fault: str, is_direct: bool
+) -> None:
+    cluster, began = user.cluster, time.monotonic()
+    with connected(user) as (transfers, up):
+        progress = Midway(lambda: getattr(cluster, fault)("node1"))
+        file_id = transfers.upload_file(film, meter=progress).file_id
+    assert time.monotonic() - began < PATIENCE_S
+    cluster.kill("node1")
+    cluster.start_node("node1")
+    began = time.monotonic()
+    with connected(user) as (transfers, down):
+        assert read(transfers, file_id, meter=Midway(lambda: getattr(cluster, fault)("node2"), 0)) == FILM
+    assert time.monotonic() - began < PATIENCE_S
+    cluster.kill("node2")
+    assert (up.up.count + down.down.count < CALLS_BYTES, progress.total) == (is_direct, len(FILM))
+    check_stored(user)
+
+
+def test_tls_proves_each_node_and_a_node_out_of_reach_is_served_by_the_gateway(tmp_path: Path, film: Path) -> None:
+    with closing(TlsCluster(tmp_path / "tls", nodes=1, **CALM)) as cluster:
+        user = cluster.start().enroll("alice@example.org")
+        with Gateway(cluster.address, cluster.people) as gateway:
+            gateway.node_reach.explore(user.token, wait=True)
+            (node,) = call(user, "ListDirectNodes").nodes
+            node.certificate_name = "node2.node.cloudgrpc"
+            with pytest.raises(ssl.SSLCertVerificationError):
+                gateway.node_reach.connect(node)
+        cluster.start_node("node2", node_direct=False)
+        with connected(user, cluster.people) as (transfers, line):
+            file_id = transfers.upload_file(film).file_id
+            assert read(transfers, file_id) == FILM
+            assert line.up.count + line.down.count < CALLS_BYTES
+            assert read(transfers, file_id, meter=Midway(lambda: cluster.kill("node1"), 0)) == FILM
+        with connected(user, cluster.people) as (transfers, line):
+            assert read(transfers, file_id) == FILM
+        check_stored(user)
+
+
+@SOAK
+@pytest.mark.parametrize("ending", [signal.SIGINT, signal.SIGKILL])
+def test_an_interrupted_command_resumes(user: User, tmp_path: Path, ending: signal.Signals) -> None:
+    person, data = Person(user.cluster, tmp_path), FILM * 8
+    person.is_signed_in_as(user)
+    person.write("film", data)
+
+    def interrupt(words: list[str], has_begun: Callable[[], object]) -> None:
+        process = person.start(*words)
+        user.cluster.wait(has_begun)
+        process.send_signal(ending)
+        assert "Traceback" not in process.communicate(timeout=PATIENCE_S)[1]
+
+    interrupt(
+        ["upload", "film"], lambda: any(one["stored_bytes"] for one in json.loads(person.here("uploads", "--json")))
+    )
+    assert "was already there" in person.shell("upload", "--resume", "film")
+    interrupt(["download", "/film", "back"], lambda: any(one.stat().st_size for one in tmp_path.glob(".back.*")))
+    assert "was already here" in person.shell("download", "/film", "back")
+    assert (tmp_path / "back").read_bytes() == data
+
+
+@SOAK
+@pytest.mark.skipif(sys.platform != "linux", reason="needs a second loopback address")
+@pytest.mark.parametrize("host", ["127.1", "127.2"], ids=["in reach", "silent"])
+def test_nodes_on_other_machines_are_used_if_they_answer(tmp_path: Path, film: Path, host: str) -> None:
+    """Clients do not take these short forms for loopback addresses."""
+    with closing(TlsCluster(tmp_path / "tls", nodes=2, node_direct_host=host, **CALM)) as cluster, ExitStack() as stack:
+        user = cluster.start().enroll("alice@example.org")
+        for node in call(user, "ListDirectNodes").nodes:
+            stack.enter_context(socket.create_server(("127.0.0.2", node.port)))
+        line = stack.enter_context(Line(cluster.port))
+        gateway = stack.enter_context(Gateway(line.address, cluster.people))
+        began = time.monotonic()
+        gateway.node_reach.explore(user.token, wait=True)
+        assert time.monotonic() - began < CONNECT_S
+        cluster.wait(lambda: gateway.node_reach.share == (host == "127.1"))
+        transfers = Transfers(Session(gateway, user.token), owns_process=False)
+        assert read(transfers, transfers.upload_file(film).file_id) == FILM
+        assert (line.up.count + line.down.count < CALLS_BYTES) == (host == "127.1")
+        check_stored(user)

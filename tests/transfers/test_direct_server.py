@@ -1,0 +1,143 @@
+"""Test the limits that a node sets for its clients."""
+
+from __future__ import annotations
+
+import asyncio
+import select
+import socket
+import time
+from contextlib import closing, suppress
+from dataclasses import replace
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+import pytest
+
+from cloudgrpc.chunks.disk import DiskStore
+from cloudgrpc.config import Node
+from cloudgrpc.core.transfers.tickets import KEY_MS, READ, WRITE, DirectAccess, keys_at
+from cloudgrpc.network.chunk_http import tune
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+from cloudgrpc.servers.node.direct_requests import DirectLimits
+from cloudgrpc.servers.node.direct_server import DirectServer
+from cloudgrpc.system.meters import Meters
+from support.clients.direct_client import ask
+from support.program import HOST, PATIENCE_S
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+
+ID = "a" * 32
+PATIENT = DirectLimits(head_s=300, silence_s=300)
+
+
+@pytest.fixture(scope="module")
+def store(tmp_path_factory: pytest.TempPathFactory) -> Iterator[DiskStore]:
+    with closing(DiskStore.open(tmp_path_factory.mktemp("node"), "node1", capacity_bytes=1 << 20)) as opened:
+        yield opened
+
+
+def serve(store: DiskStore, client: Callable[[DirectAccess], None], **limits: Any) -> None:
+    async def run() -> None:
+        server = DirectServer(store, Node(), Meters(), None, replace(PATIENT, **limits))
+        server.listen(HOST)
+        serving = asyncio.create_task(server.run())
+        await asyncio.to_thread(client, server.access())
+        serving.cancel()
+
+    asyncio.run(run())
+
+
+def connect(access: DirectAccess, sent: str = "") -> socket.socket:
+    connection = socket.create_connection((HOST, access.port), PATIENCE_S)
+    connection.sendall(sent.encode())
+    return connection
+
+
+def is_closed(connection: socket.socket) -> bool:
+    with suppress(ConnectionError):
+        return not connection.recv(1)
+    return True
+
+
+def write_head(access: DirectAccess) -> str:
+    return f"PUT /chunks/{ID} HTTP/1.1\r\nContent-Length: 999\r\nTicket: {access.ticket(WRITE, ID, 999, 'ann')}\r\n\r\n"
+
+
+def read_status(access: DirectAccess, account: str = "ann") -> int:
+    node = pb.DirectNode(host=HOST, port=access.port)
+    return ask(pb.NodeTicket(node=node, ticket=access.ticket(READ, ID, 1, account)), ID)[0]
+
+
+def test_a_ticket_lasts_two_minutes_even_across_a_change_of_keys() -> None:
+    def at(clock_ms: int) -> DirectAccess:
+        return DirectAccess("", 1, keys_at(b"secret", clock_ms), clock_ms)
+
+    ticket = at(KEY_MS - 1).ticket(READ, ID, 1, "ann")
+    assert at(KEY_MS + 119_998).admit(ticket, READ, ID)
+    assert not at(KEY_MS + 119_999).admit(ticket, READ, ID)
+    assert not at(KEY_MS).admit(ticket.replace(".", ".9", 1), READ, ID)
+
+
+@pytest.mark.parametrize("limit", ["connections", "connections_of_peer"])
+def test_connections_are_limited(store: DiskStore, limit: str) -> None:
+    def client(access: DirectAccess) -> None:
+        with connect(access) as first, connect(access) as second:
+            assert is_closed(second)
+            first.shutdown(socket.SHUT_WR)
+            assert is_closed(first)
+        assert read_status(access) == 404
+
+    serve(store, client, **{limit: 1})
+
+
+def test_one_account_cannot_occupy_a_node(store: DiskStore) -> None:
+    def client(access: DirectAccess) -> None:
+        with connect(access, write_head(access)) as first, connect(access, write_head(access)) as second:
+            (refused,), _, _ = select.select([first, second], [], [], PATIENCE_S)
+            assert b" 429 " in refused.recv(100)
+            assert read_status(access, "bob") == 404
+
+    serve(store, client, requests_of_account=1)
+
+
+@pytest.mark.parametrize("sent", ["GET / HTTP/1.1\r\nLong: " + "x" * 3000, "hello\r\n\r\n"], ids=["long", "other"])
+def test_wrong_headers_end_the_connection(store: DiskStore, sent: str) -> None:
+    def client(access: DirectAccess) -> None:
+        with connect(access, sent) as connection:
+            assert is_closed(connection)
+
+    serve(store, client)
+
+
+@pytest.mark.parametrize("limit", ["head_s", "request_s"])
+def test_a_trickling_client_runs_out_of_time(store: DiskStore, limit: str) -> None:
+    def trickle(connection: socket.socket) -> None:
+        for _ in range(200):
+            connection.sendall(b"x")
+            time.sleep(0.03)
+
+    def client(access: DirectAccess) -> None:
+        with connect(access, "" if limit == "head_s" else write_head(access)) as slow, pytest.raises(ConnectionError):
+            trickle(slow)
+
+    serve(store, client, **{limit: 0.2})
+    assert store.chunk_count == 0
+
+
+def test_only_a_disk_is_offered_and_only_if_the_operator_wants(store: DiskStore) -> None:
+    for kept_in, settings in ((object(), Node()), (store, Node(direct=False))):
+        server = DirectServer(kept_in, settings, Meters(), None)
+        server.listen(HOST)
+        assert server.access().port == 0
+
+
+@pytest.mark.skipif(not hasattr(socket, "TCP_CONGESTION"), reason="needs Linux")
+def test_only_a_connection_within_this_machine_gives_up_the_system_s_congestion_control() -> None:
+    def control(*, is_loopback: bool) -> bytes:
+        with socket.socket() as connection:
+            tune(connection, is_loopback=is_loopback)
+            return connection.getsockopt(socket.IPPROTO_TCP, socket.TCP_CONGESTION, 16).rstrip(b"\0")
+
+    assert control(is_loopback=True) == b"reno"
+    assert control(is_loopback=False) == Path("/proc/sys/net/ipv4/tcp_congestion_control").read_bytes().strip()

@@ -1,0 +1,102 @@
+"""Back up a steady set of files night after night with restic, through rclone and WebDAV.
+
+RECORD_RESTIC=1 makes the test of the real program rewrite restic_nights.txt, which the other tests play back.
+"""
+
+from __future__ import annotations
+
+import os
+import random
+import re
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import pytest
+import requests
+
+from support.clients.dav_client import Dav
+from support.clients.file_transfers import limit_quota, someone
+from support.clients.grpc_user import CALL_S
+from trash.test_retention import auto_free, trash
+from webdav.test_clients import run
+
+if TYPE_CHECKING:
+    from support.clients.grpc_user import User
+    from support.cluster import Cluster
+
+RECORDING = Path(__file__).with_name("restic_nights.txt")
+SET_BYTES = 200_000  # all of it changes every night, and two nights are kept
+QUOTA_BYTES = 1_000_000
+NIGHTS = 7
+
+
+@pytest.fixture
+def ada(calm: Cluster) -> User:
+    user = someone(calm)
+    limit_quota(user, QUOTA_BYTES)
+    return user
+
+
+def play(dav: Dav) -> requests.Response | None:
+    """Send the recorded requests, and return the first refusal."""
+    with requests.Session() as session:
+        session.trust_env, session.auth = False, ("", dav.key)
+        for verb, path, size in map(str.split, RECORDING.read_text().splitlines()):
+            answer = session.request(verb, dav.address + path, data=bytes(int(size)), timeout=CALL_S)
+            if not answer.ok and (verb, answer.status_code) != ("MKCOL", 405):
+                return answer
+    return None
+
+
+def record(log: str) -> None:
+    """Keep the method, path and size of each change in rclone's log."""
+    changes = re.findall(r"DEBUG : (MKCOL|PUT|DELETE) /dav(\S+) HTTP/1.1\n((?:[\w-]+: .*\n)+)", log)
+    lines = []
+    for verb, path, headers in changes:
+        size = re.search(r"Content-Length: (\d+)", headers)
+        lines.append(f"{verb} {re.sub(r'(?<=[0-9a-f]{8})[0-9a-f]{56}', '', path)} {size[1] if size else 0}\n")
+    # rclone creates the folders above each file again, and restic begins with 256 folders.
+    RECORDING.write_text("".join(line for place, line in enumerate(lines) if _is_needed(line, lines, place)))
+
+
+def _is_needed(line: str, lines: list[str], place: int) -> bool:
+    verb, path, _ = line.split()
+    return verb != "MKCOL" or (line not in lines[:place] and any(one.startswith(f"PUT {path}") for one in lines))
+
+
+def test_with_an_ordinary_key_the_refusal_names_the_trash(ada: User) -> None:
+    refusal = play(Dav(ada, folder="/restic"))
+    assert refusal is not None
+    assert refusal.status_code == 507
+    assert re.search(r"The trash holds \d{3}(\.\d)? KB", refusal.text)
+
+
+def test_with_a_key_for_backups_every_night_fits(ada: User) -> None:
+    assert play(Dav(ada, folder="/restic", for_backups=True)) is None
+    assert trash(ada) == []
+
+
+def test_with_auto_free_every_night_fits_and_the_newest_trash_stays(ada: User) -> None:
+    auto_free(ada)
+    assert play(Dav(ada, folder="/restic")) is None
+    assert QUOTA_BYTES - 1.1 * SET_BYTES < ada.storage().used_bytes <= QUOTA_BYTES
+
+
+def test_restic_backs_up_every_night_and_restores_the_last(ada: User, tmp_path: Path) -> None:
+    dav, log = Dav(ada, folder="/restic", for_backups=True), tmp_path / "rclone.log"
+    remote = {"TYPE": "webdav", "URL": dav.address, "VENDOR": "owncloud", "BEARER_TOKEN": dav.key}
+    settings = {f"RCLONE_CONFIG_DRIVE_{name}": value for name, value in remote.items()}
+    settings |= {"RESTIC_REPOSITORY": "rclone:drive:", "RESTIC_PASSWORD": "secret"}
+    if is_recording := bool(os.environ.get("RECORD_RESTIC")):
+        settings |= {"RCLONE_DUMP": "headers", "RCLONE_LOG_FILE": str(log)}
+    run(tmp_path, "restic", "init", **settings)
+    for night in range(NIGHTS):
+        (tmp_path / "data").write_bytes(random.Random(night).randbytes(SET_BYTES))
+        run(tmp_path, "restic", "backup", "data", **settings)
+        run(tmp_path, "restic", "forget", "--keep-last=2", "--prune", **settings)
+    run(tmp_path, "restic", "check", "--read-data", **settings)
+    run(tmp_path, "restic", "restore", "latest", "--target=back", **settings)
+    assert (tmp_path / "back/data").read_bytes() == (tmp_path / "data").read_bytes()
+    assert ada.storage().used_bytes < 2.1 * SET_BYTES
+    if is_recording:
+        record(log.read_text())

@@ -1,0 +1,56 @@
+"""Which versions of a file are kept."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+from hypothesis import given, settings
+from hypothesis import strategies as st
+
+from cloudgrpc.core.files.retention import DAY_US, KEPT_DAYS, KEPT_WEEKS, MONDAY_US, StoredVersion, thin
+
+pytestmark = pytest.mark.quick
+
+KEEP = 3
+MONDAY = MONDAY_US + 2900 * 7 * DAY_US
+
+
+def saved(days: list[float], keep: int = KEEP, by_owner: set[int] | None = None) -> dict[int, bool]:
+    """Save a file on these days after a Monday. Return the numbers of the kept saves, and whether they are extra."""
+    kept: list[StoredVersion] = []
+    for number, day in enumerate(days):
+        is_own = by_owner is None or number in by_owner
+        kept.insert(0, StoredVersion(str(number), 1, MONDAY + int(day * DAY_US), is_own, is_extra=False))
+        extra, deleted = thin(kept, keep)
+        kept = [replace(one, is_extra=True) if one in extra else one for one in kept if one not in deleted]
+    return {int(one.version_id): one.is_extra for one in kept}
+
+
+def test_a_burst_keeps_the_last_version_of_yesterday() -> None:
+    assert saved([0.1, 0.9, *[1.5] * 20]) == {21: False, 20: False, 19: False, 1: True}
+
+
+def test_daily_saves_leave_seven_days_and_four_weeks() -> None:
+    assert sorted(saved(list(range(60)))) == [41, 48, *range(53, 60)]  # 41, 48 and 55 are Sundays
+
+
+def test_a_limit_of_one_keeps_no_history() -> None:
+    assert saved([0, 1, 2], keep=1) == {2: False}
+
+
+def test_the_owners_newest_version_stays_and_counts() -> None:
+    assert saved([0, 0, *[1] * 9], by_owner={0}) == {10: False, 9: False, 8: False, 1: True, 0: False}
+
+
+def test_a_burst_under_a_wrong_clock_costs_one_day() -> None:
+    for wrong in (-9000, 9000):
+        assert {0, 1, 2, 3, 4} < saved([0, 1, 2, 3, 4, *[wrong] * 20, *[5] * 20]).keys()
+
+
+@settings(derandomize=True, max_examples=100, deadline=None)
+@given(st.lists(st.floats(-40, 40), min_size=1, max_size=60), st.integers(1, 5))
+def test_whatever_the_clock_says_the_newest_count_and_the_others_are_few(days: list[float], keep: int) -> None:
+    kept = saved(days, keep)
+    assert sorted(number for number, is_extra in kept.items() if not is_extra) == list(range(len(days)))[-keep:]
+    assert sum(kept.values()) <= KEPT_DAYS + KEPT_WEEKS - 2

@@ -1,0 +1,62 @@
+"""Small files that a WebDAV client moves one by one share calls to nodes, and none waits long for the others."""
+
+import re
+import time
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
+
+import pytest
+import requests
+
+from support.clients.dav_client import Dav
+from support.clients.file_transfers import content, someone
+from support.clients.grpc_user import CALL_S
+from support.cluster import CALM, Cluster
+from support.program import HOST, PATIENCE_S, free_port
+
+FILES = {f"{number:02}": content(number + 1) for number in range(60)}
+
+
+@pytest.fixture(scope="module")
+def metrics_ports():
+    return {"node1": free_port(), "node2": free_port()}
+
+
+@pytest.fixture(scope="module")
+def cluster(tmp_path_factory, metrics_ports):
+    settings = {**CALM, "cluster_replication_factor": 1, "cluster_write_quorum": 1, "web_port": free_port()}
+    with closing(Cluster(tmp_path_factory.mktemp("one-copy"), nodes=0, **settings)) as cluster:
+        cluster.start()
+        for node_id, port in metrics_ports.items():
+            cluster.start_node(node_id, node_http_port=port)
+        yield cluster
+
+
+def calls(ports, verb):
+    with requests.Session() as session:
+        session.trust_env = False
+        text = "".join(session.get(f"http://{HOST}:{port}/metrics", timeout=CALL_S).text for port in ports.values())
+    return sum(map(float, re.findall(rf"requests_total.*NodeService/{verb}.* (\S+)", text)))
+
+
+def test_a_folder_goes_up_and_down_with_fewer_calls_than_files(cluster, metrics_ports):
+    dav = Dav(someone(cluster))
+    stores, fetches = calls(metrics_ports, "Store"), calls(metrics_ports, "Retrieve")
+    with ThreadPoolExecutor(8) as threads:
+        list(threads.map(lambda name: dav("PUT", f"/{name}", 201, FILES[name]), FILES))
+    assert {name: dav.read(f"/{name}") for name in FILES} == FILES
+    assert 0 < calls(metrics_ports, "Store") - stores < len(FILES)
+    assert 0 < calls(metrics_ports, "Retrieve") - fetches < len(FILES)
+
+
+def test_a_frozen_node_does_not_hold_up_the_files_of_another(cluster):
+    dav = Dav(someone(cluster))
+    ids = {name: dav.user.upload(name, data).file_id for name, data in FILES.items()}
+    reachable = [name for name in FILES if cluster.holders(*cluster.chunks_of(ids[name])) == ["node1"]][:12]
+    cluster.pause("node2")
+    try:
+        began = time.monotonic()
+        assert [dav.read(f"/{name}") for name in reachable] == [FILES[name] for name in reachable] != []
+        assert time.monotonic() - began < PATIENCE_S / 2
+    finally:
+        cluster.resume("node2")

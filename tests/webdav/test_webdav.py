@@ -1,0 +1,330 @@
+"""What WebDAV does with a drive: keys, shares, versions, the trash, locks, and requests that must change nothing."""
+
+from __future__ import annotations
+
+import time
+from contextlib import ExitStack, closing
+from typing import TYPE_CHECKING
+
+import pytest
+
+from cloudgrpc.actions.webdav.path_uploads import RECHECK_S
+from cloudgrpc.meta.models import new_id
+from cloudgrpc.meta.webdav.reading import ENTRIES_PER_PAGE
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+from support.clients.cookie_client import Browser
+from support.clients.dav_client import Dav
+from support.clients.file_transfers import CHUNK, MIB, content, limit_quota, nothing_kept, someone, versions_of
+from support.clients.grpc_user import small_file
+
+if TYPE_CHECKING:
+    import socket
+
+    from support.cluster import Cluster
+
+
+@pytest.fixture
+def dav(calm: Cluster) -> Dav:
+    return Dav(someone(calm))
+
+
+def trashed(dav: Dav) -> list[str]:
+    found = dav.user.cluster.history.ListTrash(pb.ListTrashRequest(session_token=dav.user.token))
+    return sorted(one.name for one in found.entries)
+
+
+def status_on(line: socket.socket) -> int:
+    return int(line.recv(4096).split()[1])
+
+
+def check_read_only(dav: Dav, folder: str) -> None:
+    file = f"{folder}/a"
+    assert dav.read(file) == b"a"
+    for verb, path in (("PUT", file), ("DELETE", file), ("MKCOL", f"{folder}/b"), ("MOVE", file), ("COPY", file)):
+        dav(verb, path, 403, to=f"{folder}/b")
+    dav("MOVE", file, 403, to="/b")
+    dav.lock(file, 403)
+    dav.patch(file, "<colour/>", 403)
+
+
+def test_only_a_valid_key_opens_it(dav: Dav) -> None:
+    dav("GET", "/", 200)
+    assert Browser(dav.user).get("/dav/").status_code == 401
+    dav.user.end_key(dav.key_name)
+    for wrong in (dav.key, dav.user.token, "", "é"):
+        dav.key = wrong
+        assert "WWW-Authenticate" in dav("GET", "/", 401).headers
+
+
+def test_a_read_only_key_changes_nothing(dav: Dav) -> None:
+    dav("PUT", "/a", 201, b"a")
+    reader = Dav(dav.user, read_only=True)
+    check_read_only(reader, "")
+    reader("UNLOCK", "/a", 403, Lock_Token=dav.lock("/a"))
+    assert reader("OPTIONS", "/", 200).headers["DAV"] == "1"
+
+
+def test_a_key_for_a_folder_reaches_nothing_else(dav: Dav) -> None:
+    other = someone(dav.user.cluster)
+    other.share(other.mkdir("theirs"), dav.user.email)
+    dav.user.mkdir("inner", dav.user.mkdir("private"))
+    confined = Dav(dav.user, folder="/private/inner")
+    confined("PUT", "/a", 201, b"a")
+    assert dav.read("/private/inner/a") == b"a"
+    assert set(confined.find("/")) == {"/", "/a"}
+    confined("GET", "/shared", 404)
+    confined("DELETE", "/", 403)
+    confined("MOVE", "/a", 400, to="/../a")
+    token = dav.lock("/private")
+    confined("PUT", "/a", 423)
+    confined("UNLOCK", "/a", 423, Lock_Token=token)
+    assert "private" not in str(confined.find("/"))
+
+
+def test_shares_appear_by_owner_with_their_permissions(dav: Dav) -> None:
+    owner = Dav(someone(dav.user.cluster))
+    assert set(dav.find("/")) == {"/"}
+    token = owner.user.share(owner.user.mkdir("work"), dav.user.email, "read")
+    owner.user.share(owner.user.mkdir("work", owner.user.mkdir("private")), dav.user.email, "write")
+    owner("PUT", "/work/a", 201, b"a")
+    theirs = f"/shared/{owner.user.email}"
+    assert set(dav.find("/")) == {"/", "/shared/"}
+    assert set(dav.find("/shared")) == {"/shared/", f"{theirs}/"}
+    assert set(dav.find(theirs)) == {f"{theirs}/", f"{theirs}/work/", f"{theirs}/work (2)/"}
+    check_read_only(dav, f"{theirs}/work")
+    for path in ("/shared", theirs, f"{theirs}/work (2)"):
+        dav("DELETE", path, 403)
+    dav("PUT", f"{theirs}/new", 403)
+    assert dav.properties(f"{theirs}/work", "quota-used-bytes") == {}
+    dav("COPY", f"{theirs}/work/a", 201, to="/mine")
+    dav("MOVE", "/mine", 201, to=f"{theirs}/work (2)/b")
+    assert (owner.read("/private/work/b"), trashed(dav)) == (b"a", ["mine"])
+    owner.user.unshare(token)
+    dav("GET", f"{theirs}/work/a", 404)
+
+
+def test_the_path_of_an_ended_share_leads_to_no_other(dav: Dav) -> None:
+    owner = someone(dav.user.cluster)
+    first, second = owner.mkdir("work"), owner.mkdir("work", owner.mkdir("private"))
+    token, theirs = owner.share(first, dav.user.email, "write"), f"/shared/{owner.email}"
+    owner.share(second, dav.user.email, "write")
+    owner.upload("a", b"a", folder=second)
+    owner.unshare(token)
+    owner.move(second, name="renamed")
+    dav("DELETE", f"{theirs}/work/a", 404)
+    assert set(dav.find(theirs)) == {f"{theirs}/", f"{theirs}/work (2)/"}
+    assert dav.read(f"{theirs}/work (2)/a") == b"a"
+
+
+def test_the_folder_of_shares_never_changes_places_with_an_own_folder(dav: Dav) -> None:
+    owner = someone(dav.user.cluster)
+    token = owner.share(owner.mkdir("work"), dav.user.email, "write")
+    dav.user.upload("mine", b"mine", folder=dav.user.mkdir("shared"))
+    assert set(dav.find("/")) == {"/", "/shared/", "/shared (own)/"}
+    assert set(dav.find("/shared")) == {"/shared/", f"/shared/{owner.email}/"}
+    dav("PUT", "/shared (own)/new", 201, b"new")
+    assert dav.user.names(dav.user.resolve("/shared").folder.folder_id) == ["mine", "new"]
+    owner.unshare(token)
+    dav("DELETE", "/shared/mine", 404)
+    dav("MKCOL", "/shared", 403)
+    assert dav.read("/shared (own)/mine") == b"mine"
+
+    early = Dav(someone(dav.user.cluster))
+    early("MKCOL", "/shared", 201)
+    owner.share(owner.mkdir("more"), early.user.email)
+    early("DELETE", "/shared", 204)
+    assert set(early.find("/")) == {"/", "/shared (2)/"}
+
+
+def test_saving_through_a_temporary_file_keeps_a_private_file_private(dav: Dav) -> None:
+    Browser(dav.user).upload("diary", b"old", mode="600")
+    dav("PUT", "/new.tmp", 201, b"new")
+    dav("MOVE", "/new.tmp", 204, to="/diary")
+    assert dav.user.resolve("/diary").file.attributes.mode == 0o600
+
+
+def test_a_temporary_file_gets_the_type_of_its_final_name(dav: Dav) -> None:
+    for status in (201, 204):
+        dav("PUT", "/new.tmp", 201, b"new")
+        dav("MOVE", "/new.tmp", status, to="/a.pdf")
+        assert dav.properties("/a.pdf")["getcontenttype"] == "application/pdf"
+    dav("MOVE", "/a.pdf", 201, to="/a")
+    assert dav.properties("/a")["getcontenttype"] == "application/pdf"
+
+
+def test_an_own_folder_named_shared_stays_visible(dav: Dav) -> None:
+    dav("MKCOL", "/shared", 201)
+    dav("PUT", "/shared/a", 201, b"mine")
+    owner = someone(dav.user.cluster)
+    file_id = owner.upload("a", b"theirs").file_id
+    owner.share(file_id, dav.user.email, "write")
+    assert set(dav.find("/")) == {"/", "/shared/", "/shared (2)/"}
+    dav("PUT", f"/shared (2)/{owner.email}/a", 204, b"edited")
+    assert (dav.read("/shared/a"), owner.download(file_id)) == (b"mine", b"edited")
+
+
+def test_replacing_makes_a_version_and_deleting_uses_the_trash(dav: Dav) -> None:
+    file_id = dav.user.upload("report", b"1").file_id
+    dav("PUT", "/report", 204, b"2")
+    dav("PUT", "/temporary", 201, b"3")
+    dav("MOVE", "/temporary", 204, to="/report")
+    assert (dav.user.download(file_id), versions_of(dav.user, "report")) == (b"3", 3)
+    dav("MKCOL", "/folder", 201)
+    dav("COPY", "/report", 204, to="/folder")
+    dav("DELETE", "/report", 204)
+    assert trashed(dav) == ["folder", "report"]
+
+
+@pytest.mark.parametrize("size", [100, CHUNK + 5])
+def test_a_download_has_ranges_and_the_reported_time_and_never_runs(dav: Dav, size: int) -> None:
+    stored = dav("PUT", "/a.html", 201, content(size), X_OC_Mtime="86400.5").headers
+    part = dav("GET", "/a.html", 206, Range=f"bytes={size - 10}-{size - 2}", If_Range=stored["ETag"])
+    assert part.content == content(size)[-10:-1]
+    listed = dav.properties("/a.html")
+    assert part.headers["Last-Modified"] == listed["getlastmodified"] == "Fri, 02 Jan 1970 00:00:00 GMT"
+    assert (stored["X-OC-Mtime"], dav.user.ls().files[0].attributes.modified_ns) == ("accepted", 86_400_500_000_000)
+    assert part.headers["Content-Type"].startswith("text/plain")
+    assert part.headers["Content-Security-Policy"].startswith("sandbox")
+    dav("GET", "/a.html", 304, If_None_Match=listed["getetag"])
+
+
+def test_the_quota_is_reported_and_holds_for_uploads_of_unknown_length(dav: Dav) -> None:
+    limit_quota(dav.user, 6 * MIB)
+    dav("PUT", "/a", 201, iter([content(MIB)] * 5))
+    assert dav.read("/a") == content(MIB) * 5
+    assert list(dav.properties("/", "quota-used-bytes quota-available-bytes").values()) == [str(5 * MIB), str(MIB)]
+    dav("MKCOL", "/folder", 201)
+    with nothing_kept(dav.user):
+        assert "quota_exceeded" in dav("PUT", "/a", 507, content(2 * MIB)).text
+        assert "at least" in dav("PUT", "/a", 507, iter([content(MIB)] * 8)).text
+        dav("COPY", "/a", 507, to="/folder")
+    dav("PUT", "/b", 201, iter([content(MIB)]))
+
+
+def test_a_broken_upload_of_unknown_length_keeps_the_old_content(dav: Dav) -> None:
+    dav("PUT", "/a", 201, b"old")
+    with dav.connect("PUT /dav/a HTTP/1.1\r\nTransfer-Encoding: chunked\r\nExpect: 100-continue") as line:
+        assert status_on(line) == 100
+        line.sendall(b"4\r\nhalf\r\n")
+    for name in "bc":  # these take longer than storing the half would
+        dav("PUT", f"/{name}", 201, iter([b"whole"]))
+    assert dav.read("/a") == b"old"
+
+
+@pytest.mark.parametrize("status", [412, 423])
+def test_a_running_upload_respects_a_newer_version_or_lock(dav: Dav, status: int) -> None:
+    tag = dav("PUT", "/a", 201, b"old").headers["ETag"]
+    with dav.connect(f"PUT /dav/a HTTP/1.1\r\nContent-Length: 4\r\nIf-Match: {tag}\r\nExpect: 100-continue") as line:
+        assert status_on(line) == 100
+        if status == 412:
+            dav("PUT", "/a", 204, b"newer")
+        else:
+            dav.lock("/a")
+        time.sleep(RECHECK_S)
+        line.sendall(b"late")
+        assert status_on(line) == status
+    assert dav.read("/a") != b"late"
+
+
+def test_each_of_many_uploads_at_once_gets_its_own_answer(dav: Dav) -> None:
+    limit_quota(dav.user, 1000)
+    sizes = [2000 if number % 3 == 1 else number + 1 for number in range(40)]
+    heads = [f"PUT /dav/{n} HTTP/1.1\r\nContent-Length: {size}\r\nExpect: 100-continue" for n, size in enumerate(sizes)]
+    with ExitStack() as ending:
+        lines = [ending.enter_context(dav.connect(head)) for head in heads]
+        assert set(map(status_on, lines)) == {100}
+        for line, size in zip(lines, sizes, strict=True):
+            line.sendall(content(size))
+        assert list(map(status_on, lines)) == [507 if size > 1000 else 201 for size in sizes]
+    assert all(dav.read(f"/{number}") == content(size) for number, size in enumerate(sizes) if size < 1000)
+
+
+def test_reading_ahead_serves_nothing_replaced_deleted_or_no_longer_shared(calm_on_either: Cluster) -> None:
+    owner, reader = someone(calm_on_either), Dav(someone(calm_on_either))
+    folder, path = owner.mkdir("f"), f"/shared/{owner.email}/f"
+    files = owner.upload_small(*(small_file(f"{n}", content(n + 1), folder=folder) for n in range(9)))
+    share = owner.share(folder, reader.user.email)
+    assert all(reader.read(f"{path}/{n}") == content(n + 1) for n in range(5))
+    assert reader("GET", f"{path}/5", 206, Range="bytes=2-3").content == content(6)[2:4]
+    owner.upload_small(small_file("6", b"changed", folder=folder))
+    assert reader.read(f"{path}/6") == b"changed"
+    owner.delete(files[7].file_id)
+    reader("GET", f"{path}/7", 404)
+    owner.unshare(share)
+    reader("GET", f"{path}/8", 404)
+
+
+def test_a_lock_holds_against_other_people_until_it_expires(calm_on_either: Cluster) -> None:
+    owner, guest = Dav(someone(calm_on_either)), Dav(someone(calm_on_either))
+    owner.user.share(owner.user.mkdir("é"), guest.user.email, "write")
+    path = f"/shared/{owner.user.email}/é/a"
+    token = owner.lock("/e\u0301/a", 201, Timeout="Second-4100000000")
+    assert "Second-35" in guest.find(path.removesuffix("a"))[path]["lockdiscovery"]
+    guest("PUT", path, 423, If=f"({token})")
+    guest("UNLOCK", path, 423, Lock_Token=token)
+    guest("PUT", f"{path}b", 201)
+    owner("DELETE", "/é", 423)
+    calm_on_either.change(f"UPDATE dav_lock SET until_at = 1 WHERE token = '{token[1:-1]}'")
+    owner("PUT", "/é/a", 412, If=f"({token})")
+    owner("UNLOCK", "/é/a", 204, Lock_Token=guest.lock(path))
+    owner("MOVE", "/é/a", 201, to="/b", If=f"({owner.lock('/é/a')})")
+    guest("PUT", path, 201)
+
+
+def test_properties_change_all_or_none_and_follow_copies(calm_on_either: Cluster) -> None:
+    dav = Dav(someone(calm_on_either))
+    dav("MKCOL", "/f", 201)
+    dav("PUT", "/f/a", 201)
+    assert dav.patch("/f/a", "<colour>&lt;bleu&#13;é</colour>") == [200]
+    assert dav.patch("/f/a", "<colour/><D:getetag/>") == [403, 424]
+    assert dav.patch("/f/a", "<colour/><D:lastmodified>soon</D:lastmodified>") == [409, 424]
+    assert dav.patch("/f/a", f"<colour>{'x' * 9000}</colour>") == [507]
+    dav("PUT", "/f/a", 204, b"newer")
+    dav("COPY", "/f", 201, to="/g")
+    assert dav.find("/g")["/g/a"]["colour"] == "<bleu\ré"
+
+
+def test_a_list_is_complete_and_readable_whatever_the_folder_holds(dav: Dav) -> None:
+    folder_id = dav.user.mkdir("f")
+    dav.user.upload("\uffff", b"", folder=folder_id)
+    names = [str(number) for number in range(ENTRIES_PER_PAGE)]
+    rows = [(new_id(), dav.user.user_id, folder_id, name, name) for name in names]
+    columns = "entry_id, account_id, parent_id, name, name_key, kind, created_at, modified_at"
+    with closing(dav.user.cluster._connect("rw")) as connection, connection:
+        connection.executemany(f"INSERT INTO entry ({columns}) VALUES (?, ?, ?, ?, ?, 'folder', 1, 1)", rows)
+    assert set(dav.find("/f")) == {"/f/", "/f/\uffff", *(f"/f/{name}/" for name in names)}
+
+
+def test_bad_requests_change_nothing(dav: Dav) -> None:
+    dav("MKCOL", "/f", 201)
+    dav("PUT", "/f/a", 201, b"a")
+    with nothing_kept(dav.user):
+        for path in ("f/../f", "f%2Fa", "%2e%2e/f", "%00", "%ff", "n" * 256, "f/#a"):
+            with dav.connect(f"DELETE /dav/{path} HTTP/1.1") as line:
+                assert status_on(line) == 400, path
+        for name, value, status in (
+            ("Content-Range", "bytes 0-0/9", 400),
+            ("X-OC-Mtime", "nan", 400),
+            ("X-OC-Mtime", "9" * 12, 400),
+            ("X-Expected-Entity-Length", "5", 400),
+            ("X-Expected-Entity-Length", "9" * 30, 400),
+            ("If", "(" + " " * 8000 + "<a>", 400),
+            ("If", "(<a>)" * 101, 400),
+            ("If-Match", '"other"', 412),
+            ("If-None-Match", "*", 412),
+            ("If-Unmodified-Since", "Fri, 02 Jan 1970 00:00:00 GMT", 412),
+        ):
+            dav("PUT", "/f/a", status, **{name: value})
+        for path, status in (("/", 405), ("/f", 405), ("/f/a/b", 409), ("/g/a", 409)):
+            dav("PUT", path, status)
+        for source, target in (("/f/a", "/f"), ("/f", "/f/a"), ("/f/a", "/f/a"), ("/f", "/"), ("/", "/g")):
+            dav("MOVE", source, 403, to=target)
+        for address, status in (("", 400), ("/files/b", 403), ("https://other.invalid/dav/b", 403)):
+            dav("MOVE", "/f", status, Destination=address)
+        dav("POST", "/f/a", 405)
+        assert "propfind-finite-depth" in dav("PROPFIND", "/", 403).text
+        for start in ('<!DOCTYPE a [<!ENTITY b "c">]>', '<?xml version="1.0" encoding="none"?>'):
+            dav("PROPFIND", "/f/a", 400, f'{start}<propfind xmlns="DAV:"><allprop/></propfind>')
+        dav.patch("/f", "<a>" * 2000 + "</a>" * 2000, 400)
+        with dav.connect("PROPFIND /dav HTTP/1.1\r\nContent-Length: 70000") as line:
+            assert status_on(line) == 413
