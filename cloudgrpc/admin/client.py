@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 import grpc
 
+from cloudgrpc.client import paging
 from cloudgrpc.client.payments import named
 from cloudgrpc.errors import NodeUnknown
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -181,12 +182,8 @@ class AdminClient:
 
     def _users(self, search: str, page_size: int) -> Iterator[pb.UserInfo]:
         request = pb.ListUsersRequest(admin_key=self._key, search=search, page_size=page_size)
-        while True:
-            reply = self._gateway.call(self._admin.ListAllUsers, request)
+        for reply in paging.pages(self._gateway, self._admin.ListAllUsers, request):
             yield from reply.users
-            if not reply.next_page_token:
-                return
-            request.page_token = reply.next_page_token
 
     def user(self, who: str) -> pb.UserDetailsResponse:
         """Return the details of an account. `who`: its e-mail address or ID. Raises: UserUnknown."""
@@ -258,12 +255,8 @@ class AdminClient:
             payment_id=wanted.id_begins,
             page_size=page_size,
         )
-        while True:
-            reply = self._gateway.call(self._admin.ListPayments, request)
+        for reply in paging.pages(self._gateway, self._admin.ListPayments, request):
             yield from reply.payments
-            if not reply.next_page_token:
-                return
-            request.page_token = reply.next_page_token
 
     def payment_totals(self, wanted: PaymentFilter) -> pb.PaymentTotalsResponse:
         """Return totals over payments of all statuses. Of the filter, only the user and the times apply."""
@@ -335,12 +328,8 @@ class AdminClient:
 
     def invitations(self) -> Iterator[pb.InvitationInfo]:
         request = pb.ListInvitationsRequest(admin_key=self._key)
-        while True:
-            page = self._gateway.call(self._admin.ListInvitations, request, VIEW_TIMEOUT_S)
+        for page in paging.pages(self._gateway, self._admin.ListInvitations, request, VIEW_TIMEOUT_S):
             yield from page.invitations
-            if not page.next_page_token:
-                return
-            request.page_token = page.next_page_token
 
     def revoke_invitation(self, email: str) -> None:
         request = pb.RevokeInvitationRequest(admin_key=self._key, email=email)
@@ -357,12 +346,8 @@ class AdminClient:
 
     def links(self, user: str = "", link: str = "") -> Iterator[pb.LinkInfo]:
         request = pb.ListAllLinksRequest(admin_key=self._key, user=user, link=link)
-        while True:
-            page = self._gateway.call(self._admin.ListAllLinks, request, VIEW_TIMEOUT_S)
+        for page in paging.pages(self._gateway, self._admin.ListAllLinks, request, VIEW_TIMEOUT_S):
             yield from page.links
-            if not page.next_page_token:
-                return
-            request.page_token = page.next_page_token
 
     def end_links(self, user: str, link: str) -> int:
         request = pb.EndLinksRequest(admin_key=self._key, user=user, link=link)

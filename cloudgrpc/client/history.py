@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from itertools import islice
 from typing import TYPE_CHECKING
 
+from cloudgrpc.client import paging
 from cloudgrpc.client.session import TREE_TIMEOUT_S
 from cloudgrpc.errors import UsageWrong
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -23,26 +23,16 @@ def event_pages(session: Session, wanted: int) -> Iterator[list[pb.HistoryEntry]
     request = pb.ListHistoryRequest(
         session_token=session.token, page_size=min(wanted or EVENTS_PER_PAGE, EVENTS_PER_PAGE)
     )
-    left = wanted or None
-    while True:
-        page = session.call(session.gateway.history.ListHistory, request)
-        entries = list(islice(page.entries, left))
-        yield entries
-        left = left and left - len(entries)
-        if not page.next_page_token or left == 0:
-            return
-        request.page_token = page.next_page_token
+    return paging.limited(
+        (page.entries for page in paging.pages(session, session.gateway.history.ListHistory, request)), wanted
+    )
 
 
 def versions(session: Session, file: RemotePlace) -> Iterator[pb.VersionEntry]:
     """Yield the versions of a file, newest first."""
     request = pb.ListVersionsRequest(session_token=session.token, file_id=file.entry_id)
-    while True:
-        page = session.call(session.gateway.history.ListVersions, request)
+    for page in paging.pages(session, session.gateway.history.ListVersions, request):
         yield from page.versions
-        if not page.next_page_token:
-            return
-        request.page_token = page.next_page_token
 
 
 def restore_version(session: Session, file: RemotePlace, number: int, if_version: int | None) -> int:
@@ -69,12 +59,8 @@ def delete_older_versions(session: Session, place: RemotePlace) -> pb.DeleteOlde
 def trash_pages(session: Session, size: int = 0) -> Iterator[Sequence[pb.TrashEntry]]:
     """Yield the items in the trash page by page, newest first. `size`: 0 leaves it to the gateway."""
     request = pb.ListTrashRequest(session_token=session.token, page_size=size)
-    while True:
-        page = session.call(session.gateway.history.ListTrash, request)
+    for page in paging.pages(session, session.gateway.history.ListTrash, request):
         yield page.entries
-        if not page.next_page_token:
-            return
-        request.page_token = page.next_page_token
 
 
 def restore(session: Session, entry_id: str, folder: RemotePlace | None, name: str, is_anyway: bool = False) -> str:

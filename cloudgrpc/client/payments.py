@@ -6,6 +6,7 @@ import uuid
 from itertools import islice
 from typing import TYPE_CHECKING
 
+from cloudgrpc.client import paging
 from cloudgrpc.core.payments.payment_states import OPEN
 from cloudgrpc.errors import PaymentUnknown, UsageWrong
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -32,15 +33,9 @@ class Payments:
         `wanted`: the number of payments in all, or 0 for every payment.
         """
         request = pb.GetPaymentHistoryRequest(session_token=self._session.token, limit=min(wanted or PAGE, PAGE))
-        left = wanted or None
-        while True:
-            reply = self._session.call(self._service.GetPaymentHistory, request)
-            page = list(islice(reply.payments, left))
-            yield page
-            left = left and left - len(page)
-            if not reply.next_page_token or left == 0:
-                return
-            request.page_token = reply.next_page_token
+        return paging.limited(
+            (page.payments for page in paging.pages(self._session, self._service.GetPaymentHistory, request)), wanted
+        )
 
     def all(self) -> Iterator[pb.PaymentRecord]:
         return (payment for page in self.pages() for payment in page)

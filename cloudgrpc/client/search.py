@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from cloudgrpc.client import paging
 from cloudgrpc.client.address import Address, address_of
 from cloudgrpc.client.places import RemotePlace
 
@@ -23,12 +24,8 @@ def search(session: Session, folder: RemotePlace, request: pb.SearchFilesRequest
     by path, but the lists follow each other in no particular order. Raises: Missing.
     """
     request.session_token, request.folder_id, request.page_size = session.token, folder.entry_id, PAGE
-    while True:
-        page = session.call(session.gateway.files.SearchFiles, request)
+    for page in paging.pages(session, session.gateway.files.SearchFiles, request):
         yield sorted((_place(folder, found) for found in page.found), key=lambda place: place.path)
-        if not page.next_page_token:
-            return
-        request.page_token = page.next_page_token
 
 
 def _place(folder: RemotePlace, found: pb.FoundEntry) -> RemotePlace:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from cloudgrpc.client import paging
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
@@ -20,9 +21,5 @@ def shared_by_me(session: Session, entry_id: str = "") -> Iterator[pb.ShareEntry
     `entry_id`: only the shares of this file or folder itself. Raises: Missing, OwnerOnly.
     """
     request = pb.ListSharesRequest(session_token=session.token, file_id=entry_id, page_size=PAGE)
-    while True:
-        page = session.call(session.gateway.sharing.ListShares, request)
+    for page in paging.pages(session, session.gateway.sharing.ListShares, request):
         yield from page.shares
-        if not page.next_page_token:
-            return
-        request.page_token = page.next_page_token

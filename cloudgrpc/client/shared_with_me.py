@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from cloudgrpc.client import paging
 from cloudgrpc.core.files.paths import free_name, name_key
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
@@ -52,9 +53,5 @@ def _free_name(name: str, taken: Container[str]) -> str:
 
 def _entries(session: Session) -> Iterator[pb.SharedFileEntry]:
     request = pb.GetSharedFilesRequest(session_token=session.token, page_size=PAGE)
-    while True:
-        page = session.call(session.gateway.files.GetSharedFiles, request)
+    for page in paging.pages(session, session.gateway.files.GetSharedFiles, request):
         yield from page.shared_files
-        if not page.next_page_token:
-            return
-        request.page_token = page.next_page_token

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from cloudgrpc.client import paging
 from cloudgrpc.errors import ShareUnknown, UsageWrong
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
@@ -73,9 +74,5 @@ def end_link(session: Session, link_id: str) -> None:
 
 def links(session: Session) -> Iterator[pb.LinkInfo]:
     request = pb.ListLinksRequest(session_token=session.token)
-    while True:
-        page = session.call(session.gateway.sharing.ListLinks, request)
+    for page in paging.pages(session, session.gateway.sharing.ListLinks, request):
         yield from page.links
-        if not page.next_page_token:
-            return
-        request.page_token = page.next_page_token

@@ -5,6 +5,7 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
+from cloudgrpc.client import paging
 from cloudgrpc.errors import Missing
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
@@ -19,12 +20,8 @@ PAGE = 100
 def unfinished_uploads(session: Session, *, whole_drive: bool = False) -> Iterator[pb.UploadStatus]:
     """Yield the person's unfinished uploads. `whole_drive`: also all that hold their quota."""
     request = pb.ListUploadsRequest(session_token=session.token, page_size=PAGE, whole_drive=whole_drive)
-    while True:
-        page = session.call(session.gateway.uploads.ListUploads, request)
+    for page in paging.pages(session, session.gateway.uploads.ListUploads, request):
         yield from page.uploads
-        if not page.next_page_token:
-            return
-        request.page_token = page.next_page_token
 
 
 def with_folders(session: Session) -> list[tuple[pb.UploadStatus, str | None]]:

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections import defaultdict
 from typing import TYPE_CHECKING
 
+from cloudgrpc.client import paging
 from cloudgrpc.client.transfers.attributes import (
     is_equal,
     message_of,
@@ -194,9 +195,5 @@ def _resolve(session: Session, folder_id: str, name: str) -> pb.ResolvePathRespo
 
 def _files_in(session: Session, folder_id: str) -> Iterator[pb.FileEntry]:
     request = pb.ListFilesRequest(session_token=session.token, folder_id=folder_id, page_size=PAGE)
-    while True:
-        page = session.call(session.gateway.files.ListFiles, request)
+    for page in paging.pages(session, session.gateway.files.ListFiles, request):
         yield from page.files
-        if not page.next_page_token:
-            return
-        request.page_token = page.next_page_token

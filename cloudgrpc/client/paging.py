@@ -1,0 +1,42 @@
+"""Fetch a list from the gateway page by page."""
+
+from __future__ import annotations
+
+from itertools import islice
+from typing import TYPE_CHECKING, Any, TypeVar
+
+from cloudgrpc.client.session import CALL_TIMEOUT_S, Reply, Request
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator
+
+    import grpc
+
+    from cloudgrpc.client.session import Gateway, Session
+
+T = TypeVar("T")
+
+
+def pages(
+    caller: Gateway | Session,
+    method: grpc.UnaryUnaryMultiCallable[Request, Reply],
+    request: Request,
+    timeout_s: float = CALL_TIMEOUT_S,
+) -> Iterator[Reply]:
+    """Yield the replies of a call that has `page_token` and `next_page_token`."""
+    asked: Any = request
+    while True:
+        page: Any = caller.call(method, request, timeout_s)
+        yield page
+        if not page.next_page_token:
+            return
+        asked.page_token = page.next_page_token
+
+
+def limited(lists: Iterable[Iterable[T]], wanted: int) -> Iterator[list[T]]:
+    """Yield the lists until they have had `wanted` items in all. 0 means no limit."""
+    left = wanted or None
+    for items in lists:
+        yield (page := list(islice(items, left)))
+        if (left := left and left - len(page)) == 0:
+            return
