@@ -63,7 +63,7 @@ def close() -> None:
 def popen(command: Sequence[str], **options: Any) -> subprocess.Popen[Any]:
     """Do as Popen. The start is warm for `python -m cloudgrpc ROLE …` and `python LAUNCHER.py ROLE …`."""
     environment, words = options["env"], command[3 if command[1:2] == ["-m"] else 2 :]
-    is_usual = environment.get("PYTHONUNBUFFERED") and environment.get("PYTHONPATH") == str(SERVER.parents[1])
+    is_usual = environment.get("PYTHONUNBUFFERED") and environment.get("PYTHONPATH") == str(SERVER.parents[2])
     if _enabled.is_set() and is_usual and command[0] == sys.executable and words and words[0] in LATER:
         return _Forked(_server(words[0], _for_grpc(words) | environment), list(map(str, command)), **options)
     return subprocess.Popen(command, **options)
