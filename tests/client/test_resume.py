@@ -101,7 +101,7 @@ def test_a_gateway_that_stays_away_is_told_in_the_end_and_what_arrived_goes_on_l
     uploaded = again.upload_file(film, meter=progress, unfinished=again.unfinished())
     assert uploads.puts[-1] == (2, 4)
     assert uploads.content("0" * 32) == FILM
-    assert len(uploads.wishes) == 1
+    assert len(uploads.begin_requests) == 1
     assert (uploaded.kept_bytes, progress.kept_bytes, progress.total) == (8 * MIB, 8 * MIB, len(FILM) - 8 * MIB)
 
 
@@ -144,7 +144,7 @@ def test_of_another_file_nothing_is_gone_on_with(uploads: FakeUploads, transfers
 def test_a_lost_answer_makes_no_second_version(uploads: FakeUploads, transfers: Transfers, film: Path) -> None:
     uploads.lost_answers = 2
     assert transfers.upload_file(film).file_id == FILE_ID
-    assert len(uploads.wishes) == len(uploads.puts) == 1
+    assert len(uploads.begin_requests) == len(uploads.puts) == 1
 
 
 def _grow(film: Path) -> None:
@@ -190,7 +190,7 @@ def test_an_upload_that_somebody_dropped_is_not_begun_again_by_itself(
     uploads.lost_connections = 1
     with pytest.raises(UploadEnded):
         transfers.upload_file(film)
-    assert len(uploads.wishes) == 1
+    assert len(uploads.begin_requests) == 1
 
 
 def test_an_upload_that_another_process_took_over_is_left_to_it(
@@ -220,7 +220,7 @@ def test_an_upload_whose_beginning_was_never_answered_is_dropped_when_it_is_inte
     uploads.lost_begins = 4
     with pytest.raises(GatewayUnreachable):
         transfers.upload_file(film)
-    assert len(uploads.wishes) == 1, "all tries are one upload"
+    assert len(uploads.begin_requests) == 1, "all tries are one upload"
     assert transfers.kept_uploads() == []
     assert uploads.dropped == ["0" * 32]
 

@@ -19,17 +19,17 @@ NAMES = st.sampled_from("abc")
 CONTENTS = st.sampled_from([1, 2, 3, None, None, "link"])
 
 
-def tree(wishes: list[tuple[tuple[str, ...], Content]]) -> Side:
+def tree(entries: list[tuple[tuple[str, ...], Content]]) -> Side:
     """Build a tree of these entries, without those whose parent is not a folder."""
     made: Side = {(): None}
-    for names, content in wishes:
+    for names, content in entries:
         if names not in made and all(made.get(names[:end], 0) is None for end in range(len(names))):
             made[names] = content
     return made
 
 
 SIDES = st.lists(st.tuples(st.lists(NAMES, min_size=1, max_size=3).map(tuple), CONTENTS), max_size=12).map(
-    lambda wishes: tree(sorted(wishes, key=lambda wish: len(wish[0])))
+    lambda entries: tree(sorted(entries, key=lambda entry: len(entry[0])))
 )
 
 

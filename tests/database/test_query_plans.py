@@ -44,7 +44,7 @@ from cloudgrpc.meta.transfers import beginning, committing, small_downloads, upl
 from cloudgrpc.meta.transfers.committing import Sent
 from cloudgrpc.meta.transfers.uploads import Planned, Stored
 from support.metadata import meta_database
-from support.metadata.meta_database import HOUR, KEEP, LIMITS, Meta, fresh_meta, session, visitor, wish_for
+from support.metadata.meta_database import HOUR, KEEP, LIMITS, Meta, fresh_meta, session, upload_request, visitor
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -151,12 +151,12 @@ def test_no_statement_of_a_file_a_chunk_or_a_round_reads_a_whole_table(database:
     (chunk_id,) = database.chunks_of(file_id)
     upload_id, planned, version_id, visit = new_id(), Planned(0, new_id()), new_id(), session()
     database.run(accounts.log_in, alice.email, database.prove(alice.email), visit)
-    wish = wish_for(alice, "b", 10, request_id="r")
+    request = upload_request(alice, "b", 10, request_id="r")
     stored = Stored(planned.chunk_id, 10, "s", ("pool",))
     # Without a bad copy, an orphan and a stray, the rounds would end before their real queries.
     database.lose(database.orphan(alice), "pool")
     database.compare("pool", chunk_id, new_id())
-    small = beginning.PlannedUpload(new_id(), wish_for(alice, "empty", 0, request_id="s"), [])
+    small = beginning.PlannedUpload(new_id(), upload_request(alice, "empty", 0, request_id="s"), [])
     check(
         database,
         statements,
@@ -176,7 +176,7 @@ def test_no_statement_of_a_file_a_chunk_or_a_round_reads_a_whole_table(database:
         partial(brief_lists.page, alice, "", ("file", "a", file_id), 10),
         partial(small_downloads.chunks_from, database.read(files.find_file, alice, file_id), 10),
         partial(copies.holders, [chunk_id]),
-        partial(beginning.begin, upload_id, wish, [planned], HOUR, LIMITS),
+        partial(beginning.begin, upload_id, request, [planned], HOUR, LIMITS),
         partial(uploads.receive, upload_id, [stored], [], HOUR),
         partial(committing.commit, upload_id, [], "d", 1, KEEP),
         partial(uploads.abandon, database.begin(alice, "c", 1)),

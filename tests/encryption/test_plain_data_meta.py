@@ -22,7 +22,7 @@ from cloudgrpc.meta.models import Account, Stray, Version, new_id
 from cloudgrpc.meta.monitoring import census
 from cloudgrpc.meta.replication import consistency, orphans
 from cloudgrpc.meta.transfers import beginning
-from support.metadata.meta_database import HOUR, KEEP, LIMITS, MASTER_KEYS, Meta, sealing_with, wish_for
+from support.metadata.meta_database import HOUR, KEEP, LIMITS, MASTER_KEYS, Meta, sealing_with, upload_request
 
 if TYPE_CHECKING:
     from cloudgrpc.meta.accounts.accounts import Caller
@@ -201,7 +201,7 @@ def test_one_whose_master_key_is_missing_does_not_keep_others_waiting(
 
 
 def test_what_uploads_were_answered_with_is_sealed_and_answered_again(database: Meta, alice: Caller) -> None:
-    wish = wish_for(alice, "a", 10, request_id="r")
+    request = upload_request(alice, "a", 10, request_id="r")
     with sealing_with(None):
         upload_id = database.begin(alice, "a", 10, request_id="r")
         database.send(upload_id, 0, 10)
@@ -210,7 +210,7 @@ def test_what_uploads_were_answered_with_is_sealed_and_answered_again(database: 
     assert database.run(plain_data.seal_answer, upload_id) == 1
     assert database.run(plain_data.seal_answer, upload_id) == 0
     assert PLAIN not in {digest for (digest,) in database.rows("SELECT digest FROM upload")}
-    assert database.run(beginning.begin, new_id(), wish, [], HOUR, LIMITS) == answer
+    assert database.run(beginning.begin, new_id(), request, [], HOUR, LIMITS) == answer
 
 
 def test_an_upload_begun_plain_ends_plain_and_is_sealed_then(database: Meta, alice: Caller) -> None:

@@ -29,7 +29,17 @@ from cloudgrpc.meta.transfers import beginning, committing, upload_sessions, upl
 from cloudgrpc.meta.transfers.beginning import Opened
 from cloudgrpc.meta.transfers.uploads import Answer, Planned
 from support.metadata.backups import another, back_up, restore
-from support.metadata.meta_database import HOUR, KEEP, LIMITS, MASTER_KEYS, Meta, plan, sealing_with, session, wish_for
+from support.metadata.meta_database import (
+    HOUR,
+    KEEP,
+    LIMITS,
+    MASTER_KEYS,
+    Meta,
+    plan,
+    sealing_with,
+    session,
+    upload_request,
+)
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -95,7 +105,7 @@ def test_each_content_has_a_key_of_its_own_and_an_account_one_for_them_all(datab
 
 def test_first_uploads_at_once_make_one_account_key(database: Meta, alice: Caller) -> None:
     works = [
-        partial(beginning.begin, new_id(), wish_for(alice, f"file{n}", 1, request_id=f"r{n}"), [], HOUR, LIMITS)
+        partial(beginning.begin, new_id(), upload_request(alice, f"file{n}", 1, request_id=f"r{n}"), [], HOUR, LIMITS)
         for n in range(6)
     ]
     begun = database.race(works)
@@ -108,7 +118,7 @@ def test_first_uploads_at_once_make_one_account_key(database: Meta, alice: Calle
 
 def test_what_is_begun_opens_as_what_is_committed(database: Meta, alice: Caller) -> None:
     upload_id = new_id()
-    begun = database.run(beginning.begin, upload_id, wish_for(alice, "a", 10), [], HOUR, LIMITS)
+    begun = database.run(beginning.begin, upload_id, upload_request(alice, "a", 10), [], HOUR, LIMITS)
     assert isinstance(begun, Opened)
     chunk_id = database.send(upload_id, 0, 10)
     file_id = database.commit(upload_id).file_id
@@ -119,9 +129,9 @@ def test_what_is_begun_opens_as_what_is_committed(database: Meta, alice: Caller)
 
 
 def test_every_stream_of_a_session_has_the_same_key(database: Meta, alice: Caller) -> None:
-    upload_id, wish = new_id(), wish_for(alice, "a", 20, request_id="r")
-    begun = database.run(upload_sessions.begin, upload_id, wish, "", HOUR, LIMITS, quorum=1)
-    again = database.run(upload_sessions.begin, new_id(), wish, "", HOUR, LIMITS, quorum=1)
+    upload_id, request = new_id(), upload_request(alice, "a", 20, request_id="r")
+    begun = database.run(upload_sessions.begin, upload_id, request, "", HOUR, LIMITS, quorum=1)
+    again = database.run(upload_sessions.begin, new_id(), request, "", HOUR, LIMITS, quorum=1)
     found = database.read(upload_sessions.find, alice, upload_id, 1)
     assert mark(begun.seal) == mark(again.seal) == mark(found.seal)
 
@@ -168,12 +178,12 @@ def test_a_chunk_that_is_sent_again_leaves_the_first_as_long_as_it_is_on_disk(da
 
 
 def test_a_digest_is_plain_for_everybody_who_asks_and_sealed_in_the_tables(database: Meta, alice: Caller) -> None:
-    wish = wish_for(alice, "a", 10, request_id="r")
+    request = upload_request(alice, "a", 10, request_id="r")
     upload_id = new_id()
-    database.run(beginning.begin, upload_id, wish, [], HOUR, LIMITS)
+    database.run(beginning.begin, upload_id, request, [], HOUR, LIMITS)
     database.send(upload_id, 0, 10)
     answer = database.commit(upload_id)
-    again = database.run(beginning.begin, new_id(), wish, [], HOUR, LIMITS)
+    again = database.run(beginning.begin, new_id(), request, [], HOUR, LIMITS)
     assert isinstance(again, Answer)
     file_id = answer.file_id
     everything = SearchFilter(None, "file", "", None, None)
@@ -191,8 +201,8 @@ def test_a_digest_is_plain_for_everybody_who_asks_and_sealed_in_the_tables(datab
 
 def test_a_finished_session_answers_with_the_plain_digest(database: Meta, alice: Caller) -> None:
     upload_id = new_id()
-    wish = wish_for(alice, "a", 10)
-    database.run(upload_sessions.begin, upload_id, wish, "", HOUR, LIMITS, quorum=1)
+    request = upload_request(alice, "a", 10)
+    database.run(upload_sessions.begin, upload_id, request, "", HOUR, LIMITS, quorum=1)
     database.send(upload_id, 0, 10)
     database.commit(upload_id)
     session_then = database.read(upload_sessions.find, alice, upload_id, 1)
@@ -307,9 +317,9 @@ def test_a_master_key_that_is_missing_is_named_wherever_it_is_needed(
         for work in (
             sealing.check_master_keys,
             partial(files.find_file, alice, file_id),
-            partial(beginning.begin, new_id(), wish_for(alice, "b", 1), [], HOUR, LIMITS),
+            partial(beginning.begin, new_id(), upload_request(alice, "b", 1), [], HOUR, LIMITS),
             # A key for bob must not be created here, since the other gateways could not decrypt it.
-            partial(beginning.begin, new_id(), wish_for(bob, "b", 1), [], HOUR, LIMITS),
+            partial(beginning.begin, new_id(), upload_request(bob, "b", 1), [], HOUR, LIMITS),
         ):
             with pytest.raises(MasterKeyMissing, match=MASTER_KEYS.current):
                 database.run(work)
@@ -369,8 +379,8 @@ def test_a_grantee_asks_in_vain_what_became_of_an_upload_to_an_account_that_is_g
     folder = database.mkdir(alice, "shared")
     database.run(sharing.share, alice, folder, bob.email, Terms("write", None))
     upload_id = new_id()
-    wish = wish_for(bob, "a", 10, parent_id=folder)
-    database.run(upload_sessions.begin, upload_id, wish, "", HOUR, LIMITS, quorum=1)
+    request = upload_request(bob, "a", 10, parent_id=folder)
+    database.run(upload_sessions.begin, upload_id, request, "", HOUR, LIMITS, quorum=1)
     database.send(upload_id, 0, 10)
     database.commit(upload_id)
     remove(database, alice)
@@ -422,8 +432,8 @@ def test_an_unfinished_upload_whose_key_is_damaged_hides_no_other_and_can_be_end
     database: Meta, alice: Caller
 ) -> None:
     def begin(name: str) -> str:
-        wish = wish_for(alice, name, 10)
-        return database.run(upload_sessions.begin, new_id(), wish, "", HOUR, LIMITS, quorum=1).upload_id
+        request = upload_request(alice, name, 10)
+        return database.run(upload_sessions.begin, new_id(), request, "", HOUR, LIMITS, quorum=1).upload_id
 
     damaged, other = begin("a"), begin("b")
     database.sql(f"UPDATE upload SET wrapped_key = 'AAAA' WHERE upload_id = '{damaged}'")

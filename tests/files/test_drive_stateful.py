@@ -88,10 +88,10 @@ class Drives(RuleBasedStateMachine):
     def write(self, person: str, parent_id: str, name: str, size: int, expected: int | None) -> None:
         self.contents += 1
         content = (f"blake3:{self.contents}", size)
-        wish = UploadRequest(self.people[person], parent_id, name, size, MIME, "", expected)
+        request = UploadRequest(self.people[person], parent_id, name, size, MIME, "", expected)
         made, answer = self.both(
             lambda: self.model.upload(person, parent_id, name, content, expected),
-            lambda: _upload(wish, content[0]),
+            lambda: _upload(request, content[0]),
         )
         if made:
             made(answer.file_id)
@@ -283,11 +283,11 @@ def _outcome(work: Callable[[], Any]) -> Any:
         return error
 
 
-def _upload(wish: UploadRequest, digest: str) -> uploads.Answer:
+def _upload(request: UploadRequest, digest: str) -> uploads.Answer:
     upload_id, chunk_id = new_id(), new_id()
-    planned = [Planned(0, chunk_id)] if wish.size_bytes else []
-    assert isinstance(beginning.begin(upload_id, wish, planned, HOUR, LIMITS), beginning.Opened)
-    stored = [Stored(chunk_id, wish.size_bytes, "sum", ("pool",))] if wish.size_bytes else []
+    planned = [Planned(0, chunk_id)] if request.size_bytes else []
+    assert isinstance(beginning.begin(upload_id, request, planned, HOUR, LIMITS), beginning.Opened)
+    stored = [Stored(chunk_id, request.size_bytes, "sum", ("pool",))] if request.size_bytes else []
     return committing.commit(upload_id, stored, digest, 1, KEEP)
 
 

@@ -237,8 +237,8 @@ def begun_at(flaky: Flaky) -> pb.InitiatePaymentResponse:
     told = pb.GetStorageTiersResponse(mode="production")
     try:
         with Gateway(f"{HOST}:{port}") as gateway:
-            wish = PurchaseOptions("basic", None, AT_ONCE, is_sure=True)
-            return Buying(Session(gateway, "token"), AtStdin()).begin(told, pb.StorageTier(tier_id="basic"), wish)
+            options = PurchaseOptions("basic", None, AT_ONCE, is_sure=True)
+            return Buying(Session(gateway, "token"), AtStdin()).begin(told, pb.StorageTier(tier_id="basic"), options)
     finally:
         server.stop(0).wait()
 

@@ -19,7 +19,7 @@ from cloudgrpc.meta.models import Node, RemovedNode
 from cloudgrpc.network import rpc
 from cloudgrpc.servers.gateway.components import ExternalServices, build_components, build_server, build_services
 from cloudgrpc.servers.node.membership import Membership, NodeProfile
-from support.metadata.meta_database import Meta, opened, wish_for
+from support.metadata.meta_database import Meta, opened, upload_request
 from support.metadata.transfers import cut, reader
 from support.program import PATIENCE_S
 from support.servers.chunk_stores import KNOWN, SECRET, open_disk, serving
@@ -68,8 +68,8 @@ class Town:
 
     async def upload(self, size: int = SMALL) -> list[set[str]]:
         """Upload a file, and return the nodes that hold each of its chunks."""
-        wish = wish_for(self.alice, f"file{next(NUMBERS)}", size)
-        answer = await self.house.uploads.upload(wish, reader(cut(os.urandom(size))))
+        request = upload_request(self.alice, f"file{next(NUMBERS)}", size)
+        answer = await self.house.uploads.upload(request, reader(cut(os.urandom(size))))
         chunks = self.meta.chunks_of(answer.file_id)
         return [self.holders(chunk_id) for chunk_id in chunks]
 

@@ -150,7 +150,7 @@ def test_find_refuses_more_words_than_it_understands(words: list[str], name: str
         split_words(words, name)
 
 
-def test_find_asks_for_what_was_wished() -> None:
+def test_find_asks_for_what_was_requested() -> None:
     request = wanted("cat", "image", 10, "2d", NOON)
     assert (request.name, request.mime_type, request.larger_than) == ("cat", "image/", 10)
     assert request.newer_than == "2026-11-21T12:00:00Z"

@@ -222,7 +222,7 @@ def test_sums_and_room_add_up(alice: Person) -> None:
     assert "older versions" in alice.here("storage")
 
 
-def test_history_tells_the_newest_first_and_as_many_as_wished(alice: Person, bob: Person) -> None:
+def test_history_tells_the_newest_first_and_as_many_as_requested(alice: Person, bob: Person) -> None:
     told = json_of(alice, "history", "--json", "-n", "1005")
     assert len(told) == 1005
     assert [entry["time"] for entry in told] == sorted((entry["time"] for entry in told), reverse=True)

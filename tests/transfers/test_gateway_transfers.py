@@ -42,7 +42,7 @@ from cloudgrpc.meta.transfers import beginning, uploads
 from cloudgrpc.meta.transfers.upload_sessions import Span
 from cloudgrpc.meta.transfers.uploads import Answer
 from cloudgrpc.system.shielding import shielded
-from support.metadata.meta_database import GB, Meta, introduction, visitor, wish_for
+from support.metadata.meta_database import GB, Meta, introduction, upload_request, visitor
 from support.metadata.transfers import (
     DIGEST,
     FILM,
@@ -210,7 +210,7 @@ def test_a_download_ends_soon_after_its_readers_account_was_disabled(
     size = RECHECK_BYTES + 2 * CHUNK_BYTES
 
     async def work() -> int:
-        answer = await gateway.uploads.upload(wish_for(alice, "long", size), reader(cut(bytes(size))))
+        answer = await gateway.uploads.upload(upload_request(alice, "long", size), reader(cut(bytes(size))))
         opened = await gateway.downloads.open(alice, answer.file_id)
         got = 0
 
@@ -360,7 +360,7 @@ def test_whole_chunks_stay_when_their_number_was_told_wrongly(
 def test_slow_senders_make_way_and_one_account_cannot_have_too_many(gateway: Gateway, alice: Caller) -> None:
     async def work() -> None:
         slow = [
-            asyncio.create_task(gateway.uploads.upload(wish_for(alice, f"film{number}", CHUNK_BYTES), forever))
+            asyncio.create_task(gateway.uploads.upload(upload_request(alice, f"film{number}", CHUNK_BYTES), forever))
             for number in range(SLOW_OF_ONE + 3)
         ]
         await until(lambda: sum(task.done() for task in slow) == 3)
@@ -389,7 +389,7 @@ def test_a_chunk_that_is_given_up_before_its_first_step_gives_its_room_back(gate
 
         for _ in range(CHUNKS_OF_UPLOADS + 1):
             with pytest.raises(InvalidField):
-                await gateway.uploads.upload(wish_for(alice, "film", len(FILM)), reader(messages()))
+                await gateway.uploads.upload(upload_request(alice, "film", len(FILM)), reader(messages()))
         await gateway.whole_budget(alice.account_id)
 
     asyncio.run(work())
@@ -496,14 +496,16 @@ def test_every_chunk_is_counted_once_on_its_node_whenever_and_to_whomever_that_s
         return {name: gateway.nodes.candidate(node).free_bytes for name, node in (await gateway.nodes.view()).items()}
 
     async def work() -> None:
-        await gateway.uploads.upload(wish_for(alice, "zero", 100), reader(cut(b"0" * 100)))
+        await gateway.uploads.upload(upload_request(alice, "zero", 100), reader(cut(b"0" * 100)))
         assert await free() == {name: GB - size(name) for name in stores}
         beat()
         assert await free() == {name: GB - size(name) for name in stores}
         held = asyncio.Event()
         for store in stores.values():
             store.held_puts, store.puts_begun = held, 0
-        uploading = asyncio.create_task(gateway.uploads.upload(wish_for(alice, "one", 1000), reader(cut(b"1" * 1000))))
+        uploading = asyncio.create_task(
+            gateway.uploads.upload(upload_request(alice, "one", 1000), reader(cut(b"1" * 1000)))
+        )
         await until(lambda: sum(store.puts_begun for store in stores.values()) == 2)
         beat(on_the_way=1000)
         await gateway.nodes.view()
@@ -512,7 +514,7 @@ def test_every_chunk_is_counted_once_on_its_node_whenever_and_to_whomever_that_s
         assert min((await free()).values()) >= GB - (100 + TAG_BYTES) - (1000 + TAG_BYTES)
         beat()
         assert await free() == {name: GB - size(name) for name in stores}
-        await gateway.uploads.upload(wish_for(alice, "two", 500), reader(cut(b"2" * 500)))
+        await gateway.uploads.upload(upload_request(alice, "two", 500), reader(cut(b"2" * 500)))
         assert await free() == {name: GB - size(name) for name in stores}
         beat()
         assert await free() == {name: GB - size(name) for name in stores}
@@ -561,8 +563,8 @@ def test_a_try_whose_client_has_left_never_ends_its_retry(
     async def work() -> None:
         slow = SlowToTakeUp(database.database)
         gateway = Gateway(database, stores, slow)  # type: ignore[arg-type]
-        wish = wish_for(alice, "film", len(FILM), request_id="once")
-        first = asyncio.create_task(gateway.uploads.upload(wish, reader(cut(FILM))))
+        request = upload_request(alice, "film", len(FILM), request_id="once")
+        first = asyncio.create_task(gateway.uploads.upload(request, reader(cut(FILM))))
         await slow.holds.wait()
         first.cancel()
         sent = asyncio.Event()
@@ -572,7 +574,7 @@ def test_a_try_whose_client_has_left_never_ends_its_retry(
             return await rest()
 
         rest = reader(cut(FILM))
-        second = asyncio.create_task(gateway.uploads.upload(wish, read))
+        second = asyncio.create_task(gateway.uploads.upload(request, read))
         with suppress(TimeoutError):  # the retry may wait for the first try, which must not run after it
             await asyncio.wait_for(sent.wait(), 0.2)
         slow.go_on.set()
@@ -589,7 +591,7 @@ def test_a_batch_whose_client_has_left_never_ends_its_retry(
     async def work() -> None:
         slow = SlowToTakeUp(database.database, beginning.begin_all)
         gateway = Gateway(database, stores, slow)  # type: ignore[arg-type]
-        files = [SmallFile(wish_for(alice, name, 5, request_id=name), b"12345") for name in ("a", "b", "c")]
+        files = [SmallFile(upload_request(alice, name, 5, request_id=name), b"12345") for name in ("a", "b", "c")]
         first = asyncio.create_task(gateway.small_uploads.upload(alice.account_id, files))
         await slow.holds.wait()
         first.cancel()
@@ -611,8 +613,8 @@ def test_batches_that_wait_for_their_drive_take_no_room_from_others(
         slow = SlowToTakeUp(database.database, beginning.begin_all)
         gateway = Gateway(database, stores, slow)  # type: ignore[arg-type]
         batches = [
-            asyncio.create_task(gateway.small_uploads.upload(alice.account_id, [SmallFile(wish, b"12345")]))
-            for wish in (wish_for(alice, f"file{number}", 5) for number in range(CHUNKS_OF_ONE))
+            asyncio.create_task(gateway.small_uploads.upload(alice.account_id, [SmallFile(request, b"12345")]))
+            for request in (upload_request(alice, f"file{number}", 5) for number in range(CHUNKS_OF_ONE))
         ]
         await slow.holds.wait()
         await gateway.whole_budget(alice.account_id)

@@ -38,8 +38,8 @@ def bob(database: Meta) -> Caller:
 
 def wanted(person: Caller, name: str, *, parent_id: str = "", request_id: str = "", **more: Any) -> PlannedUpload:
     """Plan the upload of a file of one chunk."""
-    wish = UploadRequest(person, parent_id, name, SIZE, MIME, request_id, **more)
-    return PlannedUpload(new_id(), wish, [Planned(0, new_id())])
+    request = UploadRequest(person, parent_id, name, SIZE, MIME, request_id, **more)
+    return PlannedUpload(new_id(), request, [Planned(0, new_id())])
 
 
 def begin(database: Meta, *them: PlannedUpload) -> list[Any]:

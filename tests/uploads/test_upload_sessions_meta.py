@@ -30,7 +30,7 @@ from cloudgrpc.meta.transfers import beginning, uploads
 from cloudgrpc.meta.transfers import upload_sessions as sessions
 from cloudgrpc.meta.transfers.upload_sessions import Session, Span
 from cloudgrpc.meta.transfers.uploads import Answer, Planned, Stored
-from support.metadata.meta_database import HOUR, KEEP, LIMITS, NOT_IDS, Meta, wish_for
+from support.metadata.meta_database import HOUR, KEEP, LIMITS, NOT_IDS, Meta, upload_request
 
 if TYPE_CHECKING:
     from cloudgrpc.meta.accounts.accounts import Caller
@@ -46,14 +46,14 @@ def alice(database: Meta) -> Caller:
 
 
 def opening(
-    person: Caller, name: str = "film", size: int = SIZE, expected_version: int | None = None, **wish: Any
+    person: Caller, name: str = "film", size: int = SIZE, expected_version: int | None = None, **options: Any
 ) -> functools.partial[Session]:
-    wanted = dataclasses.replace(wish_for(person, name, size, **wish), expected_version=expected_version)
+    wanted = dataclasses.replace(upload_request(person, name, size, **options), expected_version=expected_version)
     return functools.partial(sessions.begin, new_id(), wanted, "a word", HOUR, LIMITS, quorum=1)
 
 
-def begin(database: Meta, person: Caller, name: str = "film", size: int = SIZE, **wish: Any) -> str:
-    return database.run(opening(person, name, size, **wish)).upload_id
+def begin(database: Meta, person: Caller, name: str = "film", size: int = SIZE, **options: Any) -> str:
+    return database.run(opening(person, name, size, **options)).upload_id
 
 
 def plan(database: Meta, upload_id: str, *positions: int) -> list[Planned]:
@@ -221,9 +221,9 @@ def test_the_request_id_of_a_finished_upload_leads_to_its_answer(database: Meta,
     answer = database.run(finishing(database, alice, upload_id))
     again = database.run(opening(alice, request_id="r"))
     assert (again.answer, again.stored, again.stored_bytes) == (answer, (Span(0, 4),), SIZE)
-    assert database.run(beginning.begin, new_id(), wish_for(alice, "film", SIZE, request_id="r"), [], HOUR, LIMITS) == (
-        answer
-    )
+    assert database.run(
+        beginning.begin, new_id(), upload_request(alice, "film", SIZE, request_id="r"), [], HOUR, LIMITS
+    ) == (answer)
 
 
 @pytest.mark.parametrize("way", ["cancelled", "late"])
@@ -246,7 +246,7 @@ def test_a_request_id_is_not_taken_for_another_upload(database: Meta, alice: Cal
         with pytest.raises(RequestIdReused):
             database.run(other)
     one_stream = functools.partial(
-        beginning.begin, new_id(), wish_for(alice, "film", SIZE, request_id="r"), [], HOUR, LIMITS
+        beginning.begin, new_id(), upload_request(alice, "film", SIZE, request_id="r"), [], HOUR, LIMITS
     )
     with pytest.raises(RequestIdReused):
         database.run(one_stream)

@@ -20,7 +20,7 @@ from cloudgrpc.meta.replication import copies
 from cloudgrpc.meta.transfers import beginning, committing, uploads
 from cloudgrpc.meta.transfers.beginning import Opened
 from cloudgrpc.meta.transfers.uploads import Answer, Planned, Stored
-from support.metadata.meta_database import HOUR, KEEP, LIMITS, NOT_IDS, Meta, plan, wish_for
+from support.metadata.meta_database import HOUR, KEEP, LIMITS, NOT_IDS, Meta, plan, upload_request
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -44,8 +44,8 @@ def deadlocks(database: Meta, request: pytest.FixtureRequest) -> Callable[[], in
     return lambda: log.read_text(errors="replace").count("deadlock detected")
 
 
-def begin(person: Caller, name: str, size: int, **wish: Any) -> functools.partial[Answer | Opened]:
-    return functools.partial(beginning.begin, new_id(), wish_for(person, name, size, **wish), [], HOUR, LIMITS)
+def begin(person: Caller, name: str, size: int, **options: Any) -> functools.partial[Answer | Opened]:
+    return functools.partial(beginning.begin, new_id(), upload_request(person, name, size, **options), [], HOUR, LIMITS)
 
 
 def make_folder(database: Meta, person: Caller, name: str) -> str:
@@ -89,7 +89,7 @@ def test_an_empty_file_is_a_file(database: Meta, alice: Caller) -> None:
 def test_a_chunk_is_written_down_before_it_is_sent(database: Meta, alice: Caller) -> None:
     first, second = Planned(0, new_id()), Planned(1, new_id())
     upload_id = new_id()
-    database.run(beginning.begin, upload_id, wish_for(alice, "a", 20), [first], HOUR, LIMITS)
+    database.run(beginning.begin, upload_id, upload_request(alice, "a", 20), [first], HOUR, LIMITS)
     database.run(uploads.receive, upload_id, [Stored(first.chunk_id, 10, "s", ("pool",))], [second], HOUR)
     names = database.run(lambda: {chunk.chunk_id for chunk in UploadChunk.select()})
     assert names == {first.chunk_id, second.chunk_id}
@@ -385,8 +385,8 @@ def test_an_upload_to_a_name_that_exists_adds_a_version(database: Meta, alice: C
 
 def test_an_upload_may_say_which_version_it_replaces(database: Meta, alice: Caller) -> None:
     def begin_at(version: int) -> str:
-        upload_id, wish = new_id(), dataclasses.replace(wish_for(alice, "a", 10), expected_version=version)
-        database.run(beginning.begin, upload_id, wish, [], HOUR, LIMITS)
+        upload_id, request = new_id(), dataclasses.replace(upload_request(alice, "a", 10), expected_version=version)
+        database.run(beginning.begin, upload_id, request, [], HOUR, LIMITS)
         database.send(upload_id, 0, 10)
         return upload_id
 

@@ -49,7 +49,7 @@ PREFIX_BYTES = 2
 class SmallFile:
     """A file that is empty or fits in one chunk."""
 
-    wish: UploadRequest
+    request: UploadRequest
     content: bytes
 
 
@@ -70,7 +70,7 @@ class _Upload:
     @classmethod
     def of(cls, file: SmallFile, prefix: str) -> _Upload:
         planned = [Planned(position, _new_id(prefix)) for position in range(chunk_count(len(file.content)))]
-        return cls(file, PlannedUpload(_new_id(prefix), file.wish, planned))
+        return cls(file, PlannedUpload(_new_id(prefix), file.request, planned))
 
     @property
     def is_lost(self) -> bool:
@@ -84,7 +84,7 @@ class _Upload:
             self.opened = begun
 
     def seal(self) -> None:
-        request, seal = self.file.wish, self.opened and self.opened.seal
+        request, seal = self.file.request, self.opened and self.opened.seal
         content = Content(for_upload(request.size_bytes, request.stated_checksums))
         for one in self.wanted.planned:
             parts = [self.file.content]

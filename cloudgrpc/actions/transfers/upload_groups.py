@@ -44,7 +44,7 @@ class UploadGroups:
 
     async def upload(self, file: SmallFile) -> Answer:
         """Store a file of at most FILE_BYTES. Raises: as `Uploads.upload`."""
-        person = file.wish.person
+        person = file.request.person
         sender = self._senders.setdefault((person.account_id, key_id_of(person)), _Sender())
         if sender.storing is None or len(sender.files) == FILES_MOST:
             sender.files = []

@@ -136,7 +136,7 @@ class TusUploads:
             only_if_changed=about.get("only_if_changed") == "1",
         )
         fingerprint = valid_fingerprint(about.get("fingerprint", ""))
-        session = await self._sessions.begin(upload_stream.wish(caller, metadata), fingerprint, is_resumed=True)
+        session = await self._sessions.begin(upload_stream.request_of(caller, metadata), fingerprint, is_resumed=True)
         await self._uploads.describe(session.upload_id, _kept(request.headers.get("upload-metadata", "")))
         if not session.size_bytes:
             await self._sessions.finish(caller, session.upload_id, "")

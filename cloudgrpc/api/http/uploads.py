@@ -54,7 +54,7 @@ class FileUpload:
             attributes=parameters.attributes(request.query_params),
             only_if_changed=request.query_params.get("only_if_changed") == "1",
         )
-        upload = replace(upload_stream.wish(caller, metadata), stated_checksums=stated_checksums(request))
+        upload = replace(upload_stream.request_of(caller, metadata), stated_checksums=stated_checksums(request))
         answer = await self._uploads.upload(upload, RequestBody(request).read)
         return JSONResponse(
             {"fileId": answer.file_id, "version": answer.version, "checksum": answer.digest},

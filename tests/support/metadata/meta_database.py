@@ -145,9 +145,9 @@ class Meta:
 
     # Files
 
-    def begin(self, person: Caller, name: str, size: int, **wish: Any) -> str:
+    def begin(self, person: Caller, name: str, size: int, **options: Any) -> str:
         """Begin an upload without planned chunks, and return its id."""
-        return self.run(_begin, wish_for(person, name, size, **wish))
+        return self.run(_begin, upload_request(person, name, size, **options))
 
     def send(self, upload_id: str, position: int, length: int, on: Iterable[str] = ("pool",)) -> str:
         """Store a chunk of the upload on these nodes, and return its id."""
@@ -160,7 +160,7 @@ class Meta:
         """Upload a file with chunks of these lengths to these nodes, and return its id."""
 
         def work() -> str:
-            upload_id = _begin(wish_for(person, name, sum(lengths), parent_id=parent_id))
+            upload_id = _begin(upload_request(person, name, sum(lengths), parent_id=parent_id))
             for position, length in enumerate(lengths):
                 _send(upload_id, position, length, tuple(on))
             return committing.commit(upload_id, [], "blake3:00", 1, KEEP).file_id
@@ -236,7 +236,7 @@ def shortages(factor: int, delay_us: int, limit: int) -> list[Shortage]:
     return copies.short(spread.look(factor, delay_us), limit)
 
 
-def wish_for(
+def upload_request(
     person: Caller, name: str, size: int, *, parent_id: str = "", request_id: str = "", mime_type: str = MIME
 ) -> UploadRequest:
     return UploadRequest(person, parent_id, name, size, mime_type, request_id)
@@ -282,9 +282,9 @@ def _prove(email: str, peer: str) -> str:
     return proof
 
 
-def _begin(wish: UploadRequest) -> str:
+def _begin(request: UploadRequest) -> str:
     upload_id = new_id()
-    assert isinstance(beginning.begin(upload_id, wish, [], HOUR, LIMITS), beginning.Opened)
+    assert isinstance(beginning.begin(upload_id, request, [], HOUR, LIMITS), beginning.Opened)
     return upload_id
 
 

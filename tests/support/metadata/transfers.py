@@ -31,7 +31,7 @@ from cloudgrpc.errors import (
 )
 from cloudgrpc.meta.nodes import nodes
 from cloudgrpc.system.meters import Meters
-from support.metadata.meta_database import Meta, introduction, wish_for
+from support.metadata.meta_database import Meta, introduction, upload_request
 from support.servers.memory_store import MemoryStore
 
 if TYPE_CHECKING:
@@ -180,8 +180,8 @@ def three_nodes(database: Meta) -> dict[str, FakeNode]:
     return made
 
 
-async def begin(gateway: Gateway, person: Caller, size: int = len(FILM), **wish: Any) -> Session:
-    return await gateway.sessions.begin(wish_for(person, "film", size, **wish), "")
+async def begin(gateway: Gateway, person: Caller, size: int = len(FILM), **options: Any) -> Session:
+    return await gateway.sessions.begin(upload_request(person, "film", size, **options), "")
 
 
 async def downloaded(gateway: Gateway, person: Caller, file_id: str) -> bytes:
@@ -195,7 +195,7 @@ async def downloaded(gateway: Gateway, person: Caller, file_id: str) -> bytes:
 
 
 async def stored_film(gateway: Gateway, person: Caller) -> Answer:
-    return await gateway.uploads.upload(wish_for(person, "film", len(FILM)), reader(cut(FILM)))
+    return await gateway.uploads.upload(upload_request(person, "film", len(FILM)), reader(cut(FILM)))
 
 
 def hold_reading(stores: dict[str, FakeNode], chunk_id: str) -> asyncio.Event:

@@ -122,7 +122,7 @@ class FakeUploads(stubs.UploadServiceServicer):
     """A fake upload service. It stores complete chunks in memory."""
 
     def __init__(self) -> None:
-        self.wishes: dict[str, pb.BeginUploadRequest] = {}  # the request that began each upload, by upload ID
+        self.begin_requests: dict[str, pb.BeginUploadRequest] = {}  # the request that began each upload, by upload ID
         self.chunks: dict[str, dict[int, bytes]] = {}
         self.answers: dict[str, pb.FinishUploadResponse] = {}
         # The first chunk's number and the number of chunks in each PutChunks call.
@@ -140,9 +140,13 @@ class FakeUploads(stubs.UploadServiceServicer):
     def BeginUpload(  # noqa: N802 - gRPC's name
         self, request: pb.BeginUploadRequest, context: grpc.ServicerContext
     ) -> pb.BeginUploadResponse:
-        known = [key for key, wish in self.wishes.items() if wish.metadata.request_id == request.metadata.request_id]
-        upload_id = known[0] if known else f"{len(self.wishes):032x}"
-        self.wishes[upload_id] = request
+        known = [
+            key
+            for key, begun in self.begin_requests.items()
+            if begun.metadata.request_id == request.metadata.request_id
+        ]
+        upload_id = known[0] if known else f"{len(self.begin_requests):032x}"
+        self.begin_requests[upload_id] = request
         self.chunks.setdefault(upload_id, {})
         if self.lost_begins:
             self.lost_begins -= 1
@@ -157,7 +161,7 @@ class FakeUploads(stubs.UploadServiceServicer):
             refuse(context, self.refusal)
         header = next(request_iterator).header
         self.puts.append((header.first, header.count))
-        kept, size = self.chunks[header.upload_id], self.wishes[header.upload_id].metadata.file_size
+        kept, size = self.chunks[header.upload_id], self.begin_requests[header.upload_id].metadata.file_size
         data, number = b"", 0
         for message in request_iterator:
             data += message.chunk_data
@@ -186,7 +190,7 @@ class FakeUploads(stubs.UploadServiceServicer):
     def ListUploads(  # noqa: N802 - gRPC's name
         self, request: pb.ListUploadsRequest, context: grpc.ServicerContext
     ) -> pb.ListUploadsResponse:
-        unfinished = self.wishes.keys() - self.answers.keys() - set(self.dropped)
+        unfinished = self.begin_requests.keys() - self.answers.keys() - set(self.dropped)
         return pb.ListUploadsResponse(success=True, uploads=map(self.status, sorted(unfinished)))
 
     def FinishUpload(  # noqa: N802 - gRPC's name
@@ -217,12 +221,12 @@ class FakeUploads(stubs.UploadServiceServicer):
         return b"".join(data for _, data in sorted(self.chunks[upload_id].items()))
 
     def status(self, upload_id: str) -> pb.UploadStatus:
-        wish, kept = self.wishes[upload_id], self.chunks[upload_id]
+        begun, kept = self.begin_requests[upload_id], self.chunks[upload_id]
         return pb.UploadStatus(
             upload_id=upload_id,
-            filename=wish.metadata.filename,
-            file_size=wish.metadata.file_size,
-            fingerprint=wish.fingerprint,
+            filename=begun.metadata.filename,
+            file_size=begun.metadata.file_size,
+            fingerprint=begun.fingerprint,
             chunk_bytes=CHUNK_BYTES,
             stored=[pb.ChunkSpan(first=position, count=1) for position in sorted(kept)],
             stored_bytes=sum(map(len, kept.values())),

@@ -60,7 +60,7 @@ class FileService(FileServiceServicer):
         messages = upload_stream.MessageStream(context, self._silence_s, pb.UploadFileRequest, "metadata")
         metadata = await messages.head()
         caller = await self._accounts.writer(metadata.session_token)
-        answer = await self._uploads.upload(upload_stream.wish(caller, metadata), messages.data)
+        answer = await self._uploads.upload(upload_stream.request_of(caller, metadata), messages.data)
         return pb.UploadFileResponse(
             success=True,
             message=f"{metadata.filename} is stored.",

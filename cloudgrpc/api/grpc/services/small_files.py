@@ -30,7 +30,7 @@ def check(request: pb.UploadFilesRequest) -> None:
 def small_file(caller: Caller, file: pb.SmallFile) -> SmallFile | CloudError:
     """Return what is to be stored, or the error that refuses it."""
     try:
-        request = upload_stream.wish(caller, file.metadata)
+        request = upload_stream.request_of(caller, file.metadata)
         if len(file.content) > rpc.SMALL_FILE_BYTES:
             reason = f"must be at most {rpc.SMALL_FILE_BYTES} bytes; use UploadFile for more"
             raise InvalidField(field="content", reason=reason)

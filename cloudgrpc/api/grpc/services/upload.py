@@ -34,7 +34,7 @@ class UploadService(UploadServiceServicer):
 
     async def BeginUpload(self, request: pb.BeginUploadRequest, _context: Context) -> pb.BeginUploadResponse:
         caller = await self._accounts.writer(request.metadata.session_token)
-        upload_request = upload_stream.wish(caller, request.metadata)
+        upload_request = upload_stream.request_of(caller, request.metadata)
         session = await self._sessions.begin(upload_request, valid_fingerprint(request.fingerprint))
         return pb.BeginUploadResponse(success=True, upload=_status(session))
 

@@ -86,7 +86,7 @@ class MessageStream:
             raise InvalidField(field="message", reason=f"is not a valid {self._kind.DESCRIPTOR.name}") from error
 
 
-def wish(caller: Caller, metadata: pb.FileMetadata) -> UploadRequest:
+def request_of(caller: Caller, metadata: pb.FileMetadata) -> UploadRequest:
     """Return what a caller wants to upload. Raises: InvalidField."""
     paths.check_name(metadata.filename, "filename")
     if metadata.file_size < 0:

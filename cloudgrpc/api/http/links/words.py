@@ -90,9 +90,9 @@ class Words:
     """The language that a visitor chose, or else the first of their browser's that is known."""
 
     def __init__(self, request: Request) -> None:
-        wishes = [request.query_params.get("lang"), request.cookies.get("lang")]
-        wishes += re.findall(r"(?:^|,)\s*([a-z]+)", request.headers.get("accept-language", "").lower())
-        self.language = next((str(wish) for wish in wishes if wish in LANGUAGES), "en")
+        preferred = [request.query_params.get("lang"), request.cookies.get("lang")]
+        preferred += re.findall(r"(?:^|,)\s*([a-z]+)", request.headers.get("accept-language", "").lower())
+        self.language = next((str(language) for language in preferred if language in LANGUAGES), "en")
 
     def __call__(self, sentence: str, **facts: object) -> str:
         return (FRENCH[sentence] if self.language == "fr" else sentence).format(**facts)
