@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.certs import role as certs_role
-from cloudgrpc.admin.role import ACTS
+from cloudgrpc.admin.role import SUBCOMMANDS
 from cloudgrpc.admin.secrets import role as secrets_role
 from cloudgrpc.client.session import Gateway, SessionStore
 from cloudgrpc.shell.shell import Shell
@@ -60,7 +60,7 @@ def words_of(parser: argparse.ArgumentParser) -> Iterator[Named]:
 
 
 def _admin_subcommands() -> Iterator[Named]:
-    for name, module in ACTS.items():
+    for name, module in SUBCOMMANDS.items():
         parser = importlib.import_module(module).parser_of(name)
         yield Named(name, first_sentence(parser.description), parser)
 

@@ -21,8 +21,8 @@ if TYPE_CHECKING:
     from cloudgrpc.config import Config
 
 # The module of each subcommand. Its function `parsed(words)` parses the words of the command line. In the result,
-# `act(client, result)` runs the subcommand, and may return an exit code.
-ACTS: dict[str, str] = {
+# `handler(client, result)` runs the subcommand, and may return an exit code.
+SUBCOMMANDS: dict[str, str] = {
     **dict.fromkeys(["quota", "user"], "cloudgrpc.admin.commands.accounts"),
     **dict.fromkeys(["node", "repair", "scrub"], "cloudgrpc.admin.commands.nodes"),
     **dict.fromkeys(["check", "backup", "restore", "reconcile"], "cloudgrpc.admin.commands.database"),
@@ -78,13 +78,13 @@ def _run_dashboard(config: Config, args: argparse.Namespace) -> int:
 def _run_subcommand(config: Config, args: argparse.Namespace) -> int:
     if selection.given(args):
         raise UsageWrong(reason="a subcommand cannot be combined with a view; put its options after it")
-    if args.words[0] not in ACTS:
-        known = ", ".join({**selection.VIEWS, **ACTS})
+    if args.words[0] not in SUBCOMMANDS:
+        known = ", ".join({**selection.VIEWS, **SUBCOMMANDS})
         raise UsageWrong(reason=f"unknown subcommand {args.words[0]!r}; choose from: {known}")
-    module = importlib.import_module(ACTS[args.words[0]])
+    module = importlib.import_module(SUBCOMMANDS[args.words[0]])
     options = module.parsed(args.words)
     with gateway_of(config, args) as gateway:
-        return options.act(AdminClient(gateway, admin_key(config)), options) or Exit.OK
+        return options.handler(AdminClient(gateway, admin_key(config)), options) or Exit.OK
 
 
 def gateway_of(config: Config, args: argparse.Namespace) -> Gateway:

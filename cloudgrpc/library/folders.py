@@ -9,7 +9,7 @@ from cloudgrpc.client.transfers.attributes import keeps_attributes
 from cloudgrpc.client.transfers.excludes import Excludes
 from cloudgrpc.client.transfers.sync_sides import DriveSide, LocalSide
 from cloudgrpc.client.transfers.transfer import UNWATCHED
-from cloudgrpc.core.files.sync import Act
+from cloudgrpc.core.files.sync import Action
 from cloudgrpc.errors import InvalidField, LocalFile, Missing, SyncClash
 from cloudgrpc.library.records import Synced
 
@@ -70,5 +70,5 @@ def _run(way: sync.Up | sync.Down, operation: Operation, delete: bool) -> Synced
     raise_first(done.failures)
     if comparison.clashes:
         raise SyncClash(count=f"{comparison.clashes:,}")
-    skipped = tuple(way.source.left_out_words(step.item) for step in comparison.steps if step.act is Act.LEAVE)
+    skipped = tuple(way.source.left_out_words(step.item) for step in comparison.steps if step.action is Action.LEAVE)
     return Synced(done.outcome.files, done.outcome.size, done.reused.total(), comparison.same, done.deleted, skipped)

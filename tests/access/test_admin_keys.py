@@ -88,7 +88,7 @@ def view(gateway: Cluster) -> str:
     return add(gateway, "looker", "view")
 
 
-def test_to_open_a_restored_gateway_is_an_act(gateway: Cluster, view: str) -> None:
+def test_to_open_a_restored_gateway_is_an_action(gateway: Cluster, view: str) -> None:
     outcome = call(
         gateway.channel, "AdminService/ReconcileCluster", [pb.ReconcileClusterRequest(admin_key=view, open=True)]
     )
@@ -120,7 +120,7 @@ def test_a_key_to_operate_opens_no_files(gateway: Cluster, method: str) -> None:
     check_refused(outcome, "PERMISSION_DENIED", "admin_role_too_low", method)
 
 
-def test_an_act_names_the_key_it_was_done_with(gateway: Cluster, alice: Person) -> None:
+def test_an_action_names_the_key_it_was_done_with(gateway: Cluster, alice: Person) -> None:
     key = add(gateway, "cashier", "operate")
     request = pb.ClosePaymentRequest(admin_key=key, payment_id=alice.payment_id, reason="nothing came")
     gateway.admin.ClosePayment(request, timeout=CALL_S)

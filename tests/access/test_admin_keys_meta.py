@@ -45,7 +45,7 @@ class Office:
         self.meta = meta
         self.admins = AdminKeys(meta.database, OWN, TRIES)
 
-    def act(self, *doings: Coroutine[Any, Any, Any], host: str = "192.0.2.1") -> list[Any]:
+    def run_all(self, *doings: Coroutine[Any, Any, Any], host: str = "192.0.2.1") -> list[Any]:
         """Run all coroutines at once, as calls from one host. Return results and errors."""
 
         async def together() -> list[Any]:
@@ -59,7 +59,7 @@ class Office:
         return answers
 
     def do(self, doing: Coroutine[Any, Any, Any], host: str = "192.0.2.1") -> Any:
-        (answer,) = self.act(doing, host=host)
+        (answer,) = self.run_all(doing, host=host)
         if isinstance(answer, BaseException):
             raise answer
         return answer
@@ -149,7 +149,7 @@ def test_a_role_that_nobody_can_give_is_refused(office: Office, role: str) -> No
 
 
 def test_two_who_give_the_same_name_at_once_do_not_both(office: Office) -> None:
-    answers = office.act(*(office.admins.add(OWNER, "same", "view") for _ in range(6)))
+    answers = office.run_all(*(office.admins.add(OWNER, "same", "view") for _ in range(6)))
     assert sum(isinstance(answer, str) for answer in answers) == 1
     assert sum(isinstance(answer, AdminKeyTaken) for answer in answers) == 5
 
@@ -209,7 +209,7 @@ def test_who_guessed_too_often_is_not_told_whether_a_key_is_right_others_are(off
 def test_a_right_guess_in_a_burst_of_wrong_ones_is_not_looked_at(office: Office, right: str) -> None:
     key = office.add("named") if right == "named" else right
     guesses = [f"wrong {n}" for n in range(60)]
-    answers = office.act(*(office.admins.check(guess) for guess in [*guesses, key, *guesses]))
+    answers = office.run_all(*(office.admins.check(guess) for guess in [*guesses, key, *guesses]))
     assert not [answer for answer in answers if isinstance(answer, Operator)]
     assert sum(isinstance(answer, AdminKeyWrong) for answer in answers) == TRIES
     assert sum(isinstance(answer, TooManyTries) for answer in answers) == 121 - TRIES
@@ -236,6 +236,6 @@ def test_good_keys_do_not_wait_for_the_guesses_of_others(office: Office) -> None
         VISITOR.set(Visitor("", "198.51.100.2", "a guesser"))
         await asyncio.gather(*(guess_once() for _ in range(200)))
 
-    (judged_meanwhile, _) = office.act(look(), guess())
+    (judged_meanwhile, _) = office.run_all(look(), guess())
     assert judged_meanwhile < 150
     assert not office.admins._guesses, "nothing is kept of hosts that are done"

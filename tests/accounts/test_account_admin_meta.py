@@ -93,8 +93,8 @@ def test_a_quota_that_moved_meanwhile_is_left_alone(database: Meta, alice: Calle
 
 
 def test_of_operators_who_expect_the_same_quota_one_wins(database: Meta, alice: Caller) -> None:
-    acts = [partial(account_admin.set_quota, alice.email, (2 + each) * GB, GB, KEY, OPERATOR) for each in range(4)]
-    outcomes = database.race(acts)
+    actions = [partial(account_admin.set_quota, alice.email, (2 + each) * GB, GB, KEY, OPERATOR) for each in range(4)]
+    outcomes = database.race(actions)
     assert sorted(type(each).__name__ for each in outcomes) == ["QuotaMoved"] * 3 + ["str"]
     assert database.events("quota.changed") == 1
 
@@ -139,7 +139,7 @@ def test_a_session_that_came_to_be_all_the_same_lets_nobody_in(database: Meta, a
         database.read(accounts.find_caller, digest)
 
 
-def test_of_a_sign_in_and_an_act_at_once_no_session_is_left_that_works(database: Meta, alice: Caller) -> None:
+def test_of_a_sign_in_and_an_action_at_once_no_session_is_left_that_works(database: Meta, alice: Caller) -> None:
     digests = [session() for _ in range(3)]
     proofs = [database.prove(alice.email) for _ in digests]
     database.race(
@@ -185,7 +185,7 @@ def test_an_upload_under_way_does_not_commit_once_its_person_is_shut_out(databas
     assert database.commit(upload_id).version == 1
 
 
-def test_of_a_commit_and_the_act_at_once_the_file_is_there_or_refused(database: Meta, alice: Caller) -> None:
+def test_of_a_commit_and_the_action_at_once_the_file_is_there_or_refused(database: Meta, alice: Caller) -> None:
     uploading = [database.begin(alice, f"f{number}", 1) for number in range(4)]
     for upload_id in uploading:
         database.send(upload_id, 0, 1)

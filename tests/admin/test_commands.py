@@ -103,7 +103,7 @@ def test_a_script_must_be_sure(site: Cluster, words: str) -> None:
 
 
 @pytest.mark.parametrize("words", ["drian node1", "quotas alice@example.org 1GB"])
-def test_an_act_that_is_none_is_told_with_those_there_are(site: Cluster, words: str) -> None:
+def test_a_subcommand_that_is_none_is_told_with_those_there_are(site: Cluster, words: str) -> None:
     told = admin(site, *words.split(), exit_code=Exit.USAGE)
     for name in ("quota", "node", "check", "key", "payment"):
         assert name in told
@@ -124,7 +124,7 @@ def test_an_act_that_is_none_is_told_with_those_there_are(site: Cluster, words: 
         "reconcile",
     ],
 )
-def test_every_act_has_help_with_an_example(words: str, capsys: pytest.CaptureFixture[str]) -> None:
+def test_every_subcommand_has_help_with_an_example(words: str, capsys: pytest.CaptureFixture[str]) -> None:
     with pytest.raises(SystemExit):
         cli.run(["admin", *words.split(), "--help"])
     assert f"examples:\n  cloudgrpc admin {words.split(maxsplit=1)[0]}" in capsys.readouterr().out

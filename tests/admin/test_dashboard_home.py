@@ -231,7 +231,7 @@ def test_every_kind_that_is_marked_exists() -> None:
     [
         ("node.offline", "", Weight.GRAVE),
         ("refused.admin_key_wrong", "", Weight.GRAVE),
-        ("quota.changed", "operator night shift", Weight.ACT),
+        ("quota.changed", "operator night shift", Weight.ACTION),
         ("node.returned", "", Weight.GOOD),
         ("file.uploaded", "alice@example.org", Weight.PLAIN),
     ],

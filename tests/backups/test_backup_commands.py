@@ -205,9 +205,9 @@ def test_a_restored_drive_refuses_every_change_and_offers_the_rest(cluster: Clus
     cluster.wait(lambda: not is_refused(lambda: alice.mkdir("then")), what="the gate open")
 
 
-def is_refused(act: Callable[[], object]) -> bool:
+def is_refused(action: Callable[[], object]) -> bool:
     try:
-        act()
+        action()
     except grpc.RpcError as error:
         return error.code() == grpc.StatusCode.UNAVAILABLE
     return False

@@ -35,7 +35,7 @@ def as_read(page: str) -> str:
     return re.sub(r"\\f[BIR]", "", page)
 
 
-def test_it_tells_every_role_act_and_option(words: Word, page: str) -> None:
+def test_it_tells_every_role_subcommand_and_option(words: Word, page: str) -> None:
     told = as_read(page)
     for word in words.all():
         # The subcommands of `pay` appear only once, under `cloudgrpc pay`, although the shell has them, too.

@@ -9,7 +9,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from cloudgrpc.core.files.attributes import Attributes
-from cloudgrpc.core.files.sync import Act, Item, Kind, Step, compare, doubtful, maybe_renamed, reusing
+from cloudgrpc.core.files.sync import Action, Item, Kind, Step, compare, doubtful, maybe_renamed, reusing
 
 pytestmark = pytest.mark.quick
 
@@ -52,14 +52,14 @@ def applied(steps: list[Step], source: Side, target: Side) -> Side:
     there = dict(target)
     for step in steps:
         names = step.item.names
-        if step.act in {Act.CLEAR, Act.DELETE}:
+        if step.action in {Action.CLEAR, Action.DELETE}:
             assert names in there, "named once"
             there = {other: content for other, content in there.items() if other[: len(names)] != names}
-        elif step.act in {Act.MAKE, Act.SEND}:
+        elif step.action in {Action.MAKE, Action.SEND}:
             assert not names or there.get(names[:-1], 0) is None, "its folder is there"
             there[names] = source[names]
         elif step.origin:
-            there[names] = there.pop(step.origin.names) if step.act is Act.MOVE else there[step.origin.names]
+            there[names] = there.pop(step.origin.names) if step.action is Action.MOVE else there[step.origin.names]
     return there
 
 
@@ -97,7 +97,7 @@ def test_a_link_of_the_target_is_never_touched(source: Side, target: Side) -> No
 @given(SIDES)
 def test_what_is_the_same_needs_no_step(side: Side) -> None:
     found = compare(items(side), items(side), set(), is_deleting=True)
-    assert {step.act for step in found.steps} <= {Act.LEAVE}
+    assert {step.action for step in found.steps} <= {Action.LEAVE}
     assert found.extra == 0
 
 

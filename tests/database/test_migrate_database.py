@@ -63,15 +63,15 @@ def url(database: Database) -> str:
     return f"postgresql://{database.user}@{database.host}:{database.port}/{database.name}"
 
 
-def words(folder: Path, act: str, *more: str) -> list[str]:
-    return ["admin", act, "--data-dir", str(folder), *more]
+def words(folder: Path, subcommand: str, *more: str) -> list[str]:
+    return ["admin", subcommand, "--data-dir", str(folder), *more]
 
 
-def told(folder: Path, act: str, *more: str, exit_code: int = Exit.OK) -> str:
+def told(folder: Path, subcommand: str, *more: str, exit_code: int = Exit.OK) -> str:
     """Run a subcommand in this process, which is faster than starting the program, and return its output."""
     out = io.StringIO()
     with redirect_stdout(out), redirect_stderr(out):
-        left = cli.run(words(folder, act, *more))
+        left = cli.run(words(folder, subcommand, *more))
     assert left == exit_code, out.getvalue()
     return out.getvalue()
 

@@ -17,7 +17,7 @@ pytestmark = pytest.mark.quick
 PACKAGE = Path(cloudgrpc.__file__).parent
 SOURCES = {path: path.read_text() for folder in ("meta", "actions") for path in (PACKAGE / folder).rglob("*.py")}
 # Names of functions that record an event. Payment code passes its kinds without the prefix "payment.".
-RECORDS = re.compile(r"\b(?:_?record|change|note_act)\b")
+RECORDS = re.compile(r"\b(?:_?record|change|record_action)\b")
 
 
 @functools.cache

@@ -152,7 +152,7 @@ def test_an_empty_node_is_removed_and_its_folder_is_remembered(database: Meta, a
 @pytest.mark.parametrize("node_id", NOT_IDS)
 def test_nothing_is_done_with_what_is_no_node(database: Meta, alice: Caller, node_id: str) -> None:
     found = database.digest()
-    for act in (
+    for action in (
         functools.partial(drain, database, node_id),
         functools.partial(database.run, node_admin.undrain, node_id, 2, KEY),
         functools.partial(database.read, node_admin.loss, node_id),
@@ -161,7 +161,7 @@ def test_nothing_is_done_with_what_is_no_node(database: Meta, alice: Caller, nod
         functools.partial(database.run, scrubs.ask, node_id, KEY),
     ):
         with pytest.raises(NodeUnknown):
-            act()
+            action()
     assert database.digest() == found
 
 

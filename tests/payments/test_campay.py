@@ -524,11 +524,11 @@ def deaf() -> Iterator[int]:
 
 
 class Line:
-    """A server that answers `/token/` itself, and passes the connection of every other request to `act`."""
+    """A server that answers `/token/` itself, and passes the connection of every other request to `action`."""
 
-    def __init__(self, act: Callable[[socket.socket], None]) -> None:
+    def __init__(self, action: Callable[[socket.socket], None]) -> None:
         self.requests = 0
-        self._act = act
+        self._action = action
         self._line = socket.create_server((HOST, 0))
         self.port: int = self._line.getsockname()[1]
         self._thread = threading.Thread(target=self._serve)
@@ -555,7 +555,7 @@ class Line:
                     line.sendall(b"HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s" % (len(body), body))
                 elif head:
                     self.requests += 1
-                    self._act(line)
+                    self._action(line)
 
 
 def request_on(line: socket.socket) -> bytes:
@@ -589,9 +589,9 @@ def nonsense(line: socket.socket) -> None:
     line.sendall(b"SMTP ready\r\n\r\n")
 
 
-@pytest.mark.parametrize("act", [reset, hang_up, half, nonsense])
-def test_a_connection_that_breaks_after_the_request_is_unclear_and_sent_once(act: Callable[..., None]) -> None:
-    with Line(act) as server:
+@pytest.mark.parametrize("action", [reset, hang_up, half, nonsense])
+def test_a_connection_that_breaks_after_the_request_is_unclear_and_sent_once(action: Callable[..., None]) -> None:
+    with Line(action) as server:
         unclear(settings(server.port))
         assert server.requests == 1
 
@@ -618,9 +618,9 @@ def say_nothing(line: socket.socket) -> None:
         line.recv(1)  # until the client closes the connection
 
 
-@pytest.mark.parametrize("act", [trickle_head, trickle_body, say_nothing])
-def test_a_server_that_keeps_us_waiting_is_left_at_the_deadline(act: Callable[..., None]) -> None:
-    with Line(act) as server:
+@pytest.mark.parametrize("action", [trickle_head, trickle_body, say_nothing])
+def test_a_server_that_keeps_us_waiting_is_left_at_the_deadline(action: Callable[..., None]) -> None:
+    with Line(action) as server:
         started = time.monotonic()
         late(settings(server.port, timeout_s=SOON_S))
         assert time.monotonic() - started >= SOON_S

@@ -75,19 +75,19 @@ class Buying:
         self.shop = Shop(database.database, campay.settings())
 
     def buy(self, phone: str, tier: str = TIER, request_id: str = "", caller: Caller | None = None) -> Payment:
-        payment, _ = self.shop.act(self.shop.payments.buy(caller or self.alice, tier, "mtn_momo", phone, request_id))
+        payment, _ = self.shop.run(self.shop.payments.buy(caller or self.alice, tier, "mtn_momo", phone, request_id))
         return payment
 
     def look(self, payment: Payment) -> Payment:
-        found, _ = self.shop.act(self.shop.payments.check(self.alice, payment.payment_id))
+        found, _ = self.shop.run(self.shop.payments.check(self.alice, payment.payment_id))
         return found
 
     def round(self) -> None:
         self.database.sql("UPDATE payment SET look_at = 0 WHERE look_at IS NOT NULL")
-        self.shop.act(self.shop.settling.look_due())
+        self.shop.run(self.shop.settling.look_due())
 
     def ring(self, payment: Payment, reference: str = "") -> None:
-        self.shop.act(self.shop.settling.ring(payment.payment_id, reference))
+        self.shop.run(self.shop.settling.ring(payment.payment_id, reference))
 
     def settle(self, payment: Payment, status: str) -> None:
         made = self.campay.sandbox.transactions.values()
@@ -147,7 +147,7 @@ def test_no_row_and_no_event_holds_the_number(buying: Buying) -> None:
 def test_a_late_success_still_credits(buying: Buying, end: str) -> None:
     payment = buying.buy(WAITING)
     if end == "cancelled":
-        buying.shop.act(buying.shop.payments.cancel(buying.alice, payment.payment_id))
+        buying.shop.run(buying.shop.payments.cancel(buying.alice, payment.payment_id))
     else:
         buying.settle(payment, "FAILED")
         buying.look(payment)
@@ -170,7 +170,7 @@ def test_eight_who_look_at_once_at_two_gateways_are_granted_once(buying: Buying)
         *found, _, _ = await asyncio.gather(*looks, *rings)
         return found
 
-    found = buying.shop.act(all_at_once())
+    found = buying.shop.run(all_at_once())
     other.close()
     assert {seen.state for seen, _ in found} == {"completed"}
     assert buying.quota() == before + TIER_BYTES
@@ -245,7 +245,7 @@ def test_what_cannot_be_paid_is_told_and_nothing_stays_open(
     buying: Buying, phone: str, provider: str, error: type[Exception]
 ) -> None:
     with pytest.raises(error):
-        buying.shop.act(buying.shop.payments.buy(buying.alice, TIER, provider, phone, ""))
+        buying.shop.run(buying.shop.payments.buy(buying.alice, TIER, provider, phone, ""))
     assert buying.buy(AT_ONCE).state in State.PROCESSING
     assert len(buying.campay.sandbox.transactions) == 1
 
@@ -253,8 +253,8 @@ def test_what_cannot_be_paid_is_told_and_nothing_stays_open(
 def test_a_campay_that_is_away_charges_nothing_and_says_so(buying: Buying) -> None:
     away = Shop(buying.database.database, replace_port(buying.campay, 1))
     with pytest.raises(MobileMoneyDown):
-        away.act(away.payments.buy(buying.alice, TIER, "mtn_momo", AT_ONCE, ""))
-    (payment,) = away.act(away.payments.history(buying.alice, 10, ""))[0]
+        away.run(away.payments.buy(buying.alice, TIER, "mtn_momo", AT_ONCE, ""))
+    (payment,) = away.run(away.payments.history(buying.alice, 10, ""))[0]
     away.close()
     assert payment.state == "failed"
     assert "The request to Campay failed" in payment.reason
@@ -272,7 +272,7 @@ def test_an_open_payment_is_not_begun_again_and_a_request_id_names_one_payment(b
     buying.look(first)
     assert buying.buy(WAITING, request_id="one").state == "completed"
     assert buying.buy(AT_ONCE, request_id="two").payment_id == first.payment_id
-    assert buying.shop.act(buying.shop.payments.joined_requests(buying.alice)) == {first.payment_id: ["two"]}
+    assert buying.shop.run(buying.shop.payments.joined_requests(buying.alice)) == {first.payment_id: ["two"]}
     with pytest.raises(RequestIdReused):
         buying.buy(WAITING, "basic", request_id="two")
     with pytest.raises(RequestIdReused):
@@ -294,7 +294,7 @@ def test_two_at_once_for_one_tier_are_one_payment(buying: Buying) -> None:
         tries = (buying.shop.payments.buy(buying.alice, TIER, "mtn_momo", WAITING, "") for _ in range(6))
         return await asyncio.gather(*tries)
 
-    bought = buying.shop.act(both())
+    bought = buying.shop.run(both())
     assert len({payment.payment_id for payment, _ in bought}) == 1
     assert sorted(is_repeat for _, is_repeat in bought) == [False] + [True] * 5
     assert len(buying.campay.sandbox.transactions) == 1
@@ -303,16 +303,16 @@ def test_two_at_once_for_one_tier_are_one_payment(buying: Buying) -> None:
 @pytest.mark.parametrize("effect", range(8))
 def test_a_crash_at_any_effect_of_buying_takes_no_money_without_room(buying: Buying, effect: int) -> None:
     buying.shop.fuse.left = effect
-    ended = buying.shop.act(buying.shop.payments.buy(buying.alice, TIER, "mtn_momo", AT_ONCE, ""))
+    ended = buying.shop.run(buying.shop.payments.buy(buying.alice, TIER, "mtn_momo", AT_ONCE, ""))
     assert (ended is Crash) == (effect < 8)
     buying.pass_by(200_000_000)
     buying.database.sql("UPDATE payment SET look_at = 0 WHERE look_at IS NOT NULL")
-    buying.shop.act(buying.shop.settling.look_due())
+    buying.shop.run(buying.shop.settling.look_due())
     came = len(buying.campay.sandbox.transactions)
     assert came <= 1
     assert buying.grants() == came
     if not came and buying.database.run(Payment.select().count):
-        (payment,) = buying.shop.act(buying.shop.payments.history(buying.alice, 1, ""))[0]
+        (payment,) = buying.shop.run(buying.shop.payments.history(buying.alice, 1, ""))[0]
         assert payment.state in ("failed", "processing")
 
 
@@ -321,31 +321,31 @@ def test_what_the_pool_does_not_have_is_not_sold(buying: Buying) -> None:
     promised = int(buying.database.rows("SELECT SUM(quota_bytes) FROM account")[0][0])
     room_for_one = OvercommitPolicy(1, 1, (promised + TIER_BYTES) / capacity)
     small = Shop(buying.database.database, buying.campay.settings(), room_for_one)
-    payment, _ = small.act(small.payments.buy(buying.alice, TIER, "mtn_momo", WAITING, ""))
+    payment, _ = small.run(small.payments.buy(buying.alice, TIER, "mtn_momo", WAITING, ""))
     bob = buying.database.enroll(quota=0)
     with pytest.raises(SoldOut, match=r"Another 250\.0 MB cannot be sold"):
-        small.act(small.payments.buy(bob, TIER, "mtn_momo", WAITING, ""))
-    small.act(small.payments.cancel(buying.alice, payment.payment_id))
-    assert small.act(small.payments.buy(bob, TIER, "mtn_momo", WAITING, ""))[0].state == "processing"
+        small.run(small.payments.buy(bob, TIER, "mtn_momo", WAITING, ""))
+    small.run(small.payments.cancel(buying.alice, payment.payment_id))
+    assert small.run(small.payments.buy(bob, TIER, "mtn_momo", WAITING, ""))[0].state == "processing"
     small.close()
 
 
 def test_another_persons_payment_does_not_exist(buying: Buying) -> None:
     bob, payment = buying.database.enroll(), buying.buy(WAITING)
-    for act in (buying.shop.payments.check, buying.shop.payments.cancel):
+    for action in (buying.shop.payments.check, buying.shop.payments.cancel):
         with pytest.raises(PaymentUnknown):
-            buying.shop.act(act(bob, payment.payment_id))
-    assert buying.shop.act(buying.shop.payments.history(bob, 0, "")) == ([], "")
+            buying.shop.run(action(bob, payment.payment_id))
+    assert buying.shop.run(buying.shop.payments.history(bob, 0, "")) == ([], "")
     assert buying.now(payment).state == "processing"
 
 
 def test_what_has_ended_cannot_be_cancelled_and_a_second_cancel_is_none(buying: Buying) -> None:
     payment = buying.look(buying.buy(AT_ONCE))
     with pytest.raises(PaymentEnded):
-        buying.shop.act(buying.shop.payments.cancel(buying.alice, payment.payment_id))
+        buying.shop.run(buying.shop.payments.cancel(buying.alice, payment.payment_id))
     waiting = buying.buy(WAITING, "basic")
     for _ in range(2):
-        buying.shop.act(buying.shop.payments.cancel(buying.alice, waiting.payment_id))
+        buying.shop.run(buying.shop.payments.cancel(buying.alice, waiting.payment_id))
     assert buying.database.events("payment.cancelled") == 1
 
 
@@ -370,13 +370,13 @@ def test_a_refund_takes_the_room_back_and_deletes_nothing(buying: Buying) -> Non
     upload = buying.database.begin(buying.alice, "film", buying.quota() - 1)
     buying.database.send(upload, 0, buying.quota() - 1)
     buying.database.commit(upload)
-    _, quota, used = buying.shop.act(buying.shop.desk.refund(BOSS, payment.payment_id, "paid twice"))
+    _, quota, used = buying.shop.run(buying.shop.desk.refund(BOSS, payment.payment_id, "paid twice"))
     assert used == quota + TIER_BYTES - 1
     assert buying.database.used(buying.alice.account_id)[0] == used
     with pytest.raises(QuotaExceeded):
         buying.database.begin(buying.alice, "note", 0)
     with pytest.raises(NotRefundable):
-        buying.shop.act(buying.shop.desk.refund(BOSS, payment.payment_id, "again"))
+        buying.shop.run(buying.shop.desk.refund(BOSS, payment.payment_id, "again"))
     buying.round()
     assert buying.quota() == quota
 
@@ -389,9 +389,9 @@ def test_an_operator_gives_a_payment_its_reference_and_no_others(buying: Buying)
         ("../../x", InvalidField),
     ):
         with pytest.raises(error):
-            buying.shop.act(buying.shop.desk.set_reference(BOSS, unclear.payment_id, reference))
+            buying.shop.run(buying.shop.desk.set_reference(BOSS, unclear.payment_id, reference))
     with pytest.raises(ReferenceKnown):
-        buying.shop.act(buying.shop.desk.set_reference(BOSS, waiting.payment_id, "another"))
+        buying.shop.run(buying.shop.desk.set_reference(BOSS, waiting.payment_id, "another"))
     lost = buying.buy(ANSWER_LOST, "standard")
     buying.settle(lost, "SUCCESSFUL")
     (reference,) = [
@@ -399,7 +399,7 @@ def test_an_operator_gives_a_payment_its_reference_and_no_others(buying: Buying)
         for each in buying.campay.sandbox.transactions.values()
         if each.external_reference == lost.payment_id
     ]
-    assert buying.shop.act(buying.shop.desk.set_reference(BOSS, lost.payment_id, reference)).state == "completed"
+    assert buying.shop.run(buying.shop.desk.set_reference(BOSS, lost.payment_id, reference)).state == "completed"
 
 
 def test_one_reference_is_never_two_payments(buying: Buying) -> None:
@@ -410,7 +410,7 @@ def test_one_reference_is_never_two_payments(buying: Buying) -> None:
     buying.round()
     made.external_reference = second.payment_id
     with pytest.raises(ReferenceTaken):
-        buying.shop.act(buying.shop.desk.set_reference(BOSS, second.payment_id, made.reference))
+        buying.shop.run(buying.shop.desk.set_reference(BOSS, second.payment_id, made.reference))
     assert buying.grants() == 1
 
 
@@ -421,8 +421,8 @@ def test_money_for_an_account_that_is_gone_waits_for_an_operator(buying: Buying)
     buying.round()
     assert "refund it" in buying.now(payment).attention
     with pytest.raises(NotRefundable):
-        buying.shop.act(buying.shop.desk.refund(BOSS, payment.payment_id, "sent back"))
-    ended = buying.shop.act(buying.shop.desk.close(BOSS, payment.payment_id, "sent back"))
+        buying.shop.run(buying.shop.desk.refund(BOSS, payment.payment_id, "sent back"))
+    ended = buying.shop.run(buying.shop.desk.close(BOSS, payment.payment_id, "sent back"))
     assert (ended.state, ended.attention) == ("failed", "")
 
 
@@ -433,7 +433,7 @@ def test_a_payment_of_the_sandbox_is_not_looked_up_in_production(buying: Buying)
     asked = buying.campay.sandbox.requests.total()
     buying.round()
     with pytest.raises(CampayDown, match="sandbox mode"):
-        buying.shop.act(buying.shop.desk.reconcile(BOSS, payment.payment_id))
+        buying.shop.run(buying.shop.desk.reconcile(BOSS, payment.payment_id))
     assert buying.campay.sandbox.requests.total() == asked
 
 
@@ -444,25 +444,25 @@ def test_operators_see_everybodys_payments_by_page_and_what_they_add_up_to(buyin
     paid_back = buying.buy(WAITING, caller=bob)
     buying.settle(paid_back, "SUCCESSFUL")
     buying.round()
-    buying.shop.act(buying.shop.desk.refund(BOSS, paid_back.payment_id, "a mistake"))
+    buying.shop.run(buying.shop.desk.refund(BOSS, paid_back.payment_id, "a mistake"))
     buying.settle(waiting, "FAILED")
     buying.round()
     desk, everything = buying.shop.desk, filter_of("", "", "", "")
     found, token = [], ""
     while True:
-        page, token = buying.shop.act(desk.list(everything, 2, token))
+        page, token = buying.shop.run(desk.list(everything, 2, token))
         found += page
         if not token:
             break
     assert [each.state for each in found] == ["refunded", "failed", "completed"]
-    totals = buying.shop.act(desk.totals(everything))
+    totals = buying.shop.run(desk.totals(everything))
     assert (totals.revenue_xaf, totals.refunded_xaf, totals.sold_bytes) == (10, 10, TIER_BYTES)
     assert totals.by_state == {"completed": 1, "failed": 1, "refunded": 1}
     assert list(totals.days.values()) == [(10, 1)]
     of_bob = filter_of("", bob.email.upper(), "", "")
-    assert [each.payment_id for each in buying.shop.act(desk.list(of_bob, 0, ""))[0]] == [paid_back.payment_id]
+    assert [each.payment_id for each in buying.shop.run(desk.list(of_bob, 0, ""))[0]] == [paid_back.payment_id]
     of_old = replace(everything, until=found[-1].created_at)
-    assert buying.shop.act(desk.list(of_old, 0, ""))[0] == []
+    assert buying.shop.run(desk.list(of_old, 0, ""))[0] == []
     with pytest.raises(InvalidField):
         filter_of("paid", "", "", "")
 
@@ -478,13 +478,13 @@ def test_who_pays_too_often_waits_and_repeats_do_not_count(buying: Buying) -> No
     few = Shop(buying.database.database, buying.campay.settings(), per_hour=3)
 
     def buy(caller: Caller, phone: str) -> Payment:
-        payment, _ = few.act(few.payments.buy(caller, TIER, "mtn_momo", phone, ""))
+        payment, _ = few.run(few.payments.buy(caller, TIER, "mtn_momo", phone, ""))
         return payment
 
     for _ in range(3):
         payment = buy(buying.alice, WAITING)
         assert buy(buying.alice, WAITING).payment_id == payment.payment_id
-        few.act(few.payments.cancel(buying.alice, payment.payment_id))
+        few.run(few.payments.cancel(buying.alice, payment.payment_id))
     with pytest.raises(TooManyPayments):
         buy(buying.alice, "237670000013")
     with pytest.raises(TooManyPayments):
@@ -495,13 +495,13 @@ def test_who_pays_too_often_waits_and_repeats_do_not_count(buying: Buying) -> No
 
 def test_a_price_that_changed_after_it_was_agreed_to_is_not_charged(buying: Buying) -> None:
     with pytest.raises(PriceChanged, match="The price is now 10 XAF, not 500 XAF"):
-        buying.shop.act(buying.shop.payments.buy(buying.alice, TIER, "mtn_momo", AT_ONCE, "", agreed_xaf=500))
+        buying.shop.run(buying.shop.payments.buy(buying.alice, TIER, "mtn_momo", AT_ONCE, "", agreed_xaf=500))
     assert len(buying.campay.sandbox.transactions) == 0
 
 
 def test_a_payment_that_nobody_sent_is_sent_when_its_buyer_asks_again(buying: Buying) -> None:
     buying.shop.fuse.left = 1  # the gateway crashes after it has recorded the payment
-    buying.shop.act(buying.shop.payments.buy(buying.alice, TIER, "mtn_momo", AT_ONCE, "one"))
+    buying.shop.run(buying.shop.payments.buy(buying.alice, TIER, "mtn_momo", AT_ONCE, "one"))
     again = buying.buy(AT_ONCE, request_id="one")
     assert buying.look(again).state == "completed"
     assert len(buying.campay.sandbox.transactions) == 1
@@ -510,11 +510,11 @@ def test_a_payment_that_nobody_sent_is_sent_when_its_buyer_asks_again(buying: Bu
 def test_what_an_operator_ended_frees_the_tier_and_still_counts_when_its_money_comes(buying: Buying) -> None:
     payment = buying.buy(WAITING)
     with pytest.raises(NotRefundable):
-        buying.shop.act(buying.shop.desk.refund(BOSS, payment.payment_id, "nothing came"))
-    ended = buying.shop.act(buying.shop.desk.close(BOSS, payment.payment_id, "Campay knows nothing of it"))
+        buying.shop.run(buying.shop.desk.refund(BOSS, payment.payment_id, "nothing came"))
+    ended = buying.shop.run(buying.shop.desk.close(BOSS, payment.payment_id, "Campay knows nothing of it"))
     assert (ended.state, ended.reason) == ("failed", "Campay knows nothing of it")
     with pytest.raises(NotClosable):
-        buying.shop.act(buying.shop.desk.close(BOSS, payment.payment_id, "again"))
+        buying.shop.run(buying.shop.desk.close(BOSS, payment.payment_id, "again"))
     assert buying.buy(WAITING).payment_id != payment.payment_id
     buying.settle(payment, "SUCCESSFUL")
     buying.ring(payment)
@@ -526,7 +526,7 @@ def test_what_an_operator_ended_while_it_was_unclear_still_counts_when_its_money
 ) -> None:
     monkeypatch.setitem(sandbox_scenarios.PLAYS, 90, Scenario("is cut, but it was made", reply=Reply.CUT))
     payment = buying.buy("237670000090")
-    buying.shop.act(buying.shop.desk.close(BOSS, payment.payment_id, "nothing came"))
+    buying.shop.run(buying.shop.desk.close(BOSS, payment.payment_id, "nothing came"))
     buying.round()
     ended = buying.now(payment)
     assert (ended.state, ended.is_unclear, ended.reason) == ("failed", False, "nothing came")
@@ -573,7 +573,7 @@ def test_where_an_operator_sits_is_not_in_the_buyers_history(buying: Buying) -> 
     buying.buy(OTHER_AMOUNT, "basic")
     buying.round()
     operator = Visitor("", "203.0.113.9", "operators-laptop")
-    buying.shop.act(buying.shop.desk.refund(BOSS, payment.payment_id, "paid twice"), operator)
+    buying.shop.run(buying.shop.desk.refund(BOSS, payment.payment_id, "paid twice"), operator)
     recorded = repr(buying.database.rows("SELECT details FROM event"))
     assert "203.0.113.9" in recorded
     assert f'"operator": "{BOSS.name}"' in recorded
@@ -611,11 +611,11 @@ def test_of_many_guesses_at_once_only_a_few_are_judged(buying: Buying) -> None:
         guesses = [*(f"guess {number}" for number in range(99)), "the right key of this gateway"]
         return await asyncio.gather(*map(admins.check, guesses), return_exceptions=True)
 
-    told = buying.shop.act(guess())
+    told = buying.shop.run(guess())
     assert sum(isinstance(each, AdminKeyWrong) for each in told) == 5
     assert sum(isinstance(each, TooManyTries) for each in told) == 95
     with pytest.raises(TooManyTries):
-        buying.shop.act(admins.check("the right key of this gateway"))
+        buying.shop.run(admins.check("the right key of this gateway"))
 
 
 def test_a_failure_whose_reason_is_the_text_none_is_explained(buying: Buying) -> None:

@@ -163,16 +163,16 @@ def test_a_refund_takes_the_room_back_deletes_nothing_and_makes_a_full_account_r
 ) -> None:
     paid = bought(alice, AT_ONCE)
     hers.upload("a.bin", bytes(2 << 20))
-    act = ("payment", "refund", paid[:8], "--reason", "bought twice")
-    assert "--yes" in admin(alice.cluster, *act, exit_code=Exit.USAGE)
-    told = admin(alice.cluster, *act, "--yes")
+    subcommand = ("payment", "refund", paid[:8], "--reason", "bought twice")
+    assert "--yes" in admin(alice.cluster, *subcommand, exit_code=Exit.USAGE)
+    told = admin(alice.cluster, *subcommand, "--yes")
     assert "250.0 MB of storage was taken back" in told
     assert "The buyer's quota is now 1.0 MB, of which 2.0 MB is used." in told
     assert "read-only" in told
     assert "mobile operator" in told
     assert "a.bin" in alice.here("ls")
     assert "bought twice" in alice.here("pay", "status")
-    admin(alice.cluster, *act, "--yes", exit_code=Exit.NOT_NOW)
+    admin(alice.cluster, *subcommand, "--yes", exit_code=Exit.NOT_NOW)
 
 
 def test_campay_is_asked_when_an_operator_wants_it(alice: Person, campay: SandboxServer) -> None:
@@ -187,7 +187,7 @@ def test_campay_is_asked_when_an_operator_wants_it(alice: Person, campay: Sandbo
     assert reference in known
 
 
-def test_an_act_is_asked_about_once_at_a_terminal(alice: Person) -> None:
+def test_an_action_is_asked_about_once_at_a_terminal(alice: Person) -> None:
     paid = bought(alice, AT_ONCE)
     words = ["admin", "--data-dir", str(alice.cluster.data), "payment", "refund", paid, "--reason", "why not"]
     terminal = Terminal([sys.executable, "-m", "cloudgrpc", *words], alice.folder, alice.environment)

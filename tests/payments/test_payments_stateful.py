@@ -59,7 +59,7 @@ class Shopping(RuleBasedStateMachine):
     def teardown(self) -> None:
         """Check that the next rounds settle every payment, whatever happened before."""
         self.everything_due()
-        self.shop.act(self.shop.settling.look_due())
+        self.shop.run(self.shop.settling.look_due())
         self.check_every_money_is_room()
         self.shop.close()
 
@@ -86,10 +86,10 @@ class Shopping(RuleBasedStateMachine):
         _, there, _ = self.look()
         return there[which % len(there)] if there else None
 
-    def act(self, crash_at: int | None, work: Coroutine[Any, Any, Any]) -> Any:
+    def attempt(self, crash_at: int | None, work: Coroutine[Any, Any, Any]) -> Any:
         self.shop.fuse.left = crash_at
         try:
-            return self.shop.act(work)
+            return self.shop.run(work)
         except CloudError as error:
             return error
         finally:
@@ -105,7 +105,7 @@ class Shopping(RuleBasedStateMachine):
     def buy(self, tier: str, phone: str, request: str, crash_at: int | None) -> None:
         before = len(self.look()[1])
         request_id = request and f"{request}-{tier}"
-        outcome = self.act(crash_at, self.shop.payments.buy(self.alice, tier, "mtn_momo", phone, request_id))
+        outcome = self.attempt(crash_at, self.shop.payments.buy(self.alice, tier, "mtn_momo", phone, request_id))
         if request in self.answered_for(tier):
             assert len(self.look()[1]) == before, "a repeated request began another payment"
         if request and isinstance(outcome, tuple):
@@ -134,48 +134,48 @@ class Shopping(RuleBasedStateMachine):
         if made:
             told = made[which % len(made)]
             reference = made[0].reference if lies else told.reference
-            self.act(crash_at, self.shop.settling.ring(told.external_reference, reference))
+            self.attempt(crash_at, self.shop.settling.ring(told.external_reference, reference))
 
     @rule(crash_at=EFFECTS)
     def a_round_comes(self, crash_at: int | None) -> None:
         self.everything_due()
-        self.act(crash_at, self.shop.settling.look_due())
+        self.attempt(crash_at, self.shop.settling.look_due())
 
     @rule(which=ANY, crash_at=EFFECTS)
     def the_buyer_looks(self, which: int, crash_at: int | None) -> None:
         payment = self.pick(which)
         if payment:
-            self.act(crash_at, self.shop.payments.check(self.alice, payment.payment_id))
+            self.attempt(crash_at, self.shop.payments.check(self.alice, payment.payment_id))
 
     @rule(which=ANY, crash_at=EFFECTS)
     def the_buyer_cancels(self, which: int, crash_at: int | None) -> None:
         payment = self.pick(which)
         if payment:
-            self.act(crash_at, self.shop.payments.cancel(self.alice, payment.payment_id))
+            self.attempt(crash_at, self.shop.payments.cancel(self.alice, payment.payment_id))
 
     @rule(which=ANY, crash_at=EFFECTS)
     def an_operator_asks(self, which: int, crash_at: int | None) -> None:
         payment = self.pick(which)
         if payment:
-            self.act(crash_at, self.shop.desk.reconcile(BOSS, payment.payment_id))
+            self.attempt(crash_at, self.shop.desk.reconcile(BOSS, payment.payment_id))
 
     @rule(which=ANY, of=ANY, crash_at=EFFECTS)
     def an_operator_gives_a_reference(self, which: int, of: int, crash_at: int | None) -> None:
         payment, made = self.pick(which), list(self.campay.sandbox.transactions)
         if payment and made:
-            self.act(crash_at, self.shop.desk.set_reference(BOSS, payment.payment_id, made[of % len(made)]))
+            self.attempt(crash_at, self.shop.desk.set_reference(BOSS, payment.payment_id, made[of % len(made)]))
 
     @rule(which=ANY, crash_at=EFFECTS)
     def an_operator_pays_back(self, which: int, crash_at: int | None) -> None:
         payment = self.pick(which)
         if payment:
-            self.act(crash_at, self.shop.desk.refund(BOSS, payment.payment_id, "a mistake"))
+            self.attempt(crash_at, self.shop.desk.refund(BOSS, payment.payment_id, "a mistake"))
 
     @rule(which=ANY, crash_at=EFFECTS)
     def an_operator_ends_it(self, which: int, crash_at: int | None) -> None:
         payment = self.pick(which)
         if payment:
-            self.act(crash_at, self.shop.desk.close(BOSS, payment.payment_id, "nothing came"))
+            self.attempt(crash_at, self.shop.desk.close(BOSS, payment.payment_id, "nothing came"))
 
     @rule()
     def two_minutes_pass(self) -> None:

@@ -38,7 +38,7 @@ def campay() -> Iterator[SandboxServer]:
 
 
 def buy(shop: Shop, person: Caller, phone: str, tier: str) -> Payment:
-    payment, _ = shop.act(shop.payments.buy(person, tier, "mtn_momo", phone, ""))
+    payment, _ = shop.run(shop.payments.buy(person, tier, "mtn_momo", phone, ""))
     found: Payment = payment
     return found
 
@@ -46,7 +46,7 @@ def buy(shop: Shop, person: Caller, phone: str, tier: str) -> Payment:
 def catch_up(meta: Meta, settings: Campay) -> None:
     """Ask Campay about payments, as a gateway does after it has started."""
     shop = Shop(meta.database, settings)
-    shop.act(RestoredPayments(meta.database, shop.client, shop.settling).catch_up())
+    shop.run(RestoredPayments(meta.database, shop.client, shop.settling).catch_up())
     shop.close()
 
 

@@ -196,14 +196,14 @@ def test_payments_complete_whichever_way_the_clock_jumped(machine: Machine) -> N
     meta = machine.meta
     with SandboxServer() as campay:
         shop = Shop(meta.database, campay.settings())
-        shop.act(shop.payments.buy(meta.enroll(), TIER, "mtn_momo", "237670000012", ""))  # stays pending
+        shop.run(shop.payments.buy(meta.enroll(), TIER, "mtn_momo", "237670000012", ""))  # stays pending
         machine.jump(35)
-        shop.act(shop.settling.look_due())
-        shop.act(shop.payments.buy(meta.enroll(), TIER, "mtn_momo", "237670000018", ""))  # unclear
+        shop.run(shop.settling.look_due())
+        shop.run(shop.payments.buy(meta.enroll(), TIER, "mtn_momo", "237670000018", ""))  # unclear
         machine.jump(0)
         for transaction in campay.sandbox.transactions.values():
             transaction.status = "SUCCESSFUL"
-        shop.act(shop.settling.look_due())
+        shop.run(shop.settling.look_due())
         shop.close()
     assert meta.rows("SELECT state FROM payment") == [("completed",)] * 2
 

@@ -146,7 +146,7 @@ def test_what_is_not_shared_does_not_exist_for_grantees_either(
         check_refused(outcome, "NOT_FOUND", CODES.get(name, "not_found"), because)
 
 
-OWNERS_ACTS: dict[str, Callable[[Person], Message]] = {
+OWNER_ACTIONS: dict[str, Callable[[Person], Message]] = {
     "deleting for good": lambda p: pb.DeleteFileRequest(file_id=p.inner_id, permanent=True),
     "deleting a folder for good": lambda p: pb.DeleteFolderRequest(
         folder_id=p.folder_id, permanent=True, recursive=True
@@ -172,17 +172,17 @@ def name_of(request: Message) -> str:
     return next(name for name, method in METHODS.items() if method.input_type is request.DESCRIPTOR)
 
 
-@pytest.mark.parametrize("act", OWNERS_ACTS)
+@pytest.mark.parametrize("action", OWNER_ACTIONS)
 def test_what_only_the_owner_may_is_refused_to_who_may_write(
-    watch: Watch, channel: grpc.Channel, alice: Person, writer: User, reader: User, act: str
+    watch: Watch, channel: grpc.Channel, alice: Person, writer: User, reader: User, action: str
 ) -> None:
-    request = OWNERS_ACTS[act](alice)
+    request = OWNER_ACTIONS[action](alice)
     name = name_of(request)
-    with watch.nothing_changes(act):
+    with watch.nothing_changes(action):
         outcome = call(channel, name, with_fields([request], session_token=writer.token))
     assert (outcome.status, outcome.replies) in {("PERMISSION_DENIED", ()), ("NOT_FOUND", ())}, outcome
-    if act.startswith(("ending another's", "opening another's")):
-        check_refused(outcome, "NOT_FOUND", "share_unknown", act)
+    if action.startswith(("ending another's", "opening another's")):
+        check_refused(outcome, "NOT_FOUND", "share_unknown", action)
 
 
 def written(person: Person, user: User) -> list[tuple[str, Sequence[Message]]]:

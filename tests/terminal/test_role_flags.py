@@ -34,11 +34,11 @@ def test_behind_two_dashes_everything_is_a_name(words: str) -> None:
 
 
 @pytest.mark.parametrize("words", ["list --gateway", "list --gateway --all", "list --tls=1"])
-def test_one_that_makes_no_sense_stays_for_the_act_to_refuse(words: str) -> None:
+def test_one_that_makes_no_sense_stays_for_the_subcommand_to_refuse(words: str) -> None:
     assert flags_among(words.split()) == ([], words.split())
 
 
-def test_no_act_and_no_command_has_an_option_of_such_a_name() -> None:
+def test_no_subcommand_and_no_command_has_an_option_of_such_a_name() -> None:
     args = cli.parsed(["man"])
     for role in tree(args.parser, args.further).words:
         for word in role.all():

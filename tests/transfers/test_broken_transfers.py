@@ -70,18 +70,18 @@ def crowd(patient: Cluster) -> list[User]:
     return [someone(patient) for _ in range(7)]
 
 
-def heard(act: Callable[[], T]) -> T:
-    """Return what `act` returns, and repeat it if the gateway found this client silent.
+def heard(action: Callable[[], T]) -> T:
+    """Return what `action` returns, and repeat it if the gateway found this client silent.
 
     A busy machine can cause that.
     """
     for _ in range(TRIES):
         try:
-            return act()
+            return action()
         except grpc.RpcError as failure:
             if rpc.error_of(failure, "the gateway").code != "peer_silent":  # type: ignore[arg-type]
                 raise
-    return act()
+    return action()
 
 
 def upload_in_parallel(users: list[User]) -> None:

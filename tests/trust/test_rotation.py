@@ -95,11 +95,11 @@ class Work:
         if uploaded and self._persist("download", lambda: self._user.download(uploaded.file_id)) != data:
             self.lost.append(f"{name} differs")
 
-    def _persist(self, what: str, act: Callable[[], Any]) -> Any:
-        """Repeat `act` while it fails for a moment. Return its result, or None if it failed for good."""
+    def _persist(self, what: str, action: Callable[[], Any]) -> Any:
+        """Repeat `action` while it fails for a moment. Return its result, or None if it failed for good."""
         for left in reversed(range(TRIES)):
             try:
-                answer = act()
+                answer = action()
             except grpc.RpcError as failure:
                 if left and failure.code() in TRANSIENT:
                     self.done[f"{what} again"] += 1

@@ -100,9 +100,9 @@ def test_the_one_in_use_is_never_removed(config: Config, name: str) -> None:
     before = contents(config)
     with pytest.raises(SecretInUse, match="it is in use"):
         file.remove(file.fingerprints()[0])
-    for act in (file.use, file.remove):
+    for action in (file.use, file.remove):
         with pytest.raises(SecretUnknown):
-            act("00000000")
+            action("00000000")
     assert contents(config) == before
 
 

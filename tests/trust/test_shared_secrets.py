@@ -29,8 +29,8 @@ def test_a_second_gateway_seals_with_the_key_of_the_first_or_does_not_begin(
         # `secrets restore`, which the hint suggests, needs a folder without secrets.
         assert not list(data.glob("secrets/*"))
         saved = str(tmp_path / "saved.tar")
-        for folder, act in ((cluster.data, "backup"), (data, "restore")):
-            done = cluster.run("secrets", "--data-dir", str(folder), act, saved)
+        for folder, subcommand in ((cluster.data, "backup"), (data, "restore")):
+            done = cluster.run("secrets", "--data-dir", str(folder), subcommand, saved)
             assert done.returncode == Exit.OK, done.stderr
         second.start()
         cluster.wait(lambda: "listens on" in second.out.read_text(), what="the second gateway")

@@ -25,7 +25,7 @@ def run(config: Config, args: argparse.Namespace) -> int:
     try:
         options = build_parser().parse_args(args.words or ["--help"])
         module = importlib.import_module(f"cloudgrpc.admin.certs.{options.module}")
-        code: int | None = getattr(module, options.act)(config, options, args)
+        code: int | None = getattr(module, options.handler)(config, options, args)
     except CloudError as error:
         render.print_failure(error)
         return error.exit_code
@@ -56,7 +56,7 @@ def _add_init(actions: Actions) -> None:
     its next start. Run the command again to add names to the certificate; this needs no restart.
     """
     init = actions.add("init", lambda _: None, words, f"{PROG} init\n{PROG} init --name drive.example.org --yes")
-    init.set_defaults(module="init", act="init")
+    init.set_defaults(module="init", handler="init")
     init.add_argument(
         "--name",
         dest="names",
@@ -78,7 +78,7 @@ def _add_init(actions: Actions) -> None:
 def _add_nodes(actions: Actions) -> None:
     words = "Create a join code for a node. One machine can use it once, within 15 minutes."
     invite = actions.add("invite", lambda _: None, words, f"{PROG} invite node4\n{PROG} invite node4 --to node4.code")
-    invite.set_defaults(module="nodes", act="invite")
+    invite.set_defaults(module="nodes", handler="invite")
     invite.add_argument("node_id", metavar="NODE_ID", help="name of the node in the cluster, such as node4")
     invite.add_argument(
         "--address",
@@ -88,12 +88,12 @@ def _add_nodes(actions: Actions) -> None:
     invite.add_argument("--to", metavar="FILE", type=Path, help="write the code to a new file that only you can read")
     words = "Revoke all certificates and join codes of a node immediately, for example if its machine was stolen."
     revoke = actions.add("revoke", lambda _: None, words, f"{PROG} revoke node4")
-    revoke.set_defaults(module="nodes", act="revoke")
+    revoke.set_defaults(module="nodes", handler="revoke")
     revoke.add_argument("node_id", metavar="NODE_ID", help="name of the node, from the list")
     common.add_yes(revoke)
     words = "List certificates, when they expire, revoked nodes and open join codes."
     listed = actions.add("list", lambda _: None, words, f"{PROG} list\n{PROG} list --all --json")
-    listed.set_defaults(module="nodes", act="show")
+    listed.set_defaults(module="nodes", handler="show")
     listed.add_argument("--all", action="store_true", help="include replaced and expired certificates")
     common.add_json(listed)
 
@@ -113,22 +113,22 @@ def _add_authorities(actions: Actions) -> None:
         "Print the authority's certificate, which clients need for --ca.",
         f"{PROG} ca show > ca.crt",
     )
-    show.set_defaults(module="ca", act="show")
+    show.set_defaults(module="ca", handler="show")
     listed = steps.add(
         "list", lambda _: None, "List the trusted authorities, and which one signs certificates.", f"{PROG} ca list"
     )
-    listed.set_defaults(module="ca", act="listed")
+    listed.set_defaults(module="ca", handler="listed")
     common.add_json(listed)
     add = steps.add(
         "add", lambda _: None, "Create another authority, which is trusted but does not sign yet.", f"{PROG} ca add"
     )
-    add.set_defaults(module="ca", act="add")
+    add.set_defaults(module="ca", handler="add")
     use = steps.add(
         "use", lambda _: None, "Let this authority sign. All certificates are renewed.", f"{PROG} ca use 3f9c2a17"
     )
-    use.set_defaults(module="ca", act="use")
+    use.set_defaults(module="ca", handler="use")
     remove = steps.add("remove", lambda _: None, "Stop trusting this authority.", f"{PROG} ca remove 9b1de340")
-    remove.set_defaults(module="ca", act="remove")
+    remove.set_defaults(module="ca", handler="remove")
     for parser in (use, remove):
         parser.add_argument("authority_id", metavar="ID", help=f"ID from: {PROG} ca list")
         common.add_yes(parser)

@@ -32,9 +32,9 @@ def parser_of(_subcommand: str) -> Parser:
     actions = Actions(parser, lambda _: None)
     actions.added.required = True
 
-    def action(name: str, act: common.Act, description: str, example: str) -> Parser:
+    def action(name: str, handler: common.Handler, description: str, example: str) -> Parser:
         added = actions.add(name, lambda _: None, description, example)
-        added.set_defaults(act=act)
+        added.set_defaults(handler=handler)
         added.add_argument("who", metavar="WHO", help="e-mail address or ID of the account")
         return added
 

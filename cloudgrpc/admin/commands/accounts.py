@@ -86,7 +86,7 @@ def _quota_parser() -> Parser:
         {prog} alice@example.org -1GB --yes
         """,
     )
-    parser.set_defaults(act=_set_quota)
+    parser.set_defaults(handler=_set_quota)
     _add_who(parser)
     parser.add_argument(
         "size", metavar="SIZE", nargs="+", help="new quota, such as 500MB or 1.5GB, or a change, such as +1GB or -1GB"
@@ -110,13 +110,13 @@ def _user_parser() -> Parser:
     actions.added.required = True
     words = "End all sessions of an account and block sign-in. Others can still read what it shares."
     disable = _add(actions, "disable", words, f'{prog} disable alice@example.org --reason "unpaid bill"')
-    disable.set_defaults(act=_disable)
+    disable.set_defaults(handler=_disable)
     disable.add_argument("--reason", metavar="TEXT", default="", help="reason, which is shown to the user")
     enable = _add(actions, "enable", "Enable a disabled account.", f"{prog} enable alice@example.org")
-    enable.set_defaults(act=_enable)
+    enable.set_defaults(handler=_enable)
     words = "Create an account, even if the drive is closed. Its owner signs in with a code."
     create = actions.add("add", lambda _: None, words, f'{prog} add alice@example.org "Alice Ndi"')
-    create.set_defaults(act=_create)
+    create.set_defaults(handler=_create)
     create.add_argument("email", metavar="EMAIL", help="e-mail address of the person")
     create.add_argument("name", metavar="NAME", nargs="+", help="name of the person")
     create.add_argument("--quota", metavar="SIZE", type=whole_size, help="such as 5GB (default: as for new accounts)")
@@ -124,11 +124,11 @@ def _user_parser() -> Parser:
     common.add_yes(create)
     words = "Change the name or the address of an account."
     rename = _add(actions, "rename", words, f"{prog} rename alice@example.org --email alice@example.cm")
-    rename.set_defaults(act=_rename)
+    rename.set_defaults(handler=_rename)
     rename.add_argument("--name", metavar="NAME", default="", help="new name")
     rename.add_argument("--email", metavar="EMAIL", default="", help="new address; this ends all sessions")
     words = "Delete an account and its files now. This cannot be undone."
-    _add(actions, "remove", words, f"{prog} remove alice@example.org").set_defaults(act=_remove)
+    _add(actions, "remove", words, f"{prog} remove alice@example.org").set_defaults(handler=_remove)
     return parser
 
 

@@ -33,7 +33,7 @@ def parser_of(subcommand: str) -> Parser:
     prog = f"cloudgrpc admin {subcommand}"
     words = "Show the cluster's time. After a jump of its clock, nothing expired is deleted until it is confirmed."
     parser = Parser(prog, words, f"{prog}\n{prog} --confirm")
-    parser.set_defaults(act=_clock)
+    parser.set_defaults(handler=_clock)
     parser.add_argument("--confirm", action="store_true", help="confirm that the cluster's time is right")
     parser.add_argument("--force", action="store_true", help="confirm it although this computer shows another time")
     common.add_yes(parser)

@@ -52,7 +52,7 @@ def _check_parser() -> Parser:
     inconsistent or a node did not answer.
     """
     parser = Parser(prog, words, f"{prog}\n{prog} --json")
-    parser.set_defaults(act=_check)
+    parser.set_defaults(handler=_check)
     parser.add_argument("-v", "--verbose", action="store_true", help="list every unused file and missing copy")
     common.add_json(parser)
     return parser
@@ -62,7 +62,7 @@ def _backup_parser() -> Parser:
     prog = f"cloudgrpc admin {BACKUP}"
     words = "Save a snapshot of the metadata to a file, without downtime. It does not include the chunks on the nodes."
     parser = Parser(prog, f"{words}\n\n{APART}", f"{prog} drive-2026-12-31.backup\n{prog} --force newest.backup")
-    parser.set_defaults(act=_backup)
+    parser.set_defaults(handler=_backup)
     parser.add_argument("file", metavar="FILE", type=Path, help="file on this computer, readable only by you")
     parser.add_argument("--force", action="store_true", help="replace FILE if it exists")
     # A backup needs no confirmation. Accept --yes anyway, so that scripts can add it to every subcommand.
@@ -77,7 +77,7 @@ def _restore_parser() -> Parser:
     reconcile. It needs the secrets and the nodes that belong to the backup.
     """
     parser = Parser(prog, words, f"{prog} drive-2026-12-31.backup")
-    parser.set_defaults(act=_restore)
+    parser.set_defaults(handler=_restore)
     parser.add_argument("file", metavar="FILE", type=Path, help="file written by cloudgrpc admin backup")
     common.add_yes(parser)
     return parser
@@ -87,7 +87,7 @@ def _reconcile_parser() -> Parser:
     prog = f"cloudgrpc admin {RECONCILE}"
     words = "Show how many nodes and payments were checked after a restore. With --open, accept writes again."
     parser = Parser(prog, words, f"{prog}\n{prog} --open --yes")
-    parser.set_defaults(act=_reconcile)
+    parser.set_defaults(handler=_reconcile)
     parser.add_argument("--open", action="store_true", help="accept writes again")
     parser.add_argument("--force", action="store_true", help="with --open: even if not everything was checked")
     common.add_yes(parser)

@@ -28,16 +28,16 @@ def parsed(words: Sequence[str]) -> argparse.Namespace:
 def parser_of(_subcommand: str) -> Parser:
     example = f"{PROG} add alice@example.org bob@example.org"
     parser = Parser(PROG, "List the invitations that were not used yet, or change them.", f"{PROG}\n{example}")
-    parser.set_defaults(act=_list)
+    parser.set_defaults(handler=_list)
     common.add_json(parser)
     actions = Actions(parser, lambda _: None)
     add = actions.add("add", lambda _: None, "Let people create an account, and tell them by mail.", example)
-    add.set_defaults(act=_add)
+    add.set_defaults(handler=_add)
     add.add_argument("emails", metavar="EMAIL", nargs="+", help="their e-mail addresses")
     common.add_no_mail(add)
     common.add_yes(add)
     revoke = actions.add("revoke", lambda _: None, "Withdraw an invitation.", f"{PROG} revoke bob@example.org")
-    revoke.set_defaults(act=_revoke)
+    revoke.set_defaults(handler=_revoke)
     revoke.add_argument("email", metavar="EMAIL", help="the invited address")
     common.add_yes(revoke)
     return parser

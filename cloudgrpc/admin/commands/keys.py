@@ -48,19 +48,19 @@ def parser_of(_subcommand: str) -> Parser:
     actions.added.required = True
     words = "Create an admin key and print it to standard output. It cannot be shown again."
     add = actions.add("add", lambda _: None, words, f"{PROG} add bob --role operate > bob.key")
-    add.set_defaults(act=_add)
+    add.set_defaults(handler=_add)
     add.add_argument("name", metavar="NAME", help="name of the operator, which appears in events")
     add.add_argument("--role", choices=[*MAY], required=True, help="view: read only; operate: also make changes")
     common.add_yes(add)
     listed = actions.add(
         "list", lambda _: None, "List all current and revoked keys, without their values.", f"{PROG} list"
     )
-    listed.set_defaults(act=_list)
+    listed.set_defaults(handler=_list)
     common.add_json(listed)
     revoke = actions.add(
         "revoke", lambda _: None, "Revoke a key immediately. Its name cannot be used again.", f"{PROG} revoke bob"
     )
-    revoke.set_defaults(act=_revoke)
+    revoke.set_defaults(handler=_revoke)
     revoke.add_argument("name", metavar="NAME", help="name from the list")
     common.add_yes(revoke)
     return parser

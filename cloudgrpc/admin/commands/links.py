@@ -37,13 +37,13 @@ def parser_of(_subcommand: str) -> Parser:
         {PROG} end 8c0e5f2d4b1a49d3a1f0c2b3d4e5f607
         """,
     )
-    parser.set_defaults(act=_list)
+    parser.set_defaults(handler=_list)
     parser.add_argument("--user", metavar="WHO", default="", help="only those of this account")
     parser.add_argument("--link", metavar="LINK", default="", help=f"only this one: {LINK}")
     common.add_json(parser)
     words = "End one link, or all links of an account. This cannot be undone."
     end = Actions(parser, lambda _: None).add("end", lambda _: None, words, f"{PROG} end --user alice@example.org")
-    end.set_defaults(act=_end)
+    end.set_defaults(handler=_end)
     end.add_argument("named", metavar="LINK", nargs="?", default="", help=LINK)
     end.add_argument("--user", metavar="WHO", default=argparse.SUPPRESS, help="end all links of this account")
     common.add_yes(end)

@@ -49,15 +49,15 @@ def _node_parser() -> Parser:
     actions.added.required = True
     words = "Stop storing new chunks on a node, and move its chunks to other nodes. Reads continue to work."
     drain = _add(actions, "drain", words, f"{prog} drain node3 --wait")
-    drain.set_defaults(act=_drain)
+    drain.set_defaults(handler=_drain)
     drain.add_argument(
         "--wait", action="store_true", help="wait until the node is empty; Ctrl-C stops waiting, not the drain"
     )
     undrain = _add(actions, "undrain", "Cancel the drain of a node.", f"{prog} undrain node3")
-    undrain.set_defaults(act=_undrain)
+    undrain.set_defaults(handler=_undrain)
     words = "Remove an empty node. With --lost, remove a node that will never be online again."
     remove = _add(actions, "remove", words, f"{prog} remove node3\n{prog} remove node3 --lost")
-    remove.set_defaults(act=_remove)
+    remove.set_defaults(handler=_remove)
     remove.add_argument(
         "--lost", action="store_true", help="the node and its chunks are lost; first shows which files are affected"
     )
@@ -75,7 +75,7 @@ def _repair_parser() -> Parser:
     prog = f"cloudgrpc admin {REPAIR}"
     words = "Restore missing copies of chunks now. The cluster also does this automatically."
     parser = Parser(prog, words, f"{prog}\n{prog} --now --yes")
-    parser.set_defaults(act=_repair)
+    parser.set_defaults(handler=_repair)
     parser.add_argument("--now", action="store_true", help="do not wait for nodes that just went offline")
     common.add_yes(parser)
     return parser
@@ -85,7 +85,7 @@ def _scrub_parser() -> Parser:
     prog = f"cloudgrpc admin {SCRUB}"
     words = "Read all chunks of one or all nodes and verify their checksums. Damaged copies are restored."
     parser = Parser(prog, words, f"{prog} node3 --wait\n{prog} --yes")
-    parser.set_defaults(act=_scrub)
+    parser.set_defaults(handler=_scrub)
     parser.add_argument("node_id", metavar="NODE", nargs="?", default="", help="name of the node (default: all nodes)")
     parser.add_argument(
         "--wait", action="store_true", help="wait until the scrub is done; Ctrl-C stops waiting, not the scrub"

@@ -85,7 +85,7 @@ def parser_of(_subcommand: str) -> Parser:
 
 def _add(actions: Actions, name: str, change: Change, words: str, example: str) -> Parser:
     parser = actions.add(name, lambda _: None, words, f"cloudgrpc admin {NAME} {name} {example}")
-    parser.set_defaults(act=_run, change=change, name=name)
+    parser.set_defaults(handler=_run, change=change, name=name)
     parser.add_argument("payment_id", metavar="ID", help="ID of the payment, or the start of it")
     parser.add_argument("--yes", action="store_true", help="do not ask for confirmation; required without a terminal")
     return parser

@@ -35,21 +35,21 @@ def parser_of(_subcommand: str) -> Parser:
         {PROG} set family --size 10GB --xaf 9000
         """
     parser = Parser(PROG, "List or change the storage tiers. Earlier purchases stay as they are.", examples)
-    parser.set_defaults(act=_list)
+    parser.set_defaults(handler=_list)
     common.add_json(parser)
     actions = Actions(parser, lambda _: None)
     change = actions.add("set", lambda _: None, "Change a tier, or add one.", examples)
-    change.set_defaults(act=_set)
+    change.set_defaults(handler=_set)
     change.add_argument("tier", metavar="TIER", help="ID of the tier")
     change.add_argument("--xaf", metavar="N", type=int, help="its price")
     change.add_argument("--size", metavar="SIZE", type=whole_size, help="the storage that it adds, such as 10GB")
     change.add_argument("--name", metavar="NAME", help="its name for buyers")
     change.add_argument("--description", metavar="TEXT", help="one line about it")
     remove = actions.add("remove", lambda _: None, "Stop selling a tier.", f"{PROG} remove starter")
-    remove.set_defaults(act=_remove)
+    remove.set_defaults(handler=_remove)
     remove.add_argument("tier", metavar="TIER", help="ID of the tier")
     reset = actions.add("reset", lambda _: None, "Use the tiers of [payments] again.", f"{PROG} reset")
-    reset.set_defaults(act=_reset)
+    reset.set_defaults(handler=_reset)
     for each in (change, remove, reset):
         common.add_yes(each)
     return parser

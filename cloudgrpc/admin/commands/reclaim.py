@@ -27,7 +27,7 @@ def parser_of(subcommand: str) -> Parser:
     prog = f"cloudgrpc admin {subcommand}"
     words = "Free the disk space of permanently deleted files now. Earlier backups can then no longer restore them."
     parser = Parser(prog, words, f"{prog} --dry-run\n{prog} --yes")
-    parser.set_defaults(act=_reclaim)
+    parser.set_defaults(handler=_reclaim)
     parser.add_argument("--dry-run", action="store_true", help="only show what it would free, and what backups lose")
     common.add_yes(parser)
     return parser

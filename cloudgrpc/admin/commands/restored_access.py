@@ -32,7 +32,7 @@ def parsed(words: Sequence[str]) -> argparse.Namespace:
 def parser_of(_subcommand: str) -> Parser:
     words = f"List the links and shares that a restore brought back, or suspend them. {UNKNOWN}"
     parser = Parser(PROG, words, f"{PROG}\n{PROG} --suspend\n{PROG} --resume --user alice@example.org")
-    parser.set_defaults(act=_run, action="")
+    parser.set_defaults(handler=_run, action="")
     one = parser.add_mutually_exclusive_group()
     one.add_argument("--suspend", dest="action", action="store_const", const="suspend", help="stop them for now")
     one.add_argument("--resume", dest="action", action="store_const", const="resume", help="let them work again")

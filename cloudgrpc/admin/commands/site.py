@@ -36,11 +36,11 @@ def parser_of(_subcommand: str) -> Parser:
         {PROG} set --name "Ndi Drive" --logo logo.png
         """
     parser = Parser(PROG, "Show or change who may join, and how the drive presents itself.", examples)
-    parser.set_defaults(act=_show)
+    parser.set_defaults(handler=_show)
     common.add_json(parser)
     actions = Actions(parser, lambda _: None)
     change = actions.add("set", lambda _: None, 'Override [site] for all gateways. "" removes a value.', examples)
-    change.set_defaults(act=_set)
+    change.set_defaults(handler=_set)
     change.add_argument("--join", choices=RULES, help="who may create an account; existing accounts stay")
     change.add_argument("--domains", metavar="LIST", help="e-mail domains for --join domain, with commas between")
     change.add_argument("--name", metavar="NAME", help="name of the drive on its pages")
@@ -49,7 +49,7 @@ def parser_of(_subcommand: str) -> Parser:
     change.add_argument("--logo", metavar="FILE", help=f"PNG, JPEG, WebP or SVG of at most {LOGO_BYTES >> 10} KB")
     common.add_yes(change)
     reset = actions.add("reset", lambda _: None, "Use the values of [site] again.", f"{PROG} reset name logo")
-    reset.set_defaults(act=_reset)
+    reset.set_defaults(handler=_reset)
     reset.add_argument("names", metavar="SETTING", nargs="+", choices=SETTINGS, help=", ".join(SETTINGS))
     common.add_yes(reset)
     return parser

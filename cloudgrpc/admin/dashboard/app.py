@@ -13,7 +13,7 @@ from textual.binding import Binding
 from textual.message import Message
 from textual.widgets import ContentSwitcher
 
-from cloudgrpc.admin.dashboard.act_dialog import ActDialog
+from cloudgrpc.admin.dashboard.action_dialog import ActionDialog
 from cloudgrpc.admin.dashboard.dialogs import AskWho, Help
 from cloudgrpc.admin.dashboard.events_page import EventsPage
 from cloudgrpc.admin.dashboard.header import Link, Sight, banner, keys, warnings
@@ -80,7 +80,7 @@ class Dashboard(App[CloudError | None]):
         Binding("d", "ask_who", "User"),
         Binding("p", "page('payments')", "Payments"),
         Binding("e", "page('events')", "Events"),
-        Binding("a", "act", "Act"),
+        Binding("a", "offer", "Act"),
         Binding("m", "monitor", "Monitor"),
         Binding("r", "refresh_now", "Refresh"),
         Binding("question_mark", "explain", "Help", key_display="?"),
@@ -163,9 +163,9 @@ class Dashboard(App[CloudError | None]):
     def action_ask_who(self) -> None:
         self.push_screen(AskWho(), self._show_user)
 
-    def action_act(self) -> None:
+    def action_offer(self) -> None:
         if offer := self.page.offer():
-            self.push_screen(ActDialog(partial(offer, self._client)), lambda _: self._poller.look_again())
+            self.push_screen(ActionDialog(partial(offer, self._client)), lambda _: self._poller.look_again())
 
     def action_monitor(self) -> None:
         self._is_paused = not self._is_paused

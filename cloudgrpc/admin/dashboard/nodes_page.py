@@ -10,7 +10,7 @@ from rich.text import Text
 from textual.containers import VerticalScroll
 from textual.message import Message
 
-from cloudgrpc.admin.dashboard import acts
+from cloudgrpc.admin.dashboard import actions
 from cloudgrpc.admin.dashboard.page import Drawn, Page, Table, Title
 from cloudgrpc.admin.dashboard.text import WARN, event_line, labelled, lines, section
 from cloudgrpc.admin.views import node_text
@@ -53,8 +53,8 @@ class NodesPage(Page):
         cells = {node.node_id: [*row, node_text.why(node, now)] for node, row in zip(snapshot.nodes, rows, strict=True)}
         self._table.show_rows([*node_text.titles(snapshot.nodes, bar), WHY], cells, node_text.RIGHT)
 
-    def offer(self) -> acts.Offer | None:
-        return partial(acts.of_node, self._table.chosen) if self._table.chosen else None
+    def offer(self) -> actions.Offer | None:
+        return partial(actions.of_node, self._table.chosen) if self._table.chosen else None
 
     def on_data_table_row_selected(self, event: DataTable.RowSelected) -> None:
         self.post_message(self.Chosen(str(event.row_key.value)))
@@ -86,8 +86,8 @@ class NodePage(Page):
         self._snapshot = snapshot
         self._draw()
 
-    def offer(self) -> acts.Offer | None:
-        return partial(acts.of_node, self.node_id)
+    def offer(self) -> actions.Offer | None:
+        return partial(actions.of_node, self.node_id)
 
     def happened(self, events: Sequence[pb.SystemEvent]) -> None:
         self._events = [*self._events, *(event for event in events if event.node_id)][-1000:]

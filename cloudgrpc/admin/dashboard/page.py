@@ -9,7 +9,7 @@ from textual.containers import Vertical
 from textual.message import Message
 from textual.widgets import DataTable, Static
 
-from cloudgrpc.admin.dashboard import acts
+from cloudgrpc.admin.dashboard import actions
 from cloudgrpc.admin.dashboard.text import WARN
 from cloudgrpc.terminal.stream_table import cells
 
@@ -55,9 +55,9 @@ class Page(Vertical):
         """
         return None
 
-    def offer(self) -> acts.Offer | None:
+    def offer(self) -> actions.Offer | None:
         """Return the changes for what the page shows, or None if it shows nothing."""
-        return acts.of_cluster
+        return actions.of_cluster
 
     def entered(self) -> None:
         """Called when the page is opened."""

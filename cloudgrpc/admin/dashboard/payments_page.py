@@ -11,7 +11,7 @@ from rich.text import Text
 from textual.containers import VerticalScroll
 
 from cloudgrpc.admin.client import PaymentFilter
-from cloudgrpc.admin.dashboard import acts
+from cloudgrpc.admin.dashboard import actions
 from cloudgrpc.admin.dashboard.page import Drawn, Page, Title
 from cloudgrpc.admin.dashboard.poller import Question
 from cloudgrpc.admin.dashboard.text import FAINT, WARN, labelled, lines, section, table
@@ -57,8 +57,8 @@ class PaymentsPage(Page):
     def question(self) -> Question:
         return Question(self._ask, EVERY_S)
 
-    def offer(self) -> acts.Offer | None:
-        return partial(acts.of_payments, self._shown)
+    def offer(self) -> actions.Offer | None:
+        return partial(actions.of_payments, self._shown)
 
     def entered(self) -> None:
         self._scroll.focus()

@@ -17,10 +17,10 @@ if TYPE_CHECKING:
 
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
-GOOD, BAD, WARN, ACT, BAR, UP, DOWN = "#5fd787", "#ff6b6b", "#ffd75f", "#c39bff", "#5fafff", "#5fd7af", "#d7a7ff"
+GOOD, BAD, WARN, ACTION, BAR, UP, DOWN = "#5fd787", "#ff6b6b", "#ffd75f", "#c39bff", "#5fafff", "#5fd7af", "#d7a7ff"
 FAINT, TITLE, LABEL = "#8a94a6", "bold #9ecbff", "#9ecbff"
 LABEL_LETTERS = 14
-WEIGHTS = {Weight.GRAVE: BAD, Weight.GOOD: GOOD, Weight.ACT: ACT, Weight.PLAIN: ""}
+WEIGHTS = {Weight.GRAVE: BAD, Weight.GOOD: GOOD, Weight.ACTION: ACTION, Weight.PLAIN: ""}
 # The name and colour that the first line of the dashboard shows for each state.
 STATES = {
     State.HEALTHY: ("HEALTHY", GOOD),

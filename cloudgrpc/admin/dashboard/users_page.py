@@ -12,7 +12,7 @@ from textual.containers import VerticalScroll
 from textual.message import Message
 from textual.widgets import Input
 
-from cloudgrpc.admin.dashboard import acts
+from cloudgrpc.admin.dashboard import actions
 from cloudgrpc.admin.dashboard.page import Drawn, Page, Table, Title
 from cloudgrpc.admin.dashboard.poller import Question
 from cloudgrpc.admin.dashboard.text import WARN, event_line, labelled, lines, section, table
@@ -75,8 +75,8 @@ class UsersPage(Page):
         cut = f"first {MOST}; search for others" if len(answer) == MOST else ""
         self._title.say("Users", cut if answer else "no user found" if self._search.value else "no users yet")
 
-    def offer(self) -> acts.Offer | None:
-        return partial(acts.of_user, self._table.chosen) if self._table.chosen else None
+    def offer(self) -> actions.Offer | None:
+        return partial(actions.of_user, self._table.chosen) if self._table.chosen else None
 
     def action_search(self) -> None:
         self._search.display = True
@@ -131,8 +131,8 @@ class UserPage(Page):
             self._title.say(f"User {render.printable(answer.user.email)}")
             self._drawn.draw(lines(_details(answer, self.width)))
 
-    def offer(self) -> acts.Offer | None:
-        return partial(acts.of_user, self.who)
+    def offer(self) -> actions.Offer | None:
+        return partial(actions.of_user, self.who)
 
     def refused(self, error: CloudError) -> None:
         self._title.say("User", render.printable(f"{error} Press d to enter another one."))

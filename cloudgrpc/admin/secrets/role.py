@@ -26,7 +26,7 @@ def run(config: Config, args: argparse.Namespace) -> int:
     try:
         options = build_parser().parse_args(args.words or ["--help"])
         module = importlib.import_module(f"cloudgrpc.admin.secrets.{options.module}")
-        code: int | None = getattr(module, options.act)(config, options, args)
+        code: int | None = getattr(module, options.handler)(config, options, args)
     except CloudError as error:
         render.print_failure(error)
         return error.exit_code
@@ -54,24 +54,24 @@ def build_parser() -> Parser:
 def _add_list(actions: Actions) -> None:
     words = "List the secrets, their locations and fingerprints, but not their values."
     listed = actions.add("list", lambda _: None, words, f"{PROG} list\n{PROG} list --json")
-    listed.set_defaults(module="listing", act="show")
+    listed.set_defaults(module="listing", handler="show")
     common.add_json(listed)
 
 
 def _add_rotation(actions: Actions) -> None:
     words = "Accept another secret beside the current one. Without --from, a new one is created."
     add = actions.add("add", lambda _: None, words, f"{PROG} add cluster\n{PROG} add cluster --from -")
-    add.set_defaults(module="rotation", act="add")
+    add.set_defaults(module="rotation", handler="add")
     _add_name(add)
     add.add_argument(
         "--from", dest="source", metavar="FILE", help="file with the secret; - asks for it or reads standard input"
     )
     words = "Use an accepted secret from now on. The previous one is still accepted."
     use = actions.add("use", lambda _: None, words, f"{PROG} use cluster 1f0c88d2")
-    use.set_defaults(module="rotation", act="use")
+    use.set_defaults(module="rotation", handler="use")
     words = "Stop accepting an old secret that is no longer used."
     remove = actions.add("remove", lambda _: None, words, f"{PROG} remove cluster 9b1de340")
-    remove.set_defaults(module="rotation", act="remove")
+    remove.set_defaults(module="rotation", handler="remove")
     for parser in (use, remove):
         _add_name(parser)
         parser.add_argument("fingerprint", metavar="FINGERPRINT", help=f"fingerprint from: {PROG} list")
@@ -81,11 +81,11 @@ def _add_rotation(actions: Actions) -> None:
 def _add_copies(actions: Actions) -> None:
     words = "Save all secrets and the certificate authority, if any, to one file. Keep it elsewhere."
     backup = actions.add("backup", lambda _: None, words, f"{PROG} backup /media/stick/drive-secrets.tar")
-    backup.set_defaults(module="backup", act="backup")
+    backup.set_defaults(module="backup", handler="backup")
     backup.add_argument("file", metavar="FILE", type=Path, help="new file, readable only by you")
     words = "Restore the secrets to a data folder that has none, before you start the gateway there."
     restore = actions.add("restore", lambda _: None, words, f"{PROG} restore /media/stick/drive-secrets.tar")
-    restore.set_defaults(module="backup", act="restore")
+    restore.set_defaults(module="backup", handler="restore")
     restore.add_argument("file", metavar="FILE", type=Path, help=f"file written by: {PROG} backup")
 
 

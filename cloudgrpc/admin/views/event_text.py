@@ -48,7 +48,7 @@ class Weight(Enum):
 
     GRAVE = "!"
     GOOD = "+"
-    ACT = "*"
+    ACTION = "*"
     PLAIN = " "
 
 
@@ -56,7 +56,7 @@ def weight(event: pb.SystemEvent) -> Weight:
     if event.event_type in GRAVE or event.event_type.startswith(REFUSAL):
         return Weight.GRAVE
     if event.by.partition(" ")[0] == OPERATOR:
-        return Weight.ACT
+        return Weight.ACTION
     return Weight.GOOD if event.event_type in GOOD else Weight.PLAIN
 
 

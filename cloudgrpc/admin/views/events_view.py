@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 LINES = 50
 LARGEST_ID = 1 << 63
-STYLES = {Weight.GRAVE: "31", Weight.GOOD: "32", Weight.ACT: "35", Weight.PLAIN: ""}  # ANSI styles
+STYLES = {Weight.GRAVE: "31", Weight.GOOD: "32", Weight.ACTION: "35", Weight.PLAIN: ""}  # ANSI styles
 
 
 @dataclass(frozen=True)

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.client.transfers.attributes import update_in_drive
 from cloudgrpc.client.transfers.folder_upload import standing_file
 from cloudgrpc.client.transfers.parallel import Outcome, WorkerPool
-from cloudgrpc.core.files.sync import Act, Item, Step
+from cloudgrpc.core.files.sync import Action, Item, Step
 from cloudgrpc.errors import Missing, NameTaken, QuotaExceeded, VersionMoved
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
@@ -43,9 +43,9 @@ class Reuse:
         origin = self._drive.places[(step.origin or step.item).key].file or pb.FileEntry()
         with suppress(Missing, NameTaken, VersionMoved):
             there = origin
-            if step.act is Act.MOVE:
+            if step.action is Action.MOVE:
                 self._move(origin, file)
-            elif step.act is Act.COPY:
+            elif step.action is Action.COPY:
                 there = self._copy(origin, file, step.origin or step.item)
             if there.checksum == origin.checksum:
                 update_in_drive(self._session, there, file.attributes)

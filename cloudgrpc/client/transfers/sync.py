@@ -19,7 +19,7 @@ from cloudgrpc.client.transfers.remote_entry import RemoteEntry
 from cloudgrpc.client.transfers.retries import HOPELESS
 from cloudgrpc.client.transfers.reuse import Reuse
 from cloudgrpc.core.files.attributes import Attributes
-from cloudgrpc.core.files.sync import Act, Item, Kind, Step, compare, doubtful, maybe_renamed, reusing, sparing_links
+from cloudgrpc.core.files.sync import Action, Item, Kind, Step, compare, doubtful, maybe_renamed, reusing, sparing_links
 from cloudgrpc.errors import CloudError
 from cloudgrpc.network.rpc import SMALL_FILE_BYTES
 
@@ -50,17 +50,17 @@ class Up:
     def deleted(self) -> str:
         return "permanently deleted" if self.drive.has_purged else "moved to the trash:"
 
-    def apply(self, steps: Sequence[Step], meter: Meter) -> tuple[Outcome, Counter[Act]]:
+    def apply(self, steps: Sequence[Step], meter: Meter) -> tuple[Outcome, Counter[Action]]:
         """Run all steps but deletions. Return the outcome, and how many files were copied, moved and updated."""
-        made = self.bring(_items_of(steps, Act.MAKE), meter)
-        reuse, reused = Reuse(self._session, self._transfers, self.local, self.drive), Counter[Act]()
-        for act in (Act.COPY, Act.MOVE, Act.UPDATE):
+        made = self.bring(_items_of(steps, Action.MAKE), meter)
+        reuse, reused = Reuse(self._session, self._transfers, self.local, self.drive), Counter[Action]()
+        for action in (Action.COPY, Action.MOVE, Action.UPDATE):
             if any(isinstance(failure, HOPELESS) for failure in made.failures):
                 return made, reused
-            done = reuse.run([step for step in steps if step.act is act])
-            reused[act] = done.files
+            done = reuse.run([step for step in steps if step.action is action])
+            reused[action] = done.files
             made.failures += done.failures
-        files = [*_items_of(steps, Act.SEND), *reuse.to_send]
+        files = [*_items_of(steps, Action.SEND), *reuse.to_send]
         sent = self.bring([item for item in files if self.local.files[item.key].folder.folder_id is not None], meter)
         sent.folders, sent.failures = made.folders, made.failures + sent.failures
         return sent, reused
@@ -110,12 +110,12 @@ class Down:
         self.target = self.local = local
         self._transfers = transfers
 
-    def apply(self, steps: Sequence[Step], meter: Meter) -> tuple[Outcome, Counter[Act]]:
+    def apply(self, steps: Sequence[Step], meter: Meter) -> tuple[Outcome, Counter[Action]]:
         """Run all steps but deletions. Return the outcome, and how many files were updated."""
-        updated = _items_of(steps, Act.UPDATE)
+        updated = _items_of(steps, Action.UPDATE)
         for item in updated:
             restore(self.local.files[item.key].path, item.attributes)
-        return self.bring(_items_of(steps, Act.MAKE, Act.SEND), meter), Counter({Act.UPDATE: len(updated)})
+        return self.bring(_items_of(steps, Action.MAKE, Action.SEND), meter), Counter({Action.UPDATE: len(updated)})
 
     def update_folders(self) -> None:
         """Give the folders that existed before their times and modes from the drive.
@@ -163,7 +163,7 @@ def compared(way: Up | Down, meter: Meter, doubts: Sequence[Item], *, is_deletin
     if isinstance(way, Up):
         found.steps = reusing(
             [step for step in found.steps if not _differs_by_umask(way, step)]
-            + [Step(Act.LEAVE, item) for item in way.local.twins],
+            + [Step(Action.LEAVE, item) for item in way.local.twins],
             way.drive.items,
             {key: checksum for key, checksum in checksums.items() if key not in in_drive},
             least_copy_bytes=SMALL_FILE_BYTES,  # a batch of small files is faster than a call for each
@@ -185,11 +185,11 @@ class Deletions:
     failures: list[CloudError] = field(default_factory=list)
 
 
-def delete(way: Up | Down, comparison: Comparison, act: Act) -> Deletions:
-    """Delete the items of all steps with this action, Act.CLEAR or Act.DELETE."""
+def delete(way: Up | Down, comparison: Comparison, action: Action) -> Deletions:
+    """Delete the items of all steps with this action, Action.CLEAR or Action.DELETE."""
     deletions = Deletions()
     for step in comparison.steps:
-        if step.act is act:
+        if step.action is action:
             try:
                 way.target.delete(step.item)
                 deletions.done += 1
@@ -203,7 +203,7 @@ class Done:
     """The result of a sync."""
 
     outcome: Outcome
-    reused: Counter[Act]  # files that needed no transfer
+    reused: Counter[Action]  # files that needed no transfer
     deleted: int
     failures: list[CloudError]
 
@@ -212,14 +212,14 @@ def carry_out(
     way: Up | Down, comparison: Comparison, metered: Callable[[str, int, int], AbstractContextManager[Meter]]
 ) -> Done:
     """Run all steps, but after a failure keep what only the target has. `metered` gets a title, bytes and files."""
-    cleared = delete(way, comparison, Act.CLEAR)
-    files = [step.item for step in comparison.steps if step.act is Act.SEND]
+    cleared = delete(way, comparison, Action.CLEAR)
+    files = [step.item for step in comparison.steps if step.action is Action.SEND]
     with metered(way.doing, sum(file.size for file in files), len(files)) as meter:
         outcome, reused = way.apply(comparison.steps, meter)
     failures = [*way.source.failures, *way.target.failures, *cleared.failures, *outcome.failures]
     if failures:
         return Done(outcome, reused, cleared.done, failures)
-    deleted = delete(way, comparison, Act.DELETE)
+    deleted = delete(way, comparison, Action.DELETE)
     try:
         way.update_folders()  # last, because a deletion changes the time of its folder
     except CloudError as error:
@@ -233,7 +233,7 @@ def would_empty(way: Up | Down) -> bool:
 
 
 def _differs_by_umask(way: Up, step: Step) -> bool:
-    return step.act is Act.UPDATE and is_in_drive(way.drive.places[step.item.key].file, step.item.attributes)
+    return step.action is Action.UPDATE and is_in_drive(way.drive.places[step.item.key].file, step.item.attributes)
 
 
 def _is_empty(side: LocalSide | DriveSide) -> bool:
@@ -245,5 +245,5 @@ def _compared_by_digest(way: Up | Down) -> list[Item]:
     return [*doubtful(way.source.items, way.target.items), *renamed]
 
 
-def _items_of(steps: Sequence[Step], *acts: Act) -> list[Item]:
-    return [step.item for step in steps if step.act in acts]
+def _items_of(steps: Sequence[Step], *actions: Action) -> list[Item]:
+    return [step.item for step in steps if step.action in actions]

@@ -24,7 +24,7 @@ class Kind(StrEnum):
     EXCLUDED = "excluded"  # like OTHER, but on request, so it is not reported
 
 
-class Act(StrEnum):
+class Action(StrEnum):
     CLEAR = "clear"  # delete an item of the target, because the source has another kind of item with that name
     MAKE = "make"  # create a folder
     COPY = "copy"  # copy a file within the target, which has its content under another name
@@ -53,7 +53,7 @@ class Item:
 
 @dataclass(frozen=True)
 class Step:
-    act: Act
+    action: Action
     item: Item  # from the target for CLEAR, DELETE and CLASH, otherwise from the source
     origin: Item | None = None  # for COPY and MOVE: the file of the target that has the content
 
@@ -68,7 +68,7 @@ class Comparison:
 
     @property
     def clashes(self) -> int:
-        return sum(step.act is Act.CLASH for step in self.steps)
+        return sum(step.action is Action.CLASH for step in self.steps)
 
 
 def key_of(names: Iterable[str]) -> Key:
@@ -103,12 +103,12 @@ def compare(source: Iterable[Item], target: Iterable[Item], differing: set[Key],
     for key, item in wanted.items():
         if not _is_below(key, decided) and not _match(item, there.get(key), key in differing, key in deletable, found):
             decided.add(key)
-    decided |= {step.item.key for step in found.steps if step.act is Act.CLEAR}
+    decided |= {step.item.key for step in found.steps if step.action is Action.CLEAR}
     for key, item in there.items():
         if _is_below(key, decided) or key in wanted:
             continue
         if key in deletable:
-            found.steps.append(Step(Act.DELETE, item))
+            found.steps.append(Step(Action.DELETE, item))
             decided.add(key)
         elif item.kind is not Kind.EXCLUDED:
             found.extra += 1
@@ -147,20 +147,20 @@ def reusing(
 
     `checksums`: the digests of the files from `maybe_renamed`. Files below `least_copy_bytes` are not copied.
     """
-    cleared = {step.item.key for step in steps if step.act is Act.CLEAR}
-    deleted = {step.item.key for step in steps if step.act is Act.DELETE and may_move}
+    cleared = {step.item.key for step in steps if step.action is Action.CLEAR}
+    deleted = {step.item.key for step in steps if step.action is Action.DELETE and may_move}
     files = [item for item in target if _has_bytes(item) and item.checksum and not _is_within(item.key, cleared)]
-    new = [step.item for step in steps if step.act is Act.SEND and step.item.key in checksums]
+    new = [step.item for step in steps if step.action is Action.SEND and step.item.key in checksums]
     moves = _pair(new, [item for item in files if _is_within(item.key, deleted)], checksums)
     moved = {item.key for item in moves.values()}
     by_content = {item.checksum: item for item in files}
     result = []
     for step in steps:
-        origin = by_content.get(checksums.get(step.item.key, "")) if step.act is Act.SEND else None
+        origin = by_content.get(checksums.get(step.item.key, "")) if step.action is Action.SEND else None
         if origin and step.item.key in moves:
-            result.append(Step(Act.MOVE, step.item, moves[step.item.key]))
+            result.append(Step(Action.MOVE, step.item, moves[step.item.key]))
         elif origin and step.item.size >= least_copy_bytes:
-            result.append(Step(Act.COPY, step.item, origin))
+            result.append(Step(Action.COPY, step.item, origin))
         elif step.item.key not in moved:
             result.append(step)
     return _in_order(result)
@@ -182,8 +182,8 @@ def _pair(new: list[Item], old: list[Item], checksums: Mapping[Key, str]) -> dic
 
 
 def _in_order(steps: Iterable[Step]) -> list[Step]:
-    order = list(Act)
-    return sorted(steps, key=lambda step: order.index(step.act))
+    order = list(Action)
+    return sorted(steps, key=lambda step: order.index(step.action))
 
 
 def _is_within(key: Key, tops: set[Key]) -> bool:
@@ -199,7 +199,7 @@ def _match(item: Item, other: Item | None, is_differing: bool, is_deletable: boo
     if item.kind is Kind.EXCLUDED:
         return False
     if item.kind is Kind.OTHER:
-        found.steps.append(Step(Act.LEAVE, item))
+        found.steps.append(Step(Action.LEAVE, item))
         return False
     if other is None:
         found.steps.append(_transfer(item))
@@ -209,11 +209,11 @@ def _match(item: Item, other: Item | None, is_differing: bool, is_deletable: boo
         if item.kind is Kind.FILE and not is_same:
             found.steps.append(_transfer(item))
         elif is_same and item.attributes.over(other.attributes) != other.attributes:
-            found.steps.append(Step(Act.UPDATE, item))
+            found.steps.append(Step(Action.UPDATE, item))
     elif is_deletable:
-        found.steps += [Step(Act.CLEAR, other), _transfer(item)]
+        found.steps += [Step(Action.CLEAR, other), _transfer(item)]
     else:
-        found.steps.append(Step(Act.CLASH, other))
+        found.steps.append(Step(Action.CLASH, other))
         return False
     return True
 
@@ -230,7 +230,7 @@ def _is_below(key: Key, decided: set[Key]) -> bool:
 
 
 def _transfer(item: Item) -> Step:
-    return Step(Act.MAKE if item.kind is Kind.FOLDER else Act.SEND, item)
+    return Step(Action.MAKE if item.kind is Kind.FOLDER else Action.SEND, item)
 
 
 def _may_be_equal(item: Item, other: Item) -> bool:

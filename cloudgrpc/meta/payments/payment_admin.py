@@ -74,7 +74,7 @@ def close(payment_id: str, reason: str, visitor: Visitor, operator: str) -> Paym
     return known(payment_id)
 
 
-def note_act(payment_id: str, kind: str, words: str, visitor: Visitor, operator: str) -> None:
+def record_action(payment_id: str, kind: str, words: str, visitor: Visitor, operator: str) -> None:
     """Record what an operator did about a payment, even if the payment did not change. Raises: PaymentUnknown."""
     payment = known(payment_id)
     record(payment, kind, f"{thing(payment)}: {words}", visitor=visitor, by=OPERATOR, operator=operator)

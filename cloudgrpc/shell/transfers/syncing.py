@@ -16,7 +16,7 @@ from cloudgrpc.client.transfers.attributes import (
 )
 from cloudgrpc.client.transfers.sync import Done, Down, Up, carry_out, compared, doubts, would_empty
 from cloudgrpc.client.transfers.sync_sides import DriveSide, LocalSide
-from cloudgrpc.core.files.sync import Act, Kind
+from cloudgrpc.core.files.sync import Action, Kind
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import LocalFile, SyncClash, UsageWrong
 from cloudgrpc.shell.transfers.interrupted import going_on_words, line_of, resumable
@@ -38,7 +38,7 @@ KINDS = {
     Kind.OTHER: "a link or a special file",
     Kind.EXCLUDED: "excluded",
 }
-REUSED = {Act.MOVE: "moved", Act.COPY: "copied", Act.UPDATE: "updated"}
+REUSED = {Action.MOVE: "moved", Action.COPY: "copied", Action.UPDATE: "updated"}
 DRIVE = "drive:"  # marks the argument that is a path in the drive
 
 
@@ -82,7 +82,7 @@ class Syncing:
                 self._print_plan(way, comparison)
             return
         for step in comparison.steps:
-            if step.act in {Act.CLASH, Act.LEAVE}:
+            if step.action in {Action.CLASH, Action.LEAVE}:
                 print(_line(way, step), file=sys.stderr)
         with resumable(self._transfers, self._command(source, target), goes_on=True):
             started = time.monotonic()
@@ -91,7 +91,7 @@ class Syncing:
             render.print_json(self._document((source, target), way, comparison, done))
         else:
             self._print_done(way, comparison, done, time.monotonic() - started)
-        is_keeping = any(step.act is Act.DELETE for step in comparison.steps) and not done.deleted
+        is_keeping = any(step.action is Action.DELETE for step in comparison.steps) and not done.deleted
         words = f"The sync is incomplete{', and nothing was deleted' if is_keeping else ''}"
         raise_failures(done.failures, words, going_on_words(self._transfers))
         if comparison.clashes:
@@ -120,7 +120,7 @@ class Syncing:
         with metered("Comparing", sum(item.size for item in doubtful), len(doubtful)) as meter:
             comparison = compared(way, meter, doubtful, is_deleting=self._options.is_deleting)
         if not self._keeps_attributes:
-            comparison.steps = [step for step in comparison.steps if step.act is not Act.UPDATE]
+            comparison.steps = [step for step in comparison.steps if step.action is not Action.UPDATE]
         if self._options.is_deleting and would_empty(way) and not (self._options.is_sure or self._options.is_dry):
             reason = (
                 f"{way.source.path} is empty, so --delete would delete all of {way.target.path}; add --yes to do that"
@@ -131,19 +131,19 @@ class Syncing:
     def _print_plan(self, way: Up | Down, comparison: Comparison) -> None:
         for step in comparison.steps:
             print(_line(way, step))
-        count = Counter(step.act for step in comparison.steps)
-        size = sum(step.item.size for step in comparison.steps if step.act is Act.SEND)
-        parts = [f"{way.verb} {render.count(count[Act.SEND], 'file')} ({format_size(size)})"]
-        parts += [f"create {render.count(count[Act.MAKE], 'folder')}"] if count[Act.MAKE] else []
-        parts += [f"{act} {render.count(count[act], 'file')}" for act in REUSED if count[act]]
-        deleted = count[Act.DELETE] + count[Act.CLEAR]
+        count = Counter(step.action for step in comparison.steps)
+        size = sum(step.item.size for step in comparison.steps if step.action is Action.SEND)
+        parts = [f"{way.verb} {render.count(count[Action.SEND], 'file')} ({format_size(size)})"]
+        parts += [f"create {render.count(count[Action.MAKE], 'folder')}"] if count[Action.MAKE] else []
+        parts += [f"{action} {render.count(count[action], 'file')}" for action in REUSED if count[action]]
+        deleted = count[Action.DELETE] + count[Action.CLEAR]
         parts += [f"delete {deleted:,}"] if deleted else []
         print(f"Would {', '.join(parts)}; {_rest_words(comparison)}")
 
     def _print_done(self, way: Up | Down, comparison: Comparison, done: Done, seconds: float) -> None:
         parts = [f"{way.done} {many_words(done.outcome, seconds)}"]
         parts += [f"created {render.count(done.outcome.folders, 'folder')}"] if done.outcome.folders else []
-        parts += [f"{REUSED[act]} {render.count(count, 'file')}" for act, count in done.reused.items() if count]
+        parts += [f"{REUSED[action]} {render.count(count, 'file')}" for action, count in done.reused.items() if count]
         parts += [f"{way.deleted} {done.deleted:,}"] if done.deleted else []
         print(f"{', '.join(parts)}; {_rest_words(comparison)}")
 
@@ -175,7 +175,7 @@ class Syncing:
                 "bytes": done.outcome.size,
                 "folders": done.outcome.folders,
                 "deleted": done.deleted,
-                **{word: done.reused[act] for act, word in REUSED.items()},
+                **{word: done.reused[action] for action, word in REUSED.items()},
                 "failures": [str(failure) for failure in done.failures],
             }
             if done
@@ -207,25 +207,25 @@ def _existing(word: str) -> Path:
 def _line(way: Up | Down, step: Step) -> str:
     item = step.item
     path = render.printable(way.target.shown(item)) + "/" * (item.kind is Kind.FOLDER)
-    match step.act:
-        case Act.SEND:
+    match step.action:
+        case Action.SEND:
             return f"{way.verb:<10}{path} ({format_size(item.size)})"
-        case Act.MAKE:
+        case Action.MAKE:
             return f"create    {path}"
-        case Act.CLASH:
+        case Action.CLASH:
             return f"clash     {path} is {KINDS[item.kind]} in the target but not in the source; it was left alone"
-        case Act.LEAVE:
+        case Action.LEAVE:
             return f"leave     {render.printable(way.source.left_out_words(item))}"
-        case Act.CLEAR:
+        case Action.CLEAR:
             return f"delete    {path}, which is replaced by something else"
     origin = f"{render.printable(way.target.shown(step.origin))} to " if step.origin else ""
-    return f"{step.act:<10}{origin}{path}"
+    return f"{step.action:<10}{origin}{path}"
 
 
 def _step_facts(way: Up | Down, step: Step) -> dict[str, object]:
-    side = way.source if step.act is Act.LEAVE else way.target
+    side = way.source if step.action is Action.LEAVE else way.target
     return {
-        "action": way.verb if step.act is Act.SEND else step.act,
+        "action": way.verb if step.action is Action.SEND else step.action,
         "kind": step.item.kind,
         "path": side.shown(step.item).encode(errors="surrogateescape").decode(errors="replace"),
         "size": step.item.size if step.item.kind is Kind.FILE else None,

@@ -32,16 +32,16 @@ CALLS_BYTES = 100_000  # more than all calls of a transfer take without content
 
 
 class Midway(Progress):
-    """Call `act` once, when more than `after` bytes have moved."""
+    """Call `action` once, when more than `after` bytes have moved."""
 
-    def __init__(self, act: Callable[[], object], after: int = CHUNK_BYTES) -> None:
+    def __init__(self, action: Callable[[], object], after: int = CHUNK_BYTES) -> None:
         super().__init__()
-        self._acts, self._after = [act], after
+        self._actions, self._after = [action], after
 
     def moved(self, count: int) -> None:
         super().moved(count)
-        if self._acts and self.total > self._after:
-            self._acts.pop()()
+        if self._actions and self.total > self._after:
+            self._actions.pop()()
 
 
 @contextmanager

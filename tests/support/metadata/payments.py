@@ -75,7 +75,7 @@ class Fused:
 
 
 class Shop:
-    """The payment actions of one gateway. After a crash, `act` opens them again, as a restarted process does."""
+    """The payment actions of one gateway. After a crash, `run` opens them again, as a restarted process does."""
 
     def __init__(
         self, database: Database, campay: CampaySettings, promise: OvercommitPolicy = PLENTY, per_hour: int = PER_HOUR
@@ -94,7 +94,7 @@ class Shop:
         self.payments = Payments(database, client, self.settling, self._config, self._promise, digest_key="a key")
         self.desk = PaymentAdmin(database, client, self.settling)
 
-    def act(self, work: Coroutine[Any, Any, Any], visitor: Visitor = NOBODY) -> Any:
+    def run(self, work: Coroutine[Any, Any, Any], visitor: Visitor = NOBODY) -> Any:
         """Run the work on behalf of `visitor`, and return its result. Return the class Crash if the fuse raised it."""
         try:
             return self._runner.run(self._to_the_end(work, visitor))

@@ -14,7 +14,7 @@ from textual.screen import ModalScreen
 from textual.widgets import Input, OptionList, Static
 from textual.widgets.option_list import Option
 
-from cloudgrpc.admin.dashboard.acts import Choice, Prompt, Step
+from cloudgrpc.admin.dashboard.actions import Choice, Prompt, Step
 from cloudgrpc.admin.dashboard.dialogs import CSS
 from cloudgrpc.errors import CloudError
 from cloudgrpc.terminal.render import printable
@@ -28,12 +28,12 @@ if TYPE_CHECKING:
 WAITING = Choice(["Asking the gateway …"], {})
 
 
-class ActDialog(ModalScreen[None]):
+class ActionDialog(ModalScreen[None]):
     DEFAULT_CSS = (
-        CSS.format(name="ActDialog")
+        CSS.format(name="ActionDialog")
         + """
-    ActDialog > Vertical { width: 78; max-height: 100%; overflow-y: auto; }
-    ActDialog OptionList { margin-top: 1; max-height: 14; }
+    ActionDialog > Vertical { width: 78; max-height: 100%; overflow-y: auto; }
+    ActionDialog OptionList { margin-top: 1; max-height: 14; }
     """
     )
     BINDINGS: ClassVar[list[BindingType]] = [Binding("escape", "dismiss", "Back")]
@@ -66,7 +66,7 @@ class ActDialog(ModalScreen[None]):
         if isinstance(self._step, Prompt):
             self._take(partial(self._step.then, event.value.strip()))
 
-    def on_act_dialog_reached(self, reached: Reached) -> None:
+    def on_action_dialog_reached(self, reached: Reached) -> None:
         if not isinstance(reached.step, str):
             self._show(reached.step)
         elif self.is_current:
