@@ -63,7 +63,7 @@ class DiskUsage:
 
 
 @dataclass(frozen=True)
-class DiskRoom:
+class FreeSpace:
     """The free space of the disk itself, and the number of damaged chunks in quarantine."""
 
     free_bytes: int
@@ -138,7 +138,7 @@ class NodeStore(ChunkStore, Protocol):
     async def usage(self) -> DiskUsage:
         """Return what the node reports in a heartbeat. Raises: NodeUnavailable if it must not send one."""
 
-    async def room(self) -> DiskRoom:
+    async def free_space(self) -> FreeSpace:
         """Return the free space and the number of chunks in quarantine. Raises: DiskFailed."""
 
     def close(self) -> None:

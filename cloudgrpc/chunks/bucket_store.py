@@ -17,7 +17,7 @@ import secrets
 from typing import TYPE_CHECKING, TypeVar
 from weakref import WeakValueDictionary
 
-from cloudgrpc.chunks.base import CHUNK_ID, Chunk, DiskRoom, DiskUsage, check_after, check_chunk, check_id, checksum_of
+from cloudgrpc.chunks.base import CHUNK_ID, Chunk, DiskUsage, FreeSpace, check_after, check_chunk, check_id, checksum_of
 from cloudgrpc.chunks.bucket import Bucket, BucketError
 from cloudgrpc.chunks.bucket_owner import BucketOwner
 from cloudgrpc.chunks.disk import FLAGS, HEADER, MAGIC, VERSION
@@ -164,8 +164,8 @@ class BucketStore:
             reason = f"full: {format_size(self.used_bytes)} of {format_size(self.capacity_bytes)} used"
         return DiskUsage(self.used_bytes, self.chunk_count, reason)
 
-    async def room(self) -> DiskRoom:
-        return DiskRoom(max(self.capacity_bytes - self.used_bytes, 0), self._quarantined)
+    async def free_space(self) -> FreeSpace:
+        return FreeSpace(max(self.capacity_bytes - self.used_bytes, 0), self._quarantined)
 
     def close(self) -> None:
         """Do nothing: the next process takes the prefix over."""

@@ -22,7 +22,7 @@ from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING
 
-from cloudgrpc.chunks.base import CHUNK_ID, Chunk, DiskRoom, DiskUsage, check_after, check_chunk, check_id, checksum_of
+from cloudgrpc.chunks.base import CHUNK_ID, Chunk, DiskUsage, FreeSpace, check_after, check_chunk, check_id, checksum_of
 from cloudgrpc.chunks.durable import FULL_ERRNOS, NewFile, Os, in_turn, write_together
 from cloudgrpc.chunks.folder import PREFIXES, Identity, NodeFolder
 from cloudgrpc.chunks.read_only import ReadOnly
@@ -188,7 +188,7 @@ class DiskStore:
         """Return what the node reports in a heartbeat. This also starts a test write if one is due."""
         return await self._threaded(self._usage)
 
-    async def room(self) -> DiskRoom:
+    async def free_space(self) -> FreeSpace:
         """Return the disk's free space and the number of chunks in quarantine. Raises: DiskFailed."""
         return await self._threaded(self._free_space)
 
@@ -337,7 +337,7 @@ class DiskStore:
                 log.warning("chunk %s cannot be deleted: %s", chunk_id, error)
                 return False
         self._count(-1, -stored_bytes)
-        self._read_only.note_room_made()
+        self._read_only.note_space_freed()
         return True
 
     def _page(self, after: str, limit: int) -> list[str]:
@@ -366,10 +366,10 @@ class DiskStore:
         reason = self._read_only.reason(self.used_bytes, self.capacity_bytes)
         return DiskUsage(self.used_bytes, self.chunk_count, reason)
 
-    def _free_space(self) -> DiskRoom:
+    def _free_space(self) -> FreeSpace:
         with self._failures():
             quarantined = sum(1 for _ in self._folder.quarantine.iterdir())
-            return DiskRoom(self._disk.free_bytes(self._folder.path), quarantined)
+            return FreeSpace(self._disk.free_bytes(self._folder.path), quarantined)
 
     def _count_all(self) -> None:
         for prefix in PREFIXES:
@@ -382,11 +382,11 @@ class DiskStore:
         Raises: DiskFull, OSError.
         """
         if self._disk.free_bytes(self._folder.path) - length < self._reserve_bytes:
-            self._read_only.note_no_room(length)
+            self._read_only.note_no_space(length)
             raise DiskFull(node_id=self.name)
         with self._counting:
             if self.used_bytes + length > self.capacity_bytes:
-                self._read_only.note_no_room(length)
+                self._read_only.note_no_space(length)
                 raise DiskFull(node_id=self.name)
             self.used_bytes += length
             self.chunk_count += 1

@@ -38,7 +38,7 @@ MOST_UNWRITTEN_KIB = 4 << 10  # a shared flush also waits for the writes of othe
 
 
 class FileImage(LargeBuffer):
-    """Memory that receives the content of a file behind room for its head, so that `Os.write` need not copy it."""
+    """Memory that receives the content of a file behind space for its head, so that `Os.write` need not copy it."""
 
     head_bytes = content_bytes = 0
 

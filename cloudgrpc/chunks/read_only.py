@@ -22,12 +22,12 @@ TROUBLE_S = 30.0  # a failed write makes the node read-only for at least this lo
 
 @dataclass(frozen=True)
 class Trouble:
-    """The last write that failed. `is_of_room`: whether it failed for lack of space."""
+    """The last write that failed. `is_disk_full`: whether it failed for lack of space."""
 
     at: float
     what: str
     why: str
-    is_of_room: bool
+    is_disk_full: bool
 
 
 class ReadOnly:
@@ -46,16 +46,16 @@ class ReadOnly:
 
     def note_failure(self, error: OSError) -> None:
         """Record that a write failed."""
-        is_of_room = error.errno in FULL_ERRNOS
-        self._trouble = Trouble(self._clock(), "a write failed", error.strerror or str(error), is_of_room)
+        is_disk_full = error.errno in FULL_ERRNOS
+        self._trouble = Trouble(self._clock(), "a write failed", error.strerror or str(error), is_disk_full)
 
-    def note_no_room(self, length: int) -> None:
+    def note_no_space(self, length: int) -> None:
         """Record that a chunk of `length` bytes was refused for lack of space."""
         what = f"a chunk of {format_size(length)} was refused"
-        self._trouble = Trouble(self._clock(), what, "not enough room is left", is_of_room=True)
+        self._trouble = Trouble(self._clock(), what, "not enough room is left", is_disk_full=True)
 
-    def note_room_made(self) -> None:
-        if self._trouble is not None and self._trouble.is_of_room:
+    def note_space_freed(self) -> None:
+        if self._trouble is not None and self._trouble.is_disk_full:
             self._trouble = None
 
     def reason(self, used_bytes: int, capacity_bytes: int) -> str:
@@ -80,7 +80,7 @@ class ReadOnly:
         The function may block for long on a failing disk.
         """
         trouble = self._trouble
-        if trouble is None or trouble.is_of_room or self._is_trying or self._clock() < trouble.at + TROUBLE_S:
+        if trouble is None or trouble.is_disk_full or self._is_trying or self._clock() < trouble.at + TROUBLE_S:
             return None
         self._is_trying = True
         return self._try_writing
@@ -103,6 +103,6 @@ class ReadOnly:
         if trouble is None:
             return ""
         age_s = self._clock() - trouble.at
-        if trouble.is_of_room and age_s >= TROUBLE_S:
+        if trouble.is_disk_full and age_s >= TROUBLE_S:
             return ""
         return f"{trouble.what} {age_s:.0f} s ago: {trouble.why}"

@@ -122,9 +122,9 @@ def _server(seen: PostgresLook) -> Iterator[Finding]:
             "the server does not flush commits to disk, so a power failure can lose confirmed data",
             "Set fsync, full_page_writes and synchronous_commit to on in postgresql.conf.",
         )
-    free = seen.room - seen.taken
-    words = f"{seen.taken} of {seen.room} connections are in use; a gateway needs up to {NEEDED}"
-    if seen.room < NEEDED:
+    free = seen.max_connections - seen.taken
+    words = f"{seen.taken} of {seen.max_connections} connections are in use; a gateway needs up to {NEEDED}"
+    if seen.max_connections < NEEDED:
         yield wrong(CHECK, words, "Raise max_connections, or the limit of this user or database.")
     elif free < NEEDED:
         yield note(CHECK, words, "If they do not belong to this gateway, raise max_connections.")

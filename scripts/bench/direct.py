@@ -17,7 +17,7 @@ from statistics import median
 from typing import TYPE_CHECKING
 
 import environment
-from bench.ops import AT_ONCE, COPIES, GIB, MIB, NODES, ROOM_MB, SMALL_BYTES, Meter, Sample, random_file
+from bench.ops import AT_ONCE, CAPACITY_MB, COPIES, GIB, MIB, NODES, SMALL_BYTES, Meter, Sample, random_file
 
 # isort: split
 # Only now is the folder of the tests on the path.
@@ -206,11 +206,11 @@ def _cluster(kind: type[Cluster], folder: Path) -> Cluster:
     return kind(
         folder,
         nodes=NODES,
-        capacity_gb=ROOM_MB // 1024,
+        capacity_gb=CAPACITY_MB // 1024,
         quick=False,
         cluster_replication_factor=COPIES,
         cluster_write_quorum=COPIES,
-        drive_new_account_mb=ROOM_MB // COPIES,
+        drive_new_account_mb=CAPACITY_MB // COPIES,
     )
 
 

@@ -48,7 +48,7 @@ SMALL_BYTES = 4 << 10
 AT_ONCE = 8
 # Long enough to fill every buffer, but shorter than silence_s, after which the gateway disconnects the reader.
 STALL_S = 5.0
-ROOM_MB = 1_000_000  # large, so that neither a quota nor a node's capacity limits the benchmark
+CAPACITY_MB = 1_000_000  # large, so that neither a quota nor a node's capacity limits the benchmark
 
 Cost = dict[str, float]  # values for "client", "gateway" and "nodes"
 
@@ -241,11 +241,11 @@ def running(disk: Path, files: Path, **settings: Any) -> Iterator[Bench]:
     cluster = Cluster(
         disk,
         nodes=NODES,
-        capacity_gb=ROOM_MB // 1024,
+        capacity_gb=CAPACITY_MB // 1024,
         quick=False,
         cluster_replication_factor=COPIES,
         cluster_write_quorum=COPIES,
-        drive_new_account_mb=ROOM_MB // COPIES,
+        drive_new_account_mb=CAPACITY_MB // COPIES,
         **settings,
     )
     try:

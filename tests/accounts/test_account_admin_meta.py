@@ -51,7 +51,7 @@ def log_in(database: Meta, person: Caller) -> str:
 
 
 def quota(database: Meta, person: Caller) -> int:
-    return database.read(files.room, person.account_id).allocated_bytes
+    return database.read(files.storage_usage, person.account_id).allocated_bytes
 
 
 def newest(database: Meta, kind: str) -> dict[str, object]:

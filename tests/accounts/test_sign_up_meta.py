@@ -112,7 +112,7 @@ def test_a_proof_by_its_token_enrolls_once(database: Meta) -> None:
 
 def test_a_new_account_has_its_bytes_an_empty_root_folder_and_a_session(database: Meta) -> None:
     caller = enroll(database, database.prove(EMAIL))
-    assert database.read(files.room, caller.account_id) == StorageUsage(allocated_bytes=GB, used_bytes=0)
+    assert database.read(files.storage_usage, caller.account_id) == StorageUsage(allocated_bytes=GB, used_bytes=0)
     usage = database.read(files.usage, caller)
     assert (usage.total_files, usage.total_folders) == (0, 0)
     assert database.run(tree.reach_folder, caller, "").entry_id == caller.root_id

@@ -7,7 +7,7 @@ import argparse
 import pytest
 
 from cloudgrpc.admin.commands import accounts, common, database, keys, nodes
-from cloudgrpc.admin.commands.accounts import room
+from cloudgrpc.admin.commands.accounts import quota_change
 from cloudgrpc.errors import Exit, UsageWrong
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
@@ -31,13 +31,13 @@ MB, GB = 1 << 20, 1 << 30
     ],
 )
 def test_a_quota_is_a_size_or_a_change(word: str, before: int, after: int) -> None:
-    assert room(word).after(before) == after
+    assert quota_change(word).after(before) == after
 
 
 @pytest.mark.parametrize("word", ["500", "1.5", "+3", "-2", "much", "", "+", "2GB more", "--2GB", "9999999PB"])
 def test_what_could_be_meant_otherwise_is_no_size(word: str) -> None:
     with pytest.raises(argparse.ArgumentTypeError):
-        room(word)
+        quota_change(word)
 
 
 @pytest.mark.parametrize(
@@ -53,7 +53,7 @@ def test_what_could_be_meant_otherwise_is_no_size(word: str) -> None:
 )
 def test_less_is_no_option_and_a_size_may_be_two_words(words: list[str], told: int) -> None:
     args = accounts.parsed(["quota", *words])
-    assert (args.who, args.room.size, args.yes) == ("alice@example.org", told, "--yes" in words)
+    assert (args.who, args.quota_change.size, args.yes) == ("alice@example.org", told, "--yes" in words)
 
 
 @pytest.mark.parametrize(

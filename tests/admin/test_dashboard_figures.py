@@ -27,7 +27,7 @@ def test_a_bar_has_its_width_and_only_what_is_full_looks_full(part: int, whole: 
 
 
 @given(st.lists(st.floats(0, 1e12), max_size=100), st.integers(1, 90), st.integers(1, 6))
-def test_a_graph_fills_its_room_and_its_highest_reaches_the_top(values: list[float], width: int, height: int) -> None:
+def test_a_graph_fills_its_space_and_its_highest_reaches_the_top(values: list[float], width: int, height: int) -> None:
     lines = charts.graph(values, width, height)
     assert [len(line) for line in lines] == [width] * height
     assert ("█" in lines[0]) == (max(values, default=0) > 0)

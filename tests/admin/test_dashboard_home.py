@@ -87,7 +87,7 @@ def told(text: Text) -> list[str]:
     st.integers(0, 60),
     st.sampled_from(["", "rack-1"]),
 )
-def test_the_home_page_fits_its_room(width: int, height: int, nodes: int, events: int, zone: str) -> None:
+def test_the_home_page_fits_its_space(width: int, height: int, nodes: int, events: int, zone: str) -> None:
     text = home(
         status(),
         [node(number, zone=zone) for number in range(nodes)],

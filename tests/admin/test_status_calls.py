@@ -193,7 +193,7 @@ def test_a_quota_that_cannot_be_is_refused(cluster: Cluster, alice: User, quota:
     assert user_of(cluster, alice).storage_allocated == GB
 
 
-def test_a_person_without_room_reads_and_deletes(cluster: Cluster, alice: User) -> None:
+def test_a_person_without_storage_reads_and_deletes(cluster: Cluster, alice: User) -> None:
     file_id = alice.upload("a", b"0123456789").file_id
     set_quota(cluster, alice, 5)
     with pytest.raises(grpc.RpcError) as error:

@@ -145,7 +145,7 @@ def test_a_damaged_object_is_quarantined_and_replaced(s3: S3Server, url: str, st
     store.put(chunk)
     s3.write(url, KEY, damaged)
     store.put(chunk)
-    assert (store.get(ID), counts(store), store.room().quarantined) == (chunk, (1, 5), 2)
+    assert (store.get(ID), counts(store), store.free_space().quarantined) == (chunk, (1, 5), 2)
     assert list(s3.objects(url).values()).count(damaged) == 2
 
 

@@ -322,7 +322,7 @@ def test_deleting_makes_room_but_heals_no_disk(store: Any, disk: MoodyDisk) -> N
         disk.failing = {}
 
 
-def test_a_disk_without_an_answer_about_its_room_is_read_only(store: Any, disk: MoodyDisk) -> None:
+def test_a_disk_without_an_answer_about_its_space_is_read_only(store: Any, disk: MoodyDisk) -> None:
     disk.failing = {"free_bytes": errno.EIO}
     assert reason(store) == "its disk does not say how much is free: Input/output error"
 

@@ -139,7 +139,10 @@ def test_trash_of_before_becomes_trees_that_can_be_restored(empty: Meta, tmp_pat
         empty.run(trash.restore, me, "earlier", RestoreTarget(None), LIMITS)
     assert empty.run(trash.restore, me, "earlier-folder", RestoreTarget(None), LIMITS) == "/kept/outer/inner/sub"
     assert empty.run(trash.restore, me, "before-all", RestoreTarget(None), LIMITS) == "/kept/outer/inner/sub/y"
-    assert empty.run(trash.restore, me, "was-in-kept", RestoreTarget(None, make_room=True), LIMITS) == "/kept/a (2)"
+    assert (
+        empty.run(trash.restore, me, "was-in-kept", RestoreTarget(None, resolves_conflicts=True), LIMITS)
+        == "/kept/a (2)"
+    )
 
 
 def migrate_to(empty: Meta, folder: Path, last: str) -> None:

@@ -26,15 +26,15 @@ def keyring(**keys: int) -> Keyring:
 
 
 def closed(seal: Seal, *parts: bytes, chunk_id: str = ONE, position: int = 0) -> bytes:
-    room = bytearray(sum(map(len, parts)) + TAG_BYTES)
-    seal.close(chunk_id, position, parts, memoryview(room))
-    return bytes(room)
+    buffer = bytearray(sum(map(len, parts)) + TAG_BYTES)
+    seal.close(chunk_id, position, parts, memoryview(buffer))
+    return bytes(buffer)
 
 
 def opened(seal: Seal, sealed: bytes, chunk_id: str = ONE, position: int = 0) -> bytes:
-    room = bytearray(max(len(sealed) - TAG_BYTES, 0))
-    seal.open(chunk_id, position, sealed, memoryview(room))
-    return bytes(room)
+    buffer = bytearray(max(len(sealed) - TAG_BYTES, 0))
+    seal.open(chunk_id, position, sealed, memoryview(buffer))
+    return bytes(buffer)
 
 
 # Chunks
@@ -48,20 +48,20 @@ def test_a_chunk_opens_whatever_the_parts_were_that_it_came_in(parts: list[bytes
 
 
 @given(st.integers(0, len(DATA)), st.integers(0, len(DATA)), st.integers(0, (len(DATA) + TAG_BYTES) * 8 - 1))
-def test_a_chunk_opens_into_several_rooms_and_one_flipped_bit_is_corruption_there_too(
+def test_a_chunk_opens_into_several_buffers_and_one_flipped_bit_is_corruption_there_too(
     one: int, other: int, bit: int
 ) -> None:
     sealed = bytearray(closed(Seal(KEY), DATA))
     bounds = [0, *sorted((one, other)), len(DATA)]
-    rooms = [bytearray(end - start) for start, end in itertools.pairwise(bounds)]
-    Seal(KEY).open(ONE, 0, bytes(sealed), *map(memoryview, rooms))
-    assert b"".join(rooms) == DATA
+    buffers = [bytearray(end - start) for start, end in itertools.pairwise(bounds)]
+    Seal(KEY).open(ONE, 0, bytes(sealed), *map(memoryview, buffers))
+    assert b"".join(buffers) == DATA
     sealed[bit // 8] ^= 1 << bit % 8
     with pytest.raises(ChunkCorrupt):
-        Seal(KEY).open(ONE, 0, bytes(sealed), *map(memoryview, rooms))
+        Seal(KEY).open(ONE, 0, bytes(sealed), *map(memoryview, buffers))
 
 
-def test_what_is_cut_off_opens_into_no_rooms_at_all() -> None:
+def test_what_is_cut_off_opens_into_no_buffers_at_all() -> None:
     for length in range(TAG_BYTES + 1):
         with pytest.raises(ChunkCorrupt):
             Seal(KEY).open(ONE, 0, closed(Seal(KEY), DATA)[:length])

@@ -213,7 +213,7 @@ def test_nodes_that_are_nearly_full_are_left_to_people(database: Meta, alice: Ca
     assert not left(database)
 
 
-def test_nothing_is_sent_where_fewer_nodes_have_room_than_the_old_copies_are_on(
+def test_nothing_is_sent_where_fewer_nodes_have_space_than_the_old_copies_are_on(
     database: Meta, alice: Caller, gateway: Gateway
 ) -> None:
     """With fewer copies, the encrypted chunk could not replace the old one, and would be sent again in every round."""

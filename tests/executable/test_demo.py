@@ -76,7 +76,7 @@ def test_ctrl_c_ends_a_command_with_130(demo: Demo) -> None:
     assert len(demo.folders()) == 1
 
 
-def test_room_is_bought_from_the_sandbox(demo: Demo) -> None:
+def test_storage_is_bought_from_the_sandbox(demo: Demo) -> None:
     signing_in = demo.start("shell", "--gateway", demo.address, "enroll", "buyer@example.com", "Buyer")
     said, _ = signing_in.communicate(f"{demo.code('buyer@example.com')}\n", timeout=60)
     assert signing_in.returncode == Exit.OK, said

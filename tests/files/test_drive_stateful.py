@@ -170,15 +170,17 @@ class Drives(RuleBasedStateMachine):
         entry=ANY,
         folder=st.one_of(st.none(), ANY),
         name=NEW_NAME,
-        make_room=st.booleans(),
+        resolves_conflicts=st.booleans(),
     )
-    def restore(self, person: str, entry: int, folder: int | None, name: str, make_room: bool) -> None:
+    def restore(self, person: str, entry: int, folder: int | None, name: str, resolves_conflicts: bool) -> None:
         trashed = self.model.trash_of(person)
         entry_id = trashed[entry % len(trashed)].entry_id if trashed and entry % 3 else self.pick(entry)
         folder_id = None if folder is None else self.pick(folder)
         self.both(
-            lambda: self.model.restore(person, entry_id, folder_id, name, make_room=make_room),
-            lambda: trash.restore(self.people[person], entry_id, RestoreTarget(folder_id, name, make_room), LIMITS),
+            lambda: self.model.restore(person, entry_id, folder_id, name, resolves_conflicts=resolves_conflicts),
+            lambda: trash.restore(
+                self.people[person], entry_id, RestoreTarget(folder_id, name, resolves_conflicts), LIMITS
+            ),
         )
 
     @rule(person=PERSON, is_over=st.booleans())
@@ -252,10 +254,10 @@ class Drives(RuleBasedStateMachine):
             assert _rights(person, self.model.things) == self.rights(name)
             tops, _ = trash.page(person, None, 100)
             assert {one.entry_id for one in tops} == {one.entry_id for one in self.model.trash_of(name)}
-            room = files.room(person.account_id)
-            assert room.used_bytes == self.model.used(name) <= QUOTA
+            storage = files.storage_usage(person.account_id)
+            assert storage.used_bytes == self.model.used(name) <= QUOTA
             usage = files.usage(person)
-            assert usage.live_bytes + usage.trash_bytes + usage.version_bytes == room.used_bytes, "a recount"
+            assert usage.live_bytes + usage.trash_bytes + usage.version_bytes == storage.used_bytes, "a recount"
         for thing in self.model.things.values():
             if thing.versions and (view := self.model.view(thing.owner, thing.entry_id)):
                 contents, _ = versions.page(self.people[view.thing.owner], thing.entry_id, None, 100)

@@ -183,7 +183,7 @@ def test_what_is_not_yours_does_not_exist(database: Meta, alice: Caller, foreign
         functools.partial(changes.purge, alice, entry_id),
         functools.partial(changes.move, alice, entry_id, Move(""), LIMITS),
         functools.partial(copying.copy, alice, entry_id, CopyTo("", "mine"), LIMITS, KEEP),
-        functools.partial(trash.restore, alice, entry_id, RestoreTarget("", make_room=True), LIMITS),
+        functools.partial(trash.restore, alice, entry_id, RestoreTarget("", resolves_conflicts=True), LIMITS),
         functools.partial(versions.page, alice, entry_id, None, 10),
         functools.partial(versions.restore, alice, entry_id, 1, None, KEEP),
         functools.partial(versions.delete, alice, entry_id, 1),

@@ -267,7 +267,7 @@ def test_nobody_is_charged_for_a_forgotten_order_or_at_another_price(visit, shop
     assert collections(campay) == 0
 
 
-def test_nearly_full_is_said_once_and_again_after_there_was_room(visit, shop, buyer):
+def test_nearly_full_is_said_once_and_again_after_there_was_space(visit, shop, buyer):
     def notes_at(used_bytes):
         shop.change(f"UPDATE account SET quota_bytes = 1000, used_bytes = {used_bytes} WHERE email = '{buyer.email}'")
         tab.page.goto("/")

@@ -127,7 +127,7 @@ def buying(database: Meta, campay: SandboxServer) -> Iterator[Buying]:
     buying.shop.close()
 
 
-def test_what_is_paid_is_room_and_what_it_cost_is_told(buying: Buying) -> None:
+def test_what_is_paid_is_storage_and_what_it_cost_is_told(buying: Buying) -> None:
     before = buying.quota()
     payment = buying.look(buying.buy(AT_ONCE))
     assert (payment.state, payment.price_xaf, payment.amount_xaf, payment.mode) == ("completed", 500, 10, "sandbox")
@@ -301,7 +301,7 @@ def test_two_at_once_for_one_tier_are_one_payment(buying: Buying) -> None:
 
 
 @pytest.mark.parametrize("effect", range(8))
-def test_a_crash_at_any_effect_of_buying_takes_no_money_without_room(buying: Buying, effect: int) -> None:
+def test_a_crash_at_any_effect_of_buying_takes_no_money_without_storage(buying: Buying, effect: int) -> None:
     buying.shop.fuse.left = effect
     ended = buying.shop.run(buying.shop.payments.buy(buying.alice, TIER, "mtn_momo", AT_ONCE, ""))
     assert (ended is Crash) == (effect < 8)
@@ -319,8 +319,8 @@ def test_a_crash_at_any_effect_of_buying_takes_no_money_without_room(buying: Buy
 def test_what_the_pool_does_not_have_is_not_sold(buying: Buying) -> None:
     capacity = int(buying.database.rows("SELECT SUM(capacity_bytes) FROM node")[0][0])
     promised = int(buying.database.rows("SELECT SUM(quota_bytes) FROM account")[0][0])
-    room_for_one = OvercommitPolicy(1, 1, (promised + TIER_BYTES) / capacity)
-    small = Shop(buying.database.database, buying.campay.settings(), room_for_one)
+    only_one_tier = OvercommitPolicy(1, 1, (promised + TIER_BYTES) / capacity)
+    small = Shop(buying.database.database, buying.campay.settings(), only_one_tier)
     payment, _ = small.run(small.payments.buy(buying.alice, TIER, "mtn_momo", WAITING, ""))
     bob = buying.database.enroll(quota=0)
     with pytest.raises(SoldOut, match=r"Another 250\.0 MB cannot be sold"):
@@ -365,7 +365,7 @@ def test_tiers_may_change_without_touching_what_was_bought(buying: Buying) -> No
 # Operators
 
 
-def test_a_refund_takes_the_room_back_and_deletes_nothing(buying: Buying) -> None:
+def test_a_refund_takes_the_storage_back_and_deletes_nothing(buying: Buying) -> None:
     payment = buying.look(buying.buy(AT_ONCE))
     upload = buying.database.begin(buying.alice, "film", buying.quota() - 1)
     buying.database.send(upload, 0, buying.quota() - 1)
@@ -587,7 +587,7 @@ def test_where_an_operator_sits_is_not_in_the_buyers_history(buying: Buying) -> 
     assert "11 XAF" not in told
 
 
-def test_an_account_that_goes_while_its_money_comes_is_no_ghost_with_room(buying: Buying) -> None:
+def test_an_account_that_goes_while_its_money_comes_is_no_ghost_with_storage(buying: Buying) -> None:
     for _ in range(5):
         bob = buying.database.enroll()
         payment = buying.buy(WAITING, caller=bob)
@@ -597,10 +597,10 @@ def test_an_account_that_goes_while_its_money_comes_is_no_ghost_with_room(buying
             [partial(payments.complete, payment.payment_id), partial(closed_accounts.remove, bob.account_id)]
         )
         assert buying.quota(bob) == 0
-        has_room = payment.payment_id in {
+        is_granted = payment.payment_id in {
             row[0] for row in buying.database.rows("SELECT payment_id FROM storage_grant")
         }
-        assert has_room == (buying.now(payment).state == "completed")
+        assert is_granted == (buying.now(payment).state == "completed")
 
 
 def test_of_many_guesses_at_once_only_a_few_are_judged(buying: Buying) -> None:

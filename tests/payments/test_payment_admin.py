@@ -158,7 +158,7 @@ def test_payments_are_filtered_by_status_buyer_and_time(alice: Person, hers: Use
 # Subcommands
 
 
-def test_a_refund_takes_the_room_back_deletes_nothing_and_makes_a_full_account_read_only(
+def test_a_refund_takes_the_storage_back_deletes_nothing_and_makes_a_full_account_read_only(
     alice: Person, hers: User
 ) -> None:
     paid = bought(alice, AT_ONCE)

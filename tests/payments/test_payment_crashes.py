@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 LAUNCHER = FAULTS / "crash_launcher.py"
 AT_ONCE = "237670000015"  # this test number pays after 3 s, and its webhook is never called
-ROOM = 250 << 20
+BOUGHT_BYTES = 250 << 20
 # The request was certainly not sent, so the client's retry sends it.
 UNCLAIMED = ["before begin 1", "after begin 1", "before claim 1"]
 CLAIMED = ["after claim 1", "before collect 1"]  # the request may have been sent, as far as the next gateway knows
@@ -68,4 +68,4 @@ def test_a_gateway_that_dies_loses_no_money_and_asks_nobody_twice(
         return
     cluster.wait(lambda: alice.payment(again.payment_id).status == "completed", what="the room")
     assert len(campay.sandbox.transactions) == 1
-    assert alice.quota() == before + ROOM
+    assert alice.quota() == before + BOUGHT_BYTES

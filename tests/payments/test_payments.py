@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from support.servers.postgres import Database
 
 AT_ONCE, WAITING, TWICE = ("2376700000" + digits for digits in ("01", "12", "14"))
-ROOM = 250 * MIB
+BOUGHT_BYTES = 250 * MIB
 
 
 @pytest.fixture(scope="module")
@@ -60,7 +60,7 @@ def state_of(shop: AnyCluster, payment_id: str) -> str:
 
 
 @pytest.mark.parametrize(("phone", "rings"), [(AT_ONCE, 1), (TWICE, 2)], ids=["rung once", "rung twice"])
-def test_a_webhook_alone_brings_the_room_and_only_once(
+def test_a_webhook_alone_brings_the_storage_and_only_once(
     campay: SandboxServer, shop: AnyCluster, alice: User, phone: str, rings: int
 ) -> None:
     before = alice.quota()
@@ -69,9 +69,9 @@ def test_a_webhook_alone_brings_the_room_and_only_once(
     rung = f"webhook for {payment.transaction_ref}: 200"
     shop.wait(lambda: campay.told.count(rung) == rings, what="the doorbell")
     shop.wait(lambda: state_of(shop, payment.payment_id) == "completed", what="the doorbell's effect")
-    assert alice.quota() == before + ROOM
+    assert alice.quota() == before + BOUGHT_BYTES
     seen = alice.payment(payment.payment_id)
-    assert (seen.status, seen.storage_added, seen.quota_bytes) == ("completed", ROOM, before + ROOM)
+    assert (seen.status, seen.storage_added, seen.quota_bytes) == ("completed", BOUGHT_BYTES, before + BOUGHT_BYTES)
 
 
 def test_a_client_that_knows_only_the_contract_buys(shop: AnyCluster, alice: User) -> None:
@@ -92,7 +92,7 @@ def test_eight_clients_that_look_at_once_are_granted_once(campay: SandboxServer,
     with ThreadPoolExecutor(8) as clients:
         seen = list(clients.map(lambda _: alice.payment(payment.payment_id), range(8)))
     assert {one.status for one in seen} == {"completed"}
-    assert {one.quota_bytes for one in seen} == {before + ROOM}
+    assert {one.quota_bytes for one in seen} == {before + BOUGHT_BYTES}
 
 
 @pytest.mark.parametrize(
@@ -154,7 +154,7 @@ def test_other_clients_get_the_amount_the_totals_and_the_list(shop: AnyCluster, 
     waiting = alice.buy(WAITING)
     after = shop.admin.GetPaymentStats(pb.PaymentStatsRequest(admin_key=key))
     grown = [getattr(after, field.name) - getattr(before, field.name) for field in after.DESCRIPTOR.fields[1:]]
-    assert grown == [2, 1, 1, 0, 10, ROOM]
+    assert grown == [2, 1, 1, 0, 10, BOUGHT_BYTES]
     for status, newest in [("", waiting), ("completed", paid)]:
         (listed,) = shop.admin.GetAllPayments(pb.GetAllPaymentsRequest(admin_key=key, limit=1, status=status)).payments
         assert (listed.payment_id, listed.email) == (newest.payment_id, alice.email)

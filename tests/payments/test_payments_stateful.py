@@ -60,7 +60,7 @@ class Shopping(RuleBasedStateMachine):
         """Check that the next rounds settle every payment, whatever happened before."""
         self.everything_due()
         self.shop.run(self.shop.settling.look_due())
-        self.check_every_money_is_room()
+        self.check_every_payment_is_granted()
         self.shop.close()
 
     # Reading
@@ -196,7 +196,7 @@ class Shopping(RuleBasedStateMachine):
         tiers = [each.tier_id for each in payments if each.state in (State.PENDING, State.PROCESSING)]
         assert len(tiers) == len(set(tiers)), "two payments for one tier are open"
 
-    def check_every_money_is_room(self) -> None:
+    def check_every_payment_is_granted(self) -> None:
         _, payments, grants = self.look()
         for payment in payments:
             if payment.state == State.REFUNDED:
@@ -218,7 +218,7 @@ def campay(monkeypatch: pytest.MonkeyPatch) -> Iterator[SandboxServer]:
 
 
 @pytest.mark.timeout(1800)
-def test_every_money_that_came_is_room_once_whatever_happens_in_between(
+def test_every_money_that_came_is_storage_once_whatever_happens_in_between(
     database: Meta, campay: SandboxServer, pytestconfig: pytest.Config
 ) -> None:
     is_long = pytestconfig.getoption("--soak")

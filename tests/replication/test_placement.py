@@ -196,7 +196,7 @@ def test_an_unwell_node_is_used_while_the_others_do_not_suffice(meta: Meta, tmp_
     asyncio.run(main())
 
 
-def test_with_too_few_nodes_nothing_is_kept_and_it_is_not_told_as_a_lack_of_room(meta: Meta, tmp_path: Path) -> None:
+def test_with_too_few_nodes_nothing_is_kept_and_it_is_not_told_as_a_lack_of_space(meta: Meta, tmp_path: Path) -> None:
     async def main() -> None:
         async with town(meta, tmp_path) as here:
             for node_id in ("node1", "node2"):

@@ -33,7 +33,9 @@ TAKEN = st.lists(st.sampled_from(["east", "west", "node:node0"]), max_size=4)
 @st.composite
 def nodes_and_draws(draw: st.DrawFn, zones: st.SearchStrategy[str] = ZONES) -> list[tuple[Candidate, float]]:
     free = draw(st.lists(st.tuples(FREE, st.booleans(), zones, DRAWS), max_size=12))
-    return [(Candidate(f"node{n}", room, suspect, zone), u) for n, (room, suspect, zone, u) in enumerate(free)]
+    return [
+        (Candidate(f"node{n}", free_bytes, suspect, zone), u) for n, (free_bytes, suspect, zone, u) in enumerate(free)
+    ]
 
 
 def placed(pairs: list[tuple[Candidate, float]], length: int, taken: Collection[str] = ()) -> list[Candidate]:
@@ -42,11 +44,11 @@ def placed(pairs: list[tuple[Candidate, float]], length: int, taken: Collection[
 
 @FEW
 @given(nodes_and_draws(), st.integers(0, TB), TAKEN)
-def test_the_order_is_of_every_node_with_room_and_of_no_other(
+def test_the_order_is_of_every_node_with_space_and_of_no_other(
     pairs: list[tuple[Candidate, float]], length: int, taken: list[str]
 ) -> None:
-    roomy = [node for node, _ in pairs if node.free_bytes >= length and node.free_bytes > 0]
-    assert sorted(node.node_id for node in placed(pairs, length, taken)) == sorted(node.node_id for node in roomy)
+    eligible = [node for node, _ in pairs if node.free_bytes >= length and node.free_bytes > 0]
+    assert sorted(node.node_id for node in placed(pairs, length, taken)) == sorted(node.node_id for node in eligible)
 
 
 @FEW
@@ -60,7 +62,7 @@ def test_a_suspect_comes_after_every_node_that_is_none(
 
 @FEW
 @given(nodes_and_draws(), st.integers(0, TB))
-def test_the_first_nodes_are_in_as_many_zones_as_there_are_with_room(
+def test_the_first_nodes_are_in_as_many_zones_as_there_are_with_space(
     pairs: list[tuple[Candidate, float]], length: int
 ) -> None:
     trusted = [node for node in placed(pairs, length) if not node.is_suspect]
@@ -83,7 +85,7 @@ def test_each_node_is_in_a_zone_that_holds_no_more_copies_than_any_other_left(
 
 @FEW
 @given(nodes_and_draws(st.just("")), st.integers(0, TB))
-def test_without_zones_chance_and_room_alone_decide(pairs: list[tuple[Candidate, float]], length: int) -> None:
+def test_without_zones_chance_and_space_alone_decide(pairs: list[tuple[Candidate, float]], length: int) -> None:
     ranks = {node.node_id: (node.is_suspect, -math.log(draw) / max(node.free_bytes, 1)) for node, draw in pairs}
     found = [ranks[node.node_id] for node in placed(pairs, length)]
     assert found == sorted(found)
@@ -100,8 +102,8 @@ def test_a_copy_goes_to_the_zone_that_holds_fewest_however_full_it_is() -> None:
 def test_the_order_does_not_depend_on_how_the_nodes_were_listed(
     pairs: list[tuple[Candidate, float]], chance: random.Random
 ) -> None:
-    roomy = [pair for pair in pairs if pair[0].free_bytes > 0]
-    assume(len({math.log(draw) / node.free_bytes for node, draw in roomy}) == len(roomy))  # no two tie
+    eligible = [pair for pair in pairs if pair[0].free_bytes > 0]
+    assume(len({math.log(draw) / node.free_bytes for node, draw in eligible}) == len(eligible))  # no two tie
     shuffled = pairs[:]
     chance.shuffle(shuffled)
     assert placed(pairs, 1) == placed(shuffled, 1)

@@ -57,8 +57,8 @@ def cases(draw: st.DrawFn) -> Case:
     free = draw(st.lists(st.integers(0, 300), min_size=len(NODES), max_size=len(NODES)))
     suspects = draw(SOME_NODES)
     takers = {
-        node: Candidate(node, room, node in suspects)
-        for node, room in zip(NODES, free, strict=True)
+        node: Candidate(node, free_bytes, node in suspects)
+        for node, free_bytes in zip(NODES, free, strict=True)
         if node in online and draw(st.booleans())
     }
     return Case(shortages, takers, online, draw(st.lists(st.floats(1e-9, 0.999), min_size=1, max_size=20)))
@@ -76,7 +76,7 @@ def test_no_copy_goes_to_a_node_that_holds_the_chunk_is_barred_from_it_or_takes_
 
 @FEW
 @given(cases())
-def test_no_node_is_sent_more_than_it_has_room_for(case: Case) -> None:
+def test_no_node_is_sent_more_than_it_has_space_for(case: Case) -> None:
     planned: Counter[str] = Counter()
     for order in case.plan():
         planned[order.target] += order.length
@@ -113,7 +113,7 @@ def test_the_rarest_chunk_is_copied_first(case: Case) -> None:
 
 @FEW
 @given(cases())
-def test_every_chunk_that_can_be_read_and_has_a_roomy_node_left_gets_a_copy(case: Case) -> None:
+def test_every_chunk_that_can_be_read_and_has_a_node_with_space_left_gets_a_copy(case: Case) -> None:
     orders = case.plan()
     served = {order.chunk_id for order in orders}
     used: Counter[str] = Counter()
@@ -123,8 +123,8 @@ def test_every_chunk_that_can_be_read_and_has_a_roomy_node_left_gets_a_copy(case
         if shortage.chunk_id in served or not set(shortage.holders) & case.online:
             continue
         for node in case.takers.values():
-            has_room = node.free_bytes - used[node.node_id] >= shortage.length
-            assert not has_room or node.node_id in {*shortage.holders, *shortage.barred}
+            fits = node.free_bytes - used[node.node_id] >= shortage.length
+            assert not fits or node.node_id in {*shortage.holders, *shortage.barred}
 
 
 def shortage(chunk_id: str, *holders: str, missing: int = 1, spread: int = 0, is_urgent: bool = True) -> Shortage:

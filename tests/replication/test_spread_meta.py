@@ -169,7 +169,7 @@ def test_copies_in_one_zone_are_short_of_another_zone(database: Meta, alice: Cal
     assert well not in short(database)
 
 
-def test_a_zone_that_has_no_room_for_the_chunk_is_not_asked_for(database: Meta, alice: Caller) -> None:
+def test_a_zone_that_has_no_space_for_the_chunk_is_not_asked_for(database: Meta, alice: Caller) -> None:
     in_zones(database, node1="a", node2="a", node3="a", node4="b")
     big = put(database, alice, "node1", "node2", length=GB // 2)
     small = put(database, alice, "node1", "node2")

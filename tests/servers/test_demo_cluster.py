@@ -178,7 +178,7 @@ def test_it_shows_the_code_that_a_person_needs_and_keeps_it_out_of_the_logs(demo
 
 
 @pytest.mark.usefixtures("alice")
-def test_a_person_buys_room_with_a_test_number(demo: Demo) -> None:
+def test_a_person_buys_storage_with_a_test_number(demo: Demo) -> None:
     tier, phone = re.findall(r"pay --gateway \S+ buy --tier (\w+) --phone (\d+)", demo.screen)[0]
     bought = demo.shell("pay", "buy", "--tier", tier, "--phone", phone, "--yes", "--json")
     assert bought.returncode == Exit.OK, bought.stderr

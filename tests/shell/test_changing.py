@@ -231,7 +231,7 @@ def test_a_copy_replaces_a_file_only_when_told_so_and_as_its_next_version(alice:
     assert paths(hers) == ["/a", "/b", "/folder/", "/folder/a"]
 
 
-def test_a_copy_that_has_no_room_is_refused_whole(alice: Person, hers: User) -> None:
+def test_a_copy_that_has_no_space_is_refused_whole(alice: Person, hers: User) -> None:
     hers.upload("large", b"x" * 600_000)
     alice.here("cp", "large", "again", exit_code=Exit.LIMIT)
     assert paths(hers) == ["/large"]

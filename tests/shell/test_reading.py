@@ -209,16 +209,16 @@ def test_a_folder_of_several_pages_is_listed_whole(alice: Person) -> None:
     assert len(alice.here("ls", "many").splitlines()) == 1 + MANY
 
 
-def test_sums_and_room_add_up(alice: Person) -> None:
+def test_sums_and_storage_add_up(alice: Person) -> None:
     sums = {entry["path"]: entry for entry in json_of(alice, "du", "--json", "-d", "2", "photos")}
     assert sums["/photos/2026"] == {"path": "/photos/2026", "size": 5000, "files": 1}
     assert sums["/photos"] == {"path": "/photos", "size": 5005, "files": 2}
     assert re.search(r"4\.9 KB +2 files +/photos\n", alice.here("du", "-d", "0", "photos"))
-    room = json_of(alice, "storage", "--json")
+    storage = json_of(alice, "storage", "--json")
     parts = ("live_bytes", "version_bytes", "trash_bytes", "reserved_bytes")
-    assert room["used_bytes"] == sum(room[part] for part in parts)
-    assert room["version_bytes"] == len("meow")
-    assert sum(room["by_type"].values()) == room["used_bytes"]
+    assert storage["used_bytes"] == sum(storage[part] for part in parts)
+    assert storage["version_bytes"] == len("meow")
+    assert sum(storage["by_type"].values()) == storage["used_bytes"]
     assert "older versions" in alice.here("storage")
 
 

@@ -72,7 +72,7 @@ def test_inside_the_shell_commands_are_advised_as_they_are_typed_there(capsys: p
     assert "Enroll first with: enroll a@b.org" in capsys.readouterr().err
 
 
-def test_who_has_no_room_left_is_told_how_to_make_some(capsys: pytest.CaptureFixture[str]) -> None:
+def test_who_has_no_space_left_is_told_how_to_make_some(capsys: pytest.CaptureFixture[str]) -> None:
     error = QuotaExceeded(name="film", needed="2.0 MB", left="1.0 MB", quota="1.0 GB")
     assert "cloudgrpc shell storage" in error.advice
     assert "cloudgrpc pay buy" in error.advice

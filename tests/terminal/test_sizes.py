@@ -6,7 +6,7 @@ import argparse
 
 import pytest
 
-from cloudgrpc.admin.commands.accounts import room
+from cloudgrpc.admin.commands.accounts import quota_change
 from cloudgrpc.terminal.parser import Parser
 from cloudgrpc.terminal.sizes import size
 
@@ -26,7 +26,7 @@ def test_a_script_must_say_which_of_two_sizes_it_means() -> None:
 @pytest.mark.parametrize("word", ["1,5", "1 000", "1,2,3 GB", "1 5 GB", ", GB", "9" * 400 + "GB"])
 def test_a_quota_needs_a_number_and_a_unit(word: str) -> None:
     with pytest.raises(argparse.ArgumentTypeError):
-        room(word)
+        quota_change(word)
 
 
 def test_the_unit_of_an_option_needs_no_quotes() -> None:

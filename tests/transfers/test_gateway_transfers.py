@@ -379,7 +379,7 @@ async def forever() -> memoryview:
     return memoryview(b"x")
 
 
-def test_a_chunk_that_is_given_up_before_its_first_step_gives_its_room_back(gateway: Gateway, alice: Caller) -> None:
+def test_a_chunk_that_is_given_up_before_its_first_step_gives_its_space_back(gateway: Gateway, alice: Caller) -> None:
     """The message after a whole chunk is invalid, and arrives before that chunk is sent to nodes."""
 
     async def work() -> None:
@@ -606,7 +606,7 @@ def test_a_batch_whose_client_has_left_never_ends_its_retry(
     asyncio.run(work())
 
 
-def test_batches_that_wait_for_their_drive_take_no_room_from_others(
+def test_batches_that_wait_for_their_drive_take_no_space_from_others(
     database: Meta, stores: dict[str, FakeNode], alice: Caller
 ) -> None:
     async def work() -> None:

@@ -35,7 +35,7 @@ pytestmark = pytest.mark.quick
 
 ROUNDS = 6  # repetitions of each race
 BACK = RestoreTarget(None)
-ANYHOW = RestoreTarget(None, make_room=True)
+ANYHOW = RestoreTarget(None, resolves_conflicts=True)
 
 
 @pytest.fixture
@@ -174,7 +174,7 @@ def test_a_name_that_is_taken_is_told_or_made_free(database: Meta, alice: Caller
     with pytest.raises(NameTaken):
         restore(database, alice, ids[0], RestoreTarget(None, "a"))
     assert [restore(database, alice, one, ANYHOW) for one in ids[:3]] == [f"/a ({n}).jpg" for n in (2, 3, 4)]
-    assert restore(database, alice, ids[3], RestoreTarget(None, "a", make_room=True)) == "/a (2)"
+    assert restore(database, alice, ids[3], RestoreTarget(None, "a", resolves_conflicts=True)) == "/a (2)"
     assert restore(database, alice, folder, ANYHOW) == "/a (3)"
 
 
@@ -200,7 +200,7 @@ def test_what_cannot_be_restored_stays_in_the_trash_untouched(database: Meta, al
         (NotInTrash, alice.root_id, BACK),
         (NotInTrash, trashed(database, bob, "bobs", 1), ANYHOW),
         (OtherDrive, file_id, RestoreTarget(theirs)),
-        (Missing, file_id, RestoreTarget(trashed_folder, make_room=True)),
+        (Missing, file_id, RestoreTarget(trashed_folder, resolves_conflicts=True)),
         (Missing, file_id, RestoreTarget(live)),
         (TooDeep, trashed_folder, RestoreTarget(inner)),
         (PathTooLong, file_id, RestoreTarget(None, "x" * 60)),

@@ -213,7 +213,7 @@ def test_more_or_less_than_the_chunks_announced_is_refused_and_whole_chunks_stay
 # Ending
 
 
-def test_a_cancelled_upload_frees_its_room(alice: User) -> None:
+def test_a_cancelled_upload_frees_its_space(alice: User) -> None:
     upload = Unfinished(alice, "film", FILM)
     upload.put(0, 1)
     upload.cancel()
@@ -313,7 +313,7 @@ def test_the_owner_of_a_shared_folder_pays_and_may_end_the_share(alice: User) ->
     assert alice.cluster.used_bytes(bob.email) == (0, 0)
 
 
-def test_room_is_reserved_to_the_byte_when_an_upload_begins(alice: User) -> None:
+def test_storage_is_reserved_to_the_byte_when_an_upload_begins(alice: User) -> None:
     limit_quota(alice, 2 * len(FILM))
     first = Unfinished(alice, "first", FILM)
     with refused("RESOURCE_EXHAUSTED", "quota_exceeded"):

@@ -287,7 +287,7 @@ def test_a_refused_upload_changes_nothing(database: Meta, alice: Caller) -> None
     assert database.digest() == found
 
 
-def test_a_new_version_needs_room_of_its_own_since_the_old_one_stays(database: Meta, alice: Caller) -> None:
+def test_a_new_version_needs_space_of_its_own_since_the_old_one_stays(database: Meta, alice: Caller) -> None:
     file_id = database.put(alice, "a", 600)
     with pytest.raises(QuotaExceeded):
         database.begin(alice, "a", 500)

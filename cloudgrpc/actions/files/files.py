@@ -116,8 +116,8 @@ class Files:
         await self._db.run(changes.purge, person, entry_id, how)
         return False
 
-    async def room(self, person: Person) -> StorageUsage:
-        return await self._db.read(files.room, person.account_id)
+    async def storage_usage(self, person: Person) -> StorageUsage:
+        return await self._db.read(files.storage_usage, person.account_id)
 
     async def set_auto_free(self, person: Person, *, is_on: bool) -> None:
         await self._db.run(auto_free.choose, person, is_on=is_on)

@@ -39,7 +39,7 @@ class QuotaChange:
         return min(MOST, max(0, before + self.size)) if self.is_change else self.size
 
 
-def room(word: str) -> QuotaChange:
+def quota_change(word: str) -> QuotaChange:
     """Parse a quota, such as 500MB, or a change of the quota, such as +1GB. Raises: argparse.ArgumentTypeError."""
     text = plain_number(word)
     sign, amount = (text[0], text[1:].strip()) if CHANGE.fullmatch(text) else ("", text)
@@ -51,7 +51,7 @@ def room(word: str) -> QuotaChange:
 
 def whole_size(word: str) -> int:
     """Parse a size that has a unit and no sign. Raises: argparse.ArgumentTypeError."""
-    typed = room(word)
+    typed = quota_change(word)
     if typed.is_change:
         raise argparse.ArgumentTypeError("needs a size without + or -, such as 2GB")
     return typed.size
@@ -65,7 +65,7 @@ def parsed(words: Sequence[str]) -> argparse.Namespace:
     args: argparse.Namespace = parser.parse_args(arguments)
     if words[0] == QUOTA:
         try:
-            args.room = room(" ".join(args.size))
+            args.quota_change = quota_change(" ".join(args.size))
         except argparse.ArgumentTypeError as error:
             parser.error(str(error))
     return args
@@ -146,7 +146,7 @@ def _add_who(parser: Parser) -> None:
 def _set_quota(client: AdminClient, args: argparse.Namespace) -> None:
     terminal.check_can_ask(args)
     before = client.account(args.who)
-    quota = args.room.after(before.storage_allocated)
+    quota = args.quota_change.after(before.storage_allocated)
     preview = [] if args.yes else quota_preview(before, quota, client.status())
     if not common.confirm_unless_yes(args, preview, "Change the quota?"):
         return

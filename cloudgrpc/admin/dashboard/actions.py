@@ -110,7 +110,7 @@ def of_user(who: str, client: AdminClient) -> Step:
 def _ask_quota(client: AdminClient, user: pb.UserInfo, *faults: str) -> Step:
     def preview(typed: str) -> Step:
         try:
-            quota = accounts.room(typed).after(user.storage_allocated)
+            quota = accounts.quota_change(typed).after(user.storage_allocated)
         except argparse.ArgumentTypeError as error:
             return _ask_quota(client, user, str(error))
         lines = [*accounts.quota_preview(user, quota, client.status()), "Change the quota?"]

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 INK = "#10151f"  # colour of text on a coloured background
-ROOMY = 110  # columns; a wider terminal explains the keys in more words
+WIDE_COLUMNS = 110  # a wider terminal explains the keys in more words
 # Key, its meaning, and what wide terminals add to the meaning.
 KEYS = [
     ("s", "Status", ""),
@@ -79,10 +79,10 @@ def banner(sight: Sight, width: int) -> Text:
 
 def keys(width: int, is_paused: bool) -> Text:
     """Return the last line of the dashboard: each key and its meaning."""
-    gap = "   " if width >= ROOMY else " "
+    gap = "   " if width >= WIDE_COLUMNS else " "
     line = Text()
     for key, words, more in KEYS:
-        does = "Resume" if key == "m" and is_paused else f"{words}{more}" if width >= ROOMY else words
+        does = "Resume" if key == "m" and is_paused else f"{words}{more}" if width >= WIDE_COLUMNS else words
         line.append(gap if line else "")
         line.append(key, f"bold {WARN if key == 'm' and is_paused else LABEL}")
         line.append(f" {does}")

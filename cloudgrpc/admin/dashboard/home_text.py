@@ -125,10 +125,10 @@ def _nodes(nodes: Sequence[pb.NodeInfo], width: int, most: int) -> list[Text]:
         ]
     bar_cells = WIDE_BAR if width >= WIDE else node_text.BAR
     head, *rows = charts.aligned(node_text.titles(nodes), node_text.rows(nodes, bar_cells), node_text.RIGHT)
-    has_room = len(nodes) <= most - 1
-    order = range(len(nodes)) if has_room else sorted(range(len(nodes)), key=lambda at: node_text.is_well(nodes[at]))
-    shown = [_node(nodes[at], rows[at], width) for at in order][: most - 1 if has_room else most - 2]
-    more = [] if has_room else [Text(f"and {len(nodes) - len(shown)} more: press n", FAINT)]
+    all_fit = len(nodes) <= most - 1
+    order = range(len(nodes)) if all_fit else sorted(range(len(nodes)), key=lambda at: node_text.is_well(nodes[at]))
+    shown = [_node(nodes[at], rows[at], width) for at in order][: most - 1 if all_fit else most - 2]
+    more = [] if all_fit else [Text(f"and {len(nodes) - len(shown)} more: press n", FAINT)]
     return [fitted(Text(head, f"bold {LABEL}"), width), *shown, *more]
 
 

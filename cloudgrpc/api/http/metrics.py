@@ -101,7 +101,7 @@ class NodeFigures(_Figures):
             self._metrics = [_single("disk_up", "Whether the disk answers.", 0)]
 
     async def _disk(self) -> list[Metric]:
-        usage, disk = await self._store.usage(), await self._store.room()
+        usage, disk = await self._store.usage(), await self._store.free_space()
         return [
             _single("disk_up", "Whether the disk answers.", 1),
             _single("disk_used_bytes", "Bytes of the chunks kept.", usage.used_bytes),

@@ -74,18 +74,18 @@ class Source:
             attributes=message_of(self.attributes),
         )
 
-    def read(self, start: int, room: memoryview) -> None:
-        """Fill `room` with the file's bytes from `start` on, and hash those that follow the hashed part.
+    def read(self, start: int, buffer: memoryview) -> None:
+        """Fill `buffer` with the file's bytes from `start` on, and hash those that follow the hashed part.
 
         Raises: FileChanged, OSError.
         """
         with self._lock:
-            self._read(start, room)
+            self._read(start, buffer)
             if start <= self.hashed:
-                self._digest.update(room[self.hashed - start :])
-                self.hashed = max(self.hashed, start + len(room))
+                self._digest.update(buffer[self.hashed - start :])
+                self.hashed = max(self.hashed, start + len(buffer))
             # A short upload is complete with its last byte. A long one is checked before it is finished.
-            if self._on_grown and start + len(room) == self.size <= LONG_BYTES:
+            if self._on_grown and start + len(buffer) == self.size <= LONG_BYTES:
                 self.check_unchanged()
 
     def part(self, start: int, length: int) -> memoryview:

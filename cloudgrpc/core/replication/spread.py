@@ -68,7 +68,7 @@ class Lack:
     counted: int  # existing copies that count
     copies: int  # missing copies
     zones: int  # how many more zones should have a copy
-    room_bytes: int  # the most free bytes on any node that could take a copy
+    max_free_bytes: int  # the most free bytes on any node that could take a copy
     is_urgent: bool  # False if enough copies are readable, though some are on draining nodes or share a zone
 
     @property
@@ -105,8 +105,8 @@ def lacking(holders: Collection[str], members: Mapping[str, Member], wanted: int
     if not takers or not copies + more_zones:
         return None
     readable = sum(member.is_online or member.counts for member in there)
-    room_bytes = max(member.free_bytes for member in takers)
-    return Lack(len(counted), copies, more_zones, room_bytes, is_urgent=readable < wanted)
+    max_free_bytes = max(member.free_bytes for member in takers)
+    return Lack(len(counted), copies, more_zones, max_free_bytes, is_urgent=readable < wanted)
 
 
 def by_scarcest(survey: Survey, groups: Iterable[Group]) -> dict[str, list[Group]]:

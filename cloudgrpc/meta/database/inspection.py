@@ -70,9 +70,8 @@ class SqliteLook:
 class PostgresLook:
     """The state of a PostgreSQL database.
 
-    `clock` is the server's time in seconds since 1970, and `asked_at` is this machine's time at the same moment. `room`
-    is the limit of connections, and `taken` is how many exist. `unusable` are tables that this user may not read and
-    write.
+    `clock` is the server's time in seconds since 1970, and `asked_at` is this machine's time at the same moment.
+    `taken` is how many connections exist. `unusable` are tables that this user may not read and write.
     """
 
     major: int
@@ -82,7 +81,7 @@ class PostgresLook:
     encoding: str
     steps: list[str]
     may_create: bool
-    room: int
+    max_connections: int
     taken: int
     is_durable: bool
     is_standby: bool

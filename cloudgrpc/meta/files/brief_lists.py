@@ -47,11 +47,11 @@ def page(person: Person, folder_id: str, after: tuple[str, str, str] | None, lim
     first = files.page(person, folder_id, with_trash=False, after=after, limit=limit, kinds=("folder",))
     if first.last:
         return BriefPage(first.folders, [], first.last)
-    room, key = limit - len(first.folders), after[1] if after and after[0] == "file" else ""
-    found = _FILES.all(folder_id=folder_id or person.root_id, key=key, limit=room + 1)
-    if len(found) <= room:
+    remaining, key = limit - len(first.folders), after[1] if after and after[0] == "file" else ""
+    found = _FILES.all(folder_id=folder_id or person.root_id, key=key, limit=remaining + 1)
+    if len(found) <= remaining:
         return BriefPage(first.folders, found, None)
-    if not room:
+    if not remaining:
         return BriefPage(first.folders, [], ("folder", name_key(first.folders[-1].name), first.folders[-1].folder_id))
-    file_id, name, *_ = found[room - 1]
-    return BriefPage(first.folders, found[:room], ("file", name_key(name), file_id))
+    file_id, name, *_ = found[remaining - 1]
+    return BriefPage(first.folders, found[:remaining], ("file", name_key(name), file_id))

@@ -278,7 +278,7 @@ def pieces(version_id: str, after: int, limit: int, seal: Seal | None = None) ->
     ]
 
 
-def room(account_id: str) -> StorageUsage:
+def storage_usage(account_id: str) -> StorageUsage:
     """Return the account's quota and how much of it is used."""
     account = Account.get_by_id(account_id)
     freeable_bytes = past.measure(account_id).total_bytes if account.auto_free else 0

@@ -51,7 +51,7 @@ class RestoreTarget:
 
     folder_id: str | None  # None is the folder that it was deleted from, "" is the root folder
     name: str = ""  # "" keeps the name
-    make_room: bool = False  # use the root folder if the folder is gone, and add a number to a taken name
+    resolves_conflicts: bool = False  # use the root folder if the folder is gone, and add a number to a taken name
 
 
 @dataclass(frozen=True)
@@ -140,7 +140,7 @@ def restore_since(
     for one in recent:
         with suppress(TooDeep, PathTooLong):  # both are raised before any change
             place = Entry.get_by_id(one.entry_id).trashed_from_id, one.name
-            restore(person, one.entry_id, RestoreTarget(None, make_room=True), limits)
+            restore(person, one.entry_id, RestoreTarget(None, resolves_conflicts=True), limits)
             entry = Entry.get_by_id(one.entry_id)
             restored += 1
             displaced += (entry.parent_id, entry.name) != place
@@ -225,7 +225,7 @@ def _folder_for(person: Person, entry: Entry, place: RestoreTarget) -> Reached:
     try:
         return tree.reach_folder(person, entry.trashed_from_id or entry.parent_id or "")
     except Missing as error:
-        if place.make_room:
+        if place.resolves_conflicts:
             return tree.reach_folder(person, "")
         raise PlaceGone(name=entry.name) from error
 
@@ -235,6 +235,6 @@ def _name_for(entry: Entry, folder: Reached, place: RestoreTarget) -> str:
     name = place.name or entry.name
     if tree.live_child(folder.entry_id, name) is None:
         return name
-    if not place.make_room:
+    if not place.resolves_conflicts:
         raise NameTaken(name=name)
     return paths.free_name(name, lambda candidate: tree.live_child(folder.entry_id, candidate) is not None)

@@ -110,7 +110,7 @@ def short(survey: Survey, limit: int, waiting: Collection[str] = frozenset()) ->
     ranks: dict[tuple[bool, int, int], list[Group]] = {}
     for group, lack in lacks.items():
         if lack:
-            ranks.setdefault((not lack.is_urgent, lack.counted, -lack.room_bytes), []).append(group)
+            ranks.setdefault((not lack.is_urgent, lack.counted, -lack.max_free_bytes), []).append(group)
     candidates = spread.find(survey, [(ranks[rank], -rank[2]) for rank in sorted(ranks)], limit + len(waiting))
     chosen = [one for one in candidates if one.chunk_id not in waiting][:limit]
     barred = _barred([one.chunk_id for one in chosen]) if chosen else {}

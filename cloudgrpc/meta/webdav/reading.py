@@ -57,7 +57,7 @@ def find(request: DavRequest, *, with_usage: bool) -> tuple[Place, Resource]:
     place = _existing(request)
     resource = _resource(request.person, place)
     if with_usage and place.entry and place.entry.is_folder and place.entry.is_own:
-        resource = replace(resource, usage=files.room(place.drive_id))
+        resource = replace(resource, usage=files.storage_usage(place.drive_id))
     return place, resource
 
 
@@ -120,7 +120,7 @@ def target_at(request: DavRequest, place: Place) -> UploadTarget:
 
 def upload_limit(person: Caller, target: UploadTarget, keep: int) -> int:
     """Return how many bytes an upload may have."""
-    usage = files.room(target.drive_id)
+    usage = files.storage_usage(target.drive_id)
     freed = 0 if target.is_new else versions.freed_by_next(target.drive_id, target.parent_id, person, keep)
     by_freeing = usage.allocated_bytes - usage.kept_bytes if person.account_id == target.drive_id else 0
     return max(by_freeing, max(0, usage.allocated_bytes - usage.used_bytes) + freed)

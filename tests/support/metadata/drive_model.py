@@ -164,7 +164,7 @@ class Model:
         if standing is None:
             self._check_place(parent, name)
         self._check_version(standing, expected)
-        self._check_room(parent.owner, content[1])
+        self._check_quota(parent.owner, content[1])
 
         def made(entry_id: str) -> None:
             if standing is None:
@@ -208,7 +208,9 @@ class Model:
         for thing in self.trash_of(person):
             self._remove(thing.entry_id)
 
-    def restore(self, person: str, entry_id: str, folder_id: str | None, name: str, *, make_room: bool) -> None:
+    def restore(
+        self, person: str, entry_id: str, folder_id: str | None, name: str, *, resolves_conflicts: bool
+    ) -> None:
         _refuse(not self.is_in_trash_of(person, entry_id), NotInTrash)
         thing = self.things[entry_id]
         if folder_id is not None:
@@ -216,11 +218,11 @@ class Model:
             _refuse(target.permission != "own", OtherDrive)
         else:
             place = self.view(person, thing.trashed_from or thing.parent or "")
-            _refuse(place is None and not make_room, PlaceGone)
+            _refuse(place is None and not resolves_conflicts, PlaceGone)
             target = place or self._reach(person, "")
         name = name or thing.name
         taken = self.held_by(target.thing.entry_id)
-        _refuse(name in taken and not make_room, NameTaken)
+        _refuse(name in taken and not resolves_conflicts, NameTaken)
         if name in taken:
             name = paths.free_name(name, taken.__contains__)
         self._check_place(target.thing, name, thing)
@@ -246,7 +248,7 @@ class Model:
         if standing is None:
             self._check_place(target, name, source)
         held = self.below(entry_id)
-        self._check_room(target.owner, sum(one.versions[one.newest][1] for one in held if one.versions))
+        self._check_quota(target.owner, sum(one.versions[one.newest][1] for one in held if one.versions))
 
         def made(id_of: Callable[[str, str], str]) -> None:
             if standing is not None and source.versions:
@@ -269,7 +271,7 @@ class Model:
         _refuse(number not in file.versions, VersionUnknown)
         content = file.versions[number]
         if content[0] != file.versions[file.newest][0]:
-            self._check_room(file.owner, content[1])
+            self._check_quota(file.owner, content[1])
             self._add_version(file, content, person)
         return file.newest
 
@@ -325,7 +327,7 @@ class Model:
         if expected is not None and not (thing and thing.is_folder):
             _refuse((thing.newest if thing else 0) != expected, VersionMoved)
 
-    def _check_room(self, owner: str, size: int) -> None:
+    def _check_quota(self, owner: str, size: int) -> None:
         _refuse(size > self.quotas[owner] - self.used(owner), QuotaExceeded)
 
     def _check_place(self, folder: Thing, name: str, thing: Thing | None = None) -> None:

@@ -23,7 +23,7 @@ class StorageService(StorageServiceServicer):
 
     async def GetStorageInfo(self, request: pb.StorageInfoRequest, _context: Context) -> pb.StorageInfoResponse:
         caller = await self._accounts.reader(request.session_token)
-        storage = await self._files.room(caller)
+        storage = await self._files.storage_usage(caller)
         return pb.StorageInfoResponse(
             success=True,
             allocated_bytes=storage.allocated_bytes,
