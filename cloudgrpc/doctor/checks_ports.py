@@ -48,7 +48,7 @@ def look(config: Config) -> Iterator[Finding]:
     else:
         yield is_free
         is_ours = False
-        if (config.data_folder / "gateway.lock").exists() and is_free.standing == "ok":
+        if (config.data_folder / "gateway.lock").exists() and is_free.status == "ok":
             yield note(GATEWAY, "not running on this machine", "Start it with: cloudgrpc gateway")
     yield from _check_other_ports(config, is_ours=is_ours)
 
@@ -82,7 +82,7 @@ def _check_other_ports(config: Config, *, is_ours: bool) -> Iterator[Finding]:
         found = _check_port(host, port, flag)
         if found is None:
             yield _judge_user(config, host, port, flag, is_ours=is_ours)
-        elif is_ours and found.standing == "ok":
+        elif is_ours and found.status == "ok":
             words = f"the gateway runs, but does not listen on {rpc.address(host, port)}"
             yield note(PORTS, words, f"{flag} was changed after its start. Restart the gateway.")
         else:

@@ -21,7 +21,7 @@ class Finding:
     """One result of a check. `check`: what was checked. `to_do`: advice, or "" if there is nothing to do."""
 
     check: str
-    standing: CheckStatus
+    status: CheckStatus
     words: str
     to_do: str = ""
 

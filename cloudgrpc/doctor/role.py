@@ -12,7 +12,6 @@ import sys
 import textwrap
 import threading
 import time
-from dataclasses import asdict
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -83,7 +82,7 @@ def run(load: Callable[[list[str]], Config], args: argparse.Namespace) -> int:
             _show(unknown)
     _sum_up(found, is_json=args.json, to_do=_left_to_do(found) if args.production else None)
     sys.stdout.flush()
-    code = Exit.FAILED if any(each.standing is CheckStatus.WRONG for each in found) else Exit.OK
+    code = Exit.FAILED if any(each.status is CheckStatus.WRONG for each in found) else Exit.OK
     if any(check.is_running for check in checks):
         os._exit(code)  # a normal exit would wait for threads that hang, for example in a DNS lookup
     return code
@@ -101,15 +100,15 @@ def _start_checks(config: Config, args: argparse.Namespace) -> list[RunningCheck
 
 def _for_production(finding: Finding) -> Finding:
     """Count missing mail as a problem, because people cannot sign in without it."""
-    is_needed = (finding.check, finding.standing) == ("mail", CheckStatus.NOTE)
+    is_needed = (finding.check, finding.status) == ("mail", CheckStatus.NOTE)
     return wrong(finding.check, finding.words, finding.to_do) if is_needed else finding
 
 
 def _left_to_do(found: list[Finding]) -> list[Finding]:
     """Return one finding for each piece of advice, problems before notes."""
     first: dict[str, Finding] = {}
-    for each in sorted(found, key=lambda each: each.standing is not CheckStatus.WRONG):
-        if each.to_do or each.standing is CheckStatus.WRONG:
+    for each in sorted(found, key=lambda each: each.status is not CheckStatus.WRONG):
+        if each.to_do or each.status is CheckStatus.WRONG:
             first.setdefault(each.to_do or each.words, each)
     return list(first.values())
 
@@ -183,7 +182,7 @@ def _settings(load: Callable[[list[str]], Config], args: argparse.Namespace) -> 
 
 def _show(findings: Iterable[Finding]) -> None:
     for each in findings:
-        sign = render.styled(f"{each.standing:<5}", SIGNS[each.standing])
+        sign = render.styled(f"{each.status:<5}", SIGNS[each.status])
         print(f"{sign}  {each.check:<14}{_folded(each.words)}")
         if each.to_do:
             print(f"{'':{MARGIN}}{render.styled(f'> {_folded(each.to_do, 2)}', render.DIM)}")
@@ -201,8 +200,8 @@ def _folded(text: str, more: int = 0) -> str:
 
 
 def _sum_up(found: list[Finding], *, is_json: bool, to_do: list[Finding] | None) -> None:
-    problems = sum(each.standing is CheckStatus.WRONG for each in found)
-    notes = sum(each.standing is CheckStatus.NOTE for each in found)
+    problems = sum(each.status is CheckStatus.WRONG for each in found)
+    notes = sum(each.status is CheckStatus.NOTE for each in found)
     if is_json:
         facts = {"version": __version__, "wrong": problems, "notes": notes, "checks": list(_facts(found))}
         render.print_json(facts if to_do is None else facts | {"to_do": list(_facts(to_do))})
@@ -215,13 +214,13 @@ def _sum_up(found: list[Finding], *, is_json: bool, to_do: list[Finding] | None)
     if to_do is not None:
         print("\nLeft to do:" if to_do else "Nothing is left to do.")
         for each in to_do:
-            urgency = "must" if each.standing is CheckStatus.WRONG else "should"
+            urgency = "must" if each.status is CheckStatus.WRONG else "should"
             print(f"{urgency:<7}{each.check:<14}{_folded(each.to_do or each.words)}")
 
 
 def _facts(found: list[Finding]) -> Iterator[dict[str, str]]:
     for each in found:
-        yield asdict(each) | {"standing": str(each.standing)}
+        yield {"check": each.check, "standing": str(each.status), "words": each.words, "to_do": each.to_do}
 
 
 def _count(number: int, noun: str) -> str:

@@ -246,7 +246,7 @@ def test_a_repair_does_not_flood_the_events_but_each_is_shown_to_whoever_asks_fo
     assert watched(drive, script) is None
 
 
-def standing(text: str) -> tuple[str, str]:
+def without_clock(text: str) -> tuple[str, str]:
     """Return what must not change while paused: the time of the figures, and all lines but the first."""
     head, _, rest = text.partition("\n")
     return head.partition("PAUSED as of ")[2][: len("12:34:56")], rest
@@ -261,12 +261,12 @@ def test_nothing_moves_while_monitoring_is_stopped(drive: Cluster) -> None:
         try:
             await seen.pilot.pause(EVERY_S + 0.5)
             await seen.press("m")
-            before = standing(await seen.wait("PAUSED as of ", "m Resume"))
+            before = without_clock(await seen.wait("PAUSED as of ", "m Resume"))
         finally:
             drive.resume("gateway")  # the answers to earlier requests arrive only now
         await asyncio.to_thread(alice.upload, "paused.bin", b"meanwhile")
         await seen.pilot.pause(EVERY_S + 0.5)
-        assert standing(seen.text) == before, "all but the clock"
+        assert without_clock(seen.text) == before, "all but the clock"
         deadline = time.monotonic() + PATIENCE_S
         # The first answer may still have the old number.
         while "2 files" not in seen.text and time.monotonic() < deadline:

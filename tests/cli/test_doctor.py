@@ -46,9 +46,9 @@ class Told:
         self.code = code
         self.document = document
 
-    def of(self, check: str, standing: str) -> str:
+    def of(self, check: str, status: str) -> str:
         """Return the texts and advice of one check's findings with this standing: "ok", "note" or "wrong"."""
-        found = [each for each in self.document["checks"] if (each["check"], each["standing"]) == (check, standing)]
+        found = [each for each in self.document["checks"] if (each["check"], each["standing"]) == (check, status)]
         return "\n".join(f"{each['words']}\n{each['to_do']}" for each in found)
 
     @property
@@ -330,9 +330,9 @@ def test_a_gateway_beyond_this_machine_needs_certificates(ask: Doctor) -> None:
 
 
 def test_a_clock_beside_others_is_judged_and_told() -> None:
-    assert checks_machine.judge_skew(-29, "Campay's").standing == "ok"
+    assert checks_machine.judge_skew(-29, "Campay's").status == "ok"
     behind = checks_machine.judge_skew(-31.4, "Campay's")
-    assert (behind.standing, behind.words[:22]) == ("wrong", "31 s behind Campay's; ")
+    assert (behind.status, behind.words[:22]) == ("wrong", "31 s behind Campay's; ")
     assert "31 s before" in checks_machine.judge_skew(31, "the database's").words
 
 

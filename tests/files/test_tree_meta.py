@@ -59,16 +59,16 @@ def test_the_pages_of_any_size_put_together_are_the_whole_list(
     database: Meta, made: list[tuple[str, str, bool]], page_size: int, with_trash: bool
 ) -> None:
     person = database.enroll()
-    standing: dict[str, str] = {}
+    existing: dict[str, str] = {}
     wanted: Counter[tuple[str, str, bool]] = Counter()
     for kind, name, is_trashed in made:
-        if name in standing:
+        if name in existing:
             continue
         entry_id = database.put(person, name) if kind == "file" else make_folder(database, person, name)
         if is_trashed:
             database.run(changes.trash, person, entry_id)
         else:
-            standing[name] = entry_id
+            existing[name] = entry_id
         if with_trash or not is_trashed:
             wanted[kind, name, is_trashed] += 1
 

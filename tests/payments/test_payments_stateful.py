@@ -187,9 +187,9 @@ class Shopping(RuleBasedStateMachine):
     def the_laws_hold(self) -> None:
         quota, payments, grants = self.look()
         made = list(self.campay.sandbox.transactions.values())
-        standing = {each.payment_id: each.storage_bytes for each in grants.values() if each.taken_back_at is None}
-        assert quota == self.at_first + sum(standing.values())
-        assert {*standing} == {each.payment_id for each in payments if each.state == State.COMPLETED}
+        granted = {each.payment_id: each.storage_bytes for each in grants.values() if each.taken_back_at is None}
+        assert quota == self.at_first + sum(granted.values())
+        assert {*granted} == {each.payment_id for each in payments if each.state == State.COMPLETED}
         assert {*grants} <= {each.external_reference for each in made if each.status == "SUCCESSFUL"}
         asked = [each.external_reference for each in made]
         assert len(asked) == len(set(asked)), "Campay was asked twice to collect"

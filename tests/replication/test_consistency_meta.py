@@ -125,8 +125,8 @@ def test_what_nodes_must_hold_is_told_stretch_by_stretch(database: Meta, alice: 
 
 def test_lost_files_are_named_with_their_owner(database: Meta, alice: Caller) -> None:
     assert database.read(consistency.lost, 100) == consistency.Lost(0, 0, [])
-    standing = {name: file_id for file_id, name in database.rows("SELECT entry_id, name FROM entry")}
-    lost = [database.chunks_of(standing[name])[0] for name in ("trashed", "in it")]
+    existing = {name: file_id for file_id, name in database.rows("SELECT entry_id, name FROM entry")}
+    lost = [database.chunks_of(existing[name])[0] for name in ("trashed", "in it")]
     (newest,) = database.rows("SELECT chunk_id FROM extent WHERE length = 5")[:1]
     (older,) = database.rows("SELECT DISTINCT chunk_id FROM extent WHERE length = 20")
     for chunk_id in [*lost, newest[0], older[0]]:

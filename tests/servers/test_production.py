@@ -87,9 +87,9 @@ def run(tmp_path, monkeypatch, capsys):
 
 @pytest.fixture
 def problems(run):
-    def ask(site=None, flags="--production", standing="wrong", **settings):
+    def ask(site=None, flags="--production", status="wrong", **settings):
         checks = json.loads(run(f"doctor --json {flags}", site, **settings)[1])["checks"]
-        return {each["check"]: each["words"] for each in checks if each["standing"] == standing}
+        return {each["check"]: each["words"] for each in checks if each["standing"] == status}
 
     return ask
 
@@ -133,7 +133,7 @@ def test_the_public_address_is_tried_from_outside(site, problems):
     assert "rate limit" in problems(site, gateway_behind_proxy=False)["tls"]
     with SandboxServer() as sandbox:
         campay = sandbox.variables()
-        assert "checks signatures" in problems(site, standing="ok", **campay)["webhook"]
+        assert "checks signatures" in problems(site, status="ok", **campay)["webhook"]
         found = problems(site, f"--production --webhook {site.url}/", **campay)
     assert "answers with 200" in found["webhook"]
     assert "sandbox mode" in found["payments"]
@@ -157,7 +157,7 @@ def test_the_checklist_ends_with_what_is_left_and_creates_nothing(run, postgres_
 
 
 @pytest.mark.parametrize(
-    ("sizes", "last", "standing"),
+    ("sizes", "last", "status"),
     [
         ([10, 10, 10], {}, "ok"),
         ([7, 7, 7, 7], {}, "ok"),
@@ -166,15 +166,15 @@ def test_the_checklist_ends_with_what_is_left_and_creates_nothing(run, postgres_
         *(([99, 99, 99], {state: "x"}, "wrong") for state in ("offline_since", "draining_since", "reason")),
     ],
 )
-def test_two_copies_of_ten_bytes_must_fit_without_the_largest_node(sizes, last, standing):
+def test_two_copies_of_ten_bytes_must_fit_without_the_largest_node(sizes, last, status):
     nodes = [pb.NodeInfo(storage_capacity=size) for size in sizes]
     nodes[-1].MergeFrom(pb.NodeInfo(**last))
-    assert judge_space(nodes, 2, 10).standing == standing
+    assert judge_space(nodes, 2, 10).status == status
 
 
 def test_only_a_connected_synchronous_standby_is_enough():
     states = [(1, True), (1, False), (0, True), (0, False)]
-    assert [judge_standbys(*state).standing for state in states] == ["ok", "wrong", "wrong", "note"]
+    assert [judge_standbys(*state).status for state in states] == ["ok", "wrong", "wrong", "note"]
 
 
 def test_systemd_accepts_the_units(tmp_path):

@@ -47,7 +47,7 @@ def test_a_clock_that_was_ahead_destroys_nothing_and_holds_nothing_back(
     assert "jumped 35 days ahead" in recent
     assert "enrolled" not in recent
     settings = config.load(environment=cluster.environment(data_folder=cluster.data), folder=cluster.logs)
-    assert any(one.standing == "wrong" and "jumped 35 days" in one.words for one in checks_database.look(settings))
+    assert any(one.status == "wrong" and "jumped 35 days" in one.words for one in checks_database.look(settings))
 
     again = cluster.login(alice.email)
     SessionStore(config_folder()).remember(cluster.address, SignIn(again.email, again.token))

@@ -134,10 +134,10 @@ def test_the_root_folder_is_not_shared(database: Meta, alice: Caller, bob: Calle
 
 def test_an_end_lies_ahead(database: Meta, alice: Caller, bob: Caller) -> None:
     file_id = database.put(alice, "a", 1)
-    standing = share(database, alice, file_id, bob)
+    existing = share(database, alice, file_id, bob)
     with pytest.raises(InvalidField, match="until"):
         share(database, alice, file_id, bob, Terms("write", database.run(now)))
-    assert [(one.share_id, one.terms) for one in with_me(database, bob)] == [(standing, READ)]
+    assert [(one.share_id, one.terms) for one in with_me(database, bob)] == [(existing, READ)]
 
 
 # Ending

@@ -434,9 +434,9 @@ def test_the_version_expected_at_the_end_counts_in_place_of_that_of_the_beginnin
     database.put(alice, "film", 8)
     for upload_id, beginning_with in zip(begun, (None, 1), strict=True):
         send(database, upload_id, 0, 1, 2, 3)
-        standing = 2 + begun.index(upload_id)
+        current = 2 + begun.index(upload_id)
         found = database.digest()
-        for expected in (0, 1, standing + 1):
+        for expected in (0, 1, current + 1):
             with pytest.raises(VersionMoved):
                 database.run(sessions.check_finishable, alice, upload_id, 1, expected)
             with pytest.raises(VersionMoved):
@@ -445,9 +445,9 @@ def test_the_version_expected_at_the_end_counts_in_place_of_that_of_the_beginnin
         if beginning_with is not None:
             with pytest.raises(VersionMoved):
                 database.run(finishing(database, alice, upload_id))
-        answer = database.run(finishing(database, alice, upload_id, expected=standing))
-        assert answer.version == standing + 1
-        assert database.run(finishing(database, alice, upload_id, expected=standing)) == answer, "the first answer"
+        answer = database.run(finishing(database, alice, upload_id, expected=current))
+        assert answer.version == current + 1
+        assert database.run(finishing(database, alice, upload_id, expected=current)) == answer, "the first answer"
 
 
 def test_of_an_end_and_a_chunk_sent_again_at_once_nothing_is_lost(database: Meta, alice: Caller) -> None:

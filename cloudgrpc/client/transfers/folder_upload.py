@@ -122,7 +122,7 @@ class TreeUpload:
                 return
             folder_id = folder.folder_id or ""
             is_few = folder.parent is None and len(wanted) <= FEW
-            named = (standing_file(self._session, folder_id, name) for name in wanted)
+            named = (existing_file(self._session, folder_id, name) for name in wanted)
             try:
                 there = named if is_few else _files_in(self._session, folder_id)
                 self._existing_files[folder] = {name_key(file.filename): file for file in there if file}
@@ -179,7 +179,7 @@ class TreeUpload:
         return True
 
 
-def standing_file(session: Session, folder_id: str, name: str) -> pb.FileEntry | None:
+def existing_file(session: Session, folder_id: str, name: str) -> pb.FileEntry | None:
     """Return the file with this name in a folder of the drive, or None."""
     try:
         reply = _resolve(session, folder_id, name)

@@ -6,7 +6,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.transfers.attributes import update_in_drive
-from cloudgrpc.client.transfers.folder_upload import standing_file
+from cloudgrpc.client.transfers.folder_upload import existing_file
 from cloudgrpc.client.transfers.parallel import Outcome, WorkerPool
 from cloudgrpc.core.files.sync import Action, Item, Step
 from cloudgrpc.errors import Missing, NameTaken, QuotaExceeded, VersionMoved
@@ -78,4 +78,4 @@ class Reuse:
                 raise
             way_out = f"With --delete, {self._drive.shown(old)} is moved instead of copied, which needs no storage."
             raise QuotaExceeded.told(f"{error} {way_out}") from error
-        return standing_file(self._session, request.target_folder_id, request.new_name) or pb.FileEntry()
+        return existing_file(self._session, request.target_folder_id, request.new_name) or pb.FileEntry()

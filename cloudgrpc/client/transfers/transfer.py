@@ -235,7 +235,7 @@ class Transfers:
         return uploaded
 
 
-def standing_upload(path: Path, folder_id: str, unfinished: Unfinished) -> pb.UploadStatus | None:
+def matching_upload(path: Path, folder_id: str, unfinished: Unfinished) -> pb.UploadStatus | None:
     """Return the unfinished upload of this file into this folder, or None. Raises: LocalFile."""
     with source_of(path) as source:
         return unfinished.get(source.fingerprint(folder_id))

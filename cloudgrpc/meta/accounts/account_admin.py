@@ -151,7 +151,7 @@ def _locked(user: str) -> Account:
     """Lock an account's row, and return its present content. Raises: UserUnknown."""
     account_id = users.find(user).account_id
     account: Account | None = locked(
-        Account.select().where((Account.account_id == account_id) & users.IS_STANDING)
+        Account.select().where((Account.account_id == account_id) & users.IS_NOT_REMOVED)
     ).first()
     if account is None:  # removed during the wait for the lock
         raise UserUnknown(user=user)

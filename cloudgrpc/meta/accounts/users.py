@@ -27,7 +27,7 @@ USERS_AT_ONCE = 1000  # how many accounts a search reads per query
 FILES_AT_ONCE = 1000  # how many files are read per query, to find those outside the trash
 FILES_LOOKED_AT = 20_000  # how many files are read at most to find an account's newest ones
 Place = tuple[int, str]  # creation time and ID of the last account on a page, after which the next page begins
-IS_STANDING = Account.root_id != ""  # false for a removed account whose rows are still being deleted
+IS_NOT_REMOVED = Account.root_id != ""  # false for a removed account whose rows are still being deleted
 
 
 @dataclass(frozen=True)
@@ -82,7 +82,7 @@ def find(user: str) -> Account:
     """Return the account with this ID or e-mail address. Raises: UserUnknown."""
     wanted = tree.sound(user.strip())
     for is_it in (Account.account_id == wanted, Account.email == wanted.lower()):  # two queries: each uses an index
-        account = Account.get_or_none(IS_STANDING & is_it)
+        account = Account.get_or_none(IS_NOT_REMOVED & is_it)
         if account is not None:
             return account
     raise UserUnknown(user=user)
@@ -108,7 +108,7 @@ def details(user: str, most_files: int, most_payments: int, most_events: int) ->
 
 
 def _newest_accounts(after: Place | None) -> Any:
-    query = Account.select().where(IS_STANDING)
+    query = Account.select().where(IS_NOT_REMOVED)
     if after:
         # `created_at <= …` is redundant, but only with it can the database use an index.
         earlier = (Account.created_at < after[0]) | (Account.account_id < after[1])

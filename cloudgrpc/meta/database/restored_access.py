@@ -186,7 +186,7 @@ def _correct(table: Any, name: str, later: Later) -> int:
 def _disable(later: Later) -> int:
     """Disable accounts instead of closing or moving them, because the restore may be meant to undo that."""
     is_enabled = Account.disabled_at.is_null() | (Account.disabled_reason == SUSPENDED)
-    query = Account.select(Account.account_id, Account.email, Account.closes_at).where(is_enabled, users.IS_STANDING)
+    query = Account.select(Account.account_id, Account.email, Account.closes_at).where(is_enabled, users.IS_NOT_REMOVED)
     disabled = 0
     for account_id, email, closes_at in rows(query):
         then = later.rows["account"].get(account_id)
@@ -211,7 +211,7 @@ def _from_backup(selection: Selection, *, is_suspended: bool | None = None) -> d
     if selection.with_accounts:
         works, waits = Account.disabled_at.is_null(), Account.disabled_reason == SUSPENDED
         state = {False: works, True: waits, None: works | waits}[is_suspended]
-        which = (Account.created_at <= made_at) & users.IS_STANDING & state
+        which = (Account.created_at <= made_at) & users.IS_NOT_REMOVED & state
         found["account"] = Account, which & (Account.account_id == owner_id) if owner_id else which
     for kind, table in (("link", Link), ("share", Share)):
         which = table.created_at <= made_at

@@ -9,7 +9,7 @@ from peewee import SQL, Case, fn
 
 from cloudgrpc.core.payments.payment_states import State
 from cloudgrpc.meta.accounts import overcommit
-from cloudgrpc.meta.accounts.users import IS_STANDING
+from cloudgrpc.meta.accounts.users import IS_NOT_REMOVED
 from cloudgrpc.meta.clock import confirmed
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.models import Account, Cluster, Node, Session, Upload
@@ -101,7 +101,7 @@ def _accounts() -> Any:
         fn.COALESCE(fn.SUM(Account.quota_bytes), 0),
         fn.COALESCE(fn.SUM(Account.used_bytes), 0),
         disabled,
-    ).where(IS_STANDING)
+    ).where(IS_NOT_REMOVED)
 
 
 def _begun_since(moment: int) -> dict[str, int]:

@@ -13,7 +13,7 @@ from cloudgrpc.client.transfers.attributes import (
     update_in_drive,
 )
 from cloudgrpc.client.transfers.file_source import LONG_BYTES, Source, pieces_of, source_of, spooled
-from cloudgrpc.client.transfers.folder_upload import TreeUpload, standing_file
+from cloudgrpc.client.transfers.folder_upload import TreeUpload, existing_file
 from cloudgrpc.client.transfers.local_files import check_local_name
 from cloudgrpc.client.transfers.local_tree import left_out_words, plan
 from cloudgrpc.core.files.paths import check_name
@@ -146,7 +146,7 @@ class Uploading:
         transfer.
         """
         name = source.path.name
-        there = target.file or standing_file(self._session, target.entry_id, name)
+        there = target.file or existing_file(self._session, target.entry_id, name)
         expected, version = self._options.expected_version, there.version if there else 0
         is_expected = expected in {None, version}
         # After --resume, the unexpected version may be the one that the interrupted command has made.

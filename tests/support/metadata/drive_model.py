@@ -159,21 +159,21 @@ class Model:
         self, person: str, parent_id: str, name: str, content: tuple[str, int], expected: int | None
     ) -> Callable[[str], None]:
         parent = self._writable(self._reach(person, parent_id))
-        standing = self.held_by(parent.entry_id).get(name) if parent.is_folder else parent
-        _refuse(standing is not None and standing.is_folder, NameTaken)
-        if standing is None:
+        existing = self.held_by(parent.entry_id).get(name) if parent.is_folder else parent
+        _refuse(existing is not None and existing.is_folder, NameTaken)
+        if existing is None:
             self._check_place(parent, name)
-        self._check_version(standing, expected)
+        self._check_version(existing, expected)
         self._check_quota(parent.owner, content[1])
 
         def made(entry_id: str) -> None:
-            if standing is None:
+            if existing is None:
                 self.things[entry_id] = Thing(
                     entry_id, parent.owner, name, parent.entry_id, {1: content}, made_by={1: person}
                 )
             else:
-                assert entry_id == standing.entry_id
-                self._add_version(standing, content, person)
+                assert entry_id == existing.entry_id
+                self._add_version(existing, content, person)
 
         return made
 
@@ -239,20 +239,20 @@ class Model:
         name = name or source.name
         _refuse(source.is_folder and source in self.chain(target.entry_id), FolderCycle)
         _refuse(not name, InvalidField)
-        standing = self.held_by(target.entry_id).get(name)
+        existing = self.held_by(target.entry_id).get(name)
         _refuse(
-            standing is not None and (not replace or standing.is_folder or source.is_folder or standing is source),
+            existing is not None and (not replace or existing.is_folder or source.is_folder or existing is source),
             NameTaken,
         )
-        _refuse(expected is not None and (standing.newest if standing else 0) != expected, VersionMoved)
-        if standing is None:
+        _refuse(expected is not None and (existing.newest if existing else 0) != expected, VersionMoved)
+        if existing is None:
             self._check_place(target, name, source)
         held = self.below(entry_id)
         self._check_quota(target.owner, sum(one.versions[one.newest][1] for one in held if one.versions))
 
         def made(id_of: Callable[[str, str], str]) -> None:
-            if standing is not None and source.versions:
-                self._add_version(standing, source.versions[source.newest], person)
+            if existing is not None and source.versions:
+                self._add_version(existing, source.versions[source.newest], person)
                 return
             twins = {source.parent: target.entry_id}
             for one in held:
