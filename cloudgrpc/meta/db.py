@@ -137,11 +137,11 @@ class Lane:
 
 
 class Database:
-    """The open metadata database. `bell` notifies listeners of events recorded in it."""
+    """The open metadata database. `notifier` notifies listeners of events recorded in it."""
 
     def __init__(self, engine: peewee.Database, writers: Lane, readers: Lane, notifier: EventNotifier) -> None:
         self.engine = engine
-        self.bell = notifier
+        self.notifier = notifier
         self._writers = writers
         self._readers = readers
 
@@ -183,7 +183,7 @@ class Database:
         if self._readers is not self._writers:
             self._readers.close()
             self.engine.close()  # the connection of `look`
-        self.bell.close()
+        self.notifier.close()
         if isinstance(self.engine, PostgresPool):
             self.engine.leave_server()
 

@@ -127,7 +127,7 @@ def test_events_and_doctor_work_through_a_pooler_and_leave_its_sessions_clean(
 ) -> None:
     with pooled(postgres_database, tmp_path, sessions=1) as place, opened(settings_of(place), tmp_path) as meta:
         checks = threading.Semaphore(0)
-        meta.database.bell.hear(checks.release)
+        meta.database.notifier.hear(checks.release)
         assert all(checks.acquire(timeout=PATIENCE_S) for _ in range(2))
         assert meta.rows("SELECT pg_listening_channels()") == []
         with session(place) as other:

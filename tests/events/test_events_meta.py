@@ -337,14 +337,14 @@ def has_line(database: Meta) -> bool:
 @pytest.fixture
 def ear(database: Meta) -> Iterator[Ear]:
     ear, is_to_ring = Ear(), database.is_postgres and not has_line(database)
-    database.database.bell.hear(ear)
+    database.database.notifier.hear(ear)
     assert not is_to_ring or ear.hears(), "once when its line is open"
     ear.heard.clear()
     yield ear
-    database.database.bell.hear(None)
+    database.database.notifier.hear(None)
 
 
-def test_the_bell_rings_after_the_commit_of_what_recorded_events_alone(database: Meta, ear: Ear) -> None:
+def test_the_notifier_fires_after_the_commit_of_what_recorded_events_alone(database: Meta, ear: Ear) -> None:
     seen: list[bool] = []
 
     def work() -> None:
@@ -374,17 +374,17 @@ def test_the_bell_rings_after_the_commit_of_what_recorded_events_alone(database:
 @pytest.fixture
 def other_gateway(database: Meta) -> Iterator[Callable[[], PostgresNotifier]]:
     """Yield a function that connects the notifier of one more gateway to the same database."""
-    bells: list[PostgresNotifier] = []
+    notifiers: list[PostgresNotifier] = []
 
     def make() -> PostgresNotifier:
         engine = database.database.engine
         where = {**engine.connect_params, "dbname": engine.database, "application_name": OTHER}
-        bells.append(PostgresNotifier(lambda: psycopg2.connect(**where)))
-        return bells[-1]
+        notifiers.append(PostgresNotifier(lambda: psycopg2.connect(**where)))
+        return notifiers[-1]
 
     yield make
-    for bell in bells:
-        bell.close()
+    for notifier in notifiers:
+        notifier.close()
 
 
 @pytest.mark.parametrize("database", ["postgres"], indirect=True)
@@ -420,7 +420,7 @@ def test_they_hear_it_however_many_connections_a_gateway_has(
 @pytest.mark.parametrize("database", ["postgres"], indirect=True)
 def test_many_commits_make_few_notices_and_a_gateway_does_not_wake_itself(database: Meta, ear: Ear) -> None:
     rings: list[int] = []
-    database.database.bell.hear(lambda: rings.append(1))
+    database.database.notifier.hear(lambda: rings.append(1))
     engine = database.database.engine
     where = {**engine.connect_params, "dbname": engine.database}
     with closing(psycopg2.connect(**where)) as line, line.cursor() as cursor:

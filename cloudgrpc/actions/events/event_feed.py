@@ -91,7 +91,7 @@ class EventFeed:
         """End all streams with an error that tells the clients to continue at another gateway."""
         self.is_closed = True
         self._announce()
-        self._db.bell.hear(None)
+        self._db.notifier.hear(None)
         if self._reading is not None:
             self._reading.cancel()
             await asyncio.gather(self._reading, return_exceptions=True)
@@ -126,7 +126,7 @@ class EventFeed:
             with contextlib.suppress(RuntimeError):  # the event loop has ended, so no client is left
                 loop.call_soon_threadsafe(self._notified.set)
 
-        self._db.bell.hear(wake)
+        self._db.notifier.hear(wake)
         try:
             while self._followers:
                 self._notified.clear()

@@ -83,7 +83,7 @@ class PostgresNotifier(EventNotifier):
         self._lock = threading.Lock()
         self._wake_sender, self._wake_receiver = socket.socketpair()
         self._wake_sender.setblocking(False)
-        self._thread = threading.Thread(target=self._loop, name="bell", daemon=True)
+        self._thread = threading.Thread(target=self._loop, name="event-notifier", daemon=True)
 
     def hear(self, listener: Callable[[], None] | None) -> None:
         super().hear(listener)
