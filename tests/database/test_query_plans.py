@@ -345,9 +345,9 @@ def test_no_page_of_a_check_reads_a_whole_table(database: Meta, statements: Stat
             partial(look, "0", 10)
             for look in (consistency.accounts, consistency.entries, consistency.versions, consistency.chunks)
         ),
-        partial(consistency.stretch, "0", "", 10),
-        partial(consistency.stretch, "0", "f", 10),
-        partial(consistency.stretch_of, [chunk_id]),
+        partial(consistency.read_range, "0", "", 10),
+        partial(consistency.read_range, "0", "f", 10),
+        partial(consistency.read_ids, [chunk_id]),
         partial(consistency.files_of, chunk_id),
         restore_mode.state,
         restore_mode.is_restored,

@@ -95,7 +95,7 @@ def test_each_fault_is_found(database: Meta, alice: Caller, name: str) -> None:
     assert [found for found in faults_of(database) if words in found], faults_of(database)
 
 
-def test_what_nodes_must_hold_is_told_stretch_by_stretch(database: Meta, alice: Caller) -> None:
+def test_what_nodes_must_hold_is_told_range_by_range(database: Meta, alice: Caller) -> None:
     chunks = {chunk_id for (chunk_id,) in database.rows("SELECT chunk_id FROM chunk")}
     planned = sorted(new_id() for _ in range(5))
     upload_id = database.begin(alice, "coming", 5)
@@ -108,7 +108,7 @@ def test_what_nodes_must_hold_is_told_stretch_by_stretch(database: Meta, alice: 
         seen.clear()
         after = ""
         while True:
-            part = database.read(consistency.stretch, after, "", limit)
+            part = database.read(consistency.read_range, after, "", limit)
             assert all(after < chunk_id and (not part.last or chunk_id <= part.last) for chunk_id in part.chunks)
             assert len(part.chunks) <= limit
             seen += sorted(part.chunks)
@@ -118,9 +118,11 @@ def test_what_nodes_must_hold_is_told_stretch_by_stretch(database: Meta, alice: 
             after = part.last
         assert seen == sorted(chunks)
         assert set(planned) <= on_the_way
-    ended = database.read(consistency.stretch, "", seen[1], 1000)
+    ended = database.read(consistency.read_range, "", seen[1], 1000)
     assert (sorted(ended.chunks), ended.last) == (seen[:2], seen[1])
-    assert database.read(consistency.stretch_of, seen).chunks == database.read(consistency.stretch, "", "", 1000).chunks
+    assert (
+        database.read(consistency.read_ids, seen).chunks == database.read(consistency.read_range, "", "", 1000).chunks
+    )
 
 
 def test_lost_files_are_named_with_their_owner(database: Meta, alice: Caller) -> None:

@@ -11,7 +11,7 @@ pytestmark = pytest.mark.quick
 NOTHING: frozenset[str] = frozenset()
 
 
-def stretch(**chunks: Known) -> IdRange:
+def id_range_of(**chunks: Known) -> IdRange:
     return IdRange("", chunks, frozenset(), frozenset())
 
 
@@ -20,7 +20,7 @@ def needed(**copies: str) -> Known:
 
 
 def short(known: Known, wanted: int = 2, **files: set[str]) -> tuple[Level, str] | None:
-    found = short_chunks(stretch(c=known), files, wanted)
+    found = short_chunks(id_range_of(c=known), files, wanted)
     return (found[0].level, found[0].message) if found else None
 
 

@@ -116,7 +116,7 @@ class ConsistencyCheck:
         after, ranges = "", 0
         while True:
             end = await lists.list_ahead(after)
-            id_range = await self._db.read(consistency.stretch, after, end)
+            id_range = await self._db.read(consistency.read_range, after, end)
             counts["needed"] += sum(known.is_needed for known in id_range.chunks.values())
             counts["copies"] += sum(list(known.copies.values()).count("good") for known in id_range.chunks.values())
             async for finding in self._compare_range(lists, id_range, after, counts):
@@ -156,7 +156,7 @@ class ConsistencyCheck:
             return
         await asyncio.sleep(self._pause_s)
         ids = {one.chunk_id for one in found}
-        rows = await self._db.read(consistency.stretch_of, sorted(ids))
+        rows = await self._db.read(consistency.read_ids, sorted(ids))
         await self._add_new_nodes(lists)  # otherwise a chunk that was moved to a new node would look missing
         after_it = await lists.list_again(after, id_range.last)
         either = {node_id: (before.get(node_id, set()) | here) & ids for node_id, here in after_it.items()}

@@ -185,7 +185,7 @@ def chunks(after: str, limit: int = PAGE) -> Page:
     return Page(_last([chunk_id for chunk_id, _ in page], limit), len(page), faults)
 
 
-def stretch(after: str, end: str, limit: int = PAGE) -> IdRange:
+def read_range(after: str, end: str, limit: int = PAGE) -> IdRange:
     """Return the chunks in a range of IDs with their copies, and the chunks of running uploads in that range.
 
     The range begins after `after`, and has at most about `limit` chunks of each kind. If `end` is not "", the range
@@ -200,8 +200,8 @@ def stretch(after: str, end: str, limit: int = PAGE) -> IdRange:
     return _read_range(lambda column: (column > after) & ((column <= last) if last else True), last)
 
 
-def stretch_of(ids: Sequence[str]) -> IdRange:
-    """Return the same data as `stretch`, but for these chunk IDs. Some of them may not exist."""
+def read_ids(ids: Sequence[str]) -> IdRange:
+    """Return the same data as `read_range`, but for these chunk IDs. Some of them may not exist."""
     parts = [_read_range(lambda column, some=batch: column.in_(some), "") for batch in batches(ids)]
     return IdRange(
         "",
