@@ -60,7 +60,7 @@ def serving(file: Path, cluster: Cluster) -> Iterator[FileServer]:
     port, pem = free_port(), None
     words = [f"http://{HOST}:{port}/{file.name}"]
     if isinstance(cluster, TlsCluster):
-        pem, tls = cluster.folder / "peer.pem", cluster.papers()
+        pem, tls = cluster.folder / "peer.pem", cluster.tls_of()
         pem.write_bytes(tls.key + tls.certificate)
         words = ["--cacert", str(cluster.ca), f"https://{HOST}:{port}/{file.name}"]
     with _nginx(file, port, pem, cluster.folder) if server_name() == "nginx" else _http_server(file, port, pem):

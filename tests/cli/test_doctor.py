@@ -260,12 +260,12 @@ def test_certificates_that_nobody_believes_are_told(ask: Doctor, folder: Path, t
     certs = folder / "certs"
     folder.mkdir(mode=0o700)
     authority = Authority.create(certs)
-    certify(authority, papers := Credentials(certs, THE_GATEWAY), ["localhost"])
+    certify(authority, credentials := Credentials(certs, THE_GATEWAY), ["localhost"])
     assert "that of gateway is valid until" in ask().of("certificates", "ok")
-    certify(Authority(certs, 90, clock=lambda: time.time() + 5 * DAY_S), papers, ["localhost"])
+    certify(Authority(certs, 90, clock=lambda: time.time() + 5 * DAY_S), credentials, ["localhost"])
     assert "is not valid before" in ask().of("certificates", "wrong")
     other = Authority.create(tmp_path / "other")
-    (certs / "gateway.crt").write_bytes(other.issue(papers.request(), THE_GATEWAY).certificate)
+    (certs / "gateway.crt").write_bytes(other.issue(credentials.request(), THE_GATEWAY).certificate)
     told = ask().of("certificates", "wrong")
     assert "not signed by an authority" in told
     assert "certs init" in told

@@ -298,11 +298,11 @@ class Office:
     def invite(self, node_id: str = "node4", address: str = "") -> JoinCode:
         return decoded(self.do(self.joining.invite("bob", node_id, address)).code)
 
-    def papers(self, name: str = "node4") -> Credentials:
+    def credentials(self, name: str = "node4") -> Credentials:
         return Credentials(self.folder / name, node_identity(name))
 
-    def join(self, code: JoinCode, papers: Credentials, host: str = "192.0.2.9", secret: str = "") -> Any:
-        return self.do(self.joining.join(secret or code.secret, papers.identity.name, papers.request()), host)
+    def join(self, code: JoinCode, credentials: Credentials, host: str = "192.0.2.9", secret: str = "") -> Any:
+        return self.do(self.joining.join(secret or code.secret, credentials.identity.name, credentials.request()), host)
 
 
 @pytest.fixture
@@ -310,31 +310,31 @@ def office(database: Meta, tmp_path: Path) -> Office:
     return Office(database, tmp_path)
 
 
-def test_who_holds_a_code_gets_the_papers_and_what_it_needs_besides(office: Office) -> None:
-    code, papers = office.invite(), office.papers()
+def test_who_holds_a_code_gets_the_credentials_and_what_it_needs_besides(office: Office) -> None:
+    code, credentials = office.invite(), office.credentials()
     assert (code.host, code.port, code.node_id, code.root) == ("192.0.2.1", 50051, "node4", b"a root")
-    given, place, secrets = office.join(code, papers)
+    given, place, secrets = office.join(code, credentials)
     assert place == ("", 50052)
     assert secrets == ["the secret of now", "the secret of before"]
-    papers.accept(given.certificate, given.authorities)
-    assert identity_of_pem(papers.tls.certificate) == node_identity("node4")
-    office.meta.run(certificates.check, papers.serial, "node4")
+    credentials.accept(given.certificate, given.authorities)
+    assert identity_of_pem(credentials.tls.certificate) == node_identity("node4")
+    office.meta.run(certificates.check, credentials.serial, "node4")
 
 
 def test_an_answer_that_was_lost_is_given_again_and_to_nobody_else(office: Office) -> None:
-    code, papers = office.invite(), office.papers()
-    first, second = office.join(code, papers)[0], office.join(code, papers)[0]
+    code, credentials = office.invite(), office.credentials()
+    first, second = office.join(code, credentials)[0], office.join(code, credentials)[0]
     thief = Credentials(office.folder / "thief", node_identity("node4"))
     with pytest.raises(JoinCodeUsed):
         office.join(code, thief)
-    papers.accept(second.certificate, second.authorities)
-    assert serial_of_pem(first.certificate) != papers.serial
+    credentials.accept(second.certificate, second.authorities)
+    assert serial_of_pem(first.certificate) != credentials.serial
     assert office.meta.run(Certificate.select().count) == 2  # both are recorded, so that both can be revoked
 
 
 def test_the_secret_is_nowhere_in_the_metadata(office: Office) -> None:
     code = office.invite()
-    office.join(code, office.papers())
+    office.join(code, office.credentials())
     assert code.secret not in str(office.meta.digest())
 
 
@@ -351,21 +351,21 @@ def test_ids_that_are_none_are_refused(office: Office, node_id: str) -> None:
     for doing in (
         office.joining.invite("bob", node_id),
         office.joining.revoke("bob", node_id),
-        office.joining.join("secret", node_id, office.papers().request()),
-        office.joining.renew(node_id, "a1", office.papers().request()),
+        office.joining.join("secret", node_id, office.credentials().request()),
+        office.joining.renew(node_id, "a1", office.credentials().request()),
     ):
         with pytest.raises(InvalidField, match="node_id"):
             office.do(doing)
 
 
 def test_wrong_codes_are_limited_by_who_tries(office: Office) -> None:
-    code, papers = office.invite(), office.papers()
+    code, credentials = office.invite(), office.credentials()
     for _ in range(TRIES):
         with pytest.raises(JoinCodeUnknown):
-            office.join(code, papers, secret="a guess")
+            office.join(code, credentials, secret="a guess")
     with pytest.raises(TooManyTries):
-        office.join(code, papers)
-    assert office.join(code, papers, host="192.0.2.10")
+        office.join(code, credentials)
+    assert office.join(code, credentials, host="192.0.2.10")
 
 
 def test_a_request_that_is_none_uses_up_no_code(office: Office) -> None:
@@ -373,42 +373,42 @@ def test_a_request_that_is_none_uses_up_no_code(office: Office) -> None:
     for request in (b"", b"nonsense", b"x" * 100_000):
         with pytest.raises(InvalidField, match="csr"):
             office.do(office.joining.join(code.secret, "node4", request))
-    assert office.join(code, office.papers())
+    assert office.join(code, office.credentials())
 
 
 def test_a_node_renews_with_a_fresh_key_until_it_is_revoked(office: Office) -> None:
-    papers = office.papers()
-    given, _, _ = office.join(office.invite(), papers)
-    papers.accept(given.certificate, given.authorities)
-    before = papers.tls
-    renewed = office.do(office.joining.renew("node4", papers.serial, papers.request()))
-    papers.accept(renewed.certificate, renewed.authorities)
-    assert papers.tls.key != before.key
+    credentials = office.credentials()
+    given, _, _ = office.join(office.invite(), credentials)
+    credentials.accept(given.certificate, given.authorities)
+    before = credentials.tls
+    renewed = office.do(office.joining.renew("node4", credentials.serial, credentials.request()))
+    credentials.accept(renewed.certificate, renewed.authorities)
+    assert credentials.tls.key != before.key
     assert len(office.do(office.joining.revoke("bob", "node4"))[0]) == 2
-    assert set(office.do(office.joining.revoked())) == {papers.serial, serial_of_pem(before.certificate)}
+    assert set(office.do(office.joining.revoked())) == {credentials.serial, serial_of_pem(before.certificate)}
     with pytest.raises(CertificateRevoked):
-        office.do(office.joining.renew("node4", papers.serial, papers.request()))
+        office.do(office.joining.renew("node4", credentials.serial, credentials.request()))
 
 
 def test_nodes_hear_whom_to_believe_and_who_did_not_is_known(office: Office) -> None:
-    papers = office.papers()
-    given, _, _ = office.join(office.invite(), papers)
-    papers.accept(given.certificate, given.authorities)
+    credentials = office.credentials()
+    given, _, _ = office.join(office.invite(), credentials)
+    credentials.accept(given.certificate, given.authorities)
     assert office.authority is not None
-    assert office.joining.news("node4", bundle_digest(papers.bundle)) == b""
+    assert office.joining.news("node4", bundle_digest(credentials.bundle)) == b""
     assert office.do(office.joining.look()).behind == []
     office.authority.add_ca()
     assert office.do(office.joining.look()).behind == ["node4"]
-    assert papers.learn(office.joining.news("node4", bundle_digest(papers.bundle)))
+    assert credentials.learn(office.joining.news("node4", bundle_digest(credentials.bundle)))
     assert office.do(office.joining.look()).behind == ["node4"]  # the node has not reported the new authorities yet
-    assert office.joining.news("node4", bundle_digest(papers.bundle)) == b""
+    assert office.joining.news("node4", bundle_digest(credentials.bundle)) == b""
     assert office.do(office.joining.look()).behind == []
     assert office.joining.news("node9", "") == b""  # a node that does not use TLS
 
 
 def test_without_an_authority_nobody_is_invited(database: Meta, tmp_path: Path) -> None:
     office = Office(database, tmp_path, has_authority=False)
-    request = office.papers().request()
+    request = office.credentials().request()
     for doing in (
         office.joining.invite("bob", "node4"),
         office.joining.join("secret", "node4", request),
@@ -423,32 +423,34 @@ def test_without_an_authority_nobody_is_invited(database: Meta, tmp_path: Path) 
 def test_a_code_is_good_for_a_quarter_of_an_hour(office: Office) -> None:
     code = office.invite()
     office.meta.age("invite", "expires_at", (CODE_S - 30) * 1_000_000)
-    office.join(code, office.papers())
+    office.join(code, office.credentials())
     office.meta.age("invite", "expires_at", 60 * 1_000_000)
     with pytest.raises(JoinCodeExpired, match="15 minutes"):
-        office.join(code, office.papers())
+        office.join(code, office.credentials())
 
 
 @pytest.mark.parametrize("node_id", ["ca", "gateway"])
-def test_nobody_is_invited_whose_papers_would_be_in_the_place_of_the_clusters(office: Office, node_id: str) -> None:
+def test_nobody_is_invited_whose_credentials_would_be_in_the_place_of_the_clusters(
+    office: Office, node_id: str
+) -> None:
     with pytest.raises(InvalidField, match="own files"):
         office.invite(node_id)
 
 
 def test_a_stolen_node_cannot_fill_the_list_of_certificates_and_keeps_no_other_from_its_own(office: Office) -> None:
     for node_id in ("node4", "node5"):
-        papers = office.papers(node_id)
-        given = office.join(office.invite(node_id), papers)[0]
-        papers.accept(given.certificate, given.authorities)
-        request = papers.request()
+        credentials = office.credentials(node_id)
+        given = office.join(office.invite(node_id), credentials)[0]
+        credentials.accept(given.certificate, given.authorities)
+        request = credentials.request()
         for _ in range(CERTIFICATES_AT_ONCE - 1):
-            office.do(office.joining.renew(node_id, papers.serial, request))
+            office.do(office.joining.renew(node_id, credentials.serial, request))
         with pytest.raises(TooManyCertificates, match=node_id):
-            office.do(office.joining.renew(node_id, papers.serial, request))
+            office.do(office.joining.renew(node_id, credentials.serial, request))
     assert office.meta.run(Certificate.select().count) == 2 * CERTIFICATES_AT_ONCE
     # The many certificates do not keep a replacement for the stolen node from joining.
     office.do(office.joining.revoke("bob", "node4"))
-    assert office.join(office.invite("node4"), office.papers("node4"))[0].certificate
+    assert office.join(office.invite("node4"), office.credentials("node4"))[0].certificate
 
 
 def test_a_certificate_of_after_a_backup_is_listed_when_it_is_shown_and_can_be_revoked(office: Office) -> None:

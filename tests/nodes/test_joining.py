@@ -84,7 +84,7 @@ class Machine:
     def join(self, code: str, node_id: str) -> bool:
         return asyncio.run(joining.join(self.config, node_id, code))
 
-    def papers(self, node_id: str) -> Credentials:
+    def credentials(self, node_id: str) -> Credentials:
         found = Credentials.open(self.certs, node_identity(node_id))
         assert found is not None
         return found
@@ -153,20 +153,20 @@ def test_a_machine_joins_by_its_code_and_needs_none_later(cluster: TlsCluster, t
 def test_the_same_code_again_is_not_asked_about(machine: Machine) -> None:
     code = machine.cluster.invite("node2")
     assert machine.join(code, "node2")
-    serial = machine.papers("node2").serial
+    serial = machine.credentials("node2").serial
     assert not machine.join(code, "node2")
-    assert machine.papers("node2").serial == serial
+    assert machine.credentials("node2").serial == serial
     # Begin a renewal that is never answered. The old code must still be recognized as used.
-    machine.papers("node2").request()
+    machine.credentials("node2").request()
     assert not machine.join(code, "node2")
     assert machine.join(machine.cluster.invite("node2"), "node2")
-    assert machine.papers("node2").serial != serial
+    assert machine.credentials("node2").serial != serial
 
 
 def test_a_join_whose_answer_was_lost_is_made_again(machine: Machine) -> None:
     code = machine.cluster.invite("node3")
-    papers = Credentials(machine.certs, node_identity("node3"))
-    join_by_call(machine.cluster, secret=decoded(code).secret, node_id="node3", csr=papers.request())
+    credentials = Credentials(machine.certs, node_identity("node3"))
+    join_by_call(machine.cluster, secret=decoded(code).secret, node_id="node3", csr=credentials.request())
     assert machine.join(code, "node3")
 
 
@@ -179,7 +179,7 @@ def test_a_join_that_a_crash_broke_off_comes_to_its_end(machine: Machine, broken
     if broken_off == "before the certificate":
         (machine.certs / "node3.crt").unlink()
     assert machine.join(code, "node3") is (broken_off == "before the certificate")
-    assert machine.papers("node3").serial
+    assert machine.credentials("node3").serial
 
 
 def test_a_node_that_joins_anew_and_is_broken_off_does_not_go_on_with_what_it_had(machine: Machine) -> None:
@@ -193,7 +193,7 @@ def test_a_node_that_joins_anew_and_is_broken_off_does_not_go_on_with_what_it_ha
     for path, content in zip(files, before, strict=True):
         private_files.write(path, content)
     assert machine.join(code, "node3")
-    assert machine.papers("node3").tls.certificate != before[0]
+    assert machine.credentials("node3").tls.certificate != before[0]
 
 
 def test_the_clusters_secret_takes_the_place_of_one_that_was_made_here(machine: Machine) -> None:
@@ -211,7 +211,7 @@ def test_the_clusters_secret_takes_the_place_of_one_that_was_made_here(machine: 
 def test_two_nodes_may_join_from_one_folder(machine: Machine) -> None:
     for node_id in ("node2", "node3"):
         assert machine.join(machine.cluster.invite(node_id), node_id)
-    assert {machine.papers(each).identity.name for each in ("node2", "node3")} == {"node2", "node3"}
+    assert {machine.credentials(each).identity.name for each in ("node2", "node3")} == {"node2", "node3"}
 
 
 def test_a_node_may_live_in_the_gateways_own_folder(cluster: TlsCluster) -> None:
@@ -328,19 +328,19 @@ def test_without_an_authority_nobody_is_invited(plain: Cluster) -> None:
 
 def test_a_node_with_a_certificate_that_is_over_says_what_to_do(machine: Machine, tmp_path: Path) -> None:
     past = Authority.create(tmp_path / "past", clock=lambda: time.time() - 100 * 86400)
-    papers = Credentials(machine.certs, node_identity("node3"))
-    papers.accept(past.issue(papers.request(), papers.identity).certificate, past.bundle)
+    credentials = Credentials(machine.certs, node_identity("node3"))
+    credentials.accept(past.issue(credentials.request(), credentials.identity).certificate, past.bundle)
     with pytest.raises(PapersExpired, match="node3") as refused:
-        joining.papers_of(machine.config, "node3")
+        joining.load_credentials(machine.config, "node3")
     assert "certs invite" in refused.value.advice
 
 
 # Renewal
 
 
-def renew(cluster: TlsCluster, papers: Credentials, node_id: str = "") -> pb.RenewCertificateResponse:
-    request = pb.RenewCertificateRequest(node_id=node_id or papers.identity.name, csr=papers.request())
-    with closing(tls_channel(cluster.cluster_port, papers.tls, THE_GATEWAY)) as channel:
+def renew(cluster: TlsCluster, credentials: Credentials, node_id: str = "") -> pb.RenewCertificateResponse:
+    request = pb.RenewCertificateRequest(node_id=node_id or credentials.identity.name, csr=credentials.request())
+    with closing(tls_channel(cluster.cluster_port, credentials.tls, THE_GATEWAY)) as channel:
         metadata = ((rpc.SECRET_KEY, cluster_secret(cluster)),)
         return stubs.NodeServiceStub(channel).RenewCertificate(request, timeout=CALL_S, metadata=metadata)
 
@@ -348,19 +348,19 @@ def renew(cluster: TlsCluster, papers: Credentials, node_id: str = "") -> pb.Ren
 def test_a_node_renews_its_own_certificate_until_it_is_revoked(machine: Machine) -> None:
     cluster = machine.cluster
     machine.join(cluster.invite("node5"), "node5")
-    papers = machine.papers("node5")
-    before = papers.tls
-    reply = renew(cluster, papers)
+    credentials = machine.credentials("node5")
+    before = credentials.tls
+    reply = renew(cluster, credentials)
     assert identity_of_pem(reply.certificate) == node_identity("node5")
-    papers.accept(reply.certificate, reply.authorities)
-    assert papers.tls.key != before.key
+    credentials.accept(reply.certificate, reply.authorities)
+    assert credentials.tls.key != before.key
     with pytest.raises(grpc.RpcError, match="needs the certificate of"):
-        renew(cluster, papers, "node6")
+        renew(cluster, credentials, "node6")
     key = admin_key(cluster)
     told = cluster.admin.RevokeNode(pb.RevokeNodeRequest(admin_key=key, node_id="node5"), timeout=CALL_S)
-    assert papers.serial in told.serials
+    assert credentials.serial in told.serials
     with pytest.raises(grpc.RpcError, match="was revoked"):
-        renew(cluster, papers)
+        renew(cluster, credentials)
     assert any("node5" in each for each in events(cluster, "certificate.revoked"))
     with pytest.raises(grpc.RpcError, match="no valid certificate"):
         cluster.admin.RevokeNode(pb.RevokeNodeRequest(admin_key=key, node_id="node5"), timeout=CALL_S)
@@ -407,11 +407,13 @@ def test_gateway_and_nodes_follow_another_authority_while_they_run(machine: Mach
     cluster.authority.use_ca(new)
     cluster.wait(lambda: authority_of(listed(), "node8") == new, what="a certificate by the new one")
     cluster.authority.remove_ca(old)
-    cluster.wait(lambda: machine.papers("node8").bundle == cluster.authority.bundle, what="the old one being forgotten")
+    cluster.wait(
+        lambda: machine.credentials("node8").bundle == cluster.authority.bundle, what="the old one being forgotten"
+    )
     cluster.wait(lambda: is_believed(cluster), what="a gateway's certificate by the new one")
     ((heard_at,),) = cluster.rows(SIGN_OF_LIFE)
     cluster.wait(lambda: cluster.rows(SIGN_OF_LIFE) > [(heard_at,)], what="the node being heard as before")
-    assert identity_of_pem(machine.papers("node8").tls.certificate) == node_identity("node8")
+    assert identity_of_pem(machine.credentials("node8").tls.certificate) == node_identity("node8")
     gone = "SELECT count(*) FROM event WHERE kind = 'node.offline' AND node_id = 'node8'"
     assert cluster.rows(gone) == [(0,)]
     node.stop()
@@ -445,7 +447,7 @@ def test_an_operator_does_all_of_it_by_the_command(cluster: TlsCluster, machine:
     assert machine.join(changed(code.strip(), host=HOST), "node7")
     listed = json.loads(certs(*at(cluster), "list", "--json")[0])
     (mine,) = [each for each in listed["certificates"] if each["node_id"] == "node7"]
-    assert mine["serial"] == machine.papers("node7").serial
+    assert mine["serial"] == machine.credentials("node7").serial
     assert mine["is_good"]
     assert [each["signs"] for each in listed["authorities"]] == [True]
     assert "ask" in certs(*at(cluster), "revoke", "node7", exit_code=2)[1]
@@ -481,13 +483,13 @@ def test_init_makes_what_is_missing_once_and_saves_the_secrets(tmp_path: Path) -
     assert "drive.example.org" in told
     assert (tmp_path / "saved.tar").stat().st_mode & 0o077 == 0
     made = (tmp_path / "fresh" / FOLDER / "ca.crt").read_bytes()
-    papers = Credentials(tmp_path / "fresh" / FOLDER, THE_GATEWAY)
-    serial = papers.serial
+    credentials = Credentials(tmp_path / "fresh" / FOLDER, THE_GATEWAY)
+    serial = credentials.serial
     assert "already exists" in init("--yes")
-    assert papers.serial == serial
+    assert credentials.serial == serial
     init("--yes", "--name", "192.0.2.5")
-    assert papers.serial != serial
-    assert {"drive.example.org", "192.0.2.5", "localhost"} <= set(papers.names)
+    assert credentials.serial != serial
+    assert {"drive.example.org", "192.0.2.5", "localhost"} <= set(credentials.names)
     assert (tmp_path / "fresh" / FOLDER / "ca.crt").read_bytes() == made
 
 
@@ -500,5 +502,5 @@ def test_a_node_that_is_called_as_the_clusters_own_files_leaves_them_alone(tmp_p
     code = encoded(JoinCode(node_id, "a cluster", HOST, 1, "", b"", "a secret"))
     with pytest.raises(UsageWrong, match="no node can join as"):
         asyncio.run(joining.join(config, node_id, code))
-    assert joining.papers_of(config, node_id) is None
+    assert joining.load_credentials(config, node_id) is None
     assert {path.name: path.read_bytes() for path in folder.iterdir()} == before

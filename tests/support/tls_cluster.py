@@ -50,7 +50,7 @@ class TlsCluster(Cluster):
         """The TLS settings of users: they trust the cluster's authority, and have no certificate."""
         return rpc.Tls(b"", b"", self.authority.bundle)
 
-    def papers(self, identity: Identity = THE_GATEWAY) -> rpc.Tls:
+    def tls_of(self, identity: Identity = THE_GATEWAY) -> rpc.Tls:
         return Credentials(self.certs, identity).tls
 
     @property
@@ -75,7 +75,7 @@ class TlsCluster(Cluster):
         expected = THE_GATEWAY if program.name == "gateway" else node_identity(program.name)
 
         def ready() -> bool:
-            with closing(tls_channel(port, self.papers(), expected)) as channel:
+            with closing(tls_channel(port, self.tls_of(), expected)) as channel:
                 try:
                     grpc.channel_ready_future(channel).result(timeout=0.3)
                 except grpc.FutureTimeoutError:

@@ -78,9 +78,9 @@ def folder(tmp_path: Path) -> Path:
 
 
 def join(authority: Authority, folder: Path, identity: Identity = NODE4) -> Credentials:
-    papers = Credentials(folder, identity)
-    papers.accept(authority.issue(papers.request(), identity).certificate, authority.bundle)
-    return papers
+    credentials = Credentials(folder, identity)
+    credentials.accept(authority.issue(credentials.request(), identity).certificate, authority.bundle)
+    return credentials
 
 
 def snapshot(folder: Path) -> dict[str, bytes]:
@@ -176,28 +176,28 @@ def sign_there(folder: Path, request: bytes) -> None:
 
 
 def test_a_certificate_is_good_for_its_holder_as_server_and_as_client(authority: Authority, folder: Path) -> None:
-    papers = join(authority, folder)
-    verify(authority, papers.tls.certificate, NODE4.host)
-    assert identity_of_pem(papers.tls.certificate) == NODE4
+    credentials = join(authority, folder)
+    verify(authority, credentials.tls.certificate, NODE4.host)
+    assert identity_of_pem(credentials.tls.certificate) == NODE4
     for name in ("node5.node.cloudgrpc", THE_GATEWAY.host):
         with pytest.raises(VerificationError):
-            verify(authority, papers.tls.certificate, name)
+            verify(authority, credentials.tls.certificate, name)
 
 
 def test_a_certificate_is_good_for_its_days_and_a_little_before(authority: Authority, folder: Path) -> None:
-    papers = join(authority, folder)
+    credentials = join(authority, folder)
     now = time.time()
     for moment in (now - 200, now + 89.9 * DAY_S):
-        verify(authority, papers.tls.certificate, NODE4.host, moment)
+        verify(authority, credentials.tls.certificate, NODE4.host, moment)
     for moment in (now - 400, now + 90.1 * DAY_S):
         with pytest.raises(VerificationError):
-            verify(authority, papers.tls.certificate, NODE4.host, moment)
+            verify(authority, credentials.tls.certificate, NODE4.host, moment)
 
 
 def test_a_strangers_certificate_is_not_good_here(tmp_path: Path, authority: Authority, folder: Path) -> None:
-    papers = join(Authority.create(tmp_path / "stranger"), folder)
+    credentials = join(Authority.create(tmp_path / "stranger"), folder)
     with pytest.raises(VerificationError):
-        verify(authority, papers.tls.certificate, NODE4.host)
+        verify(authority, credentials.tls.certificate, NODE4.host)
 
 
 def test_what_a_request_says_of_itself_is_not_believed(authority: Authority) -> None:
@@ -233,17 +233,17 @@ def test_no_name_is_given_that_is_the_clusters_or_none(authority: Authority, fol
 
 
 def test_a_key_is_asked_for_until_its_answer_came(authority: Authority, folder: Path) -> None:
-    papers = Credentials(folder, NODE4)
-    first = x509.load_pem_x509_csr(papers.request()).public_key()
+    credentials = Credentials(folder, NODE4)
+    first = x509.load_pem_x509_csr(credentials.request()).public_key()
     assert x509.load_pem_x509_csr(Credentials(folder, NODE4).request()).public_key() == first
-    assert not papers.is_certified
-    assert papers.pending
+    assert not credentials.is_certified
+    assert credentials.pending
     join(authority, folder)
-    assert papers.pending == ""
-    assert x509.load_pem_x509_csr(papers.request()).public_key() != first
+    assert credentials.pending == ""
+    assert x509.load_pem_x509_csr(credentials.request()).public_key() != first
 
 
-def test_papers_are_closed_to_others_and_refused_when_they_are_not(authority: Authority, folder: Path) -> None:
+def test_credentials_are_closed_to_others_and_refused_when_they_are_not(authority: Authority, folder: Path) -> None:
     join(authority, folder)
     assert {stat.S_IMODE(path.stat().st_mode) for path in folder.iterdir()} == {0o600}
     (folder / "node4.key").chmod(0o604)
@@ -251,7 +251,7 @@ def test_papers_are_closed_to_others_and_refused_when_they_are_not(authority: Au
         Credentials.open(folder, NODE4)
 
 
-def test_who_did_not_join_has_no_papers(authority: Authority, folder: Path) -> None:
+def test_who_did_not_join_has_no_credentials(authority: Authority, folder: Path) -> None:
     assert Credentials.open(folder, NODE4) is None
     Credentials(folder, NODE4).request()
     assert Credentials.open(folder, NODE4) is None
@@ -260,8 +260,8 @@ def test_who_did_not_join_has_no_papers(authority: Authority, folder: Path) -> N
 
 
 def test_an_answer_to_somebody_else_changes_nothing(tmp_path: Path, authority: Authority, folder: Path) -> None:
-    papers = join(authority, folder)
-    request, stranger = papers.request(), Authority.create(tmp_path / "stranger")
+    credentials = join(authority, folder)
+    request, stranger = credentials.request(), Authority.create(tmp_path / "stranger")
     other_key = Credentials(tmp_path / "other", NODE4).request()
     before = snapshot(folder)
     for certificate, bundle in (
@@ -270,20 +270,20 @@ def test_an_answer_to_somebody_else_changes_nothing(tmp_path: Path, authority: A
         (authority.issue(request, THE_GATEWAY).certificate, authority.bundle),
         (stranger.issue(request, NODE4).certificate, authority.bundle),
         (authority.issue(request, NODE4).certificate, stranger.bundle),
-        (authority.issue(request, NODE4).certificate, papers.tls.certificate),
+        (authority.issue(request, NODE4).certificate, credentials.tls.certificate),
         (b"", authority.bundle),
         (authority.issue(request, NODE4).certificate, b""),
     ):
         with pytest.raises(PapersRefused):
-            papers.accept(certificate, bundle)
+            credentials.accept(certificate, bundle)
         assert snapshot(folder) == before
 
 
-def test_a_crash_before_the_certificate_leaves_the_old_papers_and_the_same_request(
+def test_a_crash_before_the_certificate_leaves_the_old_credentials_and_the_same_request(
     authority: Authority, folder: Path
 ) -> None:
-    papers = join(authority, folder)
-    serial, request = papers.serial, papers.request()
+    credentials = join(authority, folder)
+    serial, request = credentials.serial, credentials.request()
     again = Credentials.open(folder, NODE4)
     assert again is not None
     assert again.serial == serial
@@ -291,13 +291,13 @@ def test_a_crash_before_the_certificate_leaves_the_old_papers_and_the_same_reque
     assert again.serial != serial
 
 
-def test_a_crash_after_the_certificate_leaves_the_new_papers(authority: Authority, folder: Path) -> None:
-    papers = join(authority, folder)
+def test_a_crash_after_the_certificate_leaves_the_new_credentials(authority: Authority, folder: Path) -> None:
+    credentials = join(authority, folder)
     old_key = (folder / "node4.key").read_bytes()
-    papers.request()
+    credentials.request()
     new_key = (folder / "node4.next.key").read_bytes()
-    papers.accept(authority.issue(papers.request(), NODE4).certificate, authority.bundle)
-    serial = papers.serial
+    credentials.accept(authority.issue(credentials.request(), NODE4).certificate, authority.bundle)
+    serial = credentials.serial
     # Restore the files as they were before the new key was moved.
     (folder / "node4.key").write_bytes(old_key)
     private_files.write(folder / "node4.next.key", new_key)
@@ -310,15 +310,15 @@ def test_a_crash_after_the_certificate_leaves_the_new_papers(authority: Authorit
     assert (folder / "node4.key").read_bytes() == new_key
 
 
-def test_papers_that_change_are_read_again(authority: Authority, folder: Path) -> None:
-    papers = join(authority, folder)
-    before = papers.tls
+def test_credentials_that_change_are_read_again(authority: Authority, folder: Path) -> None:
+    credentials = join(authority, folder)
+    before = credentials.tls
     join(authority, folder)  # stands for another process
-    assert papers.tls != before
-    assert papers.serial == serial_of_pem(papers.tls.certificate)
+    assert credentials.tls != before
+    assert credentials.serial == serial_of_pem(credentials.tls.certificate)
 
 
-def test_papers_are_whole_however_often_another_process_exchanges_them(authority: Authority, folder: Path) -> None:
+def test_credentials_are_whole_however_often_another_process_exchanges_them(authority: Authority, folder: Path) -> None:
     join(authority, folder)
     is_over = threading.Event()
 
@@ -330,28 +330,28 @@ def test_papers_are_whole_however_often_another_process_exchanges_them(authority
     other = threading.Thread(target=exchange)
     other.start()
     while not is_over.is_set():
-        papers = Credentials.open(folder, NODE4)
-        assert papers is not None
-        tls = papers.tls
+        credentials = Credentials.open(folder, NODE4)
+        assert credentials is not None
+        tls = credentials.tls
         key = load_pem_private_key(tls.key, None)
         assert isinstance(key, ec.EllipticCurvePrivateKey)
         assert key.public_key() == x509.load_pem_x509_certificate(tls.certificate).public_key()
     other.join()
 
 
-def test_papers_that_break_while_a_role_runs_stay_as_they_were(authority: Authority, folder: Path) -> None:
-    papers = join(authority, folder)
-    before = papers.tls
+def test_credentials_that_break_while_a_role_runs_stay_as_they_were(authority: Authority, folder: Path) -> None:
+    credentials = join(authority, folder)
+    before = credentials.tls
     (folder / "node4.crt").write_bytes(b"nonsense")
-    assert papers.tls == before
+    assert credentials.tls == before
     with pytest.raises(SettingsWrong, match="certs invite node4"):
         Credentials.open(folder, NODE4)
     (folder / "node4.crt").unlink()
-    assert papers.tls == before
+    assert credentials.tls == before
 
 
 @pytest.mark.parametrize("name", ["node4.key", "ca.crt"])
-def test_papers_of_which_a_part_is_missing_are_refused(authority: Authority, folder: Path, name: str) -> None:
+def test_credentials_of_which_a_part_is_missing_are_refused(authority: Authority, folder: Path, name: str) -> None:
     join(authority, folder)
     (folder / name).unlink()
     with pytest.raises(SettingsWrong):
@@ -372,40 +372,40 @@ def test_a_key_is_not_shown_by_accident(authority: Authority, folder: Path) -> N
 
 
 @pytest.mark.parametrize("days", [90, 1, 300 / DAY_S, 3 / DAY_S])
-def test_papers_are_due_when_a_third_of_their_time_is_left(
+def test_credentials_are_due_when_a_third_of_their_time_is_left(
     tmp_path: Path, folder: Path, days: float, clock: Clock
 ) -> None:
-    papers = join(Authority.create(tmp_path / "a", days, clock), folder)
-    assert papers.expires_at == pytest.approx(clock.now + days * DAY_S, abs=2)
-    assert papers.renew_at == pytest.approx(clock.now + days * DAY_S * 2 / 3, abs=2)
+    credentials = join(Authority.create(tmp_path / "a", days, clock), folder)
+    assert credentials.expires_at == pytest.approx(clock.now + days * DAY_S, abs=2)
+    assert credentials.renew_at == pytest.approx(clock.now + days * DAY_S * 2 / 3, abs=2)
 
 
 # Several authorities
 
 
 def test_the_authority_is_exchanged_without_a_moment_of_distrust(authority: Authority, folder: Path) -> None:
-    papers = join(authority, folder)
-    old, old_certificate = authority.known[0].authority_id, papers.tls.certificate
+    credentials = join(authority, folder)
+    old, old_certificate = authority.known[0].authority_id, credentials.tls.certificate
     new = authority.add_ca()
     assert [(each.authority_id, each.signs) for each in authority.known] == [(old, True), (new, False)]
-    assert papers.learn(authority.bundle)
-    assert not papers.learn(authority.bundle)
-    assert papers.renew_at > time.time()
+    assert credentials.learn(authority.bundle)
+    assert not credentials.learn(authority.bundle)
+    assert credentials.renew_at > time.time()
     assert join(authority, folder / "x").serial  # the old authority still signs
     authority.use_ca(new)
-    assert papers.learn(authority.bundle)
-    assert papers.renew_at == 0
+    assert credentials.learn(authority.bundle)
+    assert credentials.renew_at == 0
     verify(authority, old_certificate, NODE4.host)
-    renewed = authority.issue(papers.request(), NODE4)
+    renewed = authority.issue(credentials.request(), NODE4)
     assert renewed.issuer == new
-    papers.accept(renewed.certificate, authority.bundle)
-    assert papers.renew_at > time.time()
+    credentials.accept(renewed.certificate, authority.bundle)
+    assert credentials.renew_at > time.time()
     with pytest.raises(AuthorityInUse):
         authority.remove_ca(new)
     authority.remove_ca(old)
-    assert papers.learn(authority.bundle)
+    assert credentials.learn(authority.bundle)
     assert [each.authority_id for each in authority.known] == [new]
-    verify(authority, papers.tls.certificate, NODE4.host)
+    verify(authority, credentials.tls.certificate, NODE4.host)
     with pytest.raises(VerificationError):
         verify(authority, old_certificate, NODE4.host)
     for step in (authority.use_ca, authority.remove_ca):
@@ -432,18 +432,18 @@ def test_the_key_of_a_removed_authority_is_gone(tmp_path: Path, authority: Autho
 
 
 def test_what_is_no_list_of_authorities_is_not_believed(authority: Authority, folder: Path) -> None:
-    papers = join(authority, folder)
-    for junk in (b"", b"nonsense", papers.tls.certificate, papers.tls.certificate + authority.bundle):
+    credentials = join(authority, folder)
+    for junk in (b"", b"nonsense", credentials.tls.certificate, credentials.tls.certificate + authority.bundle):
         with pytest.raises(PapersRefused):
-            papers.learn(junk)
-    assert bundle_digest(papers.bundle) == bundle_digest(authority.bundle)
+            credentials.learn(junk)
+    assert bundle_digest(credentials.bundle) == bundle_digest(authority.bundle)
 
 
 def test_a_node_in_the_gateways_folder_never_writes_the_authoritys_file(tmp_path: Path, authority: Authority) -> None:
-    papers = join(authority, tmp_path / "authority")
+    credentials = join(authority, tmp_path / "authority")
     stale = authority.bundle
     authority.add_ca()
-    assert not papers.learn(stale)
+    assert not credentials.learn(stale)
     assert len(authority.known) == 2
 
 
@@ -461,15 +461,15 @@ def test_a_gateway_without_an_authority_speaks_plaintext(config: Config) -> None
 
 def test_a_gateway_finishes_what_init_began_and_renews_what_is_due(config: Config, clock: Clock) -> None:
     authority = Authority.create(config.data_folder / FOLDER)
-    papers = open_gateway_credentials(config, clock)
-    assert papers is not None
-    assert {"localhost", "127.0.0.1"} <= set(papers.names)
-    serial = certify(authority, papers, ["drive.example.org", "192.0.2.5"])
-    clock.now = papers.renew_at - 60
+    credentials = open_gateway_credentials(config, clock)
+    assert credentials is not None
+    assert {"localhost", "127.0.0.1"} <= set(credentials.names)
+    serial = certify(authority, credentials, ["drive.example.org", "192.0.2.5"])
+    clock.now = credentials.renew_at - 60
     again = open_gateway_credentials(config, clock)
     assert again is not None
     assert again.serial == serial
-    clock.now = papers.expires_at + 60
+    clock.now = credentials.expires_at + 60
     renewed = open_gateway_credentials(config, clock)
     assert renewed is not None
     assert renewed.serial != serial
@@ -478,10 +478,10 @@ def test_a_gateway_finishes_what_init_began_and_renews_what_is_due(config: Confi
 
 def test_those_who_join_find_the_gateway_by_its_name_and_know_it(config: Config) -> None:
     authority = Authority.create(config.data_folder / FOLDER)
-    papers = Credentials(config.data_folder / FOLDER, THE_GATEWAY)
-    certify(authority, papers, ["localhost", "127.0.0.1", "drive.example.org"])
-    assert reached_at(config, papers) == "drive.example.org"
-    root, name = public_certificate(config, papers)
+    credentials = Credentials(config.data_folder / FOLDER, THE_GATEWAY)
+    certify(authority, credentials, ["localhost", "127.0.0.1", "drive.example.org"])
+    assert reached_at(config, credentials) == "drive.example.org"
+    root, name = public_certificate(config, credentials)
     assert name == THE_GATEWAY.host
     (known,) = authorities(authority.bundle)
     assert root == known.public_bytes(Encoding.DER)
@@ -500,25 +500,25 @@ def test_where_people_are_shown_another_certificate_that_one_is_known(config: Co
 
 
 def test_a_certificate_that_is_due_renews_itself_while_its_role_runs(tmp_path: Path) -> None:
-    authority, papers = Authority.create(tmp_path / FOLDER, 1 / DAY_S), Credentials(tmp_path / FOLDER, THE_GATEWAY)
-    serial = certify(authority, papers, ["drive.example.org"])
+    authority, credentials = Authority.create(tmp_path / FOLDER, 1 / DAY_S), Credentials(tmp_path / FOLDER, THE_GATEWAY)
+    serial = certify(authority, credentials, ["drive.example.org"])
 
     async def renewed() -> None:
-        task = asyncio.create_task(keep_renewed(papers, by_authority(authority, papers)))
-        while papers.serial == serial:
+        task = asyncio.create_task(keep_renewed(credentials, by_authority(authority, credentials)))
+        while credentials.serial == serial:
             assert not task.done()
             await asyncio.sleep(0.02)
         task.cancel()
 
     asyncio.run(asyncio.wait_for(renewed(), 20))
-    assert papers.names == ["drive.example.org"]
+    assert credentials.names == ["drive.example.org"]
 
 
 def test_whatever_keeps_a_certificate_from_being_renewed_it_is_tried_again(
     tmp_path: Path, caplog: pytest.LogCaptureFixture
 ) -> None:
-    authority, papers = Authority.create(tmp_path / FOLDER, 1 / DAY_S), Credentials(tmp_path / FOLDER, THE_GATEWAY)
-    certify(authority, papers, [])
+    authority, credentials = Authority.create(tmp_path / FOLDER, 1 / DAY_S), Credentials(tmp_path / FOLDER, THE_GATEWAY)
+    certify(authority, credentials, [])
     failures = [OSError(28, "No space left on device"), ValueError("not foreseen"), AuthorityMissing()]
     tried = []
 
@@ -528,7 +528,7 @@ def test_whatever_keeps_a_certificate_from_being_renewed_it_is_tried_again(
             raise failures.pop(0)
 
     async def until_it_went() -> None:
-        task = asyncio.create_task(keep_renewed(papers, renew))
+        task = asyncio.create_task(keep_renewed(credentials, renew))
         while len(tried) < 4:
             assert not task.done()
             await asyncio.sleep(0.02)

@@ -78,9 +78,9 @@ def tls(tmp_path_factory: pytest.TempPathFactory) -> Iterator[TlsCluster]:
 
 def issued(folder: Path, authority: Authority, identity: Identity, roots: bytes) -> rpc.Tls:
     """Issue a certificate for this identity by `authority`. Its owner trusts the authorities in `roots`."""
-    papers = Credentials(folder, identity)
-    certify(authority, papers, [])
-    return rpc.Tls(papers.tls.key, papers.tls.certificate, roots)
+    credentials = Credentials(folder, identity)
+    certify(authority, credentials, [])
+    return rpc.Tls(credentials.tls.key, credentials.tls.certificate, roots)
 
 
 def expired(tls: TlsCluster, folder: Path, identity: Identity) -> rpc.Tls:
@@ -193,12 +193,12 @@ def test_a_caller_without_a_good_certificate_is_refused_with_words_on_both_sides
 def test_a_server_by_another_authority_or_out_of_date_or_for_another_name_is_not_spoken_to(
     tls: TlsCluster, tmp_path: Path
 ) -> None:
-    bundle, node1 = tls.authority.bundle, tls.papers(node_identity("node1"))
+    bundle, node1 = tls.authority.bundle, tls.tls_of(node_identity("node1"))
     stranger = Authority.create(tmp_path / "stranger")
     for shown, code in (
         (issued(tmp_path / "stranger", stranger, THE_GATEWAY, bundle), "certificate_untrusted"),
         (expired(tls, tmp_path, THE_GATEWAY), "certificate_expired"),
-        (tls.papers(node_identity("node2")), "certificate_elsewhere"),  # a node that pretends to be the gateway
+        (tls.tls_of(node_identity("node2")), "certificate_elsewhere"),  # a node that pretends to be the gateway
     ):
         with serving(shown) as (port, heard), pytest.raises(CloudError) as refused:
             asked(tls, port, node1, THE_GATEWAY, "Heartbeat", pb.HeartbeatRequest())
@@ -208,7 +208,7 @@ def test_a_server_by_another_authority_or_out_of_date_or_for_another_name_is_not
 
 
 def test_a_node_cannot_do_what_only_a_gateway_may(tls: TlsCluster) -> None:
-    node2, node1 = tls.papers(node_identity("node2")), node_identity("node1")
+    node2, node1 = tls.tls_of(node_identity("node2")), node_identity("node1")
     port, chunk = tls.node_port("node1"), STRANGER
     for method, request in (
         ("StoreChunk", pb.StoreChunkRequest(chunk_id=chunk, chunk_data=b"x", checksum=checksum_of(b"x"))),
@@ -226,17 +226,17 @@ def test_a_node_cannot_do_what_only_a_gateway_may(tls: TlsCluster) -> None:
 
 
 def test_a_node_speaks_for_itself_only(tls: TlsCluster) -> None:
-    node2 = tls.papers(node_identity("node2"))
+    node2 = tls.tls_of(node_identity("node2"))
     with pytest.raises(IdentityWrong, match="node 'node1', which the request names, but node2"):
         registered(tls, node2, "node1")
     with pytest.raises(IdentityWrong, match="a node, but gateway"):
-        registered(tls, tls.papers(), "node1")
+        registered(tls, tls.tls_of(), "node1")
     told_by(tls, "gateway", "but node2.node.cloudgrpc was presented")
     recorded(tls, "refused.identity_wrong", "RegisterNode", "but node2.node.cloudgrpc was presented")
 
 
 def test_a_wrong_secret_is_told_as_such_since_a_node_that_runs_waits_until_it_is_put_right(tls: TlsCluster) -> None:
-    node2, request = tls.papers(node_identity("node2")), pb.HeartbeatRequest(node_id="node2")
+    node2, request = tls.tls_of(node_identity("node2")), pb.HeartbeatRequest(node_id="node2")
     with pytest.raises(ClusterSecretWrong):
         asked(tls, tls.cluster_port, node2, THE_GATEWAY, "Heartbeat", request, secret="w" * 40)
     recorded(tls, "refused.cluster_secret_wrong", "Heartbeat")
@@ -244,7 +244,7 @@ def test_a_wrong_secret_is_told_as_such_since_a_node_that_runs_waits_until_it_is
         asked(
             tls,
             tls.node_port("node1"),
-            tls.papers(),
+            tls.tls_of(),
             node_identity("node1"),
             "ListChunks",
             pb.ListChunksRequest(),
@@ -276,7 +276,7 @@ def test_a_call_to_a_node_that_shows_the_certificate_of_another_is_told_so(tls: 
             tls.node_port("node2"),
             secret_of(tls),
             CALL_S,
-            current_tls=tls.papers,
+            current_tls=tls.tls_of,
             expected=node_identity("node1").host,
         )
         try:
@@ -328,7 +328,7 @@ def test_nobody_begins_with_plaintext_to_another_machine(tmp_path: Path) -> None
 
 
 def test_a_revoked_node_is_refused_by_the_gateway_and_by_the_other_nodes(tls: TlsCluster) -> None:
-    node3 = tls.papers(node_identity("node3"))
+    node3 = tls.tls_of(node_identity("node3"))
     reply = tls.admin.RevokeNode(pb.RevokeNodeRequest(admin_key=admin_key(tls), node_id="node3"), timeout=CALL_S)
     assert len(reply.serials) == 1
     assert tls.node("node3").wait() == CertificateRevoked.exit_code
@@ -375,7 +375,7 @@ def test_why_a_connection_failed_is_found_out_without_a_key_on_any_disk(
     tls: TlsCluster, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(tempfile, "tempdir", str(tmp_path / "nowhere"))
-    mine = tls.papers(node_identity("node1"))
+    mine = tls.tls_of(node_identity("node1"))
     assert tls_diagnosis.diagnose(HOST, tls.cluster_port, mine, THE_GATEWAY.host) is None
     stranger = issued(tmp_path / "stranger", Authority.create(tmp_path / "other"), node_identity("node1"), mine.roots)
     told = tls_diagnosis.diagnose(HOST, tls.cluster_port, stranger, THE_GATEWAY.host)
@@ -383,7 +383,7 @@ def test_why_a_connection_failed_is_found_out_without_a_key_on_any_disk(
 
 
 def test_a_connection_is_made_anew_after_a_while_and_no_call_is_lost(tls: TlsCluster) -> None:
-    shown, peers = tls.papers(), []
+    shown, peers = tls.tls_of(), []
 
     async def hear(_request: bytes, context: Any) -> bytes:
         peers.append(context.peer())
@@ -478,7 +478,7 @@ def test_certificates_are_renewed_while_people_and_nodes_lose_nothing(tmp_path: 
         tls.start()
         user = tls.enroll("bob@example.org")
         names = [THE_GATEWAY, node_identity("node1"), node_identity("node2")]
-        first = {name: tls.papers(name).certificate for name in names}
+        first = {name: tls.tls_of(name).certificate for name in names}
         source, back = tmp_path / "source", tmp_path / "back"
         source.write_bytes(os.urandom(6 << 20))
         with Gateway(tls.address, tls.people) as gateway:
@@ -489,7 +489,7 @@ def test_certificates_are_renewed_while_people_and_nodes_lose_nothing(tmp_path: 
                 uploaded = transfers.upload_file(source)  # each round stores another version
                 transfers.download_file(uploaded.file_id, back)
                 assert back.read_bytes() == source.read_bytes()
-                after -= all(tls.papers(name).certificate != first[name] for name in names)
+                after -= all(tls.tls_of(name).certificate != first[name] for name in names)
         assert events(tls, "node.offline") == []
         assert "failed at chunk" not in tls.gateway.err.read_text()
         for node_id in ("node1", "node2"):  # both use their new certificate from the next call or heartbeat on
@@ -549,11 +549,11 @@ class WithOwn(TlsCluster):
 
     def give(self, days: float) -> bytes:
         """Issue and store a new certificate for users."""
-        papers = Credentials(self.folder / f"for {days} days", Identity("node", "own"))
+        credentials = Credentials(self.folder / f"for {days} days", Identity("node", "own"))
         signs = Authority(self.folder / "world", days)
-        given = signs.issue(papers.request(), papers.identity, ["localhost", HOST]).certificate
+        given = signs.issue(credentials.request(), credentials.identity, ["localhost", HOST]).certificate
         # The gateway expects the key to be replaced first.
-        for path, content in ((self.own_key, papers._next_key.read_bytes()), (self.own, given)):
+        for path, content in ((self.own_key, credentials._next_key.read_bytes()), (self.own, given)):
             private_files.write(path, content)
         return given
 

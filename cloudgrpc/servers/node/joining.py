@@ -72,7 +72,7 @@ def read_code(source: str) -> str:
         raise JoinCodeUnreadable(reason="it is empty") from None
 
 
-def papers_of(config: Config, node_id: str) -> Credentials | None:
+def load_credentials(config: Config, node_id: str) -> Credentials | None:
     """Return the node's certificate and key, or None if the node has not joined.
 
     Raises: PapersExpired, SettingsWrong, LocalFile.

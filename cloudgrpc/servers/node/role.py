@@ -104,7 +104,7 @@ async def serve(
     with heard(note):
         if code is not None:
             await joining.join(config, node_id, code)
-        credentials = joining.papers_of(config, node_id)
+        credentials = joining.load_credentials(config, node_id)
         trust = Trust(credentials, refusals) if credentials else None
         if trust is None:
             rpc.check_listen(host, config.cluster.allow_plaintext)
