@@ -253,7 +253,7 @@ BY_NAME: dict[str, st.SearchStrategy[Any]] = {
 # These fields get only addresses from HOSTS, never random text. Otherwise a random name could be looked up outside this
 # machine.
 ONLY = {"host", "source_host"}
-DOORS = {
+ACCESS_FIELDS = {
     "session_token",
     "admin_key",
     "verification_token",
@@ -308,7 +308,7 @@ def values(told: FieldDescriptor) -> st.SearchStrategy[Any]:
     if told.is_repeated:
         many = st.builds(repeated, one, st.sampled_from([100, 10_001]))
         one = st.lists(one, max_size=4) if told.message_type else st.lists(one, max_size=4) | many
-    return one if told.message_type else mostly_kept(one, 85 if told.name in DOORS else 50)
+    return one if told.message_type else mostly_kept(one, 85 if told.name in ACCESS_FIELDS else 50)
 
 
 def repeated(value: Any, times: int) -> list[Any]:

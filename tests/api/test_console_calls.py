@@ -8,7 +8,7 @@ import secrets
 import pytest
 import requests
 
-from cloudgrpc.api.http.console.door import SERVICE
+from cloudgrpc.api.http.console.app import SERVICE
 from support.clients.admin_cli import admin_key
 from support.clients.json_client import CALL_S, WebClient
 from support.cluster import CALM, Cluster

@@ -109,12 +109,12 @@ def _page_listener(
     from cloudgrpc.api.http import account_export, downloads, security_txt, thumbnails, tus, uploads, zip_downloads
     from cloudgrpc.api.http.device_cookie import DeviceCookie
     from cloudgrpc.api.http.http_calls import HttpCalls
-    from cloudgrpc.api.http.links.door import LinkDoor
     from cloudgrpc.api.http.links.forms import Receiver
     from cloudgrpc.api.http.links.pages import LinkPages
+    from cloudgrpc.api.http.links.routes import LinkRoutes
     from cloudgrpc.api.http.session_cookie import SessionCookie
     from cloudgrpc.api.http.web_app import build_app
-    from cloudgrpc.api.webdav.door import DavDoor
+    from cloudgrpc.api.webdav.app import DavApp
     from cloudgrpc.api.webdav.methods import Methods
     from cloudgrpc.servers.http_listener import HttpListener
 
@@ -128,7 +128,7 @@ def _page_listener(
     )
     abuse_email = config.links.abuse_email or config.mail.sender or config.mail.user
     files = downloads.FileDownload(calls, components.downloads)
-    links = LinkDoor(
+    links = LinkRoutes(
         calls,
         components.visits,
         site=components.site,
@@ -157,17 +157,17 @@ def _page_listener(
         ],
     )
     dav = Methods(components.resources, components.path_uploads, files, components.checksums, config.web.public_url)
-    app = DavDoor(app, calls, components.accounts, dav)
+    app = DavApp(app, calls, components.accounts, dav)
     return HttpListener(app, config.web_host, config.web.port, "[web] port", tls=tls)
 
 
 def _console_routes(config: Config, components: GatewayComponents, calls: HttpCalls) -> list[Route]:
+    from cloudgrpc.api.http.console.app import ConsoleApp, closed_routes
     from cloudgrpc.api.http.console.cookie import AdminCookie
-    from cloudgrpc.api.http.console.door import ConsoleDoor, closed_routes
 
     if not config.web.admin:
         return closed_routes()
     cookie = AdminCookie(shared_secret(config, DIGEST), secure=calls.cookie.is_secure, port=config.web.port)
     gateway = rpc.address(config.gateway.host, config.gateway.port)
     node_options = shlex.join(["--gateway", gateway, "--data-dir", str(config.data_folder.absolute())])
-    return ConsoleDoor(calls, cookie, components.admins, build_admin_service(components), node_options).routes()
+    return ConsoleApp(calls, cookie, components.admins, build_admin_service(components), node_options).routes()

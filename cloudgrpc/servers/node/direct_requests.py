@@ -42,7 +42,7 @@ class DirectLimits:
     request_s: float = tickets.REQUEST_MS / 1000
 
 
-class Seats:
+class ConcurrencyLimit:
     """Limit how much is in use, in all and by each holder. Safe to use from several threads."""
 
     def __init__(self, most: int, most_of_one: int) -> None:
@@ -74,7 +74,7 @@ class DirectRequests:
         self._store = store
         self._access = access
         self._limits = limits
-        self._running = Seats(limits.requests, limits.requests_of_account)
+        self._running = ConcurrencyLimit(limits.requests, limits.requests_of_account)
         self._buffers = deque[FileImage](maxlen=KEPT_BUFFERS)
         self._count_in = meters.transferred_bytes.labels("in").inc
         self._count_out = meters.transferred_bytes.labels("out").inc

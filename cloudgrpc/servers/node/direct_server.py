@@ -16,7 +16,7 @@ from cloudgrpc.core.transfers.tickets import DirectAccess, keys_at
 from cloudgrpc.network import rpc
 from cloudgrpc.network.chunk_http import ChunkConnection, tune
 from cloudgrpc.network.tls_contexts import server_context
-from cloudgrpc.servers.node.direct_requests import DirectLimits, DirectRequests, Seats
+from cloudgrpc.servers.node.direct_requests import ConcurrencyLimit, DirectLimits, DirectRequests
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -49,7 +49,7 @@ class DirectServer:
         self._secret = secrets.token_bytes(32)
         self._port = 0
         self._listener: socket.socket | None = None
-        self._seats = Seats(limits.connections, limits.connections_of_peer)
+        self._connection_limit = ConcurrencyLimit(limits.connections, limits.connections_of_peer)
         self._threads: dict[ChunkConnection, threading.Thread] = {}
 
     def access(self) -> DirectAccess:
@@ -92,7 +92,7 @@ class DirectServer:
                 thread.join(self._limits.head_s)
 
     def _start(self, requests: DirectRequests, accepted: socket.socket, peer: str) -> None:
-        if not self._seats.take(peer):
+        if not self._connection_limit.take(peer):
             accepted.close()
             return
         connection = ChunkConnection(accepted)
@@ -118,6 +118,6 @@ class DirectServer:
             self._end(connection, peer)
 
     def _end(self, connection: ChunkConnection, peer: str) -> None:
-        self._seats.release(peer)
+        self._connection_limit.release(peer)
         connection.socket.close()
         self._threads.pop(connection, None)

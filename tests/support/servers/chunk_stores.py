@@ -54,10 +54,12 @@ async def serving(store: DiskStore, *, joined: bool = True) -> AsyncIterator[int
 
     `joined`: False for a node that is not registered yet.
     """
-    door = NodeReadyInterceptor(store.name)
+    readiness = NodeReadyInterceptor(store.name)
     if joined:
-        door.open()
-    server = grpc.aio.server(interceptors=[ErrorsToStatuses(), ClusterSecret(KNOWN), door], options=rpc.SERVER_OPTIONS)
+        readiness.open()
+    server = grpc.aio.server(
+        interceptors=[ErrorsToStatuses(), ClusterSecret(KNOWN), readiness], options=rpc.SERVER_OPTIONS
+    )
     add_node_disk(
         NodeDisk(store, lambda node_id, host, port: RemoteStore(node_id, host, port, KNOWN, PATIENCE_S)),
         server,

@@ -50,7 +50,7 @@ def closed_routes() -> list[Route]:
     return [Route(path, refuse, methods=["GET", "POST"]) for path in PAGES]
 
 
-class ConsoleDoor:
+class ConsoleApp:
     """An ASGI app for the console's calls. `node_options`: what a node on this machine needs on its command line."""
 
     def __init__(

@@ -50,7 +50,7 @@ PASSWORD_BYTES = 4 << 10
 PATIENCE_S = 30.0  # for the password to arrive
 
 
-class LinkDoor:
+class LinkRoutes:
     """An ASGI app for all addresses of links."""
 
     def __init__(

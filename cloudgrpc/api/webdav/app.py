@@ -31,7 +31,7 @@ if TYPE_CHECKING:
     Method = Callable[[Request, DavRequest], Awaitable[Response]]
 
 
-class DavDoor:
+class DavApp:
     """An ASGI app that serves WebDAV, and passes all other requests on to `others`."""
 
     def __init__(self, others: ASGIApp, calls: HttpCalls, accounts: Accounts, methods: Methods) -> None:
