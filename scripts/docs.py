@@ -123,9 +123,9 @@ def _words_of(meta: object) -> str:
 
 
 def _range(meta: object) -> str:
-    least, above, most = (getattr(meta, name) for name in ("ge", "gt", "le"))
-    start = f"more than {above}" if above is not None else f"{least:,}"
-    end = "100 years" if most in (CENTURY * YEAR_S, CENTURY * 365) else f"{most:,}"
+    minimum, above, maximum = (getattr(meta, name) for name in ("ge", "gt", "le"))
+    start = f"more than {above}" if above is not None else f"{minimum:,}"
+    end = "100 years" if maximum in (CENTURY * YEAR_S, CENTURY * 365) else f"{maximum:,}"
     return f"{start}, at most {end}" if above is not None else f"{start} to {end}"
 
 

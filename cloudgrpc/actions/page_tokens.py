@@ -8,7 +8,7 @@ from typing import Any
 
 from cloudgrpc.errors import InvalidField
 
-NUMBER_MOST = (1 << 63) - 1  # the largest number that a database column holds
+MAX_NUMBER = (1 << 63) - 1  # the largest number that a database column holds
 
 
 def write_token(*last: str | int) -> str:
@@ -38,5 +38,5 @@ def read_token(token: str, *shape: type) -> Any:
 def _can_be_stored(value: str | int) -> bool:
     """Return whether a database can store the value. It cannot store NUL or half a surrogate pair, but JSON can."""
     if isinstance(value, int):
-        return 0 <= value <= NUMBER_MOST
+        return 0 <= value <= MAX_NUMBER
     return "\0" not in value and value.encode(errors="replace").decode() == value

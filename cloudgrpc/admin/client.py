@@ -102,15 +102,15 @@ class AdminClient:
         )
         return self._gateway.stream(self._admin.StreamSystemEvents, request)
 
-    def last_events(self, kinds: Kinds, most: int) -> list[pb.SystemEvent]:
-        """Return the newest events of these kinds, oldest first. `most`: their highest number."""
+    def last_events(self, kinds: Kinds, limit: int) -> list[pb.SystemEvent]:
+        """Return the newest events of these kinds, oldest first. `limit`: their highest number."""
         newest = self.status().last_event_id
-        back = most
+        back = limit
         while True:
             # This range of IDs also contains events of other kinds. If too few match, search a larger range.
             after_id = max(0, newest - back)
-            found = deque(self.events(kinds, Start(after_id), stop_at_end=True), most)
-            if len(found) >= most or not after_id:
+            found = deque(self.events(kinds, Start(after_id), stop_at_end=True), limit)
+            if len(found) >= limit or not after_id:
                 return list(found)
             back *= 8
 
@@ -176,9 +176,9 @@ class AdminClient:
 
     # Accounts
 
-    def users(self, search: str = "", most: int = 0) -> Iterator[pb.UserInfo]:
-        """Yield accounts whose e-mail address or name contains `search`. `most`: the highest number; 0 for all."""
-        return islice(self._users(search, min(most or PAGE, PAGE)), most or None)
+    def users(self, search: str = "", limit: int = 0) -> Iterator[pb.UserInfo]:
+        """Yield accounts whose e-mail address or name contains `search`. `limit`: the highest number; 0 for all."""
+        return islice(self._users(search, min(limit or PAGE, PAGE)), limit or None)
 
     def _users(self, search: str, page_size: int) -> Iterator[pb.UserInfo]:
         request = pb.ListUsersRequest(admin_key=self._key, search=search, page_size=page_size)
@@ -240,9 +240,9 @@ class AdminClient:
 
     # Payments
 
-    def payments(self, wanted: PaymentFilter, most: int = 0) -> Iterator[pb.PaymentRecord]:
-        """Yield payments, newest first. `most`: the highest number; 0 for all."""
-        return islice(self._payments(wanted, min(most or PAGE, PAGE)), most or None)
+    def payments(self, wanted: PaymentFilter, limit: int = 0) -> Iterator[pb.PaymentRecord]:
+        """Yield payments, newest first. `limit`: the highest number; 0 for all."""
+        return islice(self._payments(wanted, min(limit or PAGE, PAGE)), limit or None)
 
     def _payments(self, wanted: PaymentFilter, page_size: int) -> Iterator[pb.PaymentRecord]:
         request = pb.ListPaymentsRequest(

@@ -129,8 +129,8 @@ class NodeStore(ChunkStore, Protocol):
     async def get_as(self, chunk_id: str, make: Callable[[Chunk], Answer]) -> Answer:
         """Return what `make` returns for the chunk, whose bytes are valid only until then. Raises: as `get`."""
 
-    async def get_each(self, chunk_ids: Sequence[str], most_bytes: int) -> list[Chunk | CloudError]:
-        """Return for each ID what `get` would return or raise. Raises: InvalidField, also beyond `most_bytes`."""
+    async def get_each(self, chunk_ids: Sequence[str], max_bytes: int) -> list[Chunk | CloudError]:
+        """Return for each ID what `get` would return or raise. Raises: InvalidField, also beyond `max_bytes`."""
 
     async def adopt(self, cluster_id: str) -> None:
         """Assign this store to a cluster. Raises: NodeForeign, DiskFailed, NodeUnavailable."""

@@ -115,14 +115,14 @@ class BucketStore:
     async def get_as(self, chunk_id: str, make: Callable[[Chunk], Answer]) -> Answer:
         return make(await self.get(chunk_id))
 
-    async def get_each(self, chunk_ids: Sequence[str], most_bytes: int) -> list[Chunk | CloudError]:
+    async def get_each(self, chunk_ids: Sequence[str], max_bytes: int) -> list[Chunk | CloudError]:
         for chunk_id in chunk_ids:
             check_id(chunk_id)
         outcomes: list[Chunk | CloudError] = []
         for start in range(0, len(chunk_ids), AT_ONCE):
             outcomes += await _each(self.get, chunk_ids[start : start + AT_ONCE])
-            if sum(len(one.data) for one in outcomes if isinstance(one, Chunk)) > most_bytes:
-                raise InvalidField(field="chunk_ids", reason=f"must name at most {most_bytes} bytes per call")
+            if sum(len(one.data) for one in outcomes if isinstance(one, Chunk)) > max_bytes:
+                raise InvalidField(field="chunk_ids", reason=f"must name at most {max_bytes} bytes per call")
         return [
             Chunk(one.chunk_id, bytes(one.data), one.checksum) if isinstance(one, Chunk) else one for one in outcomes
         ]

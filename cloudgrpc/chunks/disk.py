@@ -165,11 +165,11 @@ class DiskStore:
         check_id(chunk_id)
         return await self._threaded(lambda: self._get(chunk_id, make))
 
-    async def get_each(self, chunk_ids: Sequence[str], most_bytes: int) -> list[Chunk | CloudError]:
-        """Return for each ID what `get` would return or raise. Raises: InvalidField, also beyond `most_bytes`."""
+    async def get_each(self, chunk_ids: Sequence[str], max_bytes: int) -> list[Chunk | CloudError]:
+        """Return for each ID what `get` would return or raise. Raises: InvalidField, also beyond `max_bytes`."""
         for chunk_id in chunk_ids:
             check_id(chunk_id)
-        return await self._threaded(lambda: list(self._get_each(chunk_ids, most_bytes)))
+        return await self._threaded(lambda: list(self._get_each(chunk_ids, max_bytes)))
 
     async def delete(self, chunk_ids: Sequence[str]) -> list[str]:
         for chunk_id in chunk_ids:

@@ -32,9 +32,9 @@ FULL_ERRNOS = frozenset({errno.ENOSPC, errno.EDQUOT})
 # Measured on a virtual machine, in CPU-seconds per GiB: writing takes 0.4, and 0.5 to 3.7 through the cache. Reading
 # takes 0.25, and 1.5 through the cache.
 DIRECT_FROM = 256 << 10
-DIRECT_MOST = 5 << 20
+MAX_DIRECT_BYTES = 5 << 20
 BLOCK = 4096
-MOST_UNWRITTEN_KIB = 4 << 10  # a shared flush also waits for the writes of others, and the gateway waits for it
+MAX_UNWRITTEN_KIB = 4 << 10  # a shared flush also waits for the writes of others, and the gateway waits for it
 
 
 class FileImage(LargeBuffer):
@@ -61,7 +61,7 @@ class Os:
     def write(self, descriptor: int, pieces: Sequence[bytes | memoryview]) -> None:
         """Write the pieces one after the other into the new file."""
         length = sum(map(len, pieces))
-        if DIRECT_FROM <= length <= DIRECT_MOST and _use_direct_io(descriptor):
+        if DIRECT_FROM <= length <= MAX_DIRECT_BYTES and _use_direct_io(descriptor):
             with _or_buffered(descriptor):
                 _write_directly(descriptor, pieces, length)
                 return
@@ -77,7 +77,7 @@ class Os:
 
     def flush_together(self, descriptors: Sequence[int]) -> bool:
         """Do as `fdatasync` for all these files with one flush. Return False if each needs its own."""
-        return flush_at_once(descriptors, MOST_UNWRITTEN_KIB)
+        return flush_at_once(descriptors, MAX_UNWRITTEN_KIB)
 
     def close(self, descriptor: int) -> None:
         os.close(descriptor)
@@ -110,7 +110,7 @@ class Os:
         descriptor = os.open(path, os.O_RDONLY | os.O_CLOEXEC)
         try:
             length = os.fstat(descriptor).st_size
-            if DIRECT_FROM <= length <= DIRECT_MOST and _use_direct_io(descriptor):
+            if DIRECT_FROM <= length <= MAX_DIRECT_BYTES and _use_direct_io(descriptor):
                 with _or_buffered(descriptor):
                     return _read_directly(descriptor, head_bytes, length)
             return _read_exactly(descriptor, head_bytes), _read_exactly(descriptor, max(length - head_bytes, 0))
@@ -325,7 +325,7 @@ class _Aligned(threading.local):
     """A buffer for each thread."""
 
     def __init__(self) -> None:
-        self.memory = LargeBuffer(DIRECT_MOST)
+        self.memory = LargeBuffer(MAX_DIRECT_BYTES)
 
 
 _aligned = _Aligned()

@@ -15,7 +15,7 @@ from cloudgrpc.errors import CloudError
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Iterable, Sequence
 
-AT_ONCE, MOST_BYTES = 64, 2 << 20  # the limits of one message: chunks, and bytes (half of what gRPC allows)
+AT_ONCE, MAX_BYTES = 64, 2 << 20  # the limits of one message: chunks, and bytes (half of what gRPC allows)
 MAX_CALLS = 1
 
 
@@ -73,5 +73,5 @@ def _count_fitting(messages: Iterable[bytes]) -> int:
     """Return how many of the messages fit into one batch, at least one."""
     sums = itertools.accumulate(map(len, messages))
     return max(
-        1, sum(1 for _ in itertools.takewhile(lambda length: length <= MOST_BYTES, itertools.islice(sums, AT_ONCE)))
+        1, sum(1 for _ in itertools.takewhile(lambda length: length <= MAX_BYTES, itertools.islice(sums, AT_ONCE)))
     )

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from cloudgrpc.client.session import Gateway, Session
 
 SHOWN_ID = 12  # digits of a payment ID to show, enough to tell payments apart
-LEAST_ID = 6  # a user must type at least so many digits of a payment ID
+MIN_ID_DIGITS = 6  # a user must type at least so many digits of a payment ID
 WHOLE_ID = 32
 PAGE = 200
 
@@ -91,8 +91,8 @@ def order(session: Session, tier: pb.StorageTier, provider: str, phone: str) -> 
 def named(beginning: str, payments: Iterable[pb.PaymentRecord]) -> pb.PaymentRecord:
     """Return the one payment whose ID begins with `beginning`. Raises: PaymentUnknown, UsageWrong."""
     start = beginning.strip().lower()
-    if len(start) < LEAST_ID:
-        raise UsageWrong(reason=f"{beginning!r} is too short for a payment ID; type at least {LEAST_ID} digits")
+    if len(start) < MIN_ID_DIGITS:
+        raise UsageWrong(reason=f"{beginning!r} is too short for a payment ID; type at least {MIN_ID_DIGITS} digits")
     found = list(islice((each for each in payments if each.payment_id.startswith(start)), 2))
     if not found:
         raise PaymentUnknown.told(f"There is no payment {start}.")

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from cloudgrpc.client.transfers.transfer import Transfers
 
 # Blocks double while a file is read in order, and are small again after a jump.
-LEAST_BLOCK_BYTES, MOST_BLOCK_BYTES = 256 << 10, 16 << 20
+MIN_BLOCK_BYTES, MAX_BLOCK_BYTES = 256 << 10, 16 << 20
 
 
 class RemoteFile(io.RawIOBase):
@@ -60,7 +60,7 @@ class RemoteFile(io.RawIOBase):
         view, start = memoryview(buffer).cast("B"), self._position - self._block_start
         if not 0 <= start < len(self._block):
             ahead = 2 * start if start == len(self._block) else 0
-            self._block = self._fetch(min(max(len(view), ahead, LEAST_BLOCK_BYTES), MOST_BLOCK_BYTES))
+            self._block = self._fetch(min(max(len(view), ahead, MIN_BLOCK_BYTES), MAX_BLOCK_BYTES))
             self._block_start, start = self._position, 0
         piece = memoryview(self._block)[start : start + len(view)]
         view[: len(piece)] = piece
@@ -76,9 +76,9 @@ class RemoteFile(io.RawIOBase):
         self._block = b""
         super().close()
 
-    def _fetch(self, most_bytes: int) -> bytes:
+    def _fetch(self, max_bytes: int) -> bytes:
         start, out = self._position, io.BytesIO()
-        self._transfers.copy_out(self._reader, out, Extent(start, min(most_bytes, self.size - start)))
+        self._transfers.copy_out(self._reader, out, Extent(start, min(max_bytes, self.size - start)))
         block = out.getvalue()
         if start <= self._hashed < start + len(block):
             self._digest.update(memoryview(block)[self._hashed - start :])

@@ -18,7 +18,7 @@ from cloudgrpc.errors import (
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-MOST_TYPES = 100  # how many types one request may select
+MAX_TYPES = 100  # how many types one request may select
 REFUSAL = "refused."  # begins the type of each event about a refused call, followed by the error's code
 REFUSALS = (NotSignedIn, Limit, CodeSpent, AdminRoleTooLow)
 
@@ -147,8 +147,8 @@ def kinds_of(types: Iterable[str]) -> frozenset[str]:
     selected = set[str]()
     for count, wanted in enumerate(types, 1):
         found = {kind for kind in KINDS if kind == wanted or (wanted.endswith(".") and kind.startswith(wanted))}
-        if count > MOST_TYPES:
-            raise InvalidField(field="types", reason=f"must not be more than {MOST_TYPES}")
+        if count > MAX_TYPES:
+            raise InvalidField(field="types", reason=f"must not be more than {MAX_TYPES}")
         if not found:
             raise InvalidField(field="types", reason=f"unknown event type {wanted[:100]!r}")
         selected |= found

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.config import Config
 
-MOST_S = 8.0  # longest timeout of a call to the mail server or to Campay
+MAX_TIMEOUT_S = 8.0  # longest timeout of a call to the mail server or to Campay
 MODES = {
     "sandbox": "is a sandbox on this machine, which charges no money",
     "demo": "is the demo environment, which charges real money, at most {most} XAF",
@@ -35,7 +35,7 @@ def look_at_mail(config: Config) -> Iterator[Finding]:
     from cloudgrpc.integrations.mail import fault_of
 
     try:
-        fault = fault_of(replace(mail, timeout_s=min(mail.timeout_s, MOST_S)))
+        fault = fault_of(replace(mail, timeout_s=min(mail.timeout_s, MAX_TIMEOUT_S)))
     except SettingsWrong as error:
         fault = str(error)
     if fault:
@@ -67,7 +67,7 @@ def look_at_campay(config: Config) -> Iterator[Finding]:
     from cloudgrpc.integrations.campay.check import meet
 
     try:
-        result = meet(replace(campay, timeout_s=min(campay.timeout_s, MOST_S)))
+        result = meet(replace(campay, timeout_s=min(campay.timeout_s, MAX_TIMEOUT_S)))
     except SettingsWrong as error:
         yield wrong("campay", str(error), error.advice)
         return

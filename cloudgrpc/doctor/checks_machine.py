@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 OLDEST = (3, 11)
 FEW_FILES, FILES = 256, 1024  # limits for warnings; a gateway opens 20 connections to the database and 2 to each node
 # Limits for warnings; during transfers, a gateway needs 150 MiB or more, and a node 100 MiB.
-LEAST_MEMORY, MEMORY = 64 * MIB, 300 * MIB
+MIN_MEMORY, MEMORY = 64 * MIB, 300 * MIB
 CGROUP = Path("/sys/fs/cgroup")
 SKEW_S = 30.0  # a larger error makes sign-in codes and new certificates invalid
 # For adjtimex(2): a buffer larger than its struct, and its result "clock not synchronized".
@@ -64,7 +64,7 @@ def _memory() -> Iterator[Finding]:
     if free is None:
         return
     words = f"{format_size(free)} available"
-    if free < LEAST_MEMORY:
+    if free < MIN_MEMORY:
         yield wrong("memory", words, "Stop other programs or add memory: a gateway needs at least 150 MB.")
     elif free < MEMORY:
         yield note("memory", words, "During transfers, a gateway needs at least 150 MB and a node 100 MB.")
@@ -78,8 +78,8 @@ def _free_memory() -> int | None:
         lines = Path("/proc/meminfo").read_text(encoding="ascii").splitlines()
         free = next(int(line.split()[1]) * 1024 for line in lines if line.startswith("MemAvailable:"))
         with contextlib.suppress(OSError, ValueError):  # there is no container, or it has no limit
-            most, used = ((CGROUP / name).read_text(encoding="ascii") for name in ("memory.max", "memory.current"))
-            free = min(free, int(most) - int(used))
+            limit, used = ((CGROUP / name).read_text(encoding="ascii") for name in ("memory.max", "memory.current"))
+            free = min(free, int(limit) - int(used))
         return free
     return None
 

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from cloudgrpc.config import Config
 
 CALL_S = 5.0
-MOST_BYTES = 1 << 20
+MAX_BYTES = 1 << 20
 METRIC = b"# HELP cloudgrpc_"
 
 
@@ -117,7 +117,7 @@ def _get(config: Config, url: str) -> Answer:
             shown = connection.sock.getpeercert() if isinstance(connection.sock, ssl.SSLSocket) else None
             left_s = ssl.cert_time_to_seconds(str(shown["notAfter"])) - time.time() if shown else 0
             with connection.getresponse() as reply:
-                return Answer(f"answers with {reply.status}", reply.status, reply.read(MOST_BYTES), left_s / DAY_S)
+                return Answer(f"answers with {reply.status}", reply.status, reply.read(MAX_BYTES), left_s / DAY_S)
     except ssl.SSLCertVerificationError as error:
         return Answer(f"has a certificate that is not trusted: {error.verify_message}")
     except (OSError, ValueError, http.client.HTTPException) as error:

@@ -69,9 +69,9 @@ class Transactions:
                 raise
 
     @contextlib.contextmanager
-    def _place_among(self, most: int) -> Iterator[bool]:
+    def _place_among(self, limit: int) -> Iterator[bool]:
         with self._lock:
-            has_place = self._waiters < most
+            has_place = self._waiters < limit
             self._waiters += has_place
         try:
             yield has_place

@@ -32,7 +32,7 @@ TRACE = "handshaker"
 # Stands for the method name in events about refused calls, because a failed handshake has none.
 METHOD = "TLS handshake"
 QUIET_S = 60.0  # the shortest time between two reports of the same failure
-MOST_TOLD = 10_000
+MAX_REPORTED = 10_000
 BEGINNING = re.compile(rb"[IWEF]\d{4} \d\d:\d\d:\d\d\.\d+ +\d+ (?P<file>[\w.]+):\d+\] ")
 # Matches a message, of several lines, about a client that failed the handshake with this server. It does not match
 # failures of outgoing connections, which are reported where the call fails.
@@ -161,7 +161,7 @@ class TlsFailureLog:
         key, moment = (failed.peer.rpartition(":")[0], failed.port, failed.reason), time.monotonic()
         if moment - self._reported_at.get(key, -QUIET_S) < QUIET_S:
             return
-        if len(self._reported_at) >= MOST_TOLD:
+        if len(self._reported_at) >= MAX_REPORTED:
             self._reported_at.clear()
         self._reported_at[key] = moment
         self._report(failed)

@@ -16,8 +16,8 @@ class LargeBuffer(mmap.mmap):
     writing it, and two thirds of that for reading.
     """
 
-    def __new__(cls, least_bytes: int) -> Self:
-        length = -(-least_bytes // HUGE_PAGE_BYTES) * HUGE_PAGE_BYTES
+    def __new__(cls, min_bytes: int) -> Self:
+        length = -(-min_bytes // HUGE_PAGE_BYTES) * HUGE_PAGE_BYTES
         memory = super().__new__(cls, -1, length, flags=mmap.MAP_PRIVATE | mmap.MAP_ANON)
         with suppress(AttributeError, OSError):
             memory.madvise(mmap.MADV_HUGEPAGE)

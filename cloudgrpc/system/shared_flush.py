@@ -13,8 +13,8 @@ from typing import TYPE_CHECKING, Any
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-LEAST_FILES = 4
-MOST_UNWRITTEN_KIB = 16 << 10  # `syncfs` also waits for large downloads, and for what other programs have written
+MIN_FILES = 4
+MAX_UNWRITTEN_KIB = 16 << 10  # `syncfs` also waits for large downloads, and for what other programs have written
 OLDEST_LINUX = (5, 17)  # before, `syncfs` did not report every failure
 FILE_SYSTEMS = {b"ext4", b"xfs"}  # others may ignore `syncfs`, as FUSE does
 MEMORY, MOUNTS = Path("/proc/meminfo"), Path("/proc/self/mountinfo")
@@ -32,16 +32,16 @@ def flush_all(handles: Sequence[int]) -> None:
         os.fsync(handle)
 
 
-def flush_at_once(handles: Sequence[int], most_unwritten_kib: int = MOST_UNWRITTEN_KIB) -> bool:
+def flush_at_once(handles: Sequence[int], max_unwritten_kib: int = MAX_UNWRITTEN_KIB) -> bool:
     """Do as `flush_all` with one flush. Where that would be unsafe or slow, do nothing and return False."""
-    if len(handles) < LEAST_FILES or not _suits_syncfs(handles, most_unwritten_kib):
+    if len(handles) < MIN_FILES or not _suits_syncfs(handles, max_unwritten_kib):
         return False
     _syncfs(handles[0])  # reports the failures of all files since this one was opened
     os.fsync(handles[0])  # without a journal, ext4 leaves the last blocks in the disk's cache
     return True
 
 
-def _suits_syncfs(handles: Sequence[int], most_unwritten_kib: int) -> bool:
+def _suits_syncfs(handles: Sequence[int], max_unwritten_kib: int) -> bool:
     if _libc() is None:
         return False
     device, *others = {os.fstat(handle).st_dev for handle in handles}
@@ -50,7 +50,7 @@ def _suits_syncfs(handles: Sequence[int], most_unwritten_kib: int) -> bool:
         mount = re.search(rb"(?m)^\d+ \d+ %d:%d .* - (\S+)" % (os.major(device), os.minor(device)), MOUNTS.read_bytes())
     except OSError:
         return False
-    return not others and unwritten_kib <= most_unwritten_kib and mount is not None and mount[1] in FILE_SYSTEMS
+    return not others and unwritten_kib <= max_unwritten_kib and mount is not None and mount[1] in FILE_SYSTEMS
 
 
 @functools.cache

@@ -26,13 +26,13 @@ def operator(provider: str) -> str:
     return OPERATORS.get(provider, render.printable(provider))
 
 
-def mode_words(mode: str, most_xaf: int) -> str:
+def mode_words(mode: str, max_xaf: int) -> str:
     """Describe what is really charged in this mode, or return "" for real sales.
 
-    `most_xaf`: the highest possible charge.
+    `max_xaf`: the highest possible charge.
     """
     if mode == "demo":
-        return f"{NO_SALE[mode]}; at most {xaf(most_xaf)} is charged, whatever the price."
+        return f"{NO_SALE[mode]}; at most {xaf(max_xaf)} is charged, whatever the price."
     return f"{NO_SALE[mode]}." if mode in NO_SALE else ""
 
 

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.client.progress import Meter
 
-WINDOW_S, LEAST_S = 10.0, 0.5
+WINDOW_S, MIN_WINDOW_S = 10.0, 0.5
 
 
 @contextmanager
@@ -63,7 +63,7 @@ class SpeedMeter:
             self._samples.popleft()
         then, before = self._samples[0]
         took_s = now - then
-        return (self._moved - before) / took_s if took_s >= LEAST_S and self._moved > before else None
+        return (self._moved - before) / took_s if took_s >= MIN_WINDOW_S and self._moved > before else None
 
 
 class _Bar:

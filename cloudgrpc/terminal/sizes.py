@@ -18,7 +18,7 @@ UNIT = re.compile(r"[kKMGTP]i?[Bo]")  # as a word of its own; `go` and `M` may b
 DECIMAL = re.compile(r"\d*[.,]?\d+")
 GROUPED = re.compile(r"(?P<whole>[1-9]\d{0,2}([., '])\d{3}(?:\2\d{3})*)(?:(?!\2)[.,](?P<fraction>\d+))?")
 FACTORS = {"": 1, "k": 1 << 10, "m": 1 << 20, "g": 1 << 30, "t": 1 << 40, "p": 1 << 50}
-MOST = (1 << 63) - 1  # the largest int64, because the gRPC API sends sizes as int64
+MAX_SIZE_BYTES = (1 << 63) - 1  # the largest int64, because the gRPC API sends sizes as int64
 
 
 def size(word: str) -> int:
@@ -31,7 +31,7 @@ def size(word: str) -> int:
         except UsageWrong as error:
             raise argparse.ArgumentTypeError(str(error).rstrip(".")) from error
         bytes_ = round(number * FACTORS[found[2].lower()])
-    if not 0 <= bytes_ <= MOST:
+    if not 0 <= bytes_ <= MAX_SIZE_BYTES:
         raise argparse.ArgumentTypeError(f"{word} is not a size; write it as 500k, 10M or 1.5G")
     return bytes_
 

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
 
 GAP = "  "
-LEAST_FOLD = 16  # terminal cells; if the last column is narrower, let the terminal wrap it
+MIN_FOLD = 16  # terminal cells; if the last column is narrower, let the terminal wrap it
 
 
 class StreamTable:
@@ -47,7 +47,7 @@ class StreamTable:
         lines = []
         for start, last, style in zip(starts, lasts[1:], styles or [""] * len(rows), strict=True):
             width, before = screen - len(start), start
-            for part in folded(last, width) if width >= LEAST_FOLD else [last]:
+            for part in folded(last, width) if width >= MIN_FOLD else [last]:
                 lines.append(f"{before}{styled(part, style)}".rstrip())
                 before = " " * len(start)
         _print_lines(lines)
@@ -56,11 +56,11 @@ class StreamTable:
         """Return the cells of a column with equal widths, and widen the column if necessary."""
         is_ascii = all(map(str.isascii, column))
         widths = list(map(len if is_ascii else cells, column))
-        most = self._widths[index] = max(self._widths[index], *widths)
+        maximum = self._widths[index] = max(self._widths[index], *widths)
         pad = str.rjust if self._right[index] else str.ljust
         if is_ascii:
-            return list(map(pad, column, repeat(most)))
-        return [pad(cell, most + len(cell) - width) for cell, width in zip(column, widths, strict=True)]
+            return list(map(pad, column, repeat(maximum)))
+        return [pad(cell, maximum + len(cell) - width) for cell, width in zip(column, widths, strict=True)]
 
 
 def _print_lines(lines: Sequence[str]) -> None:

@@ -35,7 +35,7 @@ MARKER = "backed-up.json"
 MANIFEST, README = "manifest.json", "README"
 SECRETS = [f"secrets/{name}.key" for name in NAMES.values()]
 AUTHORITY = ["certs/ca.crt", "certs/ca.key"]
-MOST_BYTES = 1 << 20  # the limit for each file in a backup
+MAX_BYTES = 1 << 20  # the limit for each file in a backup
 ABOUT = b"""The secrets of a CloudGrpc gateway. Whoever has them can act as its operator and its nodes, and
 read what its database and its nodes' disks hold; without secrets/master.key nobody can read that.
 
@@ -166,7 +166,7 @@ def _packed(files: dict[str, bytes]) -> bytes:
 
 def _content(tar: tarfile.TarFile, member: tarfile.TarInfo) -> bytes:
     """Return the content of a file in the tar. Raises: ValueError for a file that no backup contains."""
-    file = tar.extractfile(member) if member.isreg() and member.size <= MOST_BYTES else None
+    file = tar.extractfile(member) if member.isreg() and member.size <= MAX_BYTES else None
     if file is None:
         raise ValueError(member.name)
     return file.read()

@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from bench.ops import Bench, Sample
 
 OURS, BARE, MINIO = "WebDAV", "bare starlette", "MinIO"
-LEAST_FILES_S = {"up": 310, "down": 1500}  # what MinIO once did on two cores
+MIN_FILES_S = {"up": 310, "down": 1500}  # what MinIO once did on two cores
 UNPACED = "--webdav-pacer-min-sleep"
 UNLIMITED = {"limits_calls_per_second": 100_000, "limits_peer_calls_per_second": 100_000}
 
@@ -79,10 +79,10 @@ def small_files(servers: dict[str, Server], files: Path, count: int, rounds: int
             if any((back / one.name).read_bytes() != one.read_bytes() for one in source.iterdir()):
                 raise RuntimeError(f"{name} returned other bytes")
             shutil.rmtree(back)
-    for way, least in LEAST_FILES_S.items():
+    for way, minimum in MIN_FILES_S.items():
         for name in servers:
             speed = median(speeds[way, name])
-            yield Figure(f"small files {way}, {name}: files a second", speed, least=least if name == OURS else None)
+            yield Figure(f"small files {way}, {name}: files a second", speed, minimum=minimum if name == OURS else None)
             yield Figure(f"small files {way}, {name}: servers' CPU-ms a file", median(costs[way, name]))
             if name != OURS:
                 yield Figure(f"small files {way}, {OURS} to {name}: ratio", median(speeds[way, OURS]) / speed)
@@ -99,13 +99,13 @@ def big_file(bench: Bench, key: str, source: Path, rounds: int) -> Iterator[Figu
                 bench.start_afresh()
                 os.sync()
                 samples[name].append(bench.run_clients([work])[0])
-        most_cpu_s = None
+        max_cpu_s = None
         for name in works:
             row = ops.row_of(f"{op} by {name}", source.stat().st_size, samples[name])
             yield Figure(f"{row.op}: MiB/s", row.mib_s or 0)
-            yield Figure(f"{row.op}: gateway's CPU-s a GiB", row.cpu_s_per_gib["gateway"], most_cpu_s)
+            yield Figure(f"{row.op}: gateway's CPU-s a GiB", row.cpu_s_per_gib["gateway"], max_cpu_s)
             yield Figure(f"{row.op}: gateway's growth, MiB", row.rss_growth_mib["gateway"], 200)
-            most_cpu_s = row.cpu_s_per_gib["gateway"]
+            max_cpu_s = row.cpu_s_per_gib["gateway"]
 
 
 def _rclone(home: Path, *words: str) -> str:

@@ -48,17 +48,17 @@ SCROLL = """async () => {
 class Figure:
     what: str
     value: float
-    most: float | None = None
-    least: float | None = None
+    maximum: float | None = None
+    minimum: float | None = None
 
     def __str__(self) -> str:
         line = f"{self.what:58}{self.value:9.2f}"
-        if self.least is not None:
-            return f"{line}   {'holds ' if self.value >= self.least else 'BROKEN'} >= {self.least:g}"
+        if self.minimum is not None:
+            return f"{line}   {'holds ' if self.value >= self.minimum else 'BROKEN'} >= {self.minimum:g}"
         return (
             line
-            if self.most is None
-            else f"{line}   {'holds ' if self.value <= self.most else 'BROKEN'} <= {self.most:.3g}"
+            if self.maximum is None
+            else f"{line}   {'holds ' if self.value <= self.maximum else 'BROKEN'} <= {self.maximum:.3g}"
         )
 
 
@@ -121,13 +121,13 @@ def transfers(bench: Bench, source: Path, rounds: int) -> Iterator[Figure]:
                 bench.start_afresh()
                 os.sync()
                 samples[protocol].append(bench.run_clients([work])[0])
-        most_cpu_s = None
+        max_cpu_s = None
         for protocol in works:
             row = ops.row_of(f"{op} by {protocol}", size, samples[protocol])
             yield Figure(f"{row.op}: MiB/s", row.mib_s or 0)
-            yield Figure(f"{row.op}: gateway's CPU-s a GiB", row.cpu_s_per_gib["gateway"], most_cpu_s)
+            yield Figure(f"{row.op}: gateway's CPU-s a GiB", row.cpu_s_per_gib["gateway"], max_cpu_s)
             yield Figure(f"{row.op}: gateway's growth, MiB", row.rss_growth_mib["gateway"], 200)
-            most_cpu_s = row.cpu_s_per_gib["gateway"]
+            max_cpu_s = row.cpu_s_per_gib["gateway"]
     both: list[list[object]] = [["upload-http", port, source], ["download-http", port, file_id]]
     yield Figure("small call beside two transfers: median, ms", _small_call_s(bench, both) * 1000, 50)
 

@@ -57,12 +57,12 @@ MIB = 1 << 20
 EXAMPLES = 8  # generated calls for each RPC
 SOAK_TIMES = 10
 ANSWER_S = 40.0
-MOST_GROWTH_MIB = 250.0  # a message of two million empty parts needs 150, and the process keeps it
+MAX_GROWTH_MIB = 250.0  # a message of two million empty parts needs 150, and the process keeps it
 DOCUMENTED = {status.value for status in Status} - {"INTERNAL", "UNIMPLEMENTED"}
 UNTRUE = {"internal", "unexpected", "database_unavailable", "disk_failed"}  # errors that would blame a working server
 FAULTS = re.compile(r"failed, reference|Traceback|never retrieved|Exception in ")
 # For one repeated field: larger than any accepted message, and more would only be refused in the same way.
-MOST_REPEATED_BYTES = 2 * rpc.MESSAGE_BYTES
+MAX_REPEATED_BYTES = 2 * rpc.MESSAGE_BYTES
 SPEND_PROOF = {"AuthService/Enroll", "AuthService/Login", "AuthService/CloseAccount"}
 UPLOAD = "FileService/UploadFile"
 # This stream never ends, so the call is ended after FOLLOW_S.
@@ -314,7 +314,7 @@ def values(told: FieldDescriptor) -> st.SearchStrategy[Any]:
 def repeated(value: Any, times: int) -> list[Any]:
     """Repeat a value, but less often if it is long, so that this process does not run out of memory."""
     size = value.length if isinstance(value, Long) else len(value) if isinstance(value, str) else 1
-    return [value] * min(times, MOST_REPEATED_BYTES // max(size, 1))
+    return [value] * min(times, MAX_REPEATED_BYTES // max(size, 1))
 
 
 @st.composite
@@ -493,7 +493,7 @@ class World:
             fault = FAULTS.search(told)
             assert not fault, f"{path.name}: {told[max(0, fault.start() - 300) : fault.end() + 3000]}"
         for name, mib in self.resident().items():
-            assert mib - self.idle[name] < MOST_GROWTH_MIB, f"{name} grew by {mib - self.idle[name]:.0f} MiB"
+            assert mib - self.idle[name] < MAX_GROWTH_MIB, f"{name} grew by {mib - self.idle[name]:.0f} MiB"
         if self._is_worn:
             self.renew()
         self.cluster.wait(self._is_served, what="an ordinary upload and download")

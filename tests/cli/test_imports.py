@@ -222,9 +222,11 @@ ROLES: list[tuple[Callable[[Start], None], str, set[str], float]] = [
 ]
 
 
-@pytest.mark.parametrize(("begin", "words", "wanted", "most"), ROLES, ids=[one[0].__name__.strip("_") for one in ROLES])
+@pytest.mark.parametrize(
+    ("begin", "words", "wanted", "maximum"), ROLES, ids=[one[0].__name__.strip("_") for one in ROLES]
+)
 def test_a_role_imports_what_it_needs_and_starts_quickly(
-    start: Start, begin: Callable[[Start], None], words: str, wanted: set[str], most: float
+    start: Start, begin: Callable[[Start], None], words: str, wanted: set[str], maximum: float
 ) -> None:
     for number in range(TRIES):
         if number or not BARE:
@@ -234,7 +236,7 @@ def test_a_role_imports_what_it_needs_and_starts_quickly(
         begin(start)
         told = start.told_of(f" {words}")
         print(begin.__name__, told.cpu_s / bare.cpu_s, sorted(told.packages - bare.packages))
-        if told.cpu_s <= most * bare.cpu_s:
+        if told.cpu_s <= maximum * bare.cpu_s:
             break
     else:
         pytest.fail(f"{told.words} took {told.cpu_s:.2f} s of CPU, import grpc {bare.cpu_s:.2f} s")

@@ -356,15 +356,15 @@ def test_of_files_that_are_not_small_no_more_are_under_way_than_a_gateway_takes_
     """The gateway accepts only a few chunks of one account at once, and refuses those that wait too long."""
     for number in range(12):
         (output / f"photo {number}").write_bytes(DATA[: SMALL_FILE_BYTES + 1])
-    under_way, most, changed = 0, 0, threading.Condition()
+    under_way, maximum, changed = 0, 0, threading.Condition()
 
     def receive() -> None:
-        nonlocal under_way, most
+        nonlocal under_way, maximum
         with changed:
             under_way += 1
-            most = max(most, under_way)
+            maximum = max(maximum, under_way)
             changed.notify_all()
-            changed.wait_for(lambda: most > 1, 5)
+            changed.wait_for(lambda: maximum > 1, 5)
         time.sleep(0.05)  # enough time for further uploads to begin, if the limit did not work
         with changed:
             under_way -= 1
@@ -372,7 +372,7 @@ def test_of_files_that_are_not_small_no_more_are_under_way_than_a_gateway_takes_
     fake.while_receiving = receive
     found = plan(list(output.iterdir()), "", "", is_recursive=False)
     assert TreeUpload(session, Transfers(session), Unwatched()).run(found).files == 12
-    assert 2 <= most <= CHUNKS_OF_ONE
+    assert 2 <= maximum <= CHUNKS_OF_ONE
 
 
 def test_a_lone_small_file_goes_by_itself(fake: FakeGateway, session: Session, output: Path) -> None:

@@ -112,7 +112,7 @@ def test_moves_and_copies_have_the_result_of_transfers(source: Side, target: Sid
     differing = {item.key for item in doubtful(ours, theirs) if source[item.names] != target[item.names]}
     plain = compare(ours, theirs, differing, is_deleting=is_deleting).steps
     checksums = {item.key: str(source[item.names]) for item in maybe_renamed(ours, theirs)}
-    steps = reusing(plain, theirs, checksums, least_copy_bytes=0, may_move=True)
+    steps = reusing(plain, theirs, checksums, min_copy_bytes=0, may_move=True)
     assert applied(steps, source, target) == applied(plain, source, target)
 
 

@@ -140,10 +140,10 @@ def test_a_silent_first_server_delays_only_the_first_connections(postgres_databa
     with socket.create_server((HOST, 0)) as silent:
         settings = replace(settings_of(postgres_database), host=f"{HOST}:{silent.getsockname()[1]},{HOST}")
         with opened(settings, tmp_path) as meta:
-            for connections, most_s in ((4, 15), (6, 5)):  # one attempt to connect takes 5 s
+            for connections, timeout_s in ((4, 15), (6, 5)):  # one attempt to connect takes 5 s
                 began = time.monotonic()
                 meta.race([db.now] * connections)
-                assert time.monotonic() - began < most_s
+                assert time.monotonic() - began < timeout_s
 
 
 def test_nothing_is_confirmed_without_the_standby_which_serves_once_promoted(

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
     from support.servers.postgres import Postgres
 
-MOST_FOLLOWERS = 100
+MAX_FOLLOWERS = 100
 SOON_S = 15.0  # events arrive within 2 s, but a busy machine may stop for a while
 AGED = "UPDATE event SET at = at - 400 * 86400000000 WHERE event_id = "
 KEY = "a key that both gateways were given"
@@ -185,7 +185,7 @@ def test_a_key_that_is_revoked_ends_what_it_follows(gateway: Cluster) -> None:
 
 
 def test_more_followers_than_a_gateway_takes_are_refused_until_one_leaves(gateway: Cluster) -> None:
-    streams = [Stream(gateway) for _ in range(MOST_FOLLOWERS)]
+    streams = [Stream(gateway) for _ in range(MAX_FOLLOWERS)]
     try:
         assert all(stream.start for stream in streams)
         assert Stream(gateway).end() == ("RESOURCE_EXHAUSTED", "too_many_followers")

@@ -142,7 +142,7 @@ def test_a_copy_into_a_shared_folder_is_the_owners_and_counts_for_the_owner(
 def test_a_copy_that_is_refused_changes_nothing(
     database: Meta, alice: Caller, bob: Caller, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(copying, "ENTRIES_MOST", 3)
+    monkeypatch.setattr(copying, "MAX_ENTRIES", 3)
     top = database.mkdir(alice, "top")
     inner = database.mkdir(alice, "inner", top)
     file_id, taken = database.put(alice, "file", 10, parent_id=top), database.put(alice, "taken", 5)

@@ -9,13 +9,13 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from cloudgrpc.actions.page_tokens import NUMBER_MOST, read_token, write_token
+from cloudgrpc.actions.page_tokens import MAX_NUMBER, read_token, write_token
 from cloudgrpc.errors import InvalidField
 
 pytestmark = pytest.mark.quick
 
 TEXT = st.text(st.characters(exclude_categories=("Cs",), exclude_characters="\0"))
-NUMBER = st.integers(0, NUMBER_MOST)
+NUMBER = st.integers(0, MAX_NUMBER)
 
 
 @given(st.lists(st.one_of(TEXT, NUMBER), min_size=1, max_size=3))

@@ -30,8 +30,8 @@ CHUNKS = FILES * CHUNKS_OF_A_FILE
 CHUNK_BYTES = 4096
 NODES = 4
 QUIET_S = 30
-MOST_MIB = 600  # of the gateway; SQLite caches 64 MB for each of its five connections
-MOST_IDLE_SHARE = 0.25  # of a core, for maintenance rounds without any work
+MAX_MIB = 600  # of the gateway; SQLite caches 64 MB for each of its five connections
+MAX_IDLE_SHARE = 0.25  # of a core, for maintenance rounds without any work
 
 # {one} counts from 0. md5 turns it into IDs that are as evenly distributed as random ones.
 SERIES = "WITH RECURSIVE series(one) AS (SELECT 0 UNION ALL SELECT one + 1 FROM series WHERE one < {count} - 1) "
@@ -127,8 +127,8 @@ def test_a_million_chunks_are_steered_as_a_few_are(
         assert told["user details, ms"] < 2000
         assert told["events, 1,000 from the middle, ms"] < 1000
         assert told["upload of a small file, ms"] < 1000
-        assert told["memory of the gateway, MiB"] < MOST_MIB
-        assert told["share of a core while nothing happens, %"] < 100 * MOST_IDLE_SHARE
+        assert told["memory of the gateway, MiB"] < MAX_MIB
+        assert told["share of a core while nothing happens, %"] < 100 * MAX_IDLE_SHARE
 
 
 def measure(cluster: Cluster, alice: User) -> dict[str, float]:

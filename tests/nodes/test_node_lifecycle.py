@@ -63,7 +63,7 @@ def truth(cluster: Cluster) -> Truth:
 def test_a_new_empty_node_fills_up_to_the_mean_and_no_chunk_has_fewer_copies_meanwhile(
     cluster: Cluster, truth: Truth
 ) -> None:
-    with Watch(cluster).looking(least=2), Traffic(truth, dice()).going_on():
+    with Watch(cluster).looking(minimum=2), Traffic(truth, dice()).going_on():
         cluster.start_node("node4")
         cluster.wait(lambda: fullness(cluster)["node4"] >= 0.8 * mean(cluster), what="node4 as full as the others")
     assert fullness(cluster)["node4"] <= 1.3 * mean(cluster)
@@ -76,7 +76,7 @@ def test_a_node_is_drained_while_people_read_and_write_and_is_then_removed_for_g
     held = set(cluster.chunk_files("node1"))
     assert len(held) > 20
     admin(cluster, "node", "remove", "node1", "--yes", exit_code=Exit.NOT_NOW)
-    with Watch(cluster).looking(least=2), Traffic(truth, dice()).going_on() as traffic:
+    with Watch(cluster).looking(minimum=2), Traffic(truth, dice()).going_on() as traffic:
         admin(cluster, "node", "drain", "node1", "--yes", "--wait")
         reads, writes = traffic.reads, traffic.writes
         cluster.wait(lambda: traffic.reads > reads + 10 and traffic.writes > writes + 5, what="traffic after it, too")

@@ -20,10 +20,10 @@ def facts_of(words: str) -> set[str]:
     return {name for _, name, _, _ in Formatter().parse(words) if name}
 
 
-@pytest.mark.parametrize(("name", "least"), [("lib/error_words.ts", 50), ("admin/lib/server_words.ts", 15)])
-def test_every_french_error_exists_and_uses_only_its_facts(name: str, least: int) -> None:
+@pytest.mark.parametrize(("name", "minimum"), [("lib/error_words.ts", 50), ("admin/lib/server_words.ts", 15)])
+def test_every_french_error_exists_and_uses_only_its_facts(name: str, minimum: int) -> None:
     french = dict(ENTRY.findall((SOURCES / name).read_text(encoding="utf-8")))
-    assert len(french) > least
+    assert len(french) > minimum
     unknown = french.keys() - CATALOGUE.keys()
     assert not unknown
     wrong = {code: facts_of(words) - facts_of(CATALOGUE[code].words) for code, words in french.items()}

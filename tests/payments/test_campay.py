@@ -32,7 +32,7 @@ from cloudgrpc.errors import (
 )
 from cloudgrpc.integrations.campay import client as module
 from cloudgrpc.integrations.campay.client import Campay, Collected, Unclear
-from cloudgrpc.integrations.campay.http import MOST_BYTES
+from cloudgrpc.integrations.campay.http import MAX_BYTES
 from support.program import HOST, PATIENCE_S, free_port
 from support.servers.campay_sandbox import PASSWORD, USERNAME, SandboxServer
 from support.servers.smtp import Certificate
@@ -477,7 +477,7 @@ def test_a_redirect_is_unclear_and_not_followed(odd: HTTPServer, status: int) ->
 
 
 def test_an_answer_past_the_limit_is_unclear(odd: HTTPServer) -> None:
-    odd.expect_request("/api/collect/").respond_with_data("x" * (MOST_BYTES + 1))
+    odd.expect_request("/api/collect/").respond_with_data("x" * (MAX_BYTES + 1))
     assert unclear(settings(odd.port)) == "an answer without an end"
 
 

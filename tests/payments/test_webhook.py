@@ -14,7 +14,7 @@ import jwt
 import pytest
 import requests
 
-from cloudgrpc.api.http.webhook import ID_LETTERS, MOST_BYTES, build_app
+from cloudgrpc.api.http.webhook import ID_LETTERS, MAX_BYTES, build_app
 from cloudgrpc.errors import DatabaseUnavailable, PortInUse
 from cloudgrpc.integrations.campay.webhook import signature_of
 from cloudgrpc.servers.http_listener import HttpListener
@@ -128,7 +128,7 @@ def test_a_body_that_is_no_form_and_no_json_object_says_nothing(receiver: Receiv
 
 
 def test_a_body_past_the_limit_is_not_read_however_it_comes(receiver: Receiver, url: str) -> None:
-    told = {**TOLD, "signature": signature(), "more": "x" * MOST_BYTES}
+    told = {**TOLD, "signature": signature(), "more": "x" * MAX_BYTES}
     assert in_form(url, told) == 413
     pieces = (b"x" * 1000 for _ in range(40))  # sent in chunks, so the length is not announced
     assert requests.post(url, data=pieces, timeout=10).status_code == 413

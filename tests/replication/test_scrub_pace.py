@@ -43,22 +43,22 @@ def test_no_chunk_is_unread_for_longer_than_the_span(span: float, speeds: list[f
 
 
 @given(st.lists(st.integers(0, 100), max_size=20), st.integers(1, 300))
-def test_a_batch_is_the_first_chunks_that_fit_and_at_least_one(lengths: list[int], most: int) -> None:
+def test_a_batch_is_the_first_chunks_that_fit_and_at_least_one(lengths: list[int], maximum: int) -> None:
     claims = [Claim(f"chunk{n}", "", length) for n, length in enumerate(lengths)]
-    batch = scrub.batch(claims, most)
+    batch = scrub.batch(claims, maximum)
     assert list(batch) == claims[: len(batch)]
     total = sum(claim.length for claim in batch)
-    assert total <= most or len(batch) == 1
+    assert total <= maximum or len(batch) == 1
     if len(batch) < len(claims):
         assert batch
-        assert total + lengths[len(batch)] > most
+        assert total + lengths[len(batch)] > maximum
 
 
 @given(st.floats(0, 1), st.floats(0, 1), st.floats(0.1, 1000))
 def test_copying_makes_way_for_people_but_never_stops(busy: float, busier: float, mib_s: float) -> None:
     less, more = sorted([busy, busier])
     assert repair.adapted(mib_s, 0) == mib_s
-    assert mib_s * repair.LEAST_PART <= repair.adapted(mib_s, more) <= repair.adapted(mib_s, less)
+    assert mib_s * repair.MIN_PART <= repair.adapted(mib_s, more) <= repair.adapted(mib_s, less)
 
 
 @given(st.floats(0, 1000))

@@ -195,7 +195,7 @@ def test_evening_out_ends_never_goes_below_the_wanted_copies_and_moves_no_byte_t
             break
         assert fullness[move.source] - fullness[move.target] > gap
         mean = sum(used_on(one, held, lengths) for one in members) / capacity
-        left, step = move.most_bytes, 0
+        left, step = move.max_bytes, 0
         for chunk_id, nodes in held.items():
             if any(group.holders == frozenset(nodes) for group in move.groups) and lengths[chunk_id] <= left:
                 zones = len({members[one].zone for one in nodes})
@@ -238,7 +238,7 @@ def test_a_new_empty_node_is_filled_up_to_the_mean() -> None:
     held = {f"chunk{n}": list(pairs[n % 3]) for n in range(120)}
     lengths = dict.fromkeys(held, 10)
     while move := next_move(survey_of(members, held, lengths, 2), 0.05):
-        left = move.most_bytes
+        left = move.max_bytes
         for nodes in held.values():
             if left >= 10 and any(group.holders == frozenset(nodes) for group in move.groups):
                 nodes.remove(move.source)

@@ -161,8 +161,8 @@ class Watch:
         self.samples: list[int] = []
 
     @contextmanager
-    def looking(self, least: int) -> Iterator[Watch]:
-        """Count while the block runs. Fail if any chunk ever had fewer than `least` good copies."""
+    def looking(self, minimum: int) -> Iterator[Watch]:
+        """Count while the block runs. Fail if any chunk ever had fewer than `minimum` good copies."""
         thread = threading.Thread(target=self._look)
         thread.start()
         try:
@@ -171,7 +171,7 @@ class Watch:
             self._over.set()
             thread.join()
         assert self.samples
-        assert min(self.samples) >= least, f"a chunk had only {min(self.samples)} good copies"
+        assert min(self.samples) >= minimum, f"a chunk had only {min(self.samples)} good copies"
 
     def _look(self) -> None:
         with self._cluster.polling():

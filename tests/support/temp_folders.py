@@ -9,7 +9,7 @@ from contextlib import suppress
 import psutil
 
 MEMORY, DISK = "/dev/shm", "/var/tmp"  # some systems keep /tmp in memory, too
-LEAST_BYTES = 6 << 30
+MIN_BYTES = 6 << 30
 
 
 def prefer_memory() -> None:
@@ -17,6 +17,6 @@ def prefer_memory() -> None:
     with suppress(FileNotFoundError):
         state = os.statvfs(MEMORY)
         free_bytes = min(state.f_bavail * state.f_frsize, psutil.virtual_memory().available)
-        if free_bytes >= LEAST_BYTES and not state.f_flag & (os.ST_NOEXEC | os.ST_RDONLY):
+        if free_bytes >= MIN_BYTES and not state.f_flag & (os.ST_NOEXEC | os.ST_RDONLY):
             os.environ.setdefault("TMPDIR", MEMORY)
             tempfile.tempdir = None

@@ -7,7 +7,7 @@ import sys
 
 import pytest
 
-from cloudgrpc.terminal.progress_bar import LEAST_S, WINDOW_S, SpeedMeter, metered
+from cloudgrpc.terminal.progress_bar import MIN_WINDOW_S, WINDOW_S, SpeedMeter, metered
 
 pytestmark = pytest.mark.quick
 
@@ -45,7 +45,7 @@ def test_the_speed_is_that_of_the_last_seconds() -> None:
     pace = SpeedMeter()
     assert pace.speed(0) is None
     pace.moved(1000)
-    assert pace.speed(LEAST_S / 2) is None, "a moment tells nothing"
+    assert pace.speed(MIN_WINDOW_S / 2) is None, "a moment tells nothing"
     pace.moved(9000)
     assert pace.speed(1) == 10_000
     for second in range(2, 30):

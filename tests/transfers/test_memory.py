@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from support.cluster import Cluster
 
 MIB = 1 << 20
-MOST_MIB = 200.0
+MAX_MIB = 200.0
 AT_ONCE = 8
 PIECE = os.urandom(MIB)
 
@@ -89,7 +89,7 @@ def count_bytes(user: User, file_id: str) -> int:
 def check_growth(cluster: Cluster, idle: dict[str, float]) -> None:
     grown = {name: peak_mib - idle[name] for name, peak_mib in resident_mib(cluster, "VmHWM").items()}
     assert max(grown.values()) > 1, "nothing passed"
-    assert max(grown.values()) < MOST_MIB, grown
+    assert max(grown.values()) < MAX_MIB, grown
 
 
 def resident_mib(cluster: Cluster, which: str = "VmRSS") -> dict[str, float]:

@@ -51,7 +51,7 @@ if TYPE_CHECKING:
 log = logging.getLogger(__name__)
 
 TOUCH_S = 60.0  # shortest time between two records of a session's last use
-MOST_TOUCHED = 100_000
+MAX_TOUCHED = 100_000
 DAY_US = 24 * 3600 * 1_000_000
 SESSION_US = DAY_US
 LASTING_SESSION_US = 30 * DAY_US  # from its last use
@@ -260,7 +260,7 @@ class Accounts:
         moment = time.monotonic()
         if moment - self._touched.get(used, -TOUCH_S) < TOUCH_S:
             return
-        if len(self._touched) >= MOST_TOUCHED:
+        if len(self._touched) >= MAX_TOUCHED:
             self._touched.clear()
         self._touched[used] = moment
         _start(self._db.run(record, *arguments), self._touching, "the last use of a session was not recorded")

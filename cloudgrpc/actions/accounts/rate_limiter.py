@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 BURST_S = 10
 MIN_OF_PARTY = 1000  # calls a second
-MOST_NAMES = 100_000
+MAX_NAMES = 100_000
 
 
 class RateLimiter:
@@ -27,7 +27,7 @@ class RateLimiter:
         self._due[name], wait = take_turn(self._rule, self._due.get(name, 0), moment)
         if wait:
             raise TooManyCalls(seconds=in_seconds(wait))
-        if len(self._due) > MOST_NAMES:
+        if len(self._due) > MAX_NAMES:
             self._due = {name: due for name, due in self._due.items() if due > moment}
 
 

@@ -20,12 +20,12 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.accounts.users import Details, User
     from cloudgrpc.meta.db import Database
 
-PAGE_MOST = 10_000
+MAX_PAGE_SIZE = 10_000
 # An account takes at least 100 bytes on the wire, so no more than this can fit a reply of 4 MiB.
-WHOLE_LIST_MOST = 40_000
+MAX_WHOLE_LIST = 40_000
 SEARCH_LETTERS = 320
 REASON_LETTERS = 200
-QUOTA_MOST = 1 << 50  # so that the sum of all quotas fits in a database column
+MAX_QUOTA = 1 << 50  # so that the sum of all quotas fits in a database column
 FILES, PAYMENTS, EVENTS = 100, 20, 50  # how many of the newest ones the details of an account contain
 
 
@@ -49,12 +49,12 @@ class UserAdmin:
         `search`: part of an address or name; `page_size`: 0 for all accounts in one page.
         Raises: InvalidField, ListTooLong.
         """
-        if not 0 <= page_size <= PAGE_MOST:
-            raise InvalidField(field="page_size", reason=f"must be 0 to {PAGE_MOST}")
+        if not 0 <= page_size <= MAX_PAGE_SIZE:
+            raise InvalidField(field="page_size", reason=f"must be 0 to {MAX_PAGE_SIZE}")
         if len(search) > SEARCH_LETTERS:
             raise InvalidField(field="search", reason=f"must be at most {SEARCH_LETTERS} characters")
         after = read_token(page_token, int, str)
-        found, last = await self._db.read(users.page, search.strip(), after, page_size or WHOLE_LIST_MOST)
+        found, last = await self._db.read(users.page, search.strip(), after, page_size or MAX_WHOLE_LIST)
         if last and not page_size:
             raise ListTooLong
         return found, write_token(*last) if last else ""
@@ -111,5 +111,5 @@ class UserAdmin:
 
 
 def _check_quota(quota_bytes: int) -> None:
-    if not 0 <= quota_bytes <= QUOTA_MOST:
+    if not 0 <= quota_bytes <= MAX_QUOTA:
         raise InvalidField(field="quota_bytes", reason="must be 0 to 1 PiB")

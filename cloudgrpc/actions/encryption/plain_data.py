@@ -42,7 +42,7 @@ REST_S = 60.0  # pause after a round in which nothing could be done, unless othe
 KEYS_AT_ONCE = 8  # versions that get a data key at the same time
 PAGE = 64  # chunks that one query finds
 # The rate limit counts each new key and each small chunk as this many bytes, because their transactions take time too.
-LEAST_COST = 256 << 10
+MIN_COST = 256 << 10
 
 
 class Sealer:
@@ -130,7 +130,7 @@ class Sealer:
         return after, given
 
     async def _give_key(self, give: Callable[[str], int], row_id: str) -> int:
-        await self._throttle.let(LEAST_COST)
+        await self._throttle.let(MIN_COST)
         try:
             return await self._db.run(give, row_id)
         except DatabaseUnavailable:
@@ -180,7 +180,7 @@ class Sealer:
         if placing is None:
             return False
         await self._check_enough_nodes(plain, placing)
-        await self._throttle.let(max(plain.length, LEAST_COST))
+        await self._throttle.let(max(plain.length, MIN_COST))
         chunk = await self._read_and_seal(plain)
         await self._db.run(plain_data.plan, chunk.chunk_id, len(chunk.data))
         heard_at = {store.name: self._nodes.heard_at(store.name) for store in placing.stores}
@@ -201,9 +201,9 @@ class Sealer:
         """
         view = await self._nodes.view()
         readable = sum(node_id in view and view[node_id].is_online for node_id in plain.holders)
-        least = min(placing.wanted, readable)
-        if len(placing.stores) < least:
-            raise QuorumMissed(stored=len(placing.stores), quorum=least)
+        minimum = min(placing.wanted, readable)
+        if len(placing.stores) < minimum:
+            raise QuorumMissed(stored=len(placing.stores), quorum=minimum)
 
     async def _read_and_seal(self, plain: Plain) -> Chunk:
         view = await self._nodes.view()

@@ -28,8 +28,8 @@ if TYPE_CHECKING:
 log = logging.getLogger(__name__)
 
 QUIET_S = 60.0  # repeats within this time are only counted
-MOST_NAMES = 10_000
-MOST_REPORTED = 20  # refusals that one node may report within QUIET_S
+MAX_NAMES = 10_000
+MAX_REPORTED = 20  # refusals that one node may report within QUIET_S
 
 
 class Audit:
@@ -56,7 +56,7 @@ class Audit:
         since, count = self._reported.get(node_id, (-QUIET_S, 0))
         if time.monotonic() - since >= QUIET_S:
             since, count = time.monotonic(), 0
-        for one in islice(refused, MOST_REPORTED - count):
+        for one in islice(refused, MAX_REPORTED - count):
             if one.error_code in CATALOGUE and is_recorded(CATALOGUE[one.error_code]):
                 words = f"{node_id} refused {reason_line(one.method)}: {reason_line(one.message)}"
                 visitor = Visitor(host=reason_line(one.peer))
@@ -71,7 +71,7 @@ class Audit:
         if moment - recorded_at < QUIET_S:
             self._recorded[key] = recorded_at, repeats + 1
             return
-        if len(self._recorded) >= MOST_NAMES:
+        if len(self._recorded) >= MAX_NAMES:
             self._recorded.clear()
         self._recorded[key] = moment, 0
         task = asyncio.create_task(self._write(refusal, repeats))

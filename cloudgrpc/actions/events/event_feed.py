@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-MOST_FOLLOWERS = 100
+MAX_FOLLOWERS = 100
 PAGE = 250
 NUMBERED_AT_ONCE = 1000
 SWEPT_AT_ONCE = 1000
@@ -73,8 +73,8 @@ class EventFeed:
         """
         if self.is_closed:
             raise GatewayStopping
-        if self._followers >= MOST_FOLLOWERS:
-            raise TooManyFollowers(most=MOST_FOLLOWERS)
+        if self._followers >= MAX_FOLLOWERS:
+            raise TooManyFollowers(most=MAX_FOLLOWERS)
         self._followers += 1
         try:
             yield await self._begin(asked, check)

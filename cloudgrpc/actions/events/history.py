@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.events.history import Happening
     from cloudgrpc.meta.files.tree import Person
 
-PAGE_MOST = 1000
+MAX_PAGE_SIZE = 1000
 PAGE_USUAL = 100
 
 
@@ -23,7 +23,7 @@ class History:
 
     async def happenings(self, person: Person, page_size: int, page_token: str) -> tuple[list[Happening], str]:
         """Return a page, newest first, and the next page's token ("" after the last). Raises: InvalidField."""
-        limit = check_page_size(page_size, PAGE_MOST, PAGE_USUAL)
+        limit = check_page_size(page_size, MAX_PAGE_SIZE, PAGE_USUAL)
         (before,) = read_token(page_token, int) or (history.NEWEST,)
         found, last = await self._db.read(history.happenings, person, before, limit)
         return found, write_token(last) if last else ""

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.files.tree import Person
 
-ENTRIES_MOST = 100_000  # an archive's list of contents stays in memory to its end, with 400 bytes for each
+MAX_ENTRIES = 100_000  # an archive's list of contents stays in memory to its end, with 400 bytes for each
 SELECTED_AT_ONCE = 100
 PAGE = 250
 
@@ -41,8 +41,8 @@ class Archiving:
         for start in range(0, len(entry_ids), SELECTED_AT_ONCE):
             found += await self._db.read(_find, person, entry_ids[start : start + SELECTED_AT_ONCE])
         folders = [one.folder_id for one in found if isinstance(one, Folder)]
-        if len(found) + await self._db.read(tree.count_below, folders, ENTRIES_MOST) > ENTRIES_MOST:
-            raise ArchiveTooLarge(most=ENTRIES_MOST)
+        if len(found) + await self._db.read(tree.count_below, folders, MAX_ENTRIES) > MAX_ENTRIES:
+            raise ArchiveTooLarge(most=MAX_ENTRIES)
         return found
 
     async def members(self, person: Person, selected: Sequence[File | Folder]) -> AsyncIterator[Member]:

@@ -22,9 +22,9 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.files import File, Folder, LocatedEntry, Page, StorageUsage, Usage
     from cloudgrpc.meta.files.tree import Person
 
-PAGE_MOST = 10_000
+MAX_PAGE_SIZE = 10_000
 # An entry takes at least 100 bytes on the wire, so no more than this can fit a reply of 4 MiB.
-WHOLE_LIST_MOST = 40_000
+MAX_WHOLE_LIST = 40_000
 
 
 class Files:
@@ -54,8 +54,8 @@ class Files:
         `page_size`: 0 for everything in one page; `prefix`: return only entries whose names begin with it.
         Raises: Missing, InvalidField, ListTooLong.
         """
-        if not 0 <= page_size <= PAGE_MOST:
-            raise InvalidField(field="page_size", reason=f"must be 0 to {PAGE_MOST}")
+        if not 0 <= page_size <= MAX_PAGE_SIZE:
+            raise InvalidField(field="page_size", reason=f"must be 0 to {MAX_PAGE_SIZE}")
         if prefix:
             paths.check_name(prefix, "name_prefix")
         page = await self._db.read(
@@ -64,7 +64,7 @@ class Files:
             folder_id,
             with_trash=with_trash,
             after=_read_place(page_token),
-            limit=page_size or WHOLE_LIST_MOST,
+            limit=page_size or MAX_WHOLE_LIST,
             prefix=prefix,
             with_digests=with_digests,
         )
@@ -76,7 +76,7 @@ class Files:
         self, person: Person, folder_id: str, page_size: int, page_token: str
     ) -> tuple[BriefPage, str]:
         """Do as `list`, for a `page_size` other than 0."""
-        limit = check_page_size(page_size, PAGE_MOST, PAGE_MOST)
+        limit = check_page_size(page_size, MAX_PAGE_SIZE, MAX_PAGE_SIZE)
         page = await self._db.read(brief_lists.page, person, folder_id, _read_place(page_token), limit)
         return page, write_token(*page.last) if page.last else ""
 

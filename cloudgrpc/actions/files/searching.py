@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.searching import Found
     from cloudgrpc.meta.files.tree import Person
 
-PAGE_MOST = 1000
+MAX_PAGE_SIZE = 1000
 PAGE_USUAL = 100
 MIME_BYTES = 255
 
@@ -45,7 +45,7 @@ class Searching:
 
         Raises: InvalidField, Missing.
         """
-        limit = check_page_size(page_size, PAGE_MOST, PAGE_USUAL)
+        limit = check_page_size(page_size, MAX_PAGE_SIZE, PAGE_USUAL)
         (after,) = read_token(page_token, str) or ("",)
         found, last = await self._db.read(searching.search, person, folder_id, _filter_of(question), after, limit)
         return found, write_token(last) if last else ""

@@ -5,7 +5,7 @@ from __future__ import annotations
 import logging
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.files.files import PAGE_MOST, WHOLE_LIST_MOST
+from cloudgrpc.actions.files.files import MAX_PAGE_SIZE, MAX_WHOLE_LIST
 from cloudgrpc.actions.page_tokens import read_token, write_token
 from cloudgrpc.core import units
 from cloudgrpc.core.accounts import otp
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-SHARES_PAGE_MOST = 1000
+MAX_SHARES_PAGE_SIZE = 1000
 ENDED_AT_ONCE = 1000
 
 
@@ -73,7 +73,7 @@ class Sharing:
         `page_size`: 0 for everything in one page.
         Raises: InvalidField, ListTooLong.
         """
-        limit = check_page_size(page_size, PAGE_MOST, WHOLE_LIST_MOST)
+        limit = check_page_size(page_size, MAX_PAGE_SIZE, MAX_WHOLE_LIST)
         found, last = await self._db.read(sharing.with_me, person, read_token(page_token, int, str), limit)
         if last and not page_size:
             raise ListTooLong
@@ -84,7 +84,7 @@ class Sharing:
 
         `entry_id`: only shares of this file or folder, "" for all. Raises: InvalidField, Missing.
         """
-        limit = check_page_size(page_size, SHARES_PAGE_MOST, SHARES_PAGE_MOST)
+        limit = check_page_size(page_size, MAX_SHARES_PAGE_SIZE, MAX_SHARES_PAGE_SIZE)
         found, last = await self._db.read(sharing.mine, person, entry_id, read_token(page_token, int, str), limit)
         return found, _token(last)
 

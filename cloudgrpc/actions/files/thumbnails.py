@@ -11,7 +11,7 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.files.tree import Person
 
-MOST_BYTES = 32 << 10
+MAX_BYTES = 32 << 10
 MIME_TYPE = "image/jpeg"  # the only compact format that every browser can write
 SIGNATURE = b"\xff\xd8\xff"
 

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-PAGE_MOST = 1000
+MAX_PAGE_SIZE = 1000
 TAKEN_AT_ONCE = 100  # entries deleted in one transaction; each may be a large folder
 RESTORED_AT_ONCE = 25  # entries in one transaction, during which others cannot write
 SWEPT_AT_ONCE = 250  # rows removed in one transaction, so that others can write between two batches
@@ -43,7 +43,7 @@ class Trash:
 
     async def list(self, person: Person, page_size: int, page_token: str) -> tuple[list[TrashedEntry], str]:
         """Return a page, newest first, and the next page's token ("" after the last). Raises: InvalidField."""
-        limit = check_page_size(page_size, PAGE_MOST, PAGE_MOST)
+        limit = check_page_size(page_size, MAX_PAGE_SIZE, MAX_PAGE_SIZE)
         found, last = await self._db.read(trash.page, person, read_token(page_token, int, str), limit)
         entries = [TrashedEntry(one, one.trashed_at + self._age_us) for one in found]
         return entries, write_token(*last) if last else ""

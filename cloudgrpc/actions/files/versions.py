@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-PAGE_MOST = 1000
+MAX_PAGE_SIZE = 1000
 PRUNED_AT_ONCE = 100  # files in one transaction
 CHECK_EVERY_S = 3600.0  # pause between two checks of all files; see `end_old`
 
@@ -31,7 +31,7 @@ class Versions:
 
     async def list(self, person: Person, file_id: str, page_size: int, page_token: str) -> tuple[list[Content], str]:
         """Return a page, newest first, and the next page's token ("" after the last). Raises: Missing, InvalidField."""
-        limit = check_page_size(page_size, PAGE_MOST, PAGE_MOST)
+        limit = check_page_size(page_size, MAX_PAGE_SIZE, MAX_PAGE_SIZE)
         (before,) = read_token(page_token, int) or (None,)
         found, last = await self._db.read(versions.page, person, file_id, before, limit)
         return found, write_token(last) if last is not None else ""

@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
     Options = Mapping[str, Any]  # the fields of the proto's LinkOptions that are set
 
-PAGE_MOST = 500
+MAX_PAGE_SIZE = 500
 
 
 class Links:
@@ -69,13 +69,13 @@ class Links:
 
     async def mine(self, person: Person, entry_id: str, size: int, token: str) -> tuple[list[ListedLink], str]:
         """Return a page of the person's links, and the next page's token ("" after the last)."""
-        limit = check_page_size(size, PAGE_MOST, PAGE_MOST)
+        limit = check_page_size(size, MAX_PAGE_SIZE, MAX_PAGE_SIZE)
         found, last = await self._db.read(links.mine, person, entry_id, read_token(token, int, str), limit)
         return found, write_token(*last) if last else ""
 
     async def everybodys(self, user: str, link: str, size: int, token: str) -> tuple[list[ListedLink], str]:
         """Return a page for an operator. `link`: an ID or an address. Raises: UserUnknown, InvalidField."""
-        limit = check_page_size(size, PAGE_MOST, PAGE_MOST)
+        limit = check_page_size(size, MAX_PAGE_SIZE, MAX_PAGE_SIZE)
         found, last = await self._db.read(links.everybodys, _filter(user, link), read_token(token, int, str), limit)
         return found, write_token(*last) if last else ""
 

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from cloudgrpc.core.accounts.rate_limit import RateLimit
     from cloudgrpc.meta.db import Database
 
-LETTERS_MOST = 200
+MAX_LETTERS = 200
 GUESSERS = 100  # parties that must guess at full speed to lock everybody out of a link
 HASHES_PER_HOUR = 600  # for one account: two minutes of a core
 CHECKS_PER_HOUR = 120  # for one party, of passwords that need a hash
@@ -44,8 +44,8 @@ class Passwords:
         """Return the stored form of a password, "" for none. Raises: InvalidField, TooManyTries."""
         if not password:
             return ""
-        if len(password) > LETTERS_MOST or password.isspace():
-            raise InvalidField(field="password", reason=f"must be 1 to {LETTERS_MOST} characters, not only spaces")
+        if len(password) > MAX_LETTERS or password.isspace():
+            raise InvalidField(field="password", reason=f"must be 1 to {MAX_LETTERS} characters, not only spaces")
         await self._take([per_hour(f"link passwords of {account_id}", HASHES_PER_HOUR)])
         async with self._turn:
             return await asyncio.to_thread(hash_password, password, secrets.token_bytes(16))

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.monitoring.census import Count
 
-LEAST_S = 1.0  # shortest time between two counts
+MIN_INTERVAL_S = 1.0  # shortest time between two counts
 SHARE = 20  # counts run for at most 1/SHARE of the time
 PATIENCE_S = 0.5  # how long a caller waits for a new count before it gets the cached one
 OLD_S = 60.0  # a cached count this old is no longer returned, so callers wait for a new one
@@ -37,7 +37,7 @@ class Census:
     async def latest(self) -> Count:
         """Return the cached count, or a new one if the cached one is too old. Raises: DatabaseUnavailable."""
         last, age_s = self._last, time.monotonic() - self._counted_at
-        if last is not None and self._counting is None and age_s < max(LEAST_S, SHARE * self._took_s):
+        if last is not None and self._counting is None and age_s < max(MIN_INTERVAL_S, SHARE * self._took_s):
             return last
         if self._counting is None:
             self._counting = asyncio.create_task(self._count())

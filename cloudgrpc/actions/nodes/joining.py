@@ -55,7 +55,7 @@ CODE_ERRORS = (JoinCodeUnknown, JoinCodeExpired, JoinCodeForOther, JoinCodeUsed)
 MICROS = 1_000_000
 REVOKED_S = 1.0  # how long the list of revoked certificates is cached
 RECORDED_S = 60.0  # how long a certificate counts as recorded before the database is asked again
-MOST_RECORDED = 10_000
+MAX_RECORDED = 10_000
 REQUEST_BYTES = 16 << 10
 # Limits on new certificates for one node: 20 at once, and then one an hour, or six in a certificate's life if that is
 # more often. A node that renews in time needs only one in two thirds of that life, and a few more while the authority
@@ -242,7 +242,7 @@ class Joining:
             log.warning(
                 "%s presented a certificate that was not recorded: %s", presented.identity.name, presented.serial
             )
-        if len(self._recorded_at) >= MOST_RECORDED:
+        if len(self._recorded_at) >= MAX_RECORDED:
             self._recorded_at.clear()
         self._recorded_at[presented.serial] = time.monotonic()
 

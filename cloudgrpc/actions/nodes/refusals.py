@@ -11,7 +11,7 @@ from cloudgrpc.core.nodes.peers import VISITOR
 if TYPE_CHECKING:
     from cloudgrpc.errors import CloudError
 
-MOST = 20  # how many different refusals a heartbeat can report; more would tell operators little
+MAX_REFUSALS = 20  # how many different refusals a heartbeat can report; more would tell operators little
 
 
 @dataclass(frozen=True)
@@ -34,7 +34,7 @@ class Refusals:
         if not is_recorded(error):
             return
         refused = Refused(error.code, str(error), method, peer or VISITOR.get().host)
-        if refused not in self._waiting and len(self._waiting) < MOST:
+        if refused not in self._waiting and len(self._waiting) < MAX_REFUSALS:
             self._waiting.append(refused)
 
     def waiting(self) -> list[Refused]:

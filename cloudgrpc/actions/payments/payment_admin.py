@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.payment_models import Payment
     from cloudgrpc.meta.payments.payment_lists import Totals
 
-PAGE_MOST = 1000
+MAX_PAGE_SIZE = 1000
 PAGE_USUAL = 100
 REASON_LETTERS = 200
 USER_LETTERS = 320
@@ -41,7 +41,7 @@ class PaymentAdmin:
 
     async def list(self, wanted: Filter, page_size: int, page_token: str) -> tuple[list[Payment], str]:
         """Return a page, newest first, and the next page's token ("" after the last). Raises: InvalidField."""
-        limit = check_page_size(page_size, PAGE_MOST, PAGE_USUAL)
+        limit = check_page_size(page_size, MAX_PAGE_SIZE, PAGE_USUAL)
         after = read_token(page_token, int, str)
         found, last = await self._db.read(payment_lists.page, wanted, after, limit)
         return found, write_token(*last) if last else ""

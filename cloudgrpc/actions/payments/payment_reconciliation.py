@@ -40,7 +40,7 @@ AT_ONCE = 4
 DUE_AT_ONCE = 100
 FRESH_S = 1.5  # a buyer who checks again within this time gets the last known state
 FRESH_ENDED_S = 30.0  # like FRESH_S, but for payments that have ended, which rarely change
-MOST_CHECKED = 10_000
+MAX_CHECKED = 10_000
 DAY = timedelta(days=1)
 
 
@@ -150,7 +150,7 @@ class PaymentReconciler:
 
     def _check_ended(self, payment_id: str, task: asyncio.Task[None]) -> None:
         del self._checks[payment_id]
-        if len(self._checked_at) >= MOST_CHECKED:
+        if len(self._checked_at) >= MAX_CHECKED:
             self._checked_at.clear()
         self._checked_at[payment_id] = time.monotonic()
         if not task.cancelled():

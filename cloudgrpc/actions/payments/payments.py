@@ -36,7 +36,7 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-PAGE_MOST = 1000
+MAX_PAGE_SIZE = 1000
 LAST_ANSWERS_S = 1.0  # how long Campay can still answer when the gateway stops
 REQUEST_ID_BYTES = 200
 # The steps of one collection that can each take a full timeout: waiting for its turn, getting a token, a refusal
@@ -154,12 +154,12 @@ class Payments:
         `limit`: 0 for all payments in one page. Raises: InvalidField, ListTooLong.
         """
         after = read_token(page_token, int, str)
-        if not 0 <= limit <= PAGE_MOST:
-            raise InvalidField(field="limit", reason=f"must be 0 to {PAGE_MOST}")
+        if not 0 <= limit <= MAX_PAGE_SIZE:
+            raise InvalidField(field="limit", reason=f"must be 0 to {MAX_PAGE_SIZE}")
         wanted = payment_lists.Filter(account_id=caller.account_id)
-        found, last = await self._db.read(payment_lists.page, wanted, after, limit or PAGE_MOST)
+        found, last = await self._db.read(payment_lists.page, wanted, after, limit or MAX_PAGE_SIZE)
         if last and not limit:
-            raise ListTooLong(most=PAGE_MOST)
+            raise ListTooLong(most=MAX_PAGE_SIZE)
         return found, write_token(*last) if last else ""
 
     async def joined_requests(self, caller: Caller) -> dict[str, list[str]]:

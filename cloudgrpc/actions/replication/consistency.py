@@ -29,7 +29,7 @@ log = logging.getLogger(__name__)
 
 PAGE = 2_000  # chunk IDs that a node lists at a time
 PAUSE_S = 0.5  # much longer than the time between a change on a node and the matching change in the database
-MOST_REPORTED = 1_000  # most findings reported for each level; the summary counts all of them
+MAX_REPORTED = 1_000  # most findings reported for each level; the summary counts all of them
 RANGES_PER_REPORT = 50  # ranges of IDs between two progress reports
 PARTS = {
     "accounts": consistency.accounts,
@@ -75,7 +75,7 @@ class ConsistencyCheck:
         counts: Counter[str] = Counter()
         async for finding in self._all(counts):
             counts[finding.level] += 1
-            if finding.level is Level.PROGRESS or counts[finding.level] <= MOST_REPORTED:
+            if finding.level is Level.PROGRESS or counts[finding.level] <= MAX_REPORTED:
                 yield finding
         summary = Summary(
             files=counts["files"],

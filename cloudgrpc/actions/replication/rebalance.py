@@ -60,8 +60,8 @@ class Rebalance:
         return await self._move(survey, move, stop) if move else 0
 
     async def _move(self, survey: Survey, move: Move, stop: Stop) -> int:
-        found = await self._db.read(spread.find, survey, [(move.groups, move.most_bytes)], BATCH)
-        held = bounded(found, min(move.most_bytes, self._throttle.batch_bytes))
+        found = await self._db.read(spread.find, survey, [(move.groups, move.max_bytes)], BATCH)
+        held = bounded(found, min(move.max_bytes, self._throttle.batch_bytes))
         orders = [_order(one, move.target) for one in held]
         made = (await self._copier.carry(orders, lambda _: self._throttle, stop)).made
         copied = {order.chunk_id for order in made}

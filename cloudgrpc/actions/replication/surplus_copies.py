@@ -125,12 +125,12 @@ class SurplusCopies:
         return whole
 
 
-def bounded(held: Sequence[Held], most_bytes: int) -> list[Held]:
+def bounded(held: Sequence[Held], max_bytes: int) -> list[Held]:
     """Return the first chunks, up to this many bytes in total, but at least one."""
     found: list[Held] = []
     for one in held:
-        most_bytes -= one.length
-        if most_bytes < 0 and found:
+        max_bytes -= one.length
+        if max_bytes < 0 and found:
             break
         found.append(one)
     return found

@@ -25,7 +25,7 @@ FOLDERS, CHUNKS_OF_FOLDER = 16, BATCH_FILES + 16  # so 40 MiB at most
 KEPT_S = 2.0
 PATIENCE_S = 0.3  # a frozen node must not hold up the files that are on other nodes
 CREDIT_PER_READ = 3  # chunks; this limits what is fetched in vain for a client that reads in another order
-LEAST_CREDIT = 4 * CREDIT_PER_READ
+MIN_CREDIT = 4 * CREDIT_PER_READ
 
 
 @dataclass
@@ -50,7 +50,7 @@ class ReadAhead:
         if piece.chunk_id not in folder.chunks:
             with suppress(TimeoutError):
                 async with asyncio.timeout(PATIENCE_S), folder.fetching:
-                    if piece.chunk_id not in folder.chunks and folder.credit >= LEAST_CREDIT:
+                    if piece.chunk_id not in folder.chunks and folder.credit >= MIN_CREDIT:
                         await self._fetch_from(file, folder)
         return content_of(piece, folder.chunks.pop(piece.chunk_id, None))
 

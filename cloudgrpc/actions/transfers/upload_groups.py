@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
     Storing = asyncio.Task[list[Answer | CloudError]]
 
-FILE_BYTES, FILES_MOST = 64 << 10, 32  # a group with its encrypted copy fits into one slot of the memory budget
+FILE_BYTES, MAX_FILES = 64 << 10, 32  # a group with its encrypted copy fits into one slot of the memory budget
 LONGEST_WAIT_S = 0.02
 
 
@@ -46,7 +46,7 @@ class UploadGroups:
         """Store a file of at most FILE_BYTES. Raises: as `Uploads.upload`."""
         person = file.request.person
         sender = self._senders.setdefault((person.account_id, key_id_of(person)), _Sender())
-        if sender.storing is None or len(sender.files) == FILES_MOST:
+        if sender.storing is None or len(sender.files) == MAX_FILES:
             sender.files = []
             sender.storing = asyncio.create_task(self._store(person.account_id, sender, sender.files))
         place = len(sender.files)
@@ -68,7 +68,7 @@ class UploadGroups:
             if sender.files is files:
                 sender.storing = None
             outcomes = await self._uploads.upload(account_id, files)
-            sender.expected = min(FILES_MOST, len(files) + (len(sender.files) if sender.storing else 0))
+            sender.expected = min(MAX_FILES, len(files) + (len(sender.files) if sender.storing else 0))
             # The timer refers to the sender, so `_senders` keeps it until its next files can have arrived.
             asyncio.get_running_loop().call_later(LONGEST_WAIT_S, lambda: sender)
             return outcomes

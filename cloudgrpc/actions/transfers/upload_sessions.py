@@ -46,7 +46,7 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.transfers.upload_sessions import Session
     from cloudgrpc.meta.transfers.uploads import Answer, UploadRequest
 
-PAGE_MOST = 100
+MAX_PAGE_SIZE = 100
 SESSION_BYTES, SPAN_BYTES = 1300, 14  # largest size in a reply: of a session, and of each span of its stored chunks
 RENEW_S = 1.0  # shortest time between two renewals of the lease while content is read back
 
@@ -109,7 +109,7 @@ class UploadSessions:
         self, person: Person, page_size: int, page_token: str, *, whole_drive: bool = False
     ) -> tuple[list[Session], str]:
         """Return a page of unfinished uploads and the next page's token ("" after the last). Raises: InvalidField."""
-        size = check_page_size(page_size, PAGE_MOST, PAGE_MOST)
+        size = check_page_size(page_size, MAX_PAGE_SIZE, MAX_PAGE_SIZE)
         (after,) = read_token(page_token, str) or ("",)
         found = await self._db.read(
             sessions.page, person, after, size + 1, await self.quorum(), whole_drive=whole_drive

@@ -12,7 +12,7 @@ from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import UsageWrong
 from cloudgrpc.terminal import render, terminal
 from cloudgrpc.terminal.parser import Parser
-from cloudgrpc.terminal.sizes import MOST, size
+from cloudgrpc.terminal.sizes import MAX_SIZE_BYTES, size
 from cloudgrpc.terminal.subcommands import Actions
 from cloudgrpc.terminal.terminal import shell_quoted
 from cloudgrpc.text.letters import plain_number
@@ -36,7 +36,7 @@ class QuotaChange:
     is_change: bool
 
     def after(self, before: int) -> int:
-        return min(MOST, max(0, before + self.size)) if self.is_change else self.size
+        return min(MAX_SIZE_BYTES, max(0, before + self.size)) if self.is_change else self.size
 
 
 def quota_change(word: str) -> QuotaChange:

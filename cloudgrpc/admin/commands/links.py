@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 PROG = "cloudgrpc admin links"
 LINK = "a link's ID, as in a visitor's report, or its address"
-SHOWN_MOST = 10  # before the question
+MAX_SHOWN = 10  # before the question
 
 
 def parsed(words: Sequence[str]) -> argparse.Namespace:
@@ -68,7 +68,7 @@ def _end(client: AdminClient, args: argparse.Namespace) -> None:
     if link and not found:
         raise LinkUnknown
     question = f"End {render.count(len(found), 'link')} permanently?"
-    if not found or common.confirm_unless_yes(args, [_line(one) for one in found[:SHOWN_MOST]], question):
+    if not found or common.confirm_unless_yes(args, [_line(one) for one in found[:MAX_SHOWN]], question):
         print(f"Ended {render.count(client.end_links(args.user, link) if found else 0, 'link')}.")
 
 

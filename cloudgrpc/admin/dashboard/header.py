@@ -89,13 +89,13 @@ def keys(width: int, is_paused: bool) -> Text:
     return fitted(line, width)
 
 
-def warnings(messages: Sequence[str], width: int, most: int) -> Text:
-    """Return the warnings in at most `most` lines.
+def warnings(messages: Sequence[str], width: int, limit: int) -> Text:
+    """Return the warnings in at most `limit` lines.
 
     If there are more, the last line ends with the number of the others.
     """
     each = [fitted(Text(f"! {printable(warning)}", WARN), width) for warning in messages]
-    if len(each) > most:
-        more = f"  (and {len(each) - most} more: ?)"
-        each = [*each[: most - 1], fitted(each[most - 1], width - len(more)) + Text(more, FAINT)]
+    if len(each) > limit:
+        more = f"  (and {len(each) - limit} more: ?)"
+        each = [*each[: limit - 1], fitted(each[limit - 1], width - len(more)) + Text(more, FAINT)]
     return lines(each)

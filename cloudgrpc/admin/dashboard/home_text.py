@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 
 WIDE = 120  # columns; a wider terminal shows the speeds beside the figures, not below them
 LABEL_LETTERS = 10
-LEAST_EVENTS = 4
+MIN_EVENTS = 4
 WIDE_BAR = 12  # width of a node's bar on a wide terminal
 TALL = 4  # height of a speed graph with its title, on a wide terminal
 
@@ -47,7 +47,7 @@ def home(status: pb.SystemStatusResponse, nodes: Sequence[pb.NodeInfo], events: 
     top = _wide_top(status, size.width) if size.width >= WIDE else _narrow_top(status, size.width)
     # The titles of the nodes and of the events take two lines.
     left = size.height - len(top) - 2
-    known = _nodes(nodes, size.width, max(2, left - LEAST_EVENTS))
+    known = _nodes(nodes, size.width, max(2, left - MIN_EVENTS))
     count = max(1, left - len(known) + 1)
     shown = [event_line(event, size.width, "%H:%M:%S", run) for event, run in events[-count:]]
     if not shown:
@@ -107,17 +107,17 @@ def _wide_top(status: pb.SystemStatusResponse, width: int) -> list[Text]:
 
 
 def _graph(label: str, values: Sequence[float], span: str, style: str, width: int) -> list[Text]:
-    now, most = values[-1], max(values)
+    now, maximum = values[-1], max(values)
     heading = Text.assemble(
         (f"{label} ", LABEL),
         (charts.speed(now), f"bold {style}"),
-        (f"   at most {charts.speed(most)}" + (f", {span}" if span else ""), FAINT),
+        (f"   at most {charts.speed(maximum)}" + (f", {span}" if span else ""), FAINT),
     )
     return [fitted(heading, width), *(Text(line, style) for line in charts.graph(values, width, TALL - 1))]
 
 
-def _nodes(nodes: Sequence[pb.NodeInfo], width: int, most: int) -> list[Text]:
-    """Return a title and the nodes in at most `most` lines. If not all nodes fit, those with problems come first."""
+def _nodes(nodes: Sequence[pb.NodeInfo], width: int, maximum: int) -> list[Text]:
+    """Return a title and the nodes in at most `maximum` lines. If not all nodes fit, those with problems come first."""
     if not nodes:
         return [
             section("Nodes", width),
@@ -125,9 +125,9 @@ def _nodes(nodes: Sequence[pb.NodeInfo], width: int, most: int) -> list[Text]:
         ]
     bar_cells = WIDE_BAR if width >= WIDE else node_text.BAR
     head, *rows = charts.aligned(node_text.titles(nodes), node_text.rows(nodes, bar_cells), node_text.RIGHT)
-    all_fit = len(nodes) <= most - 1
+    all_fit = len(nodes) <= maximum - 1
     order = range(len(nodes)) if all_fit else sorted(range(len(nodes)), key=lambda at: node_text.is_well(nodes[at]))
-    shown = [_node(nodes[at], rows[at], width) for at in order][: most - 1 if all_fit else most - 2]
+    shown = [_node(nodes[at], rows[at], width) for at in order][: maximum - 1 if all_fit else maximum - 2]
     more = [] if all_fit else [Text(f"and {len(nodes) - len(shown)} more: press n", FAINT)]
     return [fitted(Text(head, f"bold {LABEL}"), width), *shown, *more]
 

@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from cloudgrpc.admin.client import AdminClient
     from cloudgrpc.errors import CloudError
 
-MOST = 200  # highest number of users in the list; the search finds the others
+MAX_USERS = 200  # highest number of users in the list; the search finds the others
 EVERY_S = 5.0
 BAR = 12  # width of the bar that shows a user's used quota
 
@@ -60,7 +60,7 @@ class UsersPage(Page):
 
     def question(self) -> Question:
         search = self._search.value.strip()
-        return Question(lambda: list(self._client.users(search, MOST)), EVERY_S)
+        return Question(lambda: list(self._client.users(search, MAX_USERS)), EVERY_S)
 
     def entered(self) -> None:
         self._table.focus()
@@ -72,7 +72,7 @@ class UsersPage(Page):
         bar = BAR if self.is_wide else 0
         rows = {user.user_id: user_text.row(user, now, bar) for user in answer}
         self._table.show_rows(user_text.titles(bar), rows, user_text.RIGHT)
-        cut = f"first {MOST}; search for others" if len(answer) == MOST else ""
+        cut = f"first {MAX_USERS}; search for others" if len(answer) == MAX_USERS else ""
         self._title.say("Users", cut if answer else "no user found" if self._search.value else "no users yet")
 
     def offer(self) -> actions.Offer | None:

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 DAYS = 14
 FULL = "█"
 EIGHTHS = " ▏▎▍▌▋▊▉"
-LEAST_BAR, MOST_BAR = 10, 60  # limits for the width of the longest bar
+MIN_BAR, MAX_BAR = 10, 60  # limits for the width of the longest bar
 GAP = "  "
 
 
@@ -43,7 +43,7 @@ def chart(days: Sequence[pb.RevenueDay], width: int) -> list[str]:
         - 1
         - max(map(len, counts), default=0)
     )
-    cells = max(LEAST_BAR, min(MOST_BAR, free_cells - 1))
+    cells = max(MIN_BAR, min(MAX_BAR, free_cells - 1))
     best = max((day.amount_xaf for day in days), default=0)
     return [
         f"{day.day}{GAP}{bar(day.amount_xaf, best, cells):<{cells}}{GAP}{amount:>{letters}} {count}".rstrip()

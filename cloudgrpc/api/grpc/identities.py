@@ -28,7 +28,7 @@ log = logging.getLogger(__name__)
 
 NODE_SERVICE = "/cloudstorage.NodeService/"
 CERTIFICATE = "x509_pem_cert"  # gRPC's name for the property
-MOST_KNOWN = 1024
+MAX_KNOWN = 1024
 
 ANYBODY = frozenset({GATEWAY, NODE})  # every machine of the cluster
 ONLY_GATEWAYS, ONLY_NODES = frozenset({GATEWAY}), frozenset({NODE})
@@ -103,7 +103,7 @@ def shown_by(context: Context) -> PresentedCertificate | None:
     return _read(bytes(pem)) if pem else None
 
 
-@functools.lru_cache(MOST_KNOWN)
+@functools.lru_cache(MAX_KNOWN)
 def _read(pem: bytes) -> PresentedCertificate | None:
     from cryptography import x509
 

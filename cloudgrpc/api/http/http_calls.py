@@ -162,12 +162,12 @@ def error_response(error: CloudError) -> Response:
     return JSONResponse(answer, OWN_STATUS.get(type(error), HTTP_STATUS[error.status]), headers)
 
 
-async def body_of(request: Request, most_bytes: int, patience_s: float) -> bytes:
+async def body_of(request: Request, max_bytes: int, patience_s: float) -> bytes:
     """Return the body of a request. Raises: BodyTooLarge, PeerSilent."""
-    most = f"{most_bytes >> 10} KiB"
+    limit = f"{max_bytes >> 10} KiB"
     length = request.headers.get("content-length", "")
-    if length.isdigit() and int(length) > most_bytes:
-        raise BodyTooLarge(most=most)
+    if length.isdigit() and int(length) > max_bytes:
+        raise BodyTooLarge(most=limit)
     if length in {"", "0"} and "transfer-encoding" not in request.headers:
         return b""
     body = bytearray()
@@ -175,8 +175,8 @@ async def body_of(request: Request, most_bytes: int, patience_s: float) -> bytes
         async with asyncio.timeout(patience_s):
             async for piece in request.stream():
                 body += piece
-                if len(body) > most_bytes:
-                    raise BodyTooLarge(most=most)
+                if len(body) > max_bytes:
+                    raise BodyTooLarge(most=limit)
     except (TimeoutError, ClientDisconnect) as error:
         raise PeerSilent(seconds=patience_s) from error
     return bytes(body)

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
     from starlette.requests import Request
 
-MOST = (1 << 31) - 1
+MAX_NUMBER = (1 << 31) - 1
 
 
 def number(request: Request, name: str) -> int | None:
@@ -25,8 +25,8 @@ def number(request: Request, name: str) -> int | None:
 
 def to_number(text: str, name: str) -> int:
     """Return the number. `name`: of the parameter, for the error. Raises: InvalidField."""
-    if not (text.isascii() and text.isdigit() and len(text) <= len(str(MOST)) and int(text) <= MOST):
-        raise InvalidField(field=name, reason=f"must be a number from 0 to {MOST}")
+    if not (text.isascii() and text.isdigit() and len(text) <= len(str(MAX_NUMBER)) and int(text) <= MAX_NUMBER):
+        raise InvalidField(field=name, reason=f"must be a number from 0 to {MAX_NUMBER}")
     return int(text)
 
 

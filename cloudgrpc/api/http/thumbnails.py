@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from starlette.responses import Response
 
-from cloudgrpc.actions.files.thumbnails import MIME_TYPE, MOST_BYTES
+from cloudgrpc.actions.files.thumbnails import MAX_BYTES, MIME_TYPE
 from cloudgrpc.api.http import conditional, parameters
 from cloudgrpc.api.http.content_headers import content_headers
 from cloudgrpc.api.http.downloads import CACHED
@@ -31,7 +31,7 @@ def routes(calls: HttpCalls, thumbnails: Thumbnails) -> list[Route]:
 
     async def receive(request: Request) -> Response:
         caller = await calls.caller_of(request)
-        await thumbnails.store(caller, *_version_in(request), await body_of(request, MOST_BYTES, PATIENCE_S))
+        await thumbnails.store(caller, *_version_in(request), await body_of(request, MAX_BYTES, PATIENCE_S))
         return Response(status_code=204)
 
     return [

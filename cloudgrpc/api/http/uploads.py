@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.transfers.uploads import Uploads
     from cloudgrpc.api.http.http_calls import HttpCalls
 
-MOST_BYTES = 8 << 20
+MAX_BYTES = 8 << 20
 
 
 def routes(calls: HttpCalls, uploads: Uploads) -> list[Route]:
@@ -42,8 +42,8 @@ class FileUpload:
         size = length_of(request)
         if size is None:
             raise InvalidField(field="Content-Length", reason="is required")
-        if size > MOST_BYTES:
-            raise BodyTooLarge(most=f"{MOST_BYTES >> 20} MiB")
+        if size > MAX_BYTES:
+            raise BodyTooLarge(most=f"{MAX_BYTES >> 20} MiB")
         metadata = pb.FileMetadata(
             filename=request.query_params.get("name", ""),
             parent_folder_id=request.query_params.get("parent", ""),

@@ -32,11 +32,11 @@ log = logging.getLogger(__name__)
 
 PATH = "/webhooks/campay"
 UNSIGNED = "the signature is wrong"  # by this answer, doctor recognizes the webhook
-MOST_BYTES = 16 << 10
-MOST_FIELDS = 100
+MAX_BYTES = 16 << 10
+MAX_FIELDS = 100
 PATIENCE_S = 10.0  # for the body to arrive
 ID_LETTERS = 64
-MOST_PEERS = 10_000
+MAX_PEERS = 10_000
 MINUTE_US = 60_000_000
 
 
@@ -80,7 +80,7 @@ class Webhook:
         except (TimeoutError, ClientDisconnect):
             return _response(408, "the body did not come")
         if body is None:
-            return _response(413, f"more than {MOST_BYTES} bytes", {"Connection": "close"})
+            return _response(413, f"more than {MAX_BYTES} bytes", {"Connection": "close"})
         return await self._process(_parameters(request, body))
 
     async def _process(self, parameters: dict[str, str]) -> Response:
@@ -116,13 +116,13 @@ class PerMinute:
         """Return 0 if the call is allowed, otherwise the seconds to wait."""
         moment = time.monotonic_ns() // 1000
         self._due[name], wait_us = take_turn(self._rule, self._due.get(name, 0), moment)
-        if len(self._due) > MOST_PEERS:
+        if len(self._due) > MAX_PEERS:
             self._due = {name: due for name, due in self._due.items() if due > moment}
         return in_seconds(wait_us)
 
 
 async def _body(request: Request) -> bytes | None:
-    """Return the body, or None without reading the rest if it is longer than MOST_BYTES.
+    """Return the body, or None without reading the rest if it is longer than MAX_BYTES.
 
     Raises: TimeoutError.
     """
@@ -130,7 +130,7 @@ async def _body(request: Request) -> bytes | None:
     async with asyncio.timeout(PATIENCE_S):
         async for piece in request.stream():
             body += piece
-            if len(body) > MOST_BYTES:
+            if len(body) > MAX_BYTES:
                 return None
     return body
 
@@ -144,7 +144,7 @@ def _parameters(request: Request, body: bytes) -> dict[str, str]:
     text = body.decode(errors="replace").strip()
     if "json" not in request.headers.get("content-type", "") and not text.startswith("{"):
         try:
-            return parameters | dict(parse_qsl(text, max_num_fields=MOST_FIELDS))
+            return parameters | dict(parse_qsl(text, max_num_fields=MAX_FIELDS))
         except ValueError:
             return parameters
     try:

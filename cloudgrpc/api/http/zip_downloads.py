@@ -40,7 +40,7 @@ if TYPE_CHECKING:
 FORM_BYTES = 1 << 20
 FORM_SLACK = 1000  # other fields, and the escapes in a name
 PATIENCE_S = 30.0  # for the form to arrive
-SELECTED_MOST = 10_000
+MAX_SELECTED = 10_000
 ALL = "files"  # the name of an archive with several entries
 ENDING = ".zip"
 PACKET_BYTES = 64 << 10  # less is collected before it is sent
@@ -70,8 +70,8 @@ class ZipDownload:
         caller = await self._calls.caller_of(request)
         form = await _form(request)
         entry_ids = list(dict.fromkeys(form.get("id", [])))
-        if not 1 <= len(entry_ids) <= SELECTED_MOST:
-            raise InvalidField(field="id", reason=f"must be there 1 to {SELECTED_MOST} times")
+        if not 1 <= len(entry_ids) <= MAX_SELECTED:
+            raise InvalidField(field="id", reason=f"must be there 1 to {MAX_SELECTED} times")
         selected, name = [serializers.folder_id(one) for one in entry_ids], form.get("name", [""])[0]
         return conditional.generated(request, await self.archive(caller, selected, name))
 
@@ -155,8 +155,8 @@ async def _form(request: Request) -> dict[str, list[str]]:
     text = request.url.query
     if request.method == "POST":
         text += "&" + (await body_of(request, FORM_BYTES, PATIENCE_S)).decode(errors="replace")
-    if text.count("&") + text.count("%") > SELECTED_MOST + FORM_SLACK:  # each costs the parser a step
-        raise InvalidField(field="id", reason=f"must be there 1 to {SELECTED_MOST} times")
+    if text.count("&") + text.count("%") > MAX_SELECTED + FORM_SLACK:  # each costs the parser a step
+        raise InvalidField(field="id", reason=f"must be there 1 to {MAX_SELECTED} times")
     return parse_qs(text, keep_blank_values=True)
 
 

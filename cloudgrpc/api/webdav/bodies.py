@@ -11,8 +11,8 @@ from xml.parsers import expat
 from cloudgrpc.core.webdav.locks import LockTerms
 from cloudgrpc.errors import InvalidField
 
-MOST_BYTES = 64 << 10
-MOST_LEVELS = 32
+MAX_BYTES = 64 << 10
+MAX_LEVELS = 32
 MAX_ELEMENTS = 2500  # with their attributes
 # A list repeats the requested names and the owners of locks for every entry.
 NAME_LETTERS, ALL_NAMES_LETTERS, OWNER_LETTERS = 512, 16 << 10, 1024
@@ -90,8 +90,8 @@ def _parse(body: bytes, root_name: str) -> Element:
         if elements > MAX_ELEMENTS:
             _refuse(f"must not have more than {MAX_ELEMENTS} elements")
         open_names.append(_qualified(name))
-        if len(open_names) > MOST_LEVELS:
-            _refuse(f"must not have more than {MOST_LEVELS} levels")
+        if len(open_names) > MAX_LEVELS:
+            _refuse(f"must not have more than {MAX_LEVELS} levels")
         builder.start(open_names[-1], {_qualified(key): value for key, value in attributes.items()})
 
     parser = expat.ParserCreate(namespace_separator="}")

@@ -185,7 +185,7 @@ async def _keeping_alive(work: Awaitable[T], write: Write) -> T:
 
 
 async def _body(request: Request) -> bytes:
-    return await body_of(request, bodies.MOST_BYTES, BODY_S)
+    return await body_of(request, bodies.MAX_BYTES, BODY_S)
 
 
 def _is_finder(request: Request) -> bool:

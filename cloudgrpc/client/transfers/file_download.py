@@ -37,7 +37,7 @@ if TYPE_CHECKING:
     from cloudgrpc.client.transfers.rate_limit import RateLimit
     from cloudgrpc.client.transfers.retries import Calls
 
-LEAST_RANGE_BYTES = 64 << 10  # the gateway reads a whole chunk for each range
+MIN_RANGE_BYTES = 64 << 10  # the gateway reads a whole chunk for each range
 # A line is quick if a chunk takes less. Slower ones gain nothing from the nodes, which deliver only whole chunks.
 QUICK_S = 0.5
 LITTER_BYTES = 8 << 20  # after larger downloads, partial files of other versions are deleted
@@ -122,7 +122,7 @@ class Reader:
 
     def _paced(self, start: int, end: int, limit: RateLimit) -> Generator[memoryview]:
         """Request about a second's bytes at a time. Reading one stream slowly would let gRPC fetch megabytes ahead."""
-        step = max(limit.bytes_s, LEAST_RANGE_BYTES)
+        step = max(limit.bytes_s, MIN_RANGE_BYTES)
         for offset in range(start, end, step):
             length = min(step, end - offset)
             limit.wait(length)

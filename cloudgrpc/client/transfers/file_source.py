@@ -37,7 +37,7 @@ if TYPE_CHECKING:
 
 LONG_BYTES = 8 << 20  # larger uploads can be resumed; smaller ones are quickly sent again
 APPEND_S = 0.1  # an append changes a file's time first, and its size a moment later
-FIRST_PIECE_BYTES, LEAST_PIECE_BYTES = 256 << 10, 64 << 10
+FIRST_PIECE_BYTES, MIN_PIECE_BYTES = 256 << 10, 64 << 10
 # If a message takes less than QUICK_S to send, the next one is larger. If it takes more than SLOW_S, the next one is
 # smaller.
 QUICK_S, SLOW_S = 0.1, 1.0
@@ -245,7 +245,7 @@ class Pieces:
         if took_s < QUICK_S:
             self._piece_bytes = min(self._piece_bytes * 2, CHUNK_BYTES)
         elif took_s > SLOW_S:
-            self._piece_bytes = max(self._piece_bytes // 2, LEAST_PIECE_BYTES)
+            self._piece_bytes = max(self._piece_bytes // 2, MIN_PIECE_BYTES)
 
 
 @contextmanager

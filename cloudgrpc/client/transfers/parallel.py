@@ -88,8 +88,8 @@ class WorkerPool:
         known = list(items)
         batchable = [item for item in known if item.size <= SMALL_FILE_BYTES]
         # A single small file needs no batch.
-        most_bytes = min(TOGETHER_BYTES, self._transfers.limit_bytes_s or TOGETHER_BYTES)
-        batches = deque(_batches(batchable, most_bytes) if many and len(batchable) > 1 else ())
+        max_bytes = min(TOGETHER_BYTES, self._transfers.limit_bytes_s or TOGETHER_BYTES)
+        batches = deque(_batches(batchable, max_bytes) if many and len(batchable) > 1 else ())
         separate = [item for item in known if item.size > SMALL_FILE_BYTES] if batches else known
         # In an upload only LARGE_WORKERS threads send files that are too large for a batch. A gateway accepts no more
         # separate chunks at once, and on a slow line it refuses those that wait.
@@ -157,12 +157,12 @@ class WorkerPool:
             self.outcome.there += not has_travelled
 
 
-def _batches(items: Iterable[Item], most_bytes: int) -> Iterator[list[Item]]:
+def _batches(items: Iterable[Item], max_bytes: int) -> Iterator[list[Item]]:
     """Divide items into batches that fit into one message each, without changing their order."""
     batch: list[Item] = []
     size = 0
     for item in items:
-        if len(batch) == BATCH_FILES or (batch and size + item.size > most_bytes):
+        if len(batch) == BATCH_FILES or (batch and size + item.size > max_bytes):
             yield batch
             batch, size = [], 0
         batch.append(item)

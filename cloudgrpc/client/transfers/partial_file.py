@@ -37,7 +37,7 @@ if TYPE_CHECKING:
 NAME = re.compile(r"\..*\.[0-9a-f]{8}(v\d+)?\.part\Z", re.DOTALL)
 # In the name of the partial file, the target's name is cut to this length. Otherwise the whole name could exceed the
 # 255 bytes that file systems allow.
-MOST_BYTES = 200
+MAX_BYTES = 200
 WRITE_BYTES = 1 << 20  # writes of 4 MiB cost three times the CPU time
 FLAGS = os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC
 
@@ -249,5 +249,5 @@ def _random_label() -> str:
 
 def _beside(target: Path, label: str) -> str:
     folder, slash, name = str(target).rpartition("/")
-    short = os.fsencode(name)[:MOST_BYTES].decode(errors="ignore")
+    short = os.fsencode(name)[:MAX_BYTES].decode(errors="ignore")
     return f"{folder}{slash}.{short}.{label}.part"

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-LEAST_BYTES_S = 1 << 10
+MIN_BYTES_S = 1 << 10
 PIECES_PER_S = 8
 CATCH_UP_S = 1.0  # time that a round trip took is made up for, but a long pause earns no burst
 

@@ -42,7 +42,7 @@ if TYPE_CHECKING:
     from cloudgrpc.client.transfers.sending import Sender
 
 FINISH_TIMEOUT_S = 600.0  # long, because the gateway may have to read the whole content back from its nodes
-LEAST_SHARE = 0.5  # of nodes to reach for a direct upload; with fewer, these would get too many of the chunks
+MIN_SHARE = 0.5  # of nodes to reach for a direct upload; with fewer, these would get too many of the chunks
 DIRECT_TRIES = 2
 ASK_TIMEOUT_S = 5.0  # for calls after Ctrl-C, when a person waits
 
@@ -173,7 +173,7 @@ class ResumableUpload:
             return False
         reach = self._session.gateway.node_reach
         reach.explore(self._session.token, wait=True)
-        return reach.share >= LEAST_SHARE
+        return reach.share >= MIN_SHARE
 
     def _put_directly(self, first: int, count: int) -> bool:
         """Send a gap to the nodes, and return whether it is filled."""

@@ -166,7 +166,7 @@ def compared(way: Up | Down, meter: Meter, doubts: Sequence[Item], *, is_deletin
             + [Step(Action.LEAVE, item) for item in way.local.twins],
             way.drive.items,
             {key: checksum for key, checksum in checksums.items() if key not in in_drive},
-            least_copy_bytes=SMALL_FILE_BYTES,  # a batch of small files is faster than a call for each
+            min_copy_bytes=SMALL_FILE_BYTES,  # a batch of small files is faster than a call for each
             may_move=not way.local.failures,  # a file in a folder that cannot be read only seems to be gone
         )
     return found

@@ -9,7 +9,7 @@ if TYPE_CHECKING:
 
 SHARED, RECEIVED = "shared", "received"
 INVITED, CREATED, MOVED, REMOVED = "invited", "created", "moved", "removed"
-LINES_MOST = 50
+MAX_LINES = 50
 # Subject, last words and page of each kind. Nothing that people typed goes into a header.
 MAILS = {
     SHARED: (
@@ -57,8 +57,8 @@ MAILS = {
 def write(kind: str, lines: Sequence[str], page: str) -> tuple[str, str]:
     """Return the subject and the text of a mail. `page`: the address of the drive's page, "" if there is none."""
     subject, advice, path = MAILS[kind]
-    shown = ["".join(letter if letter.isprintable() else " " for letter in line) for line in lines[:LINES_MOST]]
-    if len(lines) > LINES_MOST:
-        shown.append(f"… +{len(lines) - LINES_MOST}")
+    shown = ["".join(letter if letter.isprintable() else " " for letter in line) for line in lines[:MAX_LINES]]
+    if len(lines) > MAX_LINES:
+        shown.append(f"… +{len(lines) - MAX_LINES}")
     listed = "\n".join(f"  {line}" for line in shown)
     return subject, f"{subject}\n\n{listed}\n\n{advice}\n{page and page + path}\n"

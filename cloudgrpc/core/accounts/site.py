@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 RULES = OPEN, INVITATION, DOMAIN, CLOSED = ("open", "invitation", "domain", "closed")
 LOGO_PATH = "/logo"
 LOGO_BYTES = 128 << 10
-TIERS_MOST = 50
+MAX_TIERS = 50
 TIER_RULES = {
     "tier_id": "must be 1 to 32 small letters, digits, - or _",
     "name": "must be 1 to 40 characters",
@@ -70,8 +70,8 @@ class SiteSettings(Site, frozen=True):
 
     def check(self) -> None:
         """Apply the rules that hold for the configuration. Raises: InvalidField."""
-        if len(self.tiers) > TIERS_MOST:
-            raise InvalidField(field="tiers", reason=f"must not be more than {TIERS_MOST}")
+        if len(self.tiers) > MAX_TIERS:
+            raise InvalidField(field="tiers", reason=f"must not be more than {MAX_TIERS}")
         if faults := site_faults(self) + tier_faults(self.tiers):
             field, _, reason = faults[0].partition(": ")
             raise InvalidField(field=field, reason=reason)

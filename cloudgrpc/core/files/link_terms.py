@@ -85,5 +85,5 @@ def _plain(name: str) -> str:
     return f"_{name[1:]}" if name.startswith((".", "-")) else name
 
 
-def _cut(text: str, most_bytes: int) -> str:
-    return text.encode()[:most_bytes].decode(errors="ignore")
+def _cut(text: str, max_bytes: int) -> str:
+    return text.encode()[:max_bytes].decode(errors="ignore")

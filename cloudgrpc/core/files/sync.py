@@ -141,11 +141,11 @@ def maybe_renamed(source: Iterable[Item], target: Iterable[Item]) -> list[Item]:
 
 
 def reusing(
-    steps: list[Step], target: Iterable[Item], checksums: Mapping[Key, str], *, least_copy_bytes: int, may_move: bool
+    steps: list[Step], target: Iterable[Item], checksums: Mapping[Key, str], *, min_copy_bytes: int, may_move: bool
 ) -> list[Step]:
     """Replace transfers by moves and copies within the target. Only a file that the steps would delete is moved.
 
-    `checksums`: the digests of the files from `maybe_renamed`. Files below `least_copy_bytes` are not copied.
+    `checksums`: the digests of the files from `maybe_renamed`. Files below `min_copy_bytes` are not copied.
     """
     cleared = {step.item.key for step in steps if step.action is Action.CLEAR}
     deleted = {step.item.key for step in steps if step.action is Action.DELETE and may_move}
@@ -159,7 +159,7 @@ def reusing(
         origin = by_content.get(checksums.get(step.item.key, "")) if step.action is Action.SEND else None
         if origin and step.item.key in moves:
             result.append(Step(Action.MOVE, step.item, moves[step.item.key]))
-        elif origin and step.item.size >= least_copy_bytes:
+        elif origin and step.item.size >= min_copy_bytes:
             result.append(Step(Action.COPY, step.item, origin))
         elif step.item.key not in moved:
             result.append(step)

@@ -18,7 +18,7 @@ from cloudgrpc.errors import JoinCodeUnreadable
 
 MARK = "join1-"
 CHECK_BYTES = 4  # length of the checksum, which detects incompletely copied codes
-MOST_LETTERS = 16_384
+MAX_LETTERS = 16_384
 
 
 class JoinCode(Struct, frozen=True, array_like=True):
@@ -49,7 +49,7 @@ def decoded(typed: str) -> JoinCode:
     text = "".join(typed.split())
     if not text:
         raise JoinCodeUnreadable(reason="it is empty")
-    if not text.startswith(MARK) or len(text) > MOST_LETTERS:
+    if not text.startswith(MARK) or len(text) > MAX_LETTERS:
         raise JoinCodeUnreadable(reason=f"it does not begin with {MARK}")
     rest = text.removeprefix(MARK)
     try:

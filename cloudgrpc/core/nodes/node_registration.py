@@ -9,11 +9,11 @@ from cloudgrpc.errors import InvalidField
 
 NODE_ID = re.compile(r"[a-z0-9][a-z0-9-]{0,62}\Z")
 INSTANCE_ID = re.compile(r"[0-9a-f]{32}\Z")
-MOST_BYTES = 1 << 50  # largest capacity of a node, so that the sum over all nodes fits into a database column
+MAX_BYTES = 1 << 50  # largest capacity of a node, so that the sum over all nodes fits into a database column
 ZONE = re.compile(r"([A-Za-z0-9][A-Za-z0-9._-]{0,62})?\Z")
 ZONE_RULE = "must be 1 to 63 letters, digits, '.', '_' or '-', and begin with a letter or digit"
 ADDRESS = re.compile(r"([A-Za-z0-9.:\[\]-]{1,255}:[0-9]{1,5})?\Z")
-MOST_REASON = 300  # characters in a node's reason for being read-only, which tables show in one line
+MAX_REASON_LENGTH = 300  # characters in a node's reason for being read-only, which tables show in one line
 HOST = re.compile(r"[A-Za-z0-9.:\[\]-]{1,255}\Z")
 
 
@@ -59,8 +59,8 @@ def check_introduction(
         (INSTANCE_ID.match(instance_id), "instance_id", "must be 32 hexadecimal digits"),
         (HOST.match(host), "host", "must be a host name or an IP address"),
         (1 <= port <= 65535, "port", "must be 1 to 65535"),
-        (0 < capacity_bytes <= MOST_BYTES, "storage_capacity", "must be more than 0 and at most 1 PiB"),
-        (0 <= used_bytes <= MOST_BYTES, "storage_used", "must be 0 to 1 PiB"),
+        (0 < capacity_bytes <= MAX_BYTES, "storage_capacity", "must be more than 0 and at most 1 PiB"),
+        (0 <= used_bytes <= MAX_BYTES, "storage_used", "must be 0 to 1 PiB"),
         (chunk_count >= 0, "chunk_count", "must not be negative"),
         (ZONE.match(zone), "zone", f"{ZONE_RULE}, or be empty"),
         (ADDRESS.match(metrics_address), "metrics_address", "must be HOST:PORT"),
@@ -86,7 +86,7 @@ def check_introduction(
 
 def reason_line(text: str) -> str:
     """Return a node's text as one line that is safe for terminals and for PostgreSQL, which refuses NUL."""
-    return "".join(letter if letter.isprintable() else "?" for letter in text[:MOST_REASON])
+    return "".join(letter if letter.isprintable() else "?" for letter in text[:MAX_REASON_LENGTH])
 
 
 def could_be_a_node(node_id: str, instance_id: str) -> bool:

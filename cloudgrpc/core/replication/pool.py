@@ -8,7 +8,7 @@ PRESSED = 0.9  # a node that is fuller than this deletes unused chunks before th
 RELIEVED = 0.8  # until it is only this full
 HEADROOM_BYTES = 8 << 20  # two chunks; on a tiny node this is more than those shares
 UNUSED_QUOTAS = 2  # the unused chunks of an account may take this many times its quota
-UNUSED_LEAST_BYTES = 32 << 20  # or this much, so that a tiny account can repeat an upload without waiting
+MIN_UNUSED_BYTES = 32 << 20  # or this much, so that a tiny account can repeat an upload without waiting
 CHECKS_PER_LIMIT = 8  # a gateway counts them this often while an account uploads as much as that limit
 
 
@@ -36,7 +36,7 @@ def excess_bytes(used_bytes: int, capacity_bytes: int, *, is_read_only: bool) ->
 
 def unused_limit_bytes(quota_bytes: int) -> int:
     """Return how much an account's deleted and discarded chunks may take when it uploads more. Each counts once."""
-    return max(UNUSED_QUOTAS * quota_bytes, UNUSED_LEAST_BYTES)
+    return max(UNUSED_QUOTAS * quota_bytes, MIN_UNUSED_BYTES)
 
 
 def unchecked_bytes(quota_bytes: int) -> int:

@@ -11,7 +11,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Mapping, Sequence
 
 # Repair always keeps this share of its full rate, because missing copies must not wait until users are inactive.
-LEAST_PART = 0.25
+MIN_PART = 0.25
 # After a check of all copies, pause 20 times as long as it took, so that checks take less than a twentieth of the time.
 REST_PARTS = 20
 FIRST_SETBACK_S, LONGEST_SETBACK_S = 30.0, 3600.0
@@ -88,7 +88,7 @@ def adapted(mib_s: float, busy: float) -> float:
     `busy` is the share of the gateway's chunk slots in use, from 0 to 1. An idle gateway copies at the full rate, a
     fully used one at a quarter of it.
     """
-    return mib_s * max(LEAST_PART, 1 - busy)
+    return mib_s * max(MIN_PART, 1 - busy)
 
 
 def rest_s(looked_s: float) -> float:

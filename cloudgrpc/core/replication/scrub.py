@@ -54,11 +54,11 @@ def next_pass_at(ended_at: int, span_us: float) -> float:
     return ended_at + span_us * (1 - PASS_PART)
 
 
-def batch(claims: Sequence[Claim], most_bytes: int = BATCH_BYTES) -> Sequence[Claim]:
-    """Return the first chunks up to `most_bytes` in total, at least one."""
+def batch(claims: Sequence[Claim], max_bytes: int = BATCH_BYTES) -> Sequence[Claim]:
+    """Return the first chunks up to `max_bytes` in total, at least one."""
     total = 0
     for number, claim in enumerate(claims):
         total += claim.length
-        if number and total > most_bytes:
+        if number and total > max_bytes:
             return claims[:number]
     return claims

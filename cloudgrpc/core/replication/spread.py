@@ -82,7 +82,7 @@ class Move:
 
     source: str
     target: str
-    most_bytes: int
+    max_bytes: int
     groups: Sequence[Group]
 
 
@@ -164,10 +164,10 @@ def next_move(survey: Survey, gap: float) -> Move | None:
                 break
             excess = source.used_bytes - mean * source.capacity_bytes
             deficit = mean * target.capacity_bytes - target.used_bytes
-            most_bytes = int(min(excess, deficit, target.free_bytes))
+            max_bytes = int(min(excess, deficit, target.free_bytes))
             groups = _movable(survey, members, source.node_id, target.node_id)
-            if groups and most_bytes > 0:
-                return Move(source.node_id, target.node_id, most_bytes, groups)
+            if groups and max_bytes > 0:
+                return Move(source.node_id, target.node_id, max_bytes, groups)
     return None
 
 

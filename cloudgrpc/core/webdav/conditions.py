@@ -16,7 +16,7 @@ Names = tuple[str, ...]  # a path below /dav
 
 ETAG_DIGITS = 32  # some clients cut off an If header that has longer tags
 NOTHING = Validators(exists=False)
-CLAUSES_MOST = 100  # each may cost a look-up while the drive is locked
+MAX_CLAUSES = 100  # each may cost a look-up while the drive is locked
 _TEST = re.compile(r"\s*+(not)?\s*+(?:<([^<>]++)>|\[([^\[\]]++)\])", re.IGNORECASE)
 _CLAUSE = re.compile(rf"\s*+(?:<(?P<url>[^<>]++)>)?\s*+\((?P<tests>(?:{_TEST.pattern})+)\s*+\)\s*+", re.IGNORECASE)
 
@@ -88,8 +88,8 @@ def parse_if(header: str, own: Names, names_of: Callable[[str], Names | None]) -
     clauses, position = list[Clause](), 0
     while position < len(header):
         found = _CLAUSE.match(header, position)
-        if found is None or len(clauses) == CLAUSES_MOST:
-            raise InvalidField(field="If", reason=f"must be a list of at most {CLAUSES_MOST} conditions")
+        if found is None or len(clauses) == MAX_CLAUSES:
+            raise InvalidField(field="If", reason=f"must be a list of at most {MAX_CLAUSES} conditions")
         if found["url"]:
             names = names_of(found["url"])
         tests = (Test(bool(negation), token, etag) for negation, token, etag in _TEST.findall(found["tests"]))

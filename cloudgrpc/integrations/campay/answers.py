@@ -23,8 +23,8 @@ OUR_ID = re.compile(r"(?<![\w-])[0-9a-f]{32}(?![\w-])")
 RATE_LIMIT = re.compile(r"rate.?limit|too many|throttled", re.IGNORECASE)
 NOTHING = frozenset({"none", "null"})  # Campay sends missing values as text
 LETTERS = 160
-MOST_DIGITS = 15  # otherwise 1e999999999 would become an integer of a billion digits
-MOST_DEPTH = 20
+MAX_DIGITS = 15  # otherwise 1e999999999 would become an integer of a billion digits
+MAX_DEPTH = 20
 SAYING = ("message", "detail", "error", "reason", "non_field_errors")  # fields with messages, by preference
 
 
@@ -74,7 +74,7 @@ def floor_xaf(value: object) -> int | None:
         amount = Decimal(str(value))
     except InvalidOperation:
         return None
-    if not amount.is_finite() or amount.adjusted() >= MOST_DIGITS:
+    if not amount.is_finite() or amount.adjusted() >= MAX_DIGITS:
         return None
     return int(amount.to_integral_value(ROUND_FLOOR))
 
@@ -191,10 +191,10 @@ def _strings(body: Any, depth: int = 0) -> Iterator[str]:
     """Yield every string in the JSON, including keys, except those that stand for a missing value."""
     if isinstance(body, str) and body.strip().lower() not in NOTHING:
         yield body
-    elif isinstance(body, dict) and depth < MOST_DEPTH:
+    elif isinstance(body, dict) and depth < MAX_DEPTH:
         for key, value in body.items():
             yield key
             yield from _strings(value, depth + 1)
-    elif isinstance(body, list) and depth < MOST_DEPTH:
+    elif isinstance(body, list) and depth < MAX_DEPTH:
         for value in body:
             yield from _strings(value, depth + 1)

@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.config import Campay as Settings
 
-MOST_BYTES = 1 << 20  # the longest answer; a month's history has some hundred KiB
+MAX_BYTES = 1 << 20  # the longest answer; a month's history has some hundred KiB
 READ_BYTES = 1 << 16
 
 
@@ -205,7 +205,7 @@ def _answer(response: requests.Response, connection: Connection) -> Answer:
     content = b""
     for piece in response.iter_content(READ_BYTES):
         content += piece
-        if len(content) > MOST_BYTES:
+        if len(content) > MAX_BYTES:
             raise OSError("an answer without an end")
     if connection.cut_for:
         raise TimeoutError

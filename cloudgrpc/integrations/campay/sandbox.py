@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 
     Handler = Callable[[Request], Awaitable[Response]]
 
-MOST_XAF = 1_000_000
+MAX_XAF = 1_000_000
 LATE_S = 60.0  # longer than any client's timeout
 TOKEN_S = 3600
 WEBHOOK_S = 5.0
@@ -193,7 +193,7 @@ class Sandbox:
             return self._refused("ER101", "Invalid phone number. It must begin with 237")
         if not operator:
             return self._refused("ER102", "Unsupported phone number carrier. Only MTN and Orange are accepted")
-        if amount is None or not 1 <= amount <= MOST_XAF or fields.get("currency", "XAF") != "XAF":
+        if amount is None or not 1 <= amount <= MAX_XAF or fields.get("currency", "XAF") != "XAF":
             return self._refused("ER201", "Invalid amount. Decimal numbers are not allowed")
         play = play_of(phone)
         self._tell(f"collect {amount} XAF from {masked(phone)}: {play.words}")
@@ -280,10 +280,10 @@ async def _fields(request: Request) -> dict[str, Any]:
     return fields if isinstance(fields, dict) else {}
 
 
-async def _until_gone(request: Request, most_s: float) -> None:
-    """Wait until the client disconnects, but no longer than `most_s` seconds."""
+async def _until_gone(request: Request, timeout_s: float) -> None:
+    """Wait until the client disconnects, but no longer than `timeout_s` seconds."""
     try:
-        async with asyncio.timeout(most_s):
+        async with asyncio.timeout(timeout_s):
             while (await request.receive())["type"] != "http.disconnect":
                 pass
     except TimeoutError:

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from cloudgrpc.core.accounts.access_keys import KeyTerms
     from cloudgrpc.meta.files.tree import Limits
 
-KEYS_MOST = 100  # of one account
+MAX_KEYS = 100  # of one account
 
 
 @dataclass(frozen=True)
@@ -55,8 +55,8 @@ def create(user: str, terms: KeyTerms, digest: str, limits: Limits, **cause: Any
     names = [key.name for key in _of(account_id)]
     if terms.name in names:
         raise AccessKeyTaken(name=terms.name)
-    if len(names) >= KEYS_MOST:
-        raise TooManyAccessKeys(most=KEYS_MOST)
+    if len(names) >= MAX_KEYS:
+        raise TooManyAccessKeys(most=MAX_KEYS)
     key = AccessKey.create(
         key_id=new_id(),
         account=account_id,

@@ -102,17 +102,17 @@ def _take_reserve(budget: MailBudget, email: str, visitor: Visitor) -> int:
         RateLimit(name, RESERVE_EVERY_US, RESERVE_AT_ONCE),
         per_day(f"{name} by {visitor.party or visitor.host}", RESERVE_OF_PARTY),
     ]
-    most = budget.per_day if visitor.has_verified(email) else budget.for_new_devices
-    return _wait_us(most) or rate_limits.take(rules)
+    limit = budget.per_day if visitor.has_verified(email) else budget.for_new_devices
+    return _wait_us(limit) or rate_limits.take(rules)
 
 
 def _recent() -> Any:
     return MailedCode.select(MailedCode.sent_at).where(MailedCode.sent_at > now() - DAY_US)
 
 
-def _wait_us(most: int) -> int:
-    """Return how long it takes until fewer than `most` mails are younger than a day."""
-    if not most:
+def _wait_us(limit: int) -> int:
+    """Return how long it takes until fewer than `limit` mails are younger than a day."""
+    if not limit:
         return DAY_US
-    sent_at = _recent().order_by(MailedCode.sent_at.desc()).limit(1).offset(most - 1).scalar()
+    sent_at = _recent().order_by(MailedCode.sent_at.desc()).limit(1).offset(limit - 1).scalar()
     return 0 if sent_at is None else max(1, min(DAY_US, int(sent_at) + DAY_US - now()))

@@ -92,17 +92,17 @@ def user_of(account_id: str) -> User:
     return _users([Account.get_by_id(account_id)])[0]
 
 
-def details(user: str, most_files: int, most_payments: int, most_events: int) -> Details:
+def details(user: str, max_files: int, max_payments: int, max_events: int) -> Details:
     """Return an account with its newest activity. `user` is its ID or e-mail address. Raises: UserUnknown."""
     account = find(user)
     account_id = account.account_id
     payments = Payment.select().where(Payment.account_id == account_id)
     return Details(
         user=_users([account])[0],
-        files=_newest_files(account, most_files),
+        files=_newest_files(account, max_files),
         sessions=sessions.list_active(account_id),
-        payments=list(payments.order_by(Payment.created_at.desc(), Payment.payment_id.desc()).limit(most_payments)),
-        events=event_lists.newest_about(account_id, most_events),
+        payments=list(payments.order_by(Payment.created_at.desc(), Payment.payment_id.desc()).limit(max_payments)),
+        events=event_lists.newest_about(account_id, max_events),
         usage=files.usage(Owner(account_id, account.email, account.root_id)),
     )
 
@@ -150,7 +150,7 @@ def _deleted_files_of(account_ids: Sequence[str]) -> dict[str, int]:
     return dict(rows(counts.where(found.c.kind == "file").group_by(Entry.account)))
 
 
-def _newest_files(account: Account, most: int) -> list[File]:
+def _newest_files(account: Account, limit: int) -> list[File]:
     """Return the files outside the trash whose content changed last."""
     ids: list[str] = []
     newest = (
@@ -162,10 +162,10 @@ def _newest_files(account: Account, most: int) -> list[File]:
         batch = [entry_id for (entry_id,) in rows(newest.limit(FILES_AT_ONCE).offset(start))]
         live = _live(batch, account.root_id)
         ids += [entry_id for entry_id in batch if entry_id in live]
-        if len(ids) >= most or len(batch) < FILES_AT_ONCE:
+        if len(ids) >= limit or len(batch) < FILES_AT_ONCE:
             break
-    found = {row["entry_id"]: row for row in files.listed().where(Entry.entry_id.in_(ids[:most]))}
-    return files.views([found[entry_id] for entry_id in ids[:most]], None, is_own=True)[1]
+    found = {row["entry_id"]: row for row in files.listed().where(Entry.entry_id.in_(ids[:limit]))}
+    return files.views([found[entry_id] for entry_id in ids[:limit]], None, is_own=True)[1]
 
 
 def _live(entry_ids: Sequence[str], root_id: str) -> set[str]:

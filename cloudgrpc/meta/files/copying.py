@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from cloudgrpc.core.encryption.sealing import AccountKey
     from cloudgrpc.meta.files.tree import Child, Limits, Person, Reached
 
-ENTRIES_MOST = 100_000  # how many files and folders a copied folder may contain
+MAX_ENTRIES = 100_000  # how many files and folders a copied folder may contain
 TWINS_AT_ONCE = 100  # how many copies one statement inserts
 
 
@@ -234,11 +234,11 @@ def _descendants(source: Reached) -> list[_Descendant]:
         .join(Version, JOIN.LEFT_OUTER, on=(Version.version_id == Entry.version_id))
         .where(found.c.step > 0)
         .order_by(found.c.step)
-        .limit(ENTRIES_MOST + 1)
+        .limit(MAX_ENTRIES + 1)
     )
     descendants = records(_Descendant, query)
-    if len(descendants) > ENTRIES_MOST:
-        raise CopyTooLarge(name=source.name, most=ENTRIES_MOST)
+    if len(descendants) > MAX_ENTRIES:
+        raise CopyTooLarge(name=source.name, most=MAX_ENTRIES)
     return descendants
 
 

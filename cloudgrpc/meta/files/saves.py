@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 
 UNKNOWN_TYPE = "application/octet-stream"
 FRESH_US = 3_600_000_000  # a file that is older was not made for this save
-_UNLIMITED = tree.Limits(tree.MOST_STEPS, 1 << 30)  # for a path that existed until now
+_UNLIMITED = tree.Limits(tree.MAX_STEPS, 1 << 30)  # for a path that existed until now
 
 
 @dataclass(frozen=True)

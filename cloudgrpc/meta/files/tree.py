@@ -35,7 +35,7 @@ if TYPE_CHECKING:
     from cloudgrpc.core.accounts.access_keys import KeyScope
 
 IDS_PER_STATEMENT = 500
-MOST_STEPS = 1000  # more than any max_depth; ends the recursion if damaged rows form a cycle
+MAX_STEPS = 1000  # more than any max_depth; ends the recursion if damaged rows form a cycle
 
 
 class Person(Protocol):
@@ -207,7 +207,7 @@ def _chain() -> Any:
     following = (
         above.select(above.entry_id, above.parent, chain.c.step + 1)
         .join(chain, on=(above.entry_id == chain.c.parent_id))
-        .where(chain.c.step < MOST_STEPS)
+        .where(chain.c.step < MAX_STEPS)
     )
     return chain.union_all(following)
 
@@ -422,14 +422,14 @@ def below(tops: Any) -> Any:
     return found.union_all(following)
 
 
-def count_below(folder_ids: Sequence[str], most: int) -> int:
-    """Return how many entries are below these folders, but stop counting after `most`."""
+def count_below(folder_ids: Sequence[str], limit: int) -> int:
+    """Return how many entries are below these folders, but stop counting after `limit`."""
     count = 0
     for batch in batches(folder_ids):
         found = below(Entry.entry_id.in_(batch))
-        inner = Entry.select(found.c.entry_id).from_(found).where(found.c.step > 0).limit(most + 1).with_cte(found)
+        inner = Entry.select(found.c.entry_id).from_(found).where(found.c.step > 0).limit(limit + 1).with_cte(found)
         count += len(rows(inner))
-        if count > most:
+        if count > limit:
             break
     return count
 

@@ -16,7 +16,7 @@ from cloudgrpc.meta.link_models import Link
 from cloudgrpc.meta.links import visits
 from cloudgrpc.meta.models import Upload
 
-FILES_MOST = 10_000  # through one link, so that empty files cannot use up the owner's entries
+MAX_FILES = 10_000  # through one link, so that empty files cannot use up the owner's entries
 
 
 def admit(link_id: str, upload_id: str, folder_id: str, name: str, size_bytes: int) -> str:
@@ -35,7 +35,7 @@ def admit(link_id: str, upload_id: str, folder_id: str, name: str, size_bytes: i
     ((count, reserved_bytes),) = rows(
         Upload.select(fn.COUNT(Upload.upload_id), fn.SUM(Upload.size_bytes)).where(others)
     )
-    if size_bytes + int(reserved_bytes or 0) > link.upload_left_bytes or link.uploads + count >= FILES_MOST:
+    if size_bytes + int(reserved_bytes or 0) > link.upload_left_bytes or link.uploads + count >= MAX_FILES:
         raise LinkFull
 
     def is_taken(candidate: str) -> bool:

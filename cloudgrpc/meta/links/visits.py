@@ -105,11 +105,11 @@ def count_download(link_id: str, who: Downloader, portion: Portion, host: str, f
     """
     _lock(link_id)
     link, is_same_day = find_by_id(link_id), has_begun(link_id, who)
-    most, earlier = link.terms.max_downloads, _earlier(link_id, who)
-    if not most and (is_same_day or portion.start or not _is_worth_counting(link_id, "downloads", host)):
+    limit, earlier = link.terms.max_downloads, _earlier(link_id, who)
+    if not limit and (is_same_day or portion.start or not _is_worth_counting(link_id, "downloads", host)):
         return who.resumer
     for name, sent in earlier.items():
-        if most and is_continued(sent, portion, may_restart=is_same_day and name == who.resumer):
+        if limit and is_continued(sent, portion, may_restart=is_same_day and name == who.resumer):
             count_sent(link_id, name, first_bytes, portion.size_bytes)
             return name
     if not is_same_day or who.resumer in earlier:  # otherwise it is another file of a browser's download
@@ -128,15 +128,15 @@ def count_sent(link_id: str, name: str, more_bytes: int, size_bytes: int) -> Non
 
 
 def _count_new(link: OpenLink, who: Downloader) -> None:
-    link_id, most = link.link_id, link.terms.max_downloads
+    link_id, limit = link.link_id, link.terms.max_downloads
     if link.is_used_up:
-        raise LinkUsedUp(most=most)
+        raise LinkUsedUp(most=limit)
     is_old = LinkDownload.began_at < confirmed_now() - RESUME_US
     LinkDownload.delete().where((LinkDownload.link == link_id) & is_old).execute()
     if who.browser:
         _remember(link_id, who.browser, "", 0)
     Link.update(downloads=Link.downloads + 1, last_used_at=now()).where(Link.link_id == link_id).execute()
-    if most and find_by_id(link_id).is_used_up:
+    if limit and find_by_id(link_id).is_used_up:
         message = f"the downloads of a public link to {tree.visible_path(link.guest.root_id)} are used up"
         events.record("link.used_up", message, account_id=link.guest.account_id, link_id=link_id, by="")
 

@@ -40,7 +40,7 @@ UNKNOWN = "Campay does not know this transaction"
 ELSEWHERE = "it was started in {mode} mode, which this gateway no longer checks"
 MAX_JOINED = 100  # requests that are remembered for one payment besides its own
 JOINED_WAIT_S = 60
-MOST_QUOTA = 1 << 60  # largest quota in bytes, well below the limit of the column
+MAX_QUOTA = 1 << 60  # largest quota in bytes, well below the limit of the column
 
 
 @dataclass(frozen=True)
@@ -75,8 +75,8 @@ def begin(
     offer = order.offer
     overcommit.check(offer.storage_bytes, promise, SoldOut)
     quota = Account.get_by_id(caller.account_id).quota_bytes
-    if quota + offer.storage_bytes > MOST_QUOTA:
-        words = (format_size(offer.storage_bytes), format_size(quota), format_size(MOST_QUOTA))
+    if quota + offer.storage_bytes > MAX_QUOTA:
+        words = (format_size(offer.storage_bytes), format_size(quota), format_size(MAX_QUOTA))
         raise SoldOut(needed=words[0], promised=words[1], limit=words[2])
     payment = Payment.create(
         payment_id=new_id(),
@@ -245,12 +245,12 @@ def fail(payment_id: str, reason: str) -> bool:
     )
 
 
-def flag(payment_id: str, attention: str, *, is_least: bool = False) -> bool:
+def flag(payment_id: str, attention: str, *, is_fallback: bool = False) -> bool:
     """Mark a payment for an operator, with the reason. Return False if it had that mark before.
 
-    With `is_least`, a payment that is already marked keeps its reason, because that is more specific.
+    With `is_fallback`, a payment that is already marked keeps its reason, because that is more specific.
     """
-    is_change = Payment.attention == "" if is_least else Payment.attention != attention
+    is_change = Payment.attention == "" if is_fallback else Payment.attention != attention
     return change(
         payment_id,
         Payment.state.in_(states.CREDITABLE) & is_change,
@@ -354,7 +354,7 @@ def _is_any_due() -> bool:
 
 def _give_up(payment: Payment, attention: str) -> None:
     if payment.state == State.PROCESSING or payment.is_unclear:
-        flag(payment.payment_id, attention, is_least=True)
+        flag(payment.payment_id, attention, is_fallback=True)
 
 
 def known(payment_id: str) -> Payment:

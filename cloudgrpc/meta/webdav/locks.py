@@ -18,7 +18,7 @@ from cloudgrpc.meta.webdav_models import DavLock
 if TYPE_CHECKING:
     from cloudgrpc.meta.webdav.places import Place
 
-OVERLAPPING_MOST = 100  # shared locks on one path, because a list repeats them for every entry
+MAX_OVERLAPPING = 100  # shared locks on one path, because a list repeats them for every entry
 
 
 def near(place: Place, *, below: bool = True) -> list[Lock]:
@@ -38,8 +38,8 @@ def add(place: Place, holder_id: str, terms: LockTerms) -> Lock:
     lock, others = Lock(f"opaquelocktoken:{uuid.uuid4()}", holder_id, place.lock_path, terms), near(place)
     if any(map(lock.conflicts_with, others)):
         raise PathLocked(path=place.path)
-    if sum(other.covers(lock.path) for other in others) >= OVERLAPPING_MOST:
-        raise TooManyLocks(most=OVERLAPPING_MOST)
+    if sum(other.covers(lock.path) for other in others) >= MAX_OVERLAPPING:
+        raise TooManyLocks(most=MAX_OVERLAPPING)
     in_drive = DavLock.account == place.drive_id
     DavLock.delete().where(in_drive & (DavLock.until_at <= now())).execute()
     # All guests together count apart from the owner, so that they cannot use up the owner's locks.

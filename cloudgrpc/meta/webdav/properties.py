@@ -18,7 +18,7 @@ from cloudgrpc.meta.webdav_models import DavProperties
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-MOST_BYTES = 8 << 10  # for one entry
+MAX_BYTES = 8 << 10  # for one entry
 
 
 def of(entry_id: str) -> dict[str, str]:
@@ -35,8 +35,8 @@ def change(entry_id: str, changes: Mapping[str, str | None]) -> None:
     """Set properties, or remove those whose value is None. Raises: PropertiesTooLarge, PropertiesFull."""
     kept = {name: value for name, value in {**of(entry_id), **changes}.items() if value is not None}
     content = json.dumps(kept, ensure_ascii=False)
-    if len(content.encode()) > MOST_BYTES:
-        raise PropertiesTooLarge(most=f"{MOST_BYTES >> 10} KiB")
+    if len(content.encode()) > MAX_BYTES:
+        raise PropertiesTooLarge(most=f"{MAX_BYTES >> 10} KiB")
     _replace(entry_id, len(content.encode()) if kept else 0)
     if kept:
         _ADD.run(entry_id=entry_id, content=content)

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from cloudgrpc.config import Config
 
 HOST = "127.0.0.1"
-MOST_NODES = 50
+MAX_NODES = 50
 FIRST_NODE_PORT = 9001
 CLUSTER_OFFSET = 4  # the port for nodes is the gateway's port + 4; HTTP uses + 1, the payment sandbox + 2
 NODE_HTTP_OFFSET = 100  # a node's HTTP port is its gRPC port + 100, such as 9101 for 9001
@@ -59,8 +59,8 @@ class Plan:
 
 def plan_of(config: Config, args: argparse.Namespace, folder: Path) -> Plan:
     """Choose all ports, and check that they are free. Raises: UsageWrong, PortInUse."""
-    if not 1 <= args.nodes <= MOST_NODES:
-        raise UsageWrong(reason=f"--nodes must be 1 to {MOST_NODES}")
+    if not 1 <= args.nodes <= MAX_NODES:
+        raise UsageWrong(reason=f"--nodes must be 1 to {MAX_NODES}")
     if args.self_test and args.nodes <= config.cluster.replication_factor:
         raise UsageWrong(
             reason=f"--self-test kills a node, so it needs more than {config.cluster.replication_factor} nodes"

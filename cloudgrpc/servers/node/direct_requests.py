@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.chunks.base import Chunk
 from cloudgrpc.chunks.disk import HEADER
-from cloudgrpc.chunks.durable import DIRECT_MOST, FileImage
+from cloudgrpc.chunks.durable import MAX_DIRECT_BYTES, FileImage
 from cloudgrpc.core.transfers import tickets
 from cloudgrpc.errors import BadInput, CloudError
 from cloudgrpc.network.chunk_http import PATH
@@ -45,8 +45,8 @@ class DirectLimits:
 class ConcurrencyLimit:
     """Limit how much is in use, in all and by each holder. Safe to use from several threads."""
 
-    def __init__(self, most: int, most_of_one: int) -> None:
-        self._most, self._most_of_one = most, most_of_one
+    def __init__(self, limit: int, limit_of_one: int) -> None:
+        self._limit, self._limit_of_one = limit, limit_of_one
         self._taken: dict[str, int] = {}
         self._total = 0
         self._lock = threading.Lock()
@@ -54,7 +54,7 @@ class ConcurrencyLimit:
     def take(self, holder: str) -> bool:
         with self._lock:
             taken = self._taken.get(holder, 0)
-            is_free = self._total < self._most and taken < self._most_of_one
+            is_free = self._total < self._limit and taken < self._limit_of_one
             if is_free:
                 self._taken[holder] = taken + 1
                 self._total += 1
@@ -137,6 +137,6 @@ class DirectRequests:
         try:
             buffer = self._buffers.pop()
         except IndexError:
-            buffer = FileImage(DIRECT_MOST)
+            buffer = FileImage(MAX_DIRECT_BYTES)
         yield buffer.content(HEADER.size, length)
         self._buffers.append(buffer)

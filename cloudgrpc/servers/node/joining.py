@@ -47,7 +47,7 @@ if TYPE_CHECKING:
 log = logging.getLogger(__name__)
 
 CALL_S = 20.0
-MOST_BYTES = 64 << 10
+MAX_BYTES = 64 << 10
 WAY_OUT = "start the node without --join"
 
 
@@ -61,11 +61,11 @@ def read_code(source: str) -> str:
     if source != "-":
         try:
             with Path(source).open("rb") as file:
-                return text_files.decode_leniently(file.read(MOST_BYTES))
+                return text_files.decode_leniently(file.read(MAX_BYTES))
         except OSError as error:
             raise LocalFile(path=source, reason=error.strerror or error) from error
     if not sys.stdin.isatty():  # input from a pipe: the first line is the code
-        return sys.stdin.readline(MOST_BYTES)
+        return sys.stdin.readline(MAX_BYTES)
     try:
         return getpass.getpass("Join code from cloudgrpc certs invite (hidden): ")
     except EOFError:

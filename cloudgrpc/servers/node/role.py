@@ -17,7 +17,7 @@ from cloudgrpc.api.grpc.interceptors import ClusterSecret, ErrorsToStatuses, Req
 from cloudgrpc.api.grpc.services.node_disk import NodeReadyInterceptor, add_node_disk
 from cloudgrpc.chunks.remote import RemoteStore
 from cloudgrpc.config import GIB
-from cloudgrpc.core.nodes.node_registration import MOST_BYTES, NODE_ID, ZONE, ZONE_RULE
+from cloudgrpc.core.nodes.node_registration import MAX_BYTES, NODE_ID, ZONE, ZONE_RULE
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import UsageWrong
 from cloudgrpc.network import rpc
@@ -171,8 +171,8 @@ def _check_usage(node_id: str, port: int, capacity_gb: float, zone: str, http_po
         raise UsageWrong(reason=f"port {port} must be between 0 and 65535")
     if not 0 <= http_port <= 65535:
         raise UsageWrong(reason=f"--http-port {http_port} must be between 0 and 65535")
-    if not 0 < capacity_gb * GIB <= MOST_BYTES:
-        raise UsageWrong(reason=f"capacity {capacity_gb} GB must be more than 0 and at most {MOST_BYTES // GIB}")
+    if not 0 < capacity_gb * GIB <= MAX_BYTES:
+        raise UsageWrong(reason=f"capacity {capacity_gb} GB must be more than 0 and at most {MAX_BYTES // GIB}")
     if not ZONE.match(zone):
         raise UsageWrong(reason=f"zone {zone!r} {ZONE_RULE}")
 

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from cloudgrpc.client.session import Session
 
 LINK = "its ID from the list, its address, or the path of a file or folder with one link"
-DOWNLOADS_MOST = 1_000_000_000
+MAX_DOWNLOADS = 1_000_000_000
 
 
 def _link_parser() -> Parser:
@@ -111,8 +111,8 @@ class LinkCommands:
         links.end(links.find(args.link), is_json=args.json)
 
     def _options(self, args: argparse.Namespace) -> pb.LinkOptions:
-        if not 0 <= (args.downloads or 0) <= DOWNLOADS_MOST:
-            raise UsageWrong(reason=f"--downloads must be 0 to {DOWNLOADS_MOST}")
+        if not 0 <= (args.downloads or 0) <= MAX_DOWNLOADS:
+            raise UsageWrong(reason=f"--downloads must be 0 to {MAX_DOWNLOADS}")
         options = pb.LinkOptions(access=args.access, label=args.name, max_downloads=args.downloads, notify=args.notify)
         if args.until is not None:
             options.until = "" if args.until == "never" else dates.end(args.until, self._session().now())

@@ -6,7 +6,7 @@ import argparse
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.transfers.ranges import read_range
-from cloudgrpc.client.transfers.rate_limit import LEAST_BYTES_S
+from cloudgrpc.client.transfers.rate_limit import MIN_BYTES_S
 from cloudgrpc.terminal.completion_hints import LOCAL, LOCAL_TO_REMOTE, REMOTE, REMOTE_TO_LOCAL, SIDE
 from cloudgrpc.terminal.parser import Command, Parser, add_if_version, version_number, version_or_none
 from cloudgrpc.terminal.sizes import size
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 def _rate(word: str) -> int:
     bytes_s = size(word.removesuffix("/s"))
-    if 0 < bytes_s < LEAST_BYTES_S:
+    if 0 < bytes_s < MIN_BYTES_S:
         raise argparse.ArgumentTypeError(f"{word} is less than 1k a second; write it as 500k or 2M")
     return bytes_s
 

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 SHOWN_ID = 8  # digits of an ID to show, enough to tell the items in a user's trash apart
 SOME_OF_ID = re.compile(r"[0-9a-fA-F]{8,32}")
-MOST_CHOICES = 9
+MAX_CHOICES = 9
 
 
 class Trash:
@@ -108,7 +108,7 @@ class Trash:
             raise self._missing(word, entries)
         if len(found) == 1:
             return found[0]
-        newest = [_choice_words(entry) for entry in found[:MOST_CHOICES]]
+        newest = [_choice_words(entry) for entry in found[:MAX_CHOICES]]
         if not terminal.can_ask():
             raise SeveralInTrash(count=len(found), name=word, which="; ".join(newest))
         title = f"{len(found)} items in the trash have the name {word}, newest first:"

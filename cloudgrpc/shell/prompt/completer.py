@@ -37,7 +37,7 @@ if TYPE_CHECKING:
 DRIVE = "drive:"  # marks an argument of `sync` as a path in the drive
 SHOWN = 500  # most completions in a menu
 PAYMENTS = 20  # only so many of the newest payments are offered
-LEAST_OF_SHARED = 2  # `shared:` is offered after so many typed letters, because many names begin with the first one
+MIN_SHARED_LETTERS = 2  # `shared:` is offered after so many typed letters, because many names begin with the first one
 
 
 @dataclass(frozen=True)
@@ -170,7 +170,7 @@ class Completer:
         head, slash, start = word.rpartition("/")
         if word.startswith(SHARED) and not slash:
             head, start = SHARED, word.removeprefix(SHARED)
-        elif SHARED.startswith(word) and len(word) >= LEAST_OF_SHARED:
+        elif SHARED.startswith(word) and len(word) >= MIN_SHARED_LETTERS:
             yield Candidate(SHARED[len(word) :], SHARED, "what others share with you", is_whole=False)
         if start == "..":
             yield Candidate("/", "../", is_whole=False)

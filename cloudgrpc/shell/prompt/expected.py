@@ -11,7 +11,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
 MANY = 1 << 30
-AT_MOST = {None: 1, argparse.OPTIONAL: 1, argparse.ZERO_OR_MORE: MANY, argparse.ONE_OR_MORE: MANY}
+MAX_WORDS = {None: 1, argparse.OPTIONAL: 1, argparse.ZERO_OR_MORE: MANY, argparse.ONE_OR_MORE: MANY}
 
 
 @dataclass(frozen=True)
@@ -109,4 +109,4 @@ def _begin_argument(state: _State) -> None:
     state.taken = 0
     if state.arguments:
         nargs = state.arguments[0].nargs
-        state.remaining = nargs if isinstance(nargs, int) else AT_MOST.get(nargs, MANY)
+        state.remaining = nargs if isinstance(nargs, int) else MAX_WORDS.get(nargs, MANY)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc.actions.payments.payment_admin import PAGE_MOST, filter_of
+from cloudgrpc.actions.payments.payment_admin import MAX_PAGE_SIZE, filter_of
 from cloudgrpc.api.grpc.services import payment_serializers as views
 from cloudgrpc.core.accounts.operators import Role
 from cloudgrpc.core.payments.payment_states import OPEN, State
@@ -67,7 +67,7 @@ class AdminPayments(AdminServiceServicer):
     async def GetAllPayments(self, request: pb.GetAllPaymentsRequest, _context: Context) -> pb.GetAllPaymentsResponse:
         await self._admins.check(request.admin_key, Role.VIEW)
         found, _ = await self._payment_admin.list(
-            filter_of(request.status, "", "", ""), min(request.limit, PAGE_MOST), ""
+            filter_of(request.status, "", "", ""), min(request.limit, MAX_PAGE_SIZE), ""
         )
         return pb.GetAllPaymentsResponse(success=True, payments=map(views.full_record, found))
 

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from cloudgrpc.core.transfers.tickets import DirectAccess
     from cloudgrpc.network.rpc import Tls
 
-MOST_NODES = 1000  # further entries in a request's list of nodes are ignored
+MAX_NODES = 1000  # further entries in a request's list of nodes are ignored
 
 
 Tickets = TypeVar("Tickets", pb.GetDownloadTicketsResponse, pb.GetUploadTicketsResponse)
@@ -76,7 +76,7 @@ class DirectService(DirectServiceServicer):
     ) -> pb.GetUploadTicketsResponse:
         caller = await self._accounts.writer(request.session_token)
         positions = range(request.first, request.first + request.count)
-        avoided = set(request.avoided_node_ids[:MOST_NODES])
+        avoided = set(request.avoided_node_ids[:MAX_NODES])
         return _response(
             pb.GetUploadTicketsResponse,
             await self._writing.tickets(caller, valid_upload_id(request.upload_id), positions, avoided),
@@ -87,12 +87,12 @@ class DirectService(DirectServiceServicer):
         if len(request.chunks) > PAGE_CHUNKS:
             raise InvalidField(field="chunks", reason=f"must be at most {PAGE_CHUNKS} per call")
         upload_id, deliveries = valid_upload_id(request.upload_id), [_delivery(one) for one in request.chunks]
-        failed = await self._writing.record(caller, upload_id, deliveries, request.avoided_node_ids[:MOST_NODES])
+        failed = await self._writing.record(caller, upload_id, deliveries, request.avoided_node_ids[:MAX_NODES])
         return pb.RecordReceiptsResponse(success=True, failed_chunk_ids=failed)
 
 
 def _delivery(chunk: pb.ChunkReceipts) -> Delivery:
-    receipts = {one.node_id: one.receipt for one in chunk.receipts[:MOST_NODES]}
+    receipts = {one.node_id: one.receipt for one in chunk.receipts[:MAX_NODES]}
     return Delivery(check_id(chunk.chunk_id), check_id(chunk.checksum, "checksum"), receipts)
 
 

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.actions.nodes.refusals import Refused
 from cloudgrpc.api.grpc.identities import CALLER
-from cloudgrpc.core.nodes.node_registration import MOST_BYTES, check_introduction, reason_line
+from cloudgrpc.core.nodes.node_registration import MAX_BYTES, check_introduction, reason_line
 from cloudgrpc.errors import IdentityWrong
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import NodeServiceServicer
@@ -60,7 +60,7 @@ class NodeService(NodeServiceServicer):
         await self._nodes.heartbeat(
             request.node_id,
             request.instance_id,
-            min(max(0, request.storage_used), MOST_BYTES),
+            min(max(0, request.storage_used), MAX_BYTES),
             max(0, request.chunk_count),
             is_read_only=request.read_only,
             read_only_reason=reason_line(request.read_only_reason) if request.read_only else "",

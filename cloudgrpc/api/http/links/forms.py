@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
     Event: TypeAlias = MultipartSegment | bytes | bytearray | None  # the head of a part, its bytes, or its end
 
-PARTS_MOST = 1000
+MAX_PARTS = 1000
 FIELD_BYTES = 1 << 10
 SPOOLED_BYTES = 1 << 30  # for all links of one account together
 
@@ -81,7 +81,7 @@ class Receiver:
         boundary = parse_options_header(request.headers.get("content-type", ""))[1].get("boundary", "")
         body = RequestBody(request)
         try:
-            parser = PushMultipartParser(boundary, max_segment_count=PARTS_MOST)
+            parser = PushMultipartParser(boundary, max_segment_count=MAX_PARTS)
             while not parser.closed:
                 async with asyncio.timeout(self._silence_s):
                     data = await body.read()

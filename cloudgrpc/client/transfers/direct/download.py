@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from cloudgrpc.client.transfers.retries import Calls
 
 CHUNKS_AT_ONCE = 3  # including the one that is being written
-MOST_DOUBTS = 3  # a node with so many bad copies of one file is left out
+MAX_DOUBTS = 3  # a node with so many bad copies of one file is left out
 
 
 class DirectDownload:
@@ -114,7 +114,7 @@ class DirectDownload:
 
     def _doubt(self, node: pb.DirectNode, offset: int) -> None:
         self._doubts[node.node_id] += 1
-        if self._doubts[node.node_id] >= MOST_DOUBTS:
+        if self._doubts[node.node_id] >= MAX_DOUBTS:
             self._reach.leave_out(node)
         with suppress(CloudError):
             self._ask(offset, 0, node.node_id)
