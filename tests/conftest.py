@@ -1,4 +1,4 @@
-"""Fixtures for all tests: a PostgreSQL server and clusters of real processes."""
+"""Fixtures for all tests: servers, clusters of real processes and their users. The choice of tests by tier."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ import os
 import shutil
 import signal
 import tempfile
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -16,15 +16,18 @@ import hypothesis
 import pytest
 
 from support import temp_folders, warm_start
+from support.clients.file_transfers import someone
 from support.cluster import CALM, Cluster
 from support.program import clean_environment, free_port
 from support.reaper import Reaper
+from support.servers.campay_sandbox import SandboxServer
 from support.servers.postgres import Postgres
 from support.servers.s3 import S3Server
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Generator, Iterator
 
+    from support.clients.grpc_user import User
     from support.servers.postgres import Database
 
 pytest_plugins = ["support.metadata.fixtures"]
@@ -122,7 +125,8 @@ def pytest_runtest_makereport(
     """Add the logs of the clusters to the report of a failed test."""
     report = yield
     if report.failed:
-        report.sections += [("cluster logs", cluster.tail()) for cluster in item.stash.get(CLUSTERS, [])]
+        clusters = [cluster for node in item.listchain() for cluster in node.stash.get(CLUSTERS, [])]
+        report.sections += [("cluster logs", cluster.tail()) for cluster in clusters]
     return report
 
 
@@ -193,19 +197,34 @@ def s3() -> Iterator[S3Server]:
     server.close()
 
 
-@pytest.fixture
-def make_cluster(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Callable[..., Cluster]]:
-    """A function that creates clusters, such as `make_cluster(nodes=3, start=True, upkeep_grace_s=30)`."""
-    made: list[Cluster] = request.node.stash.setdefault(CLUSTERS, [])
+@contextmanager
+def clusters_of(node: pytest.Item | pytest.Module, folder: Path) -> Iterator[Callable[..., Cluster]]:
+    made = node.stash[CLUSTERS] = []
 
     def make(*, start: bool = True, **arguments: object) -> Cluster:
-        cluster = Cluster(tmp_path / f"cluster{len(made)}", **arguments)  # type: ignore[arg-type]
+        cluster = Cluster(folder / f"cluster{len(made)}", **arguments)  # type: ignore[arg-type]
         made.append(cluster)
         return cluster.start() if start else cluster
 
     yield make
     for cluster in made:
         cluster.close()
+
+
+@pytest.fixture
+def make_cluster(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Callable[..., Cluster]]:
+    """A function that creates clusters, such as `make_cluster(nodes=3, start=True, upkeep_grace_s=30)`."""
+    with clusters_of(request.node, tmp_path) as make:
+        yield make
+
+
+@pytest.fixture(scope="module")
+def make_shared_cluster(
+    request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory
+) -> Iterator[Callable[..., Cluster]]:
+    """Like `make_cluster`, for a cluster that the tests of one module share."""
+    with clusters_of(request.node, tmp_path_factory.mktemp("shared")) as make:
+        yield make
 
 
 @pytest.fixture
@@ -244,3 +263,27 @@ def calm_on_postgres(tmp_path_factory: pytest.TempPathFactory, postgres: Postgre
 def calm_on_either(request: pytest.FixtureRequest) -> Cluster:
     cluster: Cluster = request.getfixturevalue(request.param)
     return cluster
+
+
+@pytest.fixture
+def user(calm: Cluster) -> User:
+    """A new user of the cluster `calm`."""
+    return someone(calm)
+
+
+@pytest.fixture
+def anna(calm_on_either: Cluster) -> User:
+    """A new user, once on SQLite and once on PostgreSQL."""
+    return someone(calm_on_either)
+
+
+@pytest.fixture(scope="module")
+def zoe(calm: Cluster) -> User:
+    """A user of the cluster `calm`, whom the tests of one module share."""
+    return someone(calm)
+
+
+@pytest.fixture(scope="module")
+def campay() -> Iterator[SandboxServer]:
+    with SandboxServer() as sandbox:
+        yield sandbox

@@ -15,7 +15,7 @@ from support.every_rpc import METHODS, RPCS, Needs, Person, admin_key, call, nam
 from support.snapshots import check_refused
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable
 
 # RPCs that a key with the role `view` may call. All other RPCs of AdminService need the role `operate` or more.
 LOOKING = {
@@ -44,14 +44,8 @@ FOR_OPERATORS = names(Needs.ADMIN_KEY)
 
 
 @pytest.fixture(scope="module")
-def gateway(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
-    cluster = Cluster(
-        tmp_path_factory.mktemp("keys"), nodes=1, capacity_gb=100, web_public_url="http://drive.example.org", **CALM
-    )
-    try:
-        yield cluster.start()
-    finally:
-        cluster.close()
+def gateway(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
+    return make_shared_cluster(nodes=1, capacity_gb=100, web_public_url="http://drive.example.org", **CALM)
 
 
 @pytest.fixture(scope="module")

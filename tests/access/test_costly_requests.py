@@ -35,13 +35,9 @@ FORM = {"Content-Type": "application/x-www-form-urlencoded"}
 
 
 @pytest.fixture(scope="module")
-def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
+def cluster(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
     settings = {"web_port": free_port(), "http_port": free_port(), "campay_webhook_key": "a key"}
-    cluster = Cluster(tmp_path_factory.mktemp("costly"), nodes=1, capacity_gb=200, **settings, **CALM)
-    try:
-        yield cluster.start()
-    finally:
-        cluster.close()
+    return make_shared_cluster(nodes=1, capacity_gb=200, **settings, **CALM)
 
 
 @pytest.fixture(scope="module")

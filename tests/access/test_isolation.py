@@ -15,7 +15,6 @@ import pytest
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.grpc_user import CALL_S, User, upload_messages
-from support.cluster import Cluster
 from support.every_rpc import (
     CONTENT,
     METHODS,
@@ -38,6 +37,8 @@ if TYPE_CHECKING:
 
     import grpc
 
+    from support.cluster import Cluster
+
 
 TIERS = "PaymentService/GetStorageTiers"  # works without a session, but returns more with one
 NOBODY = "nobody@example.org"
@@ -55,7 +56,7 @@ _numbers = itertools.count(1)
 
 
 @pytest.fixture(scope="module")
-def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
+def cluster(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
     """Start a cluster without maintenance during the tests, so that every change comes from a call."""
     still = {
         "upkeep_round_s": 3600,
@@ -64,11 +65,7 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
         "cluster_node_timeout_s": PATIENCE_S,
         "logging_level": "info",
     }
-    cluster = Cluster(tmp_path_factory.mktemp("isolation"), nodes=1, capacity_gb=2000, **still, **UNLIMITED)
-    try:
-        yield cluster.start()
-    finally:
-        cluster.close()
+    return make_shared_cluster(nodes=1, capacity_gb=2000, **still, **UNLIMITED)
 
 
 @pytest.fixture(scope="module")

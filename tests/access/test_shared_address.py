@@ -21,7 +21,7 @@ from cloudgrpc.pb import cloud_storage_pb2_grpc as stubs
 from support.clients.admin_cli import admin_key
 from support.clients.file_transfers import content, someone
 from support.clients.json_client import CALL_S, WebClient
-from support.cluster import CALM, Cluster
+from support.cluster import CALM
 from support.program import HOST, free_port
 from support.servers.smtp import Certificate, MailServer
 
@@ -31,12 +31,8 @@ SEND, VERIFY = "AuthService/SendOTP", "AuthService/VerifyOTP"
 
 
 @pytest.fixture(scope="module")
-def carrier(tmp_path_factory):
-    cluster = Cluster(tmp_path_factory.mktemp("carrier"), nodes=2, web_port=free_port(), **CALM | DEFAULTS)
-    try:
-        yield cluster.start()
-    finally:
-        cluster.close()
+def carrier(make_shared_cluster):
+    return make_shared_cluster(nodes=2, web_port=free_port(), **CALM | DEFAULTS)
 
 
 def browser(cluster, kind=WebClient, page="/"):

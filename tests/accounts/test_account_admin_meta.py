@@ -26,11 +26,6 @@ OPERATOR = Visitor("", "198.51.100.1", "a dashboard")
 KEY = "night shift"
 
 
-@pytest.fixture
-def alice(database: Meta) -> Caller:
-    return database.enroll()
-
-
 def set_quota(database: Meta, person: Caller, quota: int, expected: int | None = None) -> str:
     return database.run(account_admin.set_quota, person.email, quota, expected, KEY, OPERATOR)
 

@@ -17,19 +17,15 @@ from support.clients.grpc_user import CALL_S, User, refused
 from support.cluster import CALM, PATIENT, Cluster
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Callable
 
 NUMBERS = itertools.count(1)
 CODE = re.compile(r"OTP code for (\S+): (\d{6})")
 
 
 @pytest.fixture(scope="module")
-def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
-    cluster = Cluster(tmp_path_factory.mktemp("accounts"), nodes=2, capacity_gb=500, **CALM)
-    try:
-        yield cluster.start()
-    finally:
-        cluster.close()
+def cluster(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
+    return make_shared_cluster(nodes=2, capacity_gb=500, **CALM)
 
 
 @pytest.fixture

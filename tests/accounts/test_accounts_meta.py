@@ -35,11 +35,6 @@ SECOND = 1_000_000
 ONCE = RateLimit("once", HOUR, 1)
 
 
-@pytest.fixture
-def alice(database: Meta) -> Caller:
-    return database.enroll()
-
-
 # Limits
 
 

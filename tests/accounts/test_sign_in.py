@@ -45,13 +45,9 @@ _numbers = itertools.count(1)
 
 
 @pytest.fixture(scope="module")
-def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
+def cluster(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
     """Start a cluster whose capacity allows as many accounts as these tests create."""
-    cluster = Cluster(tmp_path_factory.mktemp("auth"), nodes=1, capacity_gb=500, **CALM)
-    try:
-        yield cluster.start()
-    finally:
-        cluster.close()
+    return make_shared_cluster(nodes=1, capacity_gb=500, **CALM)
 
 
 @pytest.fixture

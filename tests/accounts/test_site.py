@@ -11,20 +11,16 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin, admin_json
 from support.clients.grpc_user import refused
 from support.clients.json_client import WebClient
-from support.cluster import CALM, Cluster
+from support.cluster import CALM
 from support.program import free_port
 
 LOGO = b'<?xml version="1.0"?>\n<svg xmlns="http://www.w3.org/2000/svg"><script>alert(1)</script></svg>'
 
 
 @pytest.fixture(scope="module")
-def running(tmp_path_factory):
+def running(make_shared_cluster):
     settings = {**CALM, "web_port": free_port(), "site_join": "invitation"}
-    cluster = Cluster(tmp_path_factory.mktemp("site"), nodes=1, capacity_gb=100, **settings)
-    try:
-        yield cluster.start()
-    finally:
-        cluster.close()
+    return make_shared_cluster(nodes=1, capacity_gb=100, **settings)
 
 
 @pytest.fixture

@@ -25,7 +25,7 @@ from support.clients.shell_user import Terminal
 from support.cluster import PATIENT, UNHURRIED, Cluster
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable
     from pathlib import Path
 
     from support.clients.grpc_user import User
@@ -36,13 +36,9 @@ REPAIR_S = 90.0  # test_admin_nodes.py explains this value
 
 
 @pytest.fixture(scope="module")
-def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
+def site(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
     settings: dict[str, Any] = {**UNHURRIED, "upkeep_repair_delay_s": 600, "upkeep_inventory_s": 3600}
-    cluster = Cluster(tmp_path_factory.mktemp("site"), nodes=3, **settings)
-    try:
-        yield cluster.start()
-    finally:
-        cluster.close()
+    return make_shared_cluster(nodes=3, **settings)
 
 
 @pytest.fixture

@@ -30,7 +30,7 @@ from support.cluster import UNHURRIED, Cluster
 from support.program import PATIENCE_S
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable, Iterator
+    from collections.abc import Awaitable, Callable
     from pathlib import Path
 
     from textual.pilot import Pilot
@@ -43,17 +43,13 @@ MB = 1 << 20
 
 
 @pytest.fixture(scope="module")
-def drive(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
+def drive(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
     settings: dict[str, Any] = {**UNHURRIED, "cluster_offline_after_s": PATIENCE_S}
-    cluster = Cluster(tmp_path_factory.mktemp("drive"), nodes=3, **settings)
-    try:
-        cluster.start()
-        alice = cluster.enroll("alice@example.org", "Alice Miller")
-        alice.upload("holiday.jpg", os.urandom(5 * MB))
-        cluster.enroll("bob@example.org", "Bob Baker")
-        yield cluster
-    finally:
-        cluster.close()
+    cluster = make_shared_cluster(nodes=3, **settings)
+    alice = cluster.enroll("alice@example.org", "Alice Miller")
+    alice.upload("holiday.jpg", os.urandom(5 * MB))
+    cluster.enroll("bob@example.org", "Bob Baker")
+    return cluster
 
 
 class Seen:

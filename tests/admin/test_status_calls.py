@@ -15,7 +15,7 @@ from support.cluster import PATIENT, Cluster
 from support.every_rpc import admin_key
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterator
 
     from support.clients.grpc_user import User
 
@@ -23,12 +23,8 @@ GB = 1 << 30
 
 
 @pytest.fixture(scope="module")
-def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
-    cluster = Cluster(tmp_path_factory.mktemp("views"), nodes=2, capacity_gb=100, node_zone="hall", **PATIENT)
-    try:
-        yield cluster.start()
-    finally:
-        cluster.close()
+def cluster(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
+    return make_shared_cluster(nodes=2, capacity_gb=100, node_zone="hall", **PATIENT)
 
 
 @pytest.fixture

@@ -18,7 +18,7 @@ from support.cluster import PATIENT, UNHURRIED, Cluster
 from support.program import PATIENCE_S
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Callable
     from pathlib import Path
 
     from support.clients.grpc_user import User
@@ -27,21 +27,17 @@ MB = 1 << 20
 
 
 @pytest.fixture(scope="module")
-def drive(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
+def drive(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
     """Start a cluster with two users and some files."""
     settings: dict[str, Any] = {**UNHURRIED, "cluster_offline_after_s": PATIENCE_S}
-    cluster = Cluster(tmp_path_factory.mktemp("drive"), nodes=2, **settings)
-    try:
-        cluster.start()
-        alice = cluster.enroll("alice@example.org", "Alice Miller")
-        cluster.enroll("bob@example.org", "Bob Baker")
-        alice.upload("a.bin", os.urandom(5 * MB))
-        alice.delete(alice.upload("b.bin", os.urandom(MB)).file_id)
-        alice.mkdir("photos")
-        cluster.wait(lambda: len(events(cluster, "-n", "0")) >= cluster.rows("SELECT COUNT(*) FROM event")[0][0])
-        yield cluster
-    finally:
-        cluster.close()
+    cluster = make_shared_cluster(nodes=2, **settings)
+    alice = cluster.enroll("alice@example.org", "Alice Miller")
+    cluster.enroll("bob@example.org", "Bob Baker")
+    alice.upload("a.bin", os.urandom(5 * MB))
+    alice.delete(alice.upload("b.bin", os.urandom(MB)).file_id)
+    alice.mkdir("photos")
+    cluster.wait(lambda: len(events(cluster, "-n", "0")) >= cluster.rows("SELECT COUNT(*) FROM event")[0][0])
+    return cluster
 
 
 def events(cluster: Cluster, *words: str) -> list[dict[str, Any]]:

@@ -26,13 +26,8 @@ class Console(WebClient):
 
 
 @pytest.fixture(scope="module")
-def gateway(tmp_path_factory):
-    folder = tmp_path_factory.mktemp("console")
-    cluster = Cluster(folder, nodes=0, web_port=free_port(), limits_admin_tries_per_hour=5, **CALM)
-    try:
-        yield cluster.start()
-    finally:
-        cluster.close()
+def gateway(make_shared_cluster):
+    return make_shared_cluster(nodes=0, web_port=free_port(), limits_admin_tries_per_hour=5, **CALM)
 
 
 @pytest.fixture

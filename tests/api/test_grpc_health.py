@@ -21,7 +21,7 @@ from support.cluster import PATIENT, Cluster
 from support.program import HOST
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterator
 
 OURS = {f"cloudstorage.{name}" for name in pb.DESCRIPTOR.services_by_name}
 WRITING = {"cloudstorage.FileService", "cloudstorage.UploadService"}
@@ -29,12 +29,8 @@ BESIDES = {"grpc.health.v1.Health", "grpc.reflection.v1alpha.ServerReflection"}
 
 
 @pytest.fixture(scope="module")
-def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
-    cluster = Cluster(tmp_path_factory.mktemp("health"), nodes=2, **PATIENT)
-    try:
-        yield cluster.start()
-    finally:
-        cluster.close()
+def cluster(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
+    return make_shared_cluster(nodes=2, **PATIENT)
 
 
 @pytest.fixture(scope="module")

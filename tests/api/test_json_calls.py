@@ -16,7 +16,7 @@ from support.cluster import CALM, Cluster
 from support.program import HOST, free_port
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable
 
 ALICE = "alice@example.org"
 PEOPLES = ("Auth", "File", "History", "Sharing", "Storage", "Payment", "Upload")
@@ -29,13 +29,9 @@ OFFERED = {name for name, is_unary in METHODS.items() if is_unary and name.start
 
 
 @pytest.fixture(scope="module")
-def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
+def cluster(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
     ports = {"web_port": free_port(), "http_port": free_port()}
-    cluster = Cluster(tmp_path_factory.mktemp("calls"), nodes=1, **{**CALM, **ports})
-    try:
-        yield cluster.start()
-    finally:
-        cluster.close()
+    return make_shared_cluster(nodes=1, **{**CALM, **ports})
 
 
 @pytest.fixture(scope="module")

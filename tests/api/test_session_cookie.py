@@ -13,7 +13,7 @@ from support.cluster import CALM, Cluster
 from support.program import free_port
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable
 
 DAY_US = 86_400 * 1_000_000
 PHONE = (
@@ -22,12 +22,8 @@ PHONE = (
 
 
 @pytest.fixture(scope="module")
-def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
-    cluster = Cluster(tmp_path_factory.mktemp("session"), nodes=1, capacity_gb=100, **{**CALM, "web_port": free_port()})
-    try:
-        yield cluster.start()
-    finally:
-        cluster.close()
+def cluster(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
+    return make_shared_cluster(nodes=1, capacity_gb=100, **{**CALM, "web_port": free_port()})
 
 
 @pytest.fixture

@@ -30,17 +30,13 @@ from support.servers.campay_sandbox import serving
 from support.tls_cluster import TlsCluster
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable
     from pathlib import Path
 
 
 @pytest.fixture(scope="module")
-def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
-    cluster = Cluster(tmp_path_factory.mktemp("page"), nodes=0, **{**CALM, "web_port": free_port()})
-    try:
-        yield cluster.start()
-    finally:
-        cluster.close()
+def cluster(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
+    return make_shared_cluster(nodes=0, **{**CALM, "web_port": free_port()})
 
 
 @pytest.fixture

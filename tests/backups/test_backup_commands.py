@@ -27,16 +27,10 @@ FREE = "0" * 32
 
 
 @pytest.fixture(scope="module")
-def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
+def cluster(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
     """Start a cluster that repairs nothing during the tests."""
     settings = {**CALM, "cluster_node_timeout_s": 4}  # short, because one test waits for this timeout
-    cluster = Cluster(
-        tmp_path_factory.mktemp("care"), nodes=2, capacity_gb=20, web_public_url="http://drive.example.org", **settings
-    )
-    try:
-        yield cluster.start()
-    finally:
-        cluster.close()
+    return make_shared_cluster(nodes=2, capacity_gb=20, web_public_url="http://drive.example.org", **settings)
 
 
 @pytest.fixture(scope="module")

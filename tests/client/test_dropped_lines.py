@@ -13,7 +13,6 @@ import pytest
 from cloudgrpc import AsyncDrive, Drive, errors
 from cloudgrpc.client.transfers import retries
 from cloudgrpc.errors import Exit
-from support.clients.file_transfers import someone
 from support.clients.shell_user import Person
 from support.program import PATIENCE_S
 from support.servers.tcp_proxy import Line
@@ -27,11 +26,6 @@ if TYPE_CHECKING:
 
 MIB = 1 << 20
 WAITING, BACK = "Waiting for it", "The connection is back."
-
-
-@pytest.fixture
-def user(calm: Cluster) -> User:
-    return someone(calm)
 
 
 @pytest.fixture

@@ -32,11 +32,6 @@ def _in_own_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.fixture
-def user(calm: Cluster) -> User:
-    return calm.enroll(f"{uuid.uuid4().hex}@example.org")
-
-
-@pytest.fixture
 def alice(calm: Cluster, user: User, tmp_path: Path) -> Person:
     person = Person(calm, tmp_path)
     person.is_signed_in_as(user)

@@ -27,11 +27,6 @@ LONG = 32 * MIB  # more than fits into all buffers between the gateway and a rea
 
 
 @pytest.fixture
-def user(calm: Cluster) -> User:
-    return someone(calm)
-
-
-@pytest.fixture
 def browser(user: User) -> Browser:
     return Browser(user)
 

@@ -20,7 +20,7 @@ from support.cluster import CALM, Cluster
 from uploads.test_upload_sessions import fresh_channel
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable
     from pathlib import Path
 
 NODES = ["node1", "node2"]
@@ -31,14 +31,10 @@ FILM = MARKER * (CHUNK // len(MARKER) + 9)  # two chunks
 
 
 @pytest.fixture(scope="module")
-def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
+def cluster(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
     """Start two nodes, so that both hold every chunk. Closed accounts are deleted at once."""
     settings = {**CALM, "upkeep_round_s": 0.3, "upkeep_closed_account_s": 0.01}
-    cluster = Cluster(tmp_path_factory.mktemp("sealing"), nodes=2, capacity_gb=20, **settings)
-    try:
-        yield cluster.start()
-    finally:
-        cluster.close()
+    return make_shared_cluster(nodes=2, capacity_gb=20, **settings)
 
 
 @pytest.fixture

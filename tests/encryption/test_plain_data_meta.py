@@ -42,11 +42,6 @@ def alice(database: Meta) -> Caller:
     return database.enroll()
 
 
-@pytest.fixture
-def bob(database: Meta) -> Caller:
-    return database.enroll()
-
-
 def put_plain(database: Meta, person: Caller, name: str, *lengths: int) -> str:
     with sealing_with(None):
         return database.put(person, name, *lengths, on=NODES)

@@ -53,16 +53,6 @@ OTHER_KEYS = MasterKeys({"0b0b0b0b": b"\x0b" * 32}, "0b0b0b0b")
 BOTH_KEYS = MasterKeys({**OTHER_KEYS.keys, **MASTER_KEYS.keys}, "0b0b0b0b")
 
 
-@pytest.fixture
-def alice(database: Meta) -> Caller:
-    return database.enroll()
-
-
-@pytest.fixture
-def bob(database: Meta) -> Caller:
-    return database.enroll()
-
-
 def account_key(database: Meta, person: Caller) -> str:
     return str(database.run(Account.get_by_id, person.account_id).wrapped_key)
 

@@ -55,11 +55,6 @@ class Mortal:
 
 
 @pytest.fixture
-def alice(database: Meta) -> Caller:
-    return database.enroll()
-
-
-@pytest.fixture
 def stores(database: Meta, alice: Caller) -> dict[str, FakeNode]:
     return three_nodes(database)
 

@@ -22,7 +22,7 @@ from support.cluster import CALM, Cluster
 from support.every_rpc import admin_key
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Callable
     from pathlib import Path
 
     from support.servers.postgres import Postgres
@@ -35,13 +35,9 @@ LETTERS = count(1)
 
 
 @pytest.fixture(scope="module")
-def gateway(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
+def gateway(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
     """Start a gateway without nodes. Each request for a sign-in code records an event, which is all the tests need."""
-    cluster = Cluster(tmp_path_factory.mktemp("events"), nodes=0, **CALM)
-    try:
-        yield cluster.start()
-    finally:
-        cluster.close()
+    return make_shared_cluster(nodes=0, **CALM)
 
 
 class Stream:

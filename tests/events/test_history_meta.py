@@ -25,16 +25,6 @@ if TYPE_CHECKING:
 pytestmark = pytest.mark.quick
 
 
-@pytest.fixture
-def alice(database: Meta) -> Caller:
-    return database.enroll()
-
-
-@pytest.fixture
-def bob(database: Meta) -> Caller:
-    return database.enroll()
-
-
 def folder(database: Meta, person: Caller, name: str, parent_id: str = "") -> str:
     return database.run(changes.make_folder, person, parent_id, name, LIMITS).folder_id
 

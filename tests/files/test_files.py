@@ -24,7 +24,6 @@ from support.clients.file_transfers import (
     nothing_kept,
     root_of,
     send,
-    someone,
     versions_of,
 )
 from support.clients.grpc_user import CALL_S, User, refused, upload_messages
@@ -32,34 +31,16 @@ from support.clients.grpc_user import CALL_S, User, refused, upload_messages
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from support.cluster import Cluster
 
 THREE_CHUNKS = 2 * CHUNK + 1
-
-
-@pytest.fixture
-def alice(calm: Cluster) -> User:
-    return someone(calm)
-
-
-@pytest.fixture(scope="module")
-def zoe(calm: Cluster) -> User:
-    """A user for requests that must all fail. Several tests share her, because nothing of hers changes."""
-    return someone(calm)
-
-
-@pytest.fixture
-def anna(calm_on_either: Cluster) -> User:
-    """A new user, once on SQLite and once on PostgreSQL."""
-    return someone(calm_on_either)
 
 
 # Round trips
 
 
 @pytest.mark.parametrize("size", [0, 1, CHUNK - 1, CHUNK, CHUNK + 1])
-def test_a_file_comes_back_byte_for_byte(alice: User, size: int) -> None:
-    check_round_trip(alice, size)
+def test_a_file_comes_back_byte_for_byte(user: User, size: int) -> None:
+    check_round_trip(user, size)
 
 
 def test_a_file_of_several_chunks_comes_back_byte_for_byte(anna: User) -> None:
@@ -82,38 +63,38 @@ def check_round_trip(user: User, size: int) -> None:
     assert user.cluster.used_bytes(user.email) == (size, 0)
 
 
-def test_every_chunk_is_on_two_nodes_when_the_reply_comes(alice: User) -> None:
-    answer = alice.upload("film.mp4", content(THREE_CHUNKS))
-    chunks = alice.cluster.chunks_of(answer.file_id)
+def test_every_chunk_is_on_two_nodes_when_the_reply_comes(user: User) -> None:
+    answer = user.upload("film.mp4", content(THREE_CHUNKS))
+    chunks = user.cluster.chunks_of(answer.file_id)
     assert len(chunks) == 3
-    assert [alice.cluster.holders(chunk_id) for chunk_id in chunks] == [["node1", "node2"]] * 3
+    assert [user.cluster.holders(chunk_id) for chunk_id in chunks] == [["node1", "node2"]] * 3
 
 
-def test_messages_may_have_any_size_and_be_empty(alice: User) -> None:
+def test_messages_may_have_any_size_and_be_empty(user: User) -> None:
     sent = content(THREE_CHUNKS)
     dice, cuts = random.Random(7), [0]
     while cuts[-1] < len(sent):
         cuts.append(cuts[-1] + dice.choice([0, 1, 17, 4095, 65_537, 999_983, 3 * MIB]))
-    answer = alice.upload("odd", (sent[start:end] for start, end in itertools.pairwise(cuts)), size=len(sent))
-    assert alice.download(answer.file_id) == sent
+    answer = user.upload("odd", (sent[start:end] for start, end in itertools.pairwise(cuts)), size=len(sent))
+    assert user.download(answer.file_id) == sent
 
 
-def test_a_message_of_four_mebibytes_is_accepted(alice: User) -> None:
+def test_a_message_of_four_mebibytes_is_accepted(user: User) -> None:
     sent = content(CHUNK + 10)
     whole = [sent[: CHUNK - 10], sent[CHUNK - 10 :]]
     assert data(whole[0]).ByteSize() <= CHUNK
-    answer = alice.upload("big messages", iter(whole), size=len(sent))
-    assert alice.download(answer.file_id) == sent
+    answer = user.upload("big messages", iter(whole), size=len(sent))
+    assert user.download(answer.file_id) == sent
 
 
-def test_a_larger_message_is_refused(alice: User) -> None:
-    with nothing_kept(alice):
-        with closing(grpc.insecure_channel(alice.cluster.address)) as plain, refused("RESOURCE_EXHAUSTED"):
+def test_a_larger_message_is_refused(user: User) -> None:
+    with nothing_kept(user):
+        with closing(grpc.insecure_channel(user.cluster.address)) as plain, refused("RESOURCE_EXHAUSTED"):
             FileServiceStub(plain).UploadFile(
-                iter([metadata(alice, size=5 * MIB), data(content(5 * MIB))]), timeout=CALL_S
+                iter([metadata(user, size=5 * MIB), data(content(5 * MIB))]), timeout=CALL_S
             )
-        alice.cluster.wait(lambda: alice.cluster.used_bytes(alice.email) == (0, 0), what="the quota as before")
-    assert alice.upload("after it", b"x").success
+        user.cluster.wait(lambda: user.cluster.used_bytes(user.email) == (0, 0), what="the quota as before")
+    assert user.upload("after it", b"x").success
 
 
 # Versions, trash, storage
@@ -151,23 +132,23 @@ def test_a_deleted_file_lies_in_the_trash_and_counts_until_it_is_deleted_for_goo
             anna.delete(file_id, permanent=permanent)
 
 
-def test_deleting_for_good_frees_every_version(alice: User) -> None:
+def test_deleting_for_good_frees_every_version(user: User) -> None:
     for size in (3, 5, 7):
-        file_id = alice.upload("notes", content(size)).file_id
-    alice.delete(file_id, permanent=True)
-    assert alice.cluster.used_bytes(alice.email) == (0, 0)
+        file_id = user.upload("notes", content(size)).file_id
+    user.delete(file_id, permanent=True)
+    assert user.cluster.used_bytes(user.email) == (0, 0)
     with refused("NOT_FOUND", "not_found"):
-        alice.metadata(file_id)
+        user.metadata(file_id)
 
 
-def test_the_name_of_a_trashed_file_is_free(alice: User) -> None:
-    old = alice.upload("notes", b"old").file_id
-    alice.delete(old)
-    new = alice.upload("notes", b"new").file_id
+def test_the_name_of_a_trashed_file_is_free(user: User) -> None:
+    old = user.upload("notes", b"old").file_id
+    user.delete(old)
+    new = user.upload("notes", b"new").file_id
     assert new != old
-    assert alice.download(new) == b"new"
-    alice.delete(old, permanent=True)
-    assert alice.names() == ["notes"]
+    assert user.download(new) == b"new"
+    user.delete(old, permanent=True)
+    assert user.names() == ["notes"]
 
 
 def test_a_file_deleted_for_good_twice_at_once_is_freed_once(anna: User) -> None:
@@ -228,14 +209,14 @@ def test_an_upload_whose_folder_is_deleted_meanwhile_ends_and_leaves_nothing(ann
     assert anna.cluster.used_bytes(anna.email) == (0, 0)
 
 
-def test_storage_tells_what_is_used_and_by_what(alice: User) -> None:
-    send(alice, upload_messages(alice.token, "a.jpg", b"12345", mime_type="image/jpeg"))
-    send(alice, upload_messages(alice.token, "b.jpg", b"123", mime_type="image/jpeg", folder=alice.mkdir("photos")))
-    send(alice, upload_messages(alice.token, "c", b"1", mime_type=""))
-    info = alice.storage()
+def test_storage_tells_what_is_used_and_by_what(user: User) -> None:
+    send(user, upload_messages(user.token, "a.jpg", b"12345", mime_type="image/jpeg"))
+    send(user, upload_messages(user.token, "b.jpg", b"123", mime_type="image/jpeg", folder=user.mkdir("photos")))
+    send(user, upload_messages(user.token, "c", b"1", mime_type=""))
+    info = user.storage()
     assert (info.allocated_bytes, info.used_bytes, info.available_bytes) == (1 << 30, 9, (1 << 30) - 9)
     assert info.usage_percentage == pytest.approx(100 * 9 / (1 << 30))
-    usage = alice.cluster.storage.GetStorageUsage(pb.StorageUsageRequest(session_token=alice.token), timeout=CALL_S)
+    usage = user.cluster.storage.GetStorageUsage(pb.StorageUsageRequest(session_token=user.token), timeout=CALL_S)
     assert dict(usage.usage_by_type) == {"image/jpeg": 8, "application/octet-stream": 1}
     assert (usage.total_files, usage.total_folders) == (3, 1)
 
@@ -263,13 +244,13 @@ def with_folder(user: User, folder_id: str) -> list[Callable[[], object]]:
     ]
 
 
-def test_a_folder_is_no_file_and_a_file_no_folder(alice: User) -> None:
-    folder, file_id = alice.mkdir("photos"), alice.upload("notes", b"x").file_id
-    with nothing_kept(alice):
+def test_a_folder_is_no_file_and_a_file_no_folder(user: User) -> None:
+    folder, file_id = user.mkdir("photos"), user.upload("notes", b"x").file_id
+    with nothing_kept(user):
         for attempt in (
-            lambda: alice.download(folder),
-            lambda: alice.metadata(folder),
-            *with_folder(alice, file_id)[:3],
+            lambda: user.download(folder),
+            lambda: user.metadata(folder),
+            *with_folder(user, file_id)[:3],
         ):
             with refused("NOT_FOUND", "not_found"):
                 attempt()

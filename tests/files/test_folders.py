@@ -13,42 +13,23 @@ import grpc
 import pytest
 
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from support.clients.file_transfers import nothing_kept, root_of, someone
+from support.clients.file_transfers import nothing_kept, root_of
 from support.clients.grpc_user import CALL_S, User, refused
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from support.cluster import Cluster
 
-
-@pytest.fixture
-def alice(calm: Cluster) -> User:
-    return someone(calm)
-
-
-@pytest.fixture(scope="module")
-def zoe(calm: Cluster) -> User:
-    """A user for requests that must all fail. Several tests share her, because nothing of hers changes."""
-    return someone(calm)
-
-
-@pytest.fixture
-def anna(calm_on_either: Cluster) -> User:
-    """A new user, once on SQLite and once on PostgreSQL."""
-    return someone(calm_on_either)
-
-
-def test_folders_nest_and_paths_lead_to_what_is_in_them(alice: User) -> None:
-    photos = alice.mkdir("photos")
-    summer = alice.mkdir("été 2026", photos)
-    file_id = alice.upload("a.jpg", b"jpg", folder=summer).file_id
-    assert [folder.folder_name for folder in alice.ls().folders] == ["photos"]
-    assert [(folder.folder_name, folder.file_count) for folder in alice.ls(photos).folders] == [("été 2026", 1)]
-    assert alice.resolve("/photos/été 2026/a.jpg").file.file_id == file_id
-    assert alice.resolve("//photos///été 2026/").folder.folder_id == summer
+def test_folders_nest_and_paths_lead_to_what_is_in_them(user: User) -> None:
+    photos = user.mkdir("photos")
+    summer = user.mkdir("été 2026", photos)
+    file_id = user.upload("a.jpg", b"jpg", folder=summer).file_id
+    assert [folder.folder_name for folder in user.ls().folders] == ["photos"]
+    assert [(folder.folder_name, folder.file_count) for folder in user.ls(photos).folders] == [("été 2026", 1)]
+    assert user.resolve("/photos/été 2026/a.jpg").file.file_id == file_id
+    assert user.resolve("//photos///été 2026/").folder.folder_id == summer
     for root in ("/", ""):
-        assert alice.resolve(root).folder.folder_name == ""
+        assert user.resolve(root).folder.folder_name == ""
 
 
 @pytest.mark.parametrize("path", ["/nothing", "/photos/nothing", "/photos/a.jpg/b", "/Photos", "/photos/A.jpg"])
@@ -70,18 +51,18 @@ def test_what_is_no_path_is_refused(zoe: User, path: str) -> None:
     assert str(errors[0]).startswith("path:")
 
 
-def test_a_name_stands_once_in_its_folder(alice: User) -> None:
-    photos = alice.mkdir("photos")
-    alice.upload("notes", b"x")
+def test_a_name_stands_once_in_its_folder(user: User) -> None:
+    photos = user.mkdir("photos")
+    user.upload("notes", b"x")
     for taken in ("photos", "notes"):
         with refused("ALREADY_EXISTS", "name_taken"):
-            alice.mkdir(taken)
-    with nothing_kept(alice), refused("ALREADY_EXISTS", "name_taken"):
-        alice.upload("photos", b"x")
-    assert alice.mkdir("photos", photos), "in another folder it is free"
-    alice.mkdir("caf\u00e9")
+            user.mkdir(taken)
+    with nothing_kept(user), refused("ALREADY_EXISTS", "name_taken"):
+        user.upload("photos", b"x")
+    assert user.mkdir("photos", photos), "in another folder it is free"
+    user.mkdir("caf\u00e9")
     with refused("ALREADY_EXISTS", "name_taken"):
-        alice.mkdir("cafe\u0301")
+        user.mkdir("cafe\u0301")
 
 
 def test_folders_made_at_the_same_time_under_one_name_are_one(anna: User) -> None:
@@ -95,14 +76,14 @@ def test_folders_made_at_the_same_time_under_one_name_are_one(anna: User) -> Non
     assert made == [folder.folder_id for folder in anna.ls().folders]
 
 
-def test_pages_together_are_the_whole_list_in_its_order(alice: User) -> None:
+def test_pages_together_are_the_whole_list_in_its_order(user: User) -> None:
     for number in range(4):
-        alice.mkdir(f"folder {number}")
-        alice.upload(f"file {number}", b"")
-    whole = alice.ls()
+        user.mkdir(f"folder {number}")
+        user.upload(f"file {number}", b"")
+    whole = user.ls()
     assert not whole.next_page_token
     for page_size in (1, 3, 8, 100):
-        entries = [entry for page in pages(alice, page_size) for entry in (*page.folders, *page.files)]
+        entries = [entry for page in pages(user, page_size) for entry in (*page.folders, *page.files)]
         assert entries == [*whole.folders, *whole.files], page_size
 
 
@@ -125,16 +106,16 @@ def test_a_page_has_its_limits(zoe: User, page_size: int) -> None:
     assert str(errors[0]).startswith("page_size:")
 
 
-def test_a_list_too_long_for_one_reply_is_refused_whole_and_given_in_pages(alice: User) -> None:
+def test_a_list_too_long_for_one_reply_is_refused_whole_and_given_in_pages(user: User) -> None:
     names = [f"{number:0255}" for number in range(11_500)]
-    folders = [(f"{alice.user_id[:16]}{number:016x}", name, name) for number, name in enumerate(names)]
-    with closing(sqlite3.connect(alice.cluster.data / "metadata.sqlite3", timeout=10)) as connection, connection:
+    folders = [(f"{user.user_id[:16]}{number:016x}", name, name) for number, name in enumerate(names)]
+    with closing(sqlite3.connect(user.cluster.data / "metadata.sqlite3", timeout=10)) as connection, connection:
         columns = "entry_id, account_id, parent_id, name, name_key, kind, created_at, modified_at"
-        values = f"?, '{alice.user_id}', '{root_of(alice)}', ?, ?, 'folder', 1, 1"
+        values = f"?, '{user.user_id}', '{root_of(alice)}', ?, ?, 'folder', 1, 1"
         connection.executemany(f"INSERT INTO entry ({columns}) VALUES ({values})", folders)
     with refused("RESOURCE_EXHAUSTED", "list_too_long"):
-        alice.ls()
-    assert [folder.folder_name for page in pages(alice, 10_000) for folder in page.folders] == names
+        user.ls()
+    assert [folder.folder_name for page in pages(user, 10_000) for folder in page.folders] == names
 
 
 def listing(user: User, **fields: Any) -> pb.ListFilesResponse:

@@ -33,16 +33,6 @@ pytestmark = pytest.mark.quick
 ROUNDS = 6  # repetitions of each race
 
 
-@pytest.fixture
-def alice(database: Meta) -> Caller:
-    return database.enroll()
-
-
-@pytest.fixture
-def bob(database: Meta) -> Caller:
-    return database.enroll()
-
-
 def move(database: Meta, person: Caller, entry_id: str, *to: Any, limits: Limits = LIMITS) -> str:
     return database.run(changes.move, person, entry_id, Move(*to), limits)
 

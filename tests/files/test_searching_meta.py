@@ -24,11 +24,6 @@ pytestmark = pytest.mark.quick
 ANYTHING = SearchFilter(None, "", "", None, None)
 
 
-@pytest.fixture
-def alice(database: Meta) -> Caller:
-    return database.enroll()
-
-
 def folder(database: Meta, person: Caller, name: str, parent_id: str = "") -> str:
     return database.run(changes.make_folder, person, parent_id, name, LIMITS).folder_id
 

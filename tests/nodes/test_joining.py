@@ -48,7 +48,7 @@ from support.program import HOST, free_port
 from support.tls_cluster import TlsCluster, tls_channel
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterator
     from pathlib import Path
 
 MINUTE_US = 60_000_000
@@ -65,12 +65,8 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[TlsCluster]:
 
 
 @pytest.fixture(scope="module")
-def plain(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
-    cluster = Cluster(tmp_path_factory.mktemp("plain"), nodes=0)
-    try:
-        yield cluster.start()
-    finally:
-        cluster.close()
+def plain(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
+    return make_shared_cluster(nodes=0)
 
 
 class Machine:

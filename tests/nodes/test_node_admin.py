@@ -20,7 +20,7 @@ from support.cluster import PATIENT, Cluster
 from support.every_rpc import admin_key
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable
     from pathlib import Path
 
     from support.clients.grpc_user import User
@@ -39,9 +39,8 @@ REPAIR_S = 90.0
 
 
 @pytest.fixture(scope="module")
-def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
-    cluster = Cluster(
-        tmp_path_factory.mktemp("nodes"),
+def cluster(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
+    return make_shared_cluster(
         nodes=4,
         capacity_gb=CAPACITY_GB,
         node_disk_reserve_mb=0,
@@ -51,10 +50,6 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
         upkeep_rebalance_percent=PERCENT,
         **PATIENT,
     )
-    try:
-        yield cluster.start()
-    finally:
-        cluster.close()
 
 
 @pytest.fixture(scope="module")

@@ -24,7 +24,7 @@ from support.faults.backdating import wait_collected, wait_offline
 
 if TYPE_CHECKING:
     import random
-    from collections.abc import Callable, Iterator
+    from collections.abc import Callable
     from pathlib import Path
 
 MIB = 1 << 20
@@ -41,16 +41,12 @@ SETTINGS: dict[str, Any] = {
 
 
 @pytest.fixture(scope="module")
-def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
+def cluster(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
     """Start three nodes of 40 MB with two copies of each chunk.
 
     Each test ends with three nodes and all copies in place.
     """
-    cluster = Cluster(tmp_path_factory.mktemp("care"), nodes=3, capacity_gb=0.04, drive_overcommit=100, **SETTINGS)
-    try:
-        yield cluster.start()
-    finally:
-        cluster.close()
+    return make_shared_cluster(nodes=3, capacity_gb=0.04, drive_overcommit=100, **SETTINGS)
 
 
 @pytest.fixture(scope="module")

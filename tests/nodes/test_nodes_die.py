@@ -12,21 +12,17 @@ from support.faults.backdating import end_leases, execute, wait_offline
 from support.faults.failing_nodes import CHUNK, SMALL, copies_made_at, told
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Callable
 
 OFFLINE_AFTER_S = 3.0
 REPAIR_DELAY_US = 1_000_000
 
 
 @pytest.fixture(scope="module")
-def repairing(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
+def repairing(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
     """Start three nodes with two copies of each chunk. Lost copies are restored after a second."""
     settings: dict[str, Any] = {**PATIENT, "upkeep_repair_delay_s": REPAIR_DELAY_US / 1_000_000}
-    cluster = Cluster(tmp_path_factory.mktemp("repairing"), **settings)
-    try:
-        yield cluster.start()
-    finally:
-        cluster.close()
+    return make_shared_cluster(**settings)
 
 
 def test_a_file_outlives_the_death_of_a_node_and_its_copies_are_made_anew_elsewhere(repairing: Cluster) -> None:

@@ -7,7 +7,6 @@ import os
 import pytest
 
 from support.clients.browser_tab import MISSING, Tab, find_chromium, launched
-from support.clients.file_transfers import someone
 
 
 # Not for the session: Playwright's event loop would be in the way of every later `asyncio.run`.
@@ -18,11 +17,6 @@ def chromium(request):
     needs_whole = request.config.getoption("--soak") or request.node.get_closest_marker("whole_browser")
     with launched(is_shell_enough=not needs_whole) as browser:
         yield browser
-
-
-@pytest.fixture
-def user(calm):
-    return someone(calm)
 
 
 @pytest.fixture

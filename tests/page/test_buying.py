@@ -12,7 +12,7 @@ from cloudgrpc.integrations.campay.sandbox_scenarios import PLAYS
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.file_transfers import MIB, content, someone
 from support.clients.grpc_user import CALL_S
-from support.cluster import CALM, Cluster
+from support.cluster import CALM
 from support.every_rpc import admin_key
 from support.program import FAULTS, HOST, free_port
 from support.servers.campay_sandbox import SandboxServer
@@ -53,15 +53,11 @@ def campay():
 
 
 @pytest.fixture(scope="module")
-def shop(campay, tmp_path_factory):
+def shop(campay, make_shared_cluster):
     port = free_port()
     campay.sandbox.webhook_url = f"http://{HOST}:{port}/webhooks/campay"
     sells = {**campay.variables(timeout_s=5), "http_port": port, "web_port": free_port()}
-    cluster = Cluster(tmp_path_factory.mktemp("shop"), nodes=2, capacity_gb=500, **CALM, **sells)
-    try:
-        yield cluster.start()
-    finally:
-        cluster.close()
+    return make_shared_cluster(nodes=2, capacity_gb=500, **CALM, **sells)
 
 
 @pytest.fixture

@@ -16,33 +16,23 @@ from cloudgrpc.errors import Exit
 from cloudgrpc.integrations.campay.sandbox_ledger import Transaction
 from support.clients.shell_user import Person, Terminal
 from support.cluster import PATIENT, Cluster
-from support.servers.campay_sandbox import SandboxServer
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable
     from pathlib import Path
 
     from support.clients.grpc_user import User
+    from support.servers.campay_sandbox import SandboxServer
 
 AT_ONCE, NEVER, FOREIGN, NOTHING_MADE = ("2376700000" + digits for digits in ("01", "12", "21", "17"))
 KEY = "the-admin-key-of-this-test"
 
 
 @pytest.fixture(scope="module")
-def campay() -> Iterator[SandboxServer]:
-    with SandboxServer() as sandbox:
-        yield sandbox
-
-
-@pytest.fixture(scope="module")
-def shop(campay: SandboxServer, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
+def shop(campay: SandboxServer, make_shared_cluster: Callable[..., Cluster]) -> Cluster:
     """Start a gateway that sells storage through the sandbox."""
     settings: dict[str, Any] = {**PATIENT, **campay.variables(), "drive_new_account_mb": 1}
-    cluster = Cluster(tmp_path_factory.mktemp("shop"), nodes=1, capacity_gb=100, **settings)
-    try:
-        yield cluster.start()
-    finally:
-        cluster.close()
+    return make_shared_cluster(nodes=1, capacity_gb=100, **settings)
 
 
 @pytest.fixture

@@ -30,12 +30,6 @@ BOUGHT_BYTES = 250 * MIB
 
 
 @pytest.fixture(scope="module")
-def campay() -> Iterator[SandboxServer]:
-    with SandboxServer() as campay:
-        yield campay
-
-
-@pytest.fixture(scope="module")
 def shop(campay: SandboxServer, tmp_path_factory: pytest.TempPathFactory) -> Iterator[AnyCluster]:
     """Start a gateway without periodic payment checks. Only webhooks and client requests update a payment."""
     port = free_port()

@@ -24,33 +24,23 @@ from cloudgrpc.terminal.terminal import AtStdin
 from support.clients.shell_user import Person
 from support.cluster import CALM, Cluster
 from support.program import HOST
-from support.servers.campay_sandbox import SandboxServer
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable
     from pathlib import Path
 
     from support.clients.grpc_user import User
     from support.clients.shell_user import Terminal
+    from support.servers.campay_sandbox import SandboxServer
 
 AT_ONCE, DECLINED, NEVER, CUT, POOR = ("2376700000" + digits for digits in ("01", "11", "12", "22", "20"))
 ORANGE = "237690000001"
 
 
 @pytest.fixture(scope="module")
-def campay() -> Iterator[SandboxServer]:
-    with SandboxServer() as sandbox:
-        yield sandbox
-
-
-@pytest.fixture(scope="module")
-def shop(campay: SandboxServer, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
+def shop(campay: SandboxServer, make_shared_cluster: Callable[..., Cluster]) -> Cluster:
     settings = {**CALM, "upkeep_round_s": 0.3, **campay.variables()}  # so that the gateway checks payments often
-    cluster = Cluster(tmp_path_factory.mktemp("shop"), nodes=1, capacity_gb=100, **settings)
-    try:
-        yield cluster.start()
-    finally:
-        cluster.close()
+    return make_shared_cluster(nodes=1, capacity_gb=100, **settings)
 
 
 @pytest.fixture

@@ -19,18 +19,15 @@ from support.faults.failing_nodes import CHUNK, told
 from support.faults.wrong_clock import AHEAD, LAUNCHER, set_clock, wait_rounds
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable
 
 
 @pytest.fixture(scope="module")
-def tiny(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
+def tiny(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
     """Start two nodes with space for one chunk each."""
-    folder = tmp_path_factory.mktemp("tiny")
-    cluster = Cluster(folder, nodes=2, capacity_gb=4.2 / 1024, drive_new_account_mb=20, drive_overcommit=100, **PATIENT)
-    try:
-        yield cluster.start()
-    finally:
-        cluster.close()
+    return make_shared_cluster(
+        nodes=2, capacity_gb=4.2 / 1024, drive_new_account_mb=20, drive_overcommit=100, **PATIENT
+    )
 
 
 def test_deleted_files_make_room_unless_a_backup_needs_them_and_then_an_operator_can(tiny: Cluster) -> None:

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 
 @pytest.fixture(scope="module")
-def tiny(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
+def tiny(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
     """Start two nodes of 20 MiB, which both must hold every chunk."""
     settings: dict[str, Any] = {
         **PATIENT,
@@ -25,11 +25,7 @@ def tiny(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
         "drive_new_account_mb": 64,
         "drive_overcommit": 100,
     }
-    cluster = Cluster(tmp_path_factory.mktemp("tiny"), nodes=2, capacity_gb=0.02, **settings)
-    try:
-        yield cluster.start()
-    finally:
-        cluster.close()
+    return make_shared_cluster(nodes=2, capacity_gb=0.02, **settings)
 
 
 def test_an_upload_that_loses_a_needed_node_fails_clearly_and_nothing_of_it_is_kept(tiny: Cluster) -> None:

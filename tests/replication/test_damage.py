@@ -51,12 +51,8 @@ HARMS = [flip, damage_header, cut, empty, remove]
 
 
 @pytest.fixture(scope="module")
-def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
-    cluster = Cluster(tmp_path_factory.mktemp("damage"), **PATIENT)
-    try:
-        yield cluster.start()
-    finally:
-        cluster.close()
+def cluster(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
+    return make_shared_cluster(**PATIENT)
 
 
 @pytest.fixture(scope="module")

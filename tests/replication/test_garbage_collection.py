@@ -24,7 +24,7 @@ from support.faults.backdating import YEAR_US, end_graces, turn, wait_collected,
 from support.program import HOST, Program, free_port
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator
+    from collections.abc import Callable, Iterable
     from pathlib import Path
 
     from support.clients.grpc_user import User
@@ -45,13 +45,9 @@ SETTINGS: dict[str, Any] = {
 
 
 @pytest.fixture(scope="module")
-def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
+def cluster(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
     """Start two nodes, which both hold every chunk."""
-    cluster = Cluster(tmp_path_factory.mktemp("collecting"), nodes=len(NODES), **SETTINGS)
-    try:
-        yield cluster.start()
-    finally:
-        cluster.close()
+    return make_shared_cluster(nodes=len(NODES), **SETTINGS)
 
 
 @pytest.fixture(scope="module")

@@ -22,16 +22,6 @@ if TYPE_CHECKING:
 pytestmark = pytest.mark.quick
 
 
-@pytest.fixture
-def alice(database: Meta) -> Caller:
-    return database.enroll()
-
-
-@pytest.fixture
-def bob(database: Meta) -> Caller:
-    return database.enroll()
-
-
 def reports(database: Meta, owner: Caller, name: str = "Reports") -> str:
     return database.mkdir(owner, name, database.mkdir(owner, new_id()))
 

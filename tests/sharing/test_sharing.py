@@ -16,19 +16,15 @@ from support.clients.grpc_user import CALL_S, User, refused, upload_messages
 from support.cluster import CALM, Cluster
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterator
 
 _numbers = itertools.count(1)
 
 
 @pytest.fixture(scope="module")
-def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
+def cluster(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
     settings = {**CALM, "upkeep_round_s": 0.3}  # so that shares expire during the test
-    cluster = Cluster(tmp_path_factory.mktemp("sharing"), nodes=1, capacity_gb=2000, **settings)
-    try:
-        yield cluster.start()
-    finally:
-        cluster.close()
+    return make_shared_cluster(nodes=1, capacity_gb=2000, **settings)
 
 
 @pytest.fixture

@@ -29,16 +29,6 @@ READ, WRITE = Terms("read", None), Terms("write", None)
 STRANGER = "stranger@example.org"
 
 
-@pytest.fixture
-def alice(database: Meta) -> Caller:
-    return database.enroll()
-
-
-@pytest.fixture
-def bob(database: Meta) -> Caller:
-    return database.enroll()
-
-
 def folder(database: Meta, person: Caller, name: str, parent_id: str = "") -> str:
     return database.run(changes.make_folder, person, parent_id, name, LIMITS).folder_id
 

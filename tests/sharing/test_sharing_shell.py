@@ -13,21 +13,15 @@ from support.clients.shell_user import Person
 from support.cluster import CALM, Cluster
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable
     from pathlib import Path
 
     from support.clients.grpc_user import User
 
 
 @pytest.fixture(scope="module")
-def shared_cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
-    cluster = Cluster(
-        tmp_path_factory.mktemp("cluster"), nodes=1, drive_new_account_mb=1, limits_resend_s=0.001, **CALM
-    )
-    try:
-        yield cluster.start()
-    finally:
-        cluster.close()
+def shared_cluster(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
+    return make_shared_cluster(nodes=1, drive_new_account_mb=1, limits_resend_s=0.001, **CALM)
 
 
 @pytest.fixture

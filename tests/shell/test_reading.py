@@ -18,7 +18,7 @@ from support.clients.terminal_screen import Screen
 from support.cluster import CALM, Cluster
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable
     from pathlib import Path
 
     from support.clients.grpc_user import User
@@ -45,12 +45,8 @@ class Drive:
 
 
 @pytest.fixture(scope="module")
-def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
-    cluster = Cluster(tmp_path_factory.mktemp("cluster"), nodes=1, **CALM)
-    try:
-        yield cluster.start()
-    finally:
-        cluster.close()
+def cluster(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
+    return make_shared_cluster(nodes=1, **CALM)
 
 
 @pytest.fixture(scope="module")

@@ -17,7 +17,7 @@ from support.clients.shell_user import Person
 from support.cluster import CALM, Cluster
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable
     from pathlib import Path
 
 EMAIL = "alice@example.org"
@@ -25,12 +25,8 @@ NAME_THAT_NEEDS_QUOTES = 'it\'s a > b; c|d "e" #1.txt'
 
 
 @pytest.fixture(scope="module")
-def shared_cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
-    cluster = Cluster(tmp_path_factory.mktemp("cluster"), nodes=2, limits_resend_s=0.001, **CALM)
-    try:
-        yield cluster.start()
-    finally:
-        cluster.close()
+def shared_cluster(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
+    return make_shared_cluster(nodes=2, limits_resend_s=0.001, **CALM)
 
 
 @pytest.fixture(scope="module")

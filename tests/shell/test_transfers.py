@@ -19,7 +19,7 @@ from support.servers.tcp_proxy import Line
 
 if TYPE_CHECKING:
     import subprocess
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterator
     from pathlib import Path
 
     from support.clients.grpc_user import User
@@ -29,12 +29,8 @@ MIB = 1 << 20
 
 
 @pytest.fixture(scope="module")
-def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
-    cluster = Cluster(tmp_path_factory.mktemp("cluster"), nodes=2, **CALM)
-    try:
-        yield cluster.start()
-    finally:
-        cluster.close()
+def cluster(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
+    return make_shared_cluster(nodes=2, **CALM)
 
 
 @pytest.fixture(scope="module")

@@ -43,14 +43,10 @@ TWO_CHUNKS = CHUNK + 1
 
 
 @pytest.fixture(scope="module")
-def patient(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
+def patient(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
     """Start a cluster that tolerates silent clients for as long as a call may take."""
     settings = {**PATIENT, "upkeep_inventory_s": 0.3}
-    cluster = Cluster(tmp_path_factory.mktemp("silence"), 2, 200, drive_silence_s=CALL_S, **settings)
-    try:
-        yield cluster.start()
-    finally:
-        cluster.close()
+    return make_shared_cluster(2, 200, drive_silence_s=CALL_S, **settings)
 
 
 @pytest.fixture(scope="module")

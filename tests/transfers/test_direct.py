@@ -34,11 +34,6 @@ LAST = b"x" * (5 + TAG_BYTES)  # as long as the last chunk of DATA
 
 
 @pytest.fixture
-def user(calm: Cluster) -> User:
-    return calm.enroll(f"{uuid.uuid4().hex}@example.org")
-
-
-@pytest.fixture
 def film(tmp_path: Path) -> Path:
     (tmp_path / "film").write_bytes(DATA)
     return tmp_path / "film"

@@ -22,18 +22,14 @@ BIG = "node3"  # a node with so much more free space that almost every chunk is 
 
 
 @pytest.fixture(scope="module")
-def lopsided(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
+def lopsided(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
     """Start three nodes, one of which gets a copy of almost every chunk. Nothing is repaired."""
     settings: dict[str, Any] = {**UNHURRIED, **NOTHING_MOVES, "cluster_node_timeout_s": NODE_TIMEOUT_S}
     settings["drive_silence_s"] = 300  # a reader waits until the others have finished
-    cluster = Cluster(tmp_path_factory.mktemp("lopsided"), nodes=0, **settings)
-    try:
-        cluster.start()
-        for node, capacity_gb in (("node1", 0.2), ("node2", 0.2), (BIG, 200)):
-            cluster.start_node(node, capacity_gb=capacity_gb)
-        yield cluster
-    finally:
-        cluster.close()
+    cluster = make_shared_cluster(nodes=0, **settings)
+    for node, capacity_gb in (("node1", 0.2), ("node2", 0.2), (BIG, 200)):
+        cluster.start_node(node, capacity_gb=capacity_gb)
+    return cluster
 
 
 def test_a_node_that_comes_back_with_its_folder_keeps_its_chunks_and_nothing_is_copied(lopsided: Cluster) -> None:

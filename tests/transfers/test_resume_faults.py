@@ -67,14 +67,10 @@ class Traveller(Person):
 
 
 @pytest.fixture(scope="module")
-def shared_cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
+def shared_cluster(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
     # The proxy holds up traffic on purpose, so the gateway must tolerate silent clients.
     settings: dict[str, Any] = {**UNHURRIED, "drive_silence_s": 300}
-    cluster = Cluster(tmp_path_factory.mktemp("cluster"), **settings)
-    try:
-        yield cluster.start()
-    finally:
-        cluster.close()
+    return make_shared_cluster(**settings)
 
 
 @pytest.fixture

@@ -21,11 +21,6 @@ pytestmark = pytest.mark.quick
 TABLES = [Entry, Version, Extent]
 
 
-@pytest.fixture
-def alice(database: Meta) -> Caller:
-    return database.enroll()
-
-
 def rows_of(database: Meta) -> list[int]:
     return [database.run(table.select().count) for table in TABLES]
 

@@ -38,16 +38,6 @@ BACK = RestoreTarget(None)
 ANYHOW = RestoreTarget(None, resolves_conflicts=True)
 
 
-@pytest.fixture
-def alice(database: Meta) -> Caller:
-    return database.enroll()
-
-
-@pytest.fixture
-def bob(database: Meta) -> Caller:
-    return database.enroll()
-
-
 def trashed(database: Meta, person: Caller, name: str, *lengths: int, parent_id: str = "") -> str:
     file_id = database.put(person, name, *lengths, parent_id=parent_id)
     database.run(changes.trash, person, file_id)

@@ -31,11 +31,6 @@ def alice(database: Meta) -> Caller:
     return database.enroll(quota=1000)
 
 
-@pytest.fixture
-def bob(database: Meta) -> Caller:
-    return database.enroll()
-
-
 def put(database: Meta, person: Caller, name: str, *sizes: int, parent_id: str = "", keep: int = KEEP) -> str:
     """Upload a file with one version for each size, all with different digests, and return its id.
 

@@ -15,22 +15,19 @@ from cloudgrpc import cli
 from cloudgrpc.errors import Exit
 from cloudgrpc.trust import secret_files
 from support.clients.admin_cli import admin_json
-from support.cluster import Cluster
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Callable
     from pathlib import Path
+
+    from support.cluster import Cluster
 
 CONCERN = "If the master key is lost, so is every file"
 
 
 @pytest.fixture(scope="module")
-def idle(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
-    cluster = Cluster(tmp_path_factory.mktemp("secrets"), nodes=0)
-    try:
-        yield cluster.start()
-    finally:
-        cluster.close()
+def idle(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
+    return make_shared_cluster(nodes=0)
 
 
 def secrets(data: Path, *words: object, exit_code: int = Exit.OK) -> str:

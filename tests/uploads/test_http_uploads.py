@@ -38,11 +38,6 @@ CONTENT = "application/offset+octet-stream"
 
 
 @pytest.fixture
-def user(calm: Cluster) -> User:
-    return someone(calm)
-
-
-@pytest.fixture
 def browser(user: User) -> Browser:
     return Browser(user)
 

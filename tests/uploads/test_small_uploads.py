@@ -25,17 +25,6 @@ if TYPE_CHECKING:
 NOWHERE = "f" * 32
 
 
-@pytest.fixture
-def alice(calm: Cluster) -> User:
-    return someone(calm)
-
-
-@pytest.fixture
-def anna(calm_on_either: Cluster) -> User:
-    """A new user, once on SQLite and once on PostgreSQL."""
-    return someone(calm_on_either)
-
-
 def codes(outcomes: list[pb.UploadOutcome]) -> list[str]:
     return [outcome.error_code for outcome in outcomes]
 
@@ -94,12 +83,12 @@ def test_what_one_file_is_refused_for_leaves_the_others_as_they_are(anna: User) 
     assert anna.cluster.used_bytes(other.email) == (0, 0)
 
 
-def test_each_is_refused_with_the_words_of_upload_file(alice: User) -> None:
-    limit_quota(alice, 10)
+def test_each_is_refused_with_the_words_of_upload_file(user: User) -> None:
+    limit_quota(user, 10)
     for name, data, folder in (("x/y", b"x", ""), ("a", b"x", NOWHERE), ("a", b"x" * 11, "")):
-        (outcome,) = alice.upload_small(small_file(name, data, folder=folder))
+        (outcome,) = user.upload_small(small_file(name, data, folder=folder))
         with refused(outcome.status, outcome.error_code) as found:
-            alice.upload(name, data, folder=folder)
+            user.upload(name, data, folder=folder)
         assert str(found[0]) == outcome.message
 
 
@@ -122,21 +111,21 @@ def test_a_quota_is_kept_to_the_byte(anna: User) -> None:
     ],
     ids=["none", "too many", "too many bytes", "a request_id twice"],
 )
-def test_of_a_message_that_is_wrong_as_a_whole_nothing_is_kept(alice: User, files: list[pb.SmallFile]) -> None:
-    with nothing_kept(alice), refused("INVALID_ARGUMENT", "invalid_field") as found:
-        alice.upload_small(*files)
+def test_of_a_message_that_is_wrong_as_a_whole_nothing_is_kept(user: User, files: list[pb.SmallFile]) -> None:
+    with nothing_kept(user), refused("INVALID_ARGUMENT", "invalid_field") as found:
+        user.upload_small(*files)
     assert str(found[0]).startswith("files: ")
 
 
-def test_as_much_as_a_message_may_hold_is_stored(alice: User) -> None:
+def test_as_much_as_a_message_may_hold_is_stored(user: User) -> None:
     files = [small_file(f"{number}", content(rpc.BATCH_BYTES // 64)) for number in range(rpc.BATCH_FILES)]
-    assert codes(alice.upload_small(*files)) == [""] * rpc.BATCH_FILES
+    assert codes(user.upload_small(*files)) == [""] * rpc.BATCH_FILES
 
 
-def test_without_a_session_nothing_is_looked_at(alice: User) -> None:
-    nobody = User(alice.cluster, "", "", "no token")
+def test_without_a_session_nothing_is_looked_at(user: User) -> None:
+    nobody = User(user.cluster, "", "", "no token")
     with refused("UNAUTHENTICATED"):
-        nobody.upload_small(small_file("a", b"x", session_token=alice.token))
+        nobody.upload_small(small_file("a", b"x", session_token=user.token))
 
 
 def test_sent_again_each_file_gets_its_first_answer(anna: User) -> None:
@@ -172,10 +161,10 @@ def test_when_the_reply_was_lost_on_its_way_each_file_is_there_once(anna: User) 
     assert anna.cluster.used_bytes(anna.email) == (50, 0)
 
 
-def test_the_same_name_twice_makes_two_versions(alice: User) -> None:
-    first, second = alice.upload_small(small_file("a", b"old"), small_file("a", b"new"))
+def test_the_same_name_twice_makes_two_versions(user: User) -> None:
+    first, second = user.upload_small(small_file("a", b"old"), small_file("a", b"new"))
     assert (first.file_id, first.version, second.version) == (second.file_id, 1, 2)
-    assert alice.download(first.file_id) == b"new"
+    assert user.download(first.file_id) == b"new"
 
 
 def test_files_go_into_folders_shared_for_writing_and_count_for_their_owner(anna: User) -> None:

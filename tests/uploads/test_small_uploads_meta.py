@@ -31,11 +31,6 @@ def alice(database: Meta) -> Caller:
     return database.enroll(quota=1000)
 
 
-@pytest.fixture
-def bob(database: Meta) -> Caller:
-    return database.enroll()
-
-
 def wanted(person: Caller, name: str, *, parent_id: str = "", request_id: str = "", **more: Any) -> PlannedUpload:
     """Plan the upload of a file of one chunk."""
     request = UploadRequest(person, parent_id, name, SIZE, MIME, request_id, **more)

@@ -39,11 +39,6 @@ pytestmark = pytest.mark.quick
 
 
 @pytest.fixture
-def alice(database: Meta) -> Caller:
-    return database.enroll()
-
-
-@pytest.fixture
 def stores(database: Meta, alice: Caller) -> dict[str, FakeNode]:
     return three_nodes(database)
 

@@ -21,36 +21,17 @@ from support.clients.file_transfers import (
     metadata,
     nothing_kept,
     send,
-    someone,
 )
 from support.clients.grpc_user import CALL_S, User, refused
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from support.cluster import Cluster
 
 BAD_NAMES = ["", ".", "..", "a/b", "/", "../../x", "a\0b", "a\nb", "\x1b[31m", "\x7f", "\x85", "x" * 256, "é" * 128]
 BAD_NAMES += ["\u202egpj.exe", "x" * 100_000]
 GOOD_NAMES = ["x" * 255, "é" * 127, "...", ".hidden", " ", "a\\b", "CON", "'; DROP TABLE entry; --", "%s{0}"]
 GOOD_NAMES += ["李.txt", "👩‍👩‍👧"]
-
-
-@pytest.fixture
-def alice(calm: Cluster) -> User:
-    return someone(calm)
-
-
-@pytest.fixture(scope="module")
-def zoe(calm: Cluster) -> User:
-    """A user for requests that must all fail. Several tests share her, because nothing of hers changes."""
-    return someone(calm)
-
-
-@pytest.fixture
-def anna(calm_on_either: Cluster) -> User:
-    """A new user, once on SQLite and once on PostgreSQL."""
-    return someone(calm_on_either)
 
 
 @pytest.mark.parametrize("name", BAD_NAMES, ids=range(len(BAD_NAMES)))
@@ -118,27 +99,27 @@ def test_metadata_comes_once_and_first(zoe: User) -> None:
             assert str(errors[0]).startswith("metadata:")
 
 
-def test_what_does_not_fit_is_refused_with_both_figures_before_a_byte_is_sent(alice: User) -> None:
-    limit_quota(alice, 10 * MIB)
-    alice.upload("notes", content(4 * MIB))
+def test_what_does_not_fit_is_refused_with_both_figures_before_a_byte_is_sent(user: User) -> None:
+    limit_quota(user, 10 * MIB)
+    user.upload("notes", content(4 * MIB))
     ended = threading.Event()
 
     def only_metadata() -> Iterator[pb.UploadFileRequest]:
-        yield metadata(alice, "film.mp4", 7 * MIB)
+        yield metadata(user, "film.mp4", 7 * MIB)
         ended.wait(CALL_S)
 
-    with nothing_kept(alice):
+    with nothing_kept(user):
         with refused("RESOURCE_EXHAUSTED", "quota_exceeded") as errors:
-            send(alice, only_metadata())
+            send(user, only_metadata())
         ended.set()
         for size in (6 * MIB + 1, 2**62, 2**63 - 1):
             with refused("RESOURCE_EXHAUSTED", "quota_exceeded"):
-                send(alice, [metadata(alice, "film.mp4", size)])
+                send(user, [metadata(user, "film.mp4", size)])
     assert "7.0 MB" in str(errors[0])
     assert "6.0 MB of the 10.0 MB" in str(errors[0])
-    assert alice.upload("fits", content(6 * MIB)).success
-    assert alice.download(alice.upload("empty", b"").file_id) == b"", "nothing always fits"
-    alice.delete(alice.ls().files[0].file_id, permanent=True)
+    assert user.upload("fits", content(6 * MIB)).success
+    assert user.download(user.upload("empty", b"").file_id) == b"", "nothing always fits"
+    user.delete(user.ls().files[0].file_id, permanent=True)
 
 
 def test_uploads_at_the_same_time_never_pass_the_quota(anna: User) -> None:

@@ -7,7 +7,6 @@ from contextlib import closing, suppress
 from typing import TYPE_CHECKING
 
 import grpc
-import pytest
 
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -17,19 +16,6 @@ from support.clients.grpc_user import CALL_S, User, refused, upload_messages
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
-
-    from support.cluster import Cluster
-
-
-@pytest.fixture
-def alice(calm: Cluster) -> User:
-    return someone(calm)
-
-
-@pytest.fixture
-def anna(calm_on_either: Cluster) -> User:
-    """A user, once on SQLite and once on PostgreSQL."""
-    return someone(calm_on_either)
 
 
 def test_a_retry_with_the_same_request_id_gets_the_first_answer(anna: User) -> None:
@@ -42,22 +28,22 @@ def test_a_retry_with_the_same_request_id_gets_the_first_answer(anna: User) -> N
     assert anna.cluster.used_bytes(anna.email) == (10, 0)
 
 
-def test_a_request_id_belongs_to_one_upload_of_one_person(alice: User) -> None:
-    alice.upload("notes", b"12345", request_id="once")
-    folder = alice.mkdir("other")
-    with nothing_kept(alice):
+def test_a_request_id_belongs_to_one_upload_of_one_person(user: User) -> None:
+    user.upload("notes", b"12345", request_id="once")
+    folder = user.mkdir("other")
+    with nothing_kept(user):
         for name, sent, where in (("other name", b"12345", ""), ("notes", b"1", ""), ("notes", b"12345", folder)):
             with refused("INVALID_ARGUMENT", "request_id_reused"):
-                alice.upload(name, sent, folder=where, request_id="once")
-    assert someone(alice.cluster).upload("notes", b"x", request_id="once").success
-    assert alice.upload("other name", b"x", request_id="x" * 128).success
+                user.upload(name, sent, folder=where, request_id="once")
+    assert someone(user.cluster).upload("notes", b"x", request_id="once").success
+    assert user.upload("other name", b"x", request_id="x" * 128).success
 
 
-def test_an_upload_that_failed_leaves_its_request_id_free(alice: User) -> None:
+def test_an_upload_that_failed_leaves_its_request_id_free(user: User) -> None:
     with refused("INVALID_ARGUMENT", "upload_size_wrong"):
-        alice.upload("notes", b"1234", size=5, request_id="once")
-    answer = alice.upload("notes", b"12345", request_id="once")
-    assert alice.download(answer.file_id) == b"12345"
+        user.upload("notes", b"1234", size=5, request_id="once")
+    answer = user.upload("notes", b"12345", request_id="once")
+    assert user.download(answer.file_id) == b"12345"
 
 
 def test_when_the_reply_was_lost_on_its_way_the_retry_gets_it(anna: User) -> None:

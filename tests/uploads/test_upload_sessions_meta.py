@@ -40,11 +40,6 @@ pytestmark = pytest.mark.quick
 SIZE = 3 * CHUNK_BYTES + 5  # four chunks
 
 
-@pytest.fixture
-def alice(database: Meta) -> Caller:
-    return database.enroll()
-
-
 def opening(
     person: Caller, name: str = "film", size: int = SIZE, expected_version: int | None = None, **options: Any
 ) -> functools.partial[Session]:

@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
+    from cloudgrpc.meta.accounts.accounts import Caller
     from support.servers.postgres import Postgres
 
 
@@ -76,3 +77,14 @@ def database(request: pytest.FixtureRequest, tmp_path: Path, keyring: None) -> I
     meta.sql("; ".join(["SET LOCAL session_replication_role = replica", *empty]))
     meta.run(schema.cluster_id)
     yield meta
+
+
+@pytest.fixture
+def alice(database: Meta) -> Caller:
+    """An account in `database`. Tests with a real gateway take `user`."""
+    return database.enroll()
+
+
+@pytest.fixture
+def bob(database: Meta) -> Caller:
+    return database.enroll()
