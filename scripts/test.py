@@ -1,15 +1,16 @@
-"""`python3 scripts/test.py`: sets everything up, then runs every check and every test.
+"""`python3 scripts/test.py`: sets everything up, then runs the checks and the tests.
 
-    scripts/test.py                     everything: one line per check, then pytest on several cores
-    scripts/test.py --quick             the checks, the unit tests, and the contract tests without PostgreSQL
-    scripts/test.py --soak              everything and the long runs, one test at a time
-    scripts/test.py --release           everything, and tests/executable, for which it builds the executable
-    scripts/test.py TOPIC…              the tests of these topics, such as uploads or trash
-    scripts/test.py PATHS… -k WORD …    pytest alone, with these arguments (paths relative to the checkout)
+    scripts/test.py --quick         for each edit: the checks, and the tests that need no cluster and no PostgreSQL
+    scripts/test.py                 the checks, every topic, both engines, a story in the browser, a crash of each kind
+    scripts/test.py --release       what CI runs: also the slow tests, and those of the executable, which it builds
+    scripts/test.py --soak          also the slow tests and the long runs, one test at a time
 
-The output of a check appears only if it fails. The 25 slowest tests are listed. The last line is `N passed, N failed`,
-for checks and tests together, and the exit code is 1 if anything failed. However the run ends, its processes end with
-it.
+    scripts/test.py TOPIC…          all tests of these topics but the long runs, without the checks
+    scripts/test.py PATH… -k WORD   the same for paths in the checkout, with any arguments of pytest
+
+A test that needs a program such as Chromium or rclone is skipped without it, unless the variable CI is set. The output
+of a check appears only if it fails. The last line is `N passed, N failed`, for checks and tests together, and the exit
+code is 1 if anything failed. However the run ends, its processes end with it.
 """
 
 from __future__ import annotations
@@ -38,6 +39,7 @@ from support.reaper import Reaper
 
 BIN = environment.VENV / "bin"
 CONTRACT = ROOT / "tests" / "api" / "cloud_storage.proto"
+EXECUTABLE_TESTS = ROOT / "tests" / "executable"
 # Rules of buf's standard set that the proto file breaks. They are excluded, because the API must not change.
 BUF_LINT = """{"version": "v2", "lint": {"use": ["STANDARD"], "except": [
     "PACKAGE_DIRECTORY_MATCH", "PACKAGE_VERSION_SUFFIX", "RPC_REQUEST_STANDARD_NAME", "RPC_RESPONSE_STANDARD_NAME"]}}"""
@@ -128,8 +130,13 @@ def run_check(name: str, command: list[str]) -> tuple[bool, str]:
     return not ran.returncode, f"{line}\n{ran.stdout}" if ran.returncode else line
 
 
+def needs_executable(word: str) -> bool:
+    path = (ROOT / word.partition("::")[0]).resolve()
+    return EXECUTABLE_TESTS.is_relative_to(path) or path.is_relative_to(EXECUTABLE_TESTS)
+
+
 def build_executable() -> Counter[str]:
-    """Build the executable for the tests in tests/release, unless it exists and was built from the current sources."""
+    """Build the executable for tests/executable, unless it exists and was built from the current sources."""
     passed, words = run_check("executable", [sys.executable, "scripts/build.py", "--both", "--if-needed"])
     print(words, flush=True)
     return Counter(["passed" if passed else "failed"])
@@ -199,6 +206,8 @@ def main(words: list[str]) -> int:
     with closing(Reaper(environment.PYTHON)) as reaper, tempfile.TemporaryDirectory() as folder:
         reaper.remove_if_killed(Path(folder))
         results = run(with_paths(words), Path(folder))
+    if not words:
+        print("The slow tests were left out. --release runs them, and so does a topic's name.")
     print(verdict(results))
     return 1 if results["failed"] else 0
 
@@ -208,11 +217,11 @@ def run(words: list[str], folder: Path) -> Counter[str]:
     results: Counter[str] = Counter()
     if everything:
         results += run_checks(folder)
-    if "--release" in words:
+    if "--release" in words or any(map(needs_executable, words)):
         built = build_executable()
         results += built
         if built["failed"]:
-            words = [word for word in words if word != "--release"]
+            words = [*words, f"--ignore={EXECUTABLE_TESTS}"]
     # Run one test at a time in two cases: long runs measure speed, and the output of selected tests must stay in order.
     return results + run_pytest(words if "--soak" in words or not everything else [*words, *SIDE_BY_SIDE], folder)
 

@@ -10,7 +10,7 @@ import signal
 import tempfile
 from contextlib import contextmanager, suppress
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 import hypothesis
 import pytest
@@ -33,7 +33,6 @@ if TYPE_CHECKING:
 pytest_plugins = ["support.metadata.fixtures"]
 
 CLUSTERS = pytest.StashKey[list[Cluster]]()
-LEFT_OUT = pytest.StashKey[int]()
 CONFIG_HOME = pytest.StashKey[Path]()
 REAPER = pytest.StashKey[Reaper]()
 
@@ -46,9 +45,9 @@ hypothesis.settings.load_profile("busy machine")
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    parser.addoption("--soak", action="store_true", help="run the long and deep tests, too")
-    parser.addoption("--release", action="store_true", help="run the tests of the executable, too")
-    parser.addoption("--quick", action="store_true", help="start no PostgreSQL, and skip the tests that need it")
+    parser.addoption("--quick", action="store_true", help="run only tests that need no cluster and no PostgreSQL")
+    parser.addoption("--release", action="store_true", help="run the slow tests and those of the executable, too")
+    parser.addoption("--soak", action="store_true", help="run the slow tests and the long runs, too")
 
 
 def pytest_configure(config: pytest.Config) -> None:
@@ -76,17 +75,27 @@ def pytest_unconfigure(config: pytest.Config) -> None:
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
     # Workers take one file after another. Run the quick files last, so that all workers finish at about the same time.
     items.sort(key=lambda item: bool(item.get_closest_marker("quick")))
-    if not config.getoption("--release"):
-        items[:] = [item for item in items if not item.get_closest_marker("executable")]
-    if config.getoption("--quick"):
-        items[:] = [item for item in items if item.get_closest_marker("quick")]
-    if config.getoption("--soak"):
-        return
-    long = [item for item in items if item.get_closest_marker("soak")]
-    config.stash[LEFT_OUT] = len(long)
-    if long:
-        config.hook.pytest_deselected(items=long)
-        items[:] = [item for item in items if item not in long]
+    chosen = list(in_tier(config, items))
+    config.hook.pytest_deselected(items=list(set(items) - set(chosen)))
+    items[:] = chosen
+
+
+def in_tier(config: pytest.Config, items: list[pytest.Item]) -> Iterator[pytest.Item]:
+    """Yield the tests that this run wants. Tests that are asked for by path or name run even if they are slow."""
+    quick, release, soak = (config.getoption(flag) for flag in ("--quick", "--release", "--soak"))
+    has_paths = config.args_source is pytest.Config.ArgsSource.ARGS
+    wants_slow = release or soak or has_paths or config.getoption("-k") or config.getoption("-m")
+    wanted = {"soak": soak, "executable": release or has_paths, "slow": wants_slow}
+    sampled = set()
+    for item in items:
+        marks = {mark.name for mark in item.iter_markers()}
+        unwanted = {name for name in marks if not wanted.get(name, True)}
+        if quick and "quick" not in marks:
+            continue
+        test = item.nodeid.partition("[")[0]
+        if not unwanted or (unwanted == {"slow"} and "sample" in marks and test not in sampled):
+            sampled.add(test)
+            yield item
 
 
 def pytest_collection_finish() -> None:
@@ -97,25 +106,6 @@ def pytest_collection_finish() -> None:
 @pytest.hookimpl(tryfirst=True)
 def pytest_runtest_setup(item: pytest.Item) -> None:
     warm_start.enable(not item.config.getoption("--soak"))
-
-
-def pytest_sessionfinish(session: pytest.Session) -> None:
-    """Report the number of skipped tests from a worker to the main process.
-
-    Every worker collects all tests, so each reports the same number.
-    """
-    if hasattr(session.config, "workeroutput"):
-        session.config.workeroutput["left_out"] = session.config.stash.get(LEFT_OUT, 0)
-
-
-@pytest.hookimpl(optionalhook=True)
-def pytest_testnodedown(node: Any) -> None:  # a hook of xdist, which has no types for it
-    node.config.stash[LEFT_OUT] = getattr(node, "workeroutput", {}).get("left_out", 0)
-
-
-def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter, config: pytest.Config) -> None:
-    if left_out := config.stash.get(LEFT_OUT, 0):
-        terminalreporter.write_line(f"{left_out} long tests were left out; run them with: scripts/test.py --soak")
 
 
 @pytest.hookimpl(wrapper=True)

@@ -17,6 +17,8 @@ from support.snapshots import check_refused
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+pytestmark = pytest.mark.slow
+
 # RPCs that a key with the role `view` may call. All other RPCs of AdminService need the role `operate` or more.
 LOOKING = {
     "ListMasterKeys",

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
     from google.protobuf.descriptor import Descriptor
 
-pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")
+pytestmark = [pytest.mark.slow, pytest.mark.skipif(sys.platform != "linux", reason="reads /proc")]
 
 MAX_MS = 50
 MIB = 1 << 20

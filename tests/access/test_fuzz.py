@@ -53,6 +53,8 @@ if TYPE_CHECKING:
 
     from support.servers.postgres import Postgres
 
+pytestmark = pytest.mark.slow
+
 MIB = 1 << 20
 EXAMPLES = 8  # generated calls for each RPC
 SOAK_TIMES = 10

@@ -39,6 +39,8 @@ if TYPE_CHECKING:
 
     from support.cluster import Cluster
 
+pytestmark = pytest.mark.slow
+
 
 TIERS = "PaymentService/GetStorageTiers"  # works without a session, but returns more with one
 NOBODY = "nobody@example.org"

@@ -24,6 +24,8 @@ if TYPE_CHECKING:
     from support.clients.grpc_user import User
     from support.cluster import Cluster
 
+pytestmark = pytest.mark.slow
+
 LONG = 64 * MIB  # more than the buffers between gateway and client hold
 
 

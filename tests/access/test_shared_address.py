@@ -25,6 +25,8 @@ from support.cluster import CALM
 from support.program import HOST, free_port
 from support.servers.smtp import Certificate, MailServer
 
+pytestmark = pytest.mark.slow
+
 PEOPLE = 500
 DEFAULTS = {f"limits_{name}": value for name, value in msgspec.structs.asdict(Limits()).items()}
 SEND, VERIFY = "AuthService/SendOTP", "AuthService/VerifyOTP"

@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+import pytest
+
 from cloudgrpc.errors import Exit
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin, admin_key
 from support.clients.file_transfers import someone
 from support.clients.grpc_user import refused
 from support.servers.smtp import Certificate, MailServer
+
+pytestmark = pytest.mark.slow
 
 
 def moving(user, email, **tokens):

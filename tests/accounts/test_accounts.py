@@ -19,6 +19,8 @@ from support.cluster import CALM, PATIENT, Cluster
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+pytestmark = pytest.mark.slow
+
 NUMBERS = itertools.count(1)
 CODE = re.compile(r"OTP code for (\S+): (\d{6})")
 

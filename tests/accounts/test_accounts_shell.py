@@ -25,6 +25,8 @@ if TYPE_CHECKING:
 
     from support.clients.grpc_user import User
 
+pytestmark = pytest.mark.slow
+
 CODE = "Code: "
 
 

@@ -33,6 +33,8 @@ if TYPE_CHECKING:
 
     from support.cluster import Cluster
 
+pytestmark = pytest.mark.slow
+
 CODE = "550123"
 ALICE = "alice@example.org"
 SOON_S = 0.2  # a timeout in seconds that is meant to be reached

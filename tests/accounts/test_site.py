@@ -14,6 +14,8 @@ from support.clients.json_client import WebClient
 from support.cluster import CALM
 from support.program import free_port
 
+pytestmark = pytest.mark.slow
+
 LOGO = b'<?xml version="1.0"?>\n<svg xmlns="http://www.w3.org/2000/svg"><script>alert(1)</script></svg>'
 
 

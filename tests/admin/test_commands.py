@@ -30,6 +30,8 @@ if TYPE_CHECKING:
 
     from support.clients.grpc_user import User
 
+pytestmark = pytest.mark.slow
+
 MB = 1 << 20
 OWN_KEY = "the gateway's own key"
 REPAIR_S = 90.0  # test_admin_nodes.py explains this value

@@ -38,6 +38,8 @@ if TYPE_CHECKING:
     from cloudgrpc.errors import CloudError
     from support.clients.grpc_user import User
 
+pytestmark = pytest.mark.slow
+
 SMALL, LARGE = (80, 24), (140, 45)
 MB = 1 << 20
 

@@ -23,6 +23,8 @@ if TYPE_CHECKING:
 
     from support.clients.grpc_user import User
 
+pytestmark = pytest.mark.slow
+
 MB = 1 << 20
 
 

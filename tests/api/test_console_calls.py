@@ -14,6 +14,8 @@ from support.clients.json_client import CALL_S, WebClient
 from support.cluster import CALM, Cluster
 from support.program import free_port
 
+pytestmark = pytest.mark.slow
+
 
 class Console(WebClient):
     def __init__(self, cluster, key=""):

@@ -23,6 +23,8 @@ if TYPE_CHECKING:
 
     from support.cluster import Cluster
 
+pytestmark = pytest.mark.slow
+
 PEOPLE = 500
 SIGN_IN = b"POST /api/AuthService/Login HTTP/1.1\r\nHost: x\r\nSec-Fetch-Site: none\r\nContent-Length: 999\r\n\r\n{"
 USELESS = {"silent": b"", "slow head": b"GET / HTTP/1.1\r\nHost: x\r\nX: ", "slow body": SIGN_IN}

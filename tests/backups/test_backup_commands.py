@@ -22,6 +22,8 @@ if TYPE_CHECKING:
     from support.clients.grpc_user import User
     from support.servers.postgres import Database
 
+pytestmark = pytest.mark.slow
+
 MIB = 1 << 20
 FREE = "0" * 32
 

@@ -7,11 +7,15 @@ import shlex
 import shutil
 from contextlib import closing
 
+import pytest
+
 from cloudgrpc import cli
 from support.cluster import UNHURRIED
 from support.manual import PAGES, blocks
 from support.program import HOST
 from support.tls_cluster import TlsCluster
+
+pytestmark = pytest.mark.slow
 
 NODES = ("node1", "node2")
 

@@ -21,6 +21,8 @@ if TYPE_CHECKING:
 
     from support.servers.postgres import Database, Postgres
 
+pytestmark = pytest.mark.slow
+
 SMALL = 50_000
 SECRET = "known to all processes of this cluster"
 SETTINGS: dict[str, Any] = {
@@ -51,6 +53,7 @@ def databases(request: pytest.FixtureRequest) -> Iterator[list[Database | None]]
             postgres.drop(database)
 
 
+@pytest.mark.sample
 def test_a_new_gateway_is_filled_with_a_backup_and_goes_on_with_the_same_nodes(
     make_cluster: Callable[..., Cluster], databases: list[Database | None]
 ) -> None:

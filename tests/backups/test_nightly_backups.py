@@ -8,12 +8,16 @@ import subprocess
 import sys
 from datetime import timedelta
 
+import pytest
+
 from support.clients.admin_cli import admin
 from support.clients.grpc_user import refused
 from support.clients.shell_user import Person
 from support.cluster import CALM
 from support.faults.wrong_clock import LAUNCHER, set_clock
 from support.program import ROOT
+
+pytestmark = pytest.mark.slow
 
 PAGE = (ROOT / "docs" / "using" / "access-keys.md").read_text(encoding="utf-8")
 YEAR_S = 365 * 86400

@@ -20,6 +20,8 @@ if TYPE_CHECKING:
     from support.cluster import Cluster
     from support.servers.postgres import Database
 
+pytestmark = pytest.mark.slow
+
 ALICE, BOB, MALLORY = "alice@example.org", "bob@example.org", "mallory@example.org"
 
 

@@ -5,6 +5,8 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING
 
+import pytest
+
 from support.program import Program, free_port
 from support.servers.s3 import SECRET, S3Server
 
@@ -12,6 +14,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from support.cluster import Cluster
+
+pytestmark = pytest.mark.slow
 
 
 def test_the_only_copy_outlasts_an_outage_and_the_machine(make_cluster: Callable[..., Cluster], s3: S3Server) -> None:

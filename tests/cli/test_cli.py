@@ -25,6 +25,8 @@ if TYPE_CHECKING:
 
     from support.cluster import Cluster
 
+pytestmark = pytest.mark.slow
+
 HELP_S = 0.15
 READY_S = 2.0
 INTERRUPTS = """

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import shutil
 import subprocess
 import sys
 from typing import TYPE_CHECKING
@@ -15,10 +14,13 @@ from cloudgrpc.about.command_tree import Word, tree
 from cloudgrpc.about.completion import bash, fish, zsh
 from support.clients.shell_user import Terminal
 from support.executable import AT_HOME
+from support.installed import installed
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
+
+pytestmark = pytest.mark.slow
 
 SCRIPTS = {"bash": bash.script, "zsh": zsh.script, "fish": fish.script}
 # A shell function that replaces the program. It prints each argument of the completed line in <>.
@@ -77,9 +79,7 @@ def folder(tmp_path: Path, words: Word) -> Path:
 def terminal(request: pytest.FixtureRequest, folder: Path) -> Iterator[Terminal]:
     """Start a shell and load its completion script."""
     shell = request.param
-    path = shutil.which(shell)
-    if not path:
-        pytest.skip(f"no {shell} on this machine; its script is looked at below")
+    path = installed(shell)
     environment = {"PATH": "/usr/bin:/bin", "TERM": "dumb", "HOME": str(folder), "LANG": "C.UTF-8"}
     child = Terminal([sys.executable, "-c", AT_HOME, path, *INTERACTIVE[shell]], folder, environment)
     prepare = ["bind 'set enable-bracketed-paste off'"] if shell == "bash" else ["autoload -U compinit; compinit -u -D"]
@@ -111,12 +111,11 @@ def test_tab_goes_on_with_what_a_person_types(terminal: Terminal) -> None:
 
 def in_fish(folder: Path, typed: str) -> list[str]:
     told = f"source {folder.parent}/script.fish; complete -C 'cloudgrpc {typed}'"
-    ran = subprocess.run(["fish", "-N", "-c", told], cwd=folder, capture_output=True, text=True, check=False)
+    ran = subprocess.run([installed("fish"), "-N", "-c", told], cwd=folder, capture_output=True, text=True, check=False)
     assert ran.stderr == ""
     return [each.partition("\t")[0] for each in ran.stdout.splitlines()]
 
 
-@pytest.mark.skipif(not shutil.which("fish"), reason="no fish on this machine; its script is looked at below")
 def test_fish_offers_what_can_follow(folder: Path) -> None:
     for typed, expected in LINES.items():
         assert expected in [each.rstrip("/") for each in in_fish(folder, typed)], typed

@@ -34,7 +34,7 @@ if TYPE_CHECKING:
 
     Doctor = Callable[..., "Told"]
 
-pytestmark = pytest.mark.on_disk
+pytestmark = [pytest.mark.slow, pytest.mark.on_disk]
 
 NOBODY = 65_534
 

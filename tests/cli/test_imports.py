@@ -27,6 +27,8 @@ if TYPE_CHECKING:
 
     from support.cluster import Cluster
 
+pytestmark = pytest.mark.slow
+
 PROBE = ROOT / "tests" / "cli" / "imports_probe"
 TRIES = 3
 BARE: list[Told] = []  # measurements of `import grpc`: the fastest is used, and a retry measures again

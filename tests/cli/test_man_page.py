@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import shutil
 import subprocess
 from datetime import date
 
@@ -13,6 +12,7 @@ from cloudgrpc import cli, config
 from cloudgrpc.about.command_tree import Word, tree
 from cloudgrpc.about.manual import man_text, roff
 from cloudgrpc.errors import Exit
+from support.installed import installed
 
 pytestmark = pytest.mark.quick
 
@@ -73,8 +73,7 @@ def test_no_line_of_text_is_taken_for_a_request() -> None:
     ids=lambda each: each[0],
 )
 def test_a_formatter_has_nothing_to_say_about_it(page: str, command: list[str]) -> None:
-    if not shutil.which(command[0]):
-        pytest.skip(f"no {command[0]} on this machine")
+    installed(command[0])
     ran = subprocess.run(command, input=page, capture_output=True, text=True, check=False)
     assert (ran.stdout, ran.stderr) == ("", "")
 

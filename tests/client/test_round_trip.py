@@ -21,6 +21,8 @@ if TYPE_CHECKING:
     from support.clients.grpc_user import User
     from support.cluster import Cluster
 
+pytestmark = pytest.mark.slow
+
 MIB = 1 << 20
 MOMENT_NS = 1_234_567_890_123_456_789
 ON_LINUX = pytest.mark.skipif(not Path("/proc/self/io").exists(), reason="needs Linux")

@@ -18,6 +18,8 @@ if TYPE_CHECKING:
 
     from support.clients.grpc_user import User
 
+pytestmark = pytest.mark.slow
+
 Tree = dict[str, bytes | None]  # content by path relative to the synchronized folder; None for a folder
 
 PHOTOS: Tree = {

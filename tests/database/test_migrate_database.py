@@ -31,6 +31,8 @@ if TYPE_CHECKING:
 
     Made = Callable[..., Cluster]
 
+pytestmark = pytest.mark.slow
+
 # Run the command, but kill it after two batches of the table `pace` were copied and while the third one is written.
 DYING = """
 import os

@@ -24,6 +24,8 @@ if TYPE_CHECKING:
 
     Get = Callable[..., requests.Response]
 
+pytestmark = pytest.mark.slow
+
 THEN_S = 1_500_000_000
 JPEG = b"\xff\xd8\xff" + bytes(range(100))
 DATA = content(5000)

@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 
     from support.cluster import Cluster
 
-pytestmark = pytest.mark.on_disk
+pytestmark = [pytest.mark.slow, pytest.mark.on_disk]
 
 OLDER = """
 from cloudgrpc.api.grpc.services import file, node_disk

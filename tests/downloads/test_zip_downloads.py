@@ -23,6 +23,8 @@ if TYPE_CHECKING:
     from support.clients.grpc_user import User
     from support.cluster import Cluster
 
+pytestmark = pytest.mark.slow
+
 LONG = 32 * MIB  # more than fits into all buffers between the gateway and a reader that has stopped
 
 

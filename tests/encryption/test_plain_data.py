@@ -29,7 +29,10 @@ if TYPE_CHECKING:
 
     from support.clients.grpc_user import User
 
-pytestmark = pytest.mark.timeout(300)  # a single long test, which takes two minutes on a very busy machine
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.timeout(300),
+]  # a single long test, which takes two minutes on a very busy machine
 
 NODES = ("node1", "node2")
 MARKER = b"what nobody but its owner may read"

@@ -1,7 +1,4 @@
-"""Fixtures for the tests of the executable.
-
-Only `scripts/test.py --release` runs these tests, since it builds the executable.
-"""
+"""Fixtures for the tests of the executable, which `scripts/test.py` builds for them."""
 
 from __future__ import annotations
 

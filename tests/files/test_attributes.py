@@ -18,6 +18,8 @@ if TYPE_CHECKING:
     from support.clients.grpc_user import User
     from support.cluster import Cluster
 
+pytestmark = pytest.mark.slow
+
 OLD = pb.FileAttributes(modified_ns=-14_182_940_123_456_789, mode=0o700)  # in July 1969
 ZERO = pb.FileAttributes(modified_ns=0, mode=0)
 LINK = pb.FileAttributes(link_target="é")

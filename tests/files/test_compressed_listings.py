@@ -4,12 +4,16 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+import pytest
+
 from support.clients.cookie_client import Browser
 from support.clients.dav_client import Dav
 from support.clients.file_transfers import someone
 
 if TYPE_CHECKING:
     from support.cluster import Cluster
+
+pytestmark = pytest.mark.slow
 
 
 def test_a_webdav_listing_shrinks_to_a_tenth_for_clients_that_accept_gzip(calm: Cluster) -> None:

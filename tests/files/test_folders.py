@@ -111,7 +111,7 @@ def test_a_list_too_long_for_one_reply_is_refused_whole_and_given_in_pages(user:
     folders = [(f"{user.user_id[:16]}{number:016x}", name, name) for number, name in enumerate(names)]
     with closing(sqlite3.connect(user.cluster.data / "metadata.sqlite3", timeout=10)) as connection, connection:
         columns = "entry_id, account_id, parent_id, name, name_key, kind, created_at, modified_at"
-        values = f"?, '{user.user_id}', '{root_of(alice)}', ?, ?, 'folder', 1, 1"
+        values = f"?, '{user.user_id}', '{root_of(user)}', ?, ?, 'folder', 1, 1"
         connection.executemany(f"INSERT INTO entry ({columns}) VALUES ({values})", folders)
     with refused("RESOURCE_EXHAUSTED", "list_too_long"):
         user.ls()

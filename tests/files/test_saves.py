@@ -27,6 +27,8 @@ if TYPE_CHECKING:
     from support.clients.grpc_user import User
     from support.cluster import Cluster
 
+pytestmark = pytest.mark.slow
+
 RECORDINGS = sorted(Path(__file__).with_name("saves").glob("*.txt"))
 NAME = "report.odt"
 KEEP_VERSIONS = 10

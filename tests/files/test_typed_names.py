@@ -18,6 +18,8 @@ if TYPE_CHECKING:
     from support.clients.grpc_user import User
     from support.cluster import Cluster
 
+pytestmark = pytest.mark.slow
+
 FOLDER, SHOT = "\u200f\u202bשלג\u202c", "Shot 9.41\u202fAM.png"
 
 

@@ -20,6 +20,8 @@ from support.program import HOST
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+pytestmark = pytest.mark.slow
+
 
 def test_a_server_accepts_the_pings_of_a_client_during_a_quiet_call() -> None:
     ping_s = 0.3

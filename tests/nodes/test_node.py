@@ -60,6 +60,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Sequence
     from pathlib import Path
 
+pytestmark = pytest.mark.slow
+
 REQUESTS = {
     "RegisterNode": pb.RegisterNodeRequest(node_id="node1"),
     "Heartbeat": pb.HeartbeatRequest(node_id="node1"),

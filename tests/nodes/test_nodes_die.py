@@ -14,6 +14,8 @@ from support.faults.failing_nodes import CHUNK, SMALL, copies_made_at, told
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+pytestmark = pytest.mark.slow
+
 OFFLINE_AFTER_S = 3.0
 REPAIR_DELAY_US = 1_000_000
 
@@ -25,6 +27,7 @@ def repairing(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
     return make_shared_cluster(**settings)
 
 
+@pytest.mark.sample
 def test_a_file_outlives_the_death_of_a_node_and_its_copies_are_made_anew_elsewhere(repairing: Cluster) -> None:
     alice, data = repairing.enroll("outlive@example.com"), os.urandom(2 * CHUNK + SMALL)
     file_id = alice.upload("movie.mp4", data).file_id

@@ -2,18 +2,16 @@
 
 from __future__ import annotations
 
-import os
-
 import pytest
 
-from support.clients.browser_tab import MISSING, Tab, find_chromium, launched
+from support.clients.browser_tab import PROGRAMS, Tab, launched
+from support.installed import installed
 
 
 # Not for the session: Playwright's event loop would be in the way of every later `asyncio.run`.
 @pytest.fixture(scope="module")
 def chromium(request):
-    if not find_chromium():
-        (pytest.fail if os.environ.get("CI") else pytest.skip)(MISSING)
+    installed(*PROGRAMS)
     needs_whole = request.config.getoption("--soak") or request.node.get_closest_marker("whole_browser")
     with launched(is_shell_enough=not needs_whole) as browser:
         yield browser

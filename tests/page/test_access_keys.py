@@ -4,9 +4,12 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+import pytest
 from playwright.sync_api import expect
 
 from support.clients.grpc_user import refused
+
+pytestmark = pytest.mark.slow
 
 
 def test_a_person_creates_a_key_sees_its_use_and_ends_it(visit, user):

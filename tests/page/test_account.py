@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import zipfile
 
+import pytest
 from playwright.sync_api import expect
 
 from support.clients.admin_cli import admin
@@ -13,6 +14,8 @@ from support.cluster import CALM
 from support.program import ROOT, free_port
 from support.servers.campay_sandbox import SandboxServer
 from support.servers.smtp import Certificate, MailServer
+
+pytestmark = pytest.mark.slow
 
 
 def test_a_person_moves_exports_closes_and_reopens_the_account(visit, user):

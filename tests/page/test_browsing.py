@@ -13,6 +13,8 @@ from support.cluster import CALM
 from support.large_folder import fill
 from support.program import free_port
 
+pytestmark = pytest.mark.slow
+
 
 def store(user, *names, folder=""):
     files = [small_file(name, name.encode(), folder=folder) for name in names]

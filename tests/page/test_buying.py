@@ -17,6 +17,8 @@ from support.every_rpc import admin_key
 from support.program import FAULTS, HOST, free_port
 from support.servers.campay_sandbox import SandboxServer
 
+pytestmark = pytest.mark.slow
+
 BEGIN = "**/InitiatePayment"
 QUOTA, STARTER = 1024 * MIB, 250 * MIB
 FORM = "Which number pays?"

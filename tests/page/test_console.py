@@ -17,6 +17,8 @@ from support.program import free_port
 from support.servers.campay_sandbox import SandboxServer
 from support.tls_cluster import TlsCluster
 
+pytestmark = pytest.mark.slow
+
 CONSOLE_FRENCH = FRENCH | french_in("admin")
 HEALTHY = "All files have all their copies."
 

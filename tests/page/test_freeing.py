@@ -8,6 +8,8 @@ from playwright.sync_api import expect
 from support.clients.file_transfers import limit_quota, versions_of
 from trash.test_retention import discard, save, trash
 
+pytestmark = pytest.mark.slow
+
 LOOKS = pytest.mark.parametrize("look", [("phone", "fr"), ("desktop", "en")], ids=" ".join)
 
 

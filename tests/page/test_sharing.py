@@ -7,6 +7,8 @@ from playwright.sync_api import expect
 
 from support.clients.file_transfers import someone
 
+pytestmark = pytest.mark.slow
+
 CLIPBOARD = ["clipboard-read", "clipboard-write"]
 
 

@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import os
 import random
-import shutil
 import socket
 import subprocess
 import zipfile
@@ -15,11 +13,15 @@ from playwright.sync_api import expect
 
 from support.clients.file_transfers import CHUNK, content
 from support.cluster import CALM
+from support.installed import installed
 from support.program import HOST, ROOT, free_port
+
+pytestmark = pytest.mark.slow
 
 FILES = 1000
 
 
+@pytest.mark.sample
 @pytest.mark.timeout(300)
 @pytest.mark.parametrize(
     ("screen", "language", "scheme"),
@@ -84,9 +86,7 @@ def test_a_folder_goes_up_through_a_crash_and_comes_back_equal(visit, make_clust
 @pytest.fixture
 def proxied(make_cluster, tmp_path):
     """A cluster behind nginx with the configuration of scripts/deploy."""
-    nginx = shutil.which("nginx") or shutil.which("/usr/sbin/nginx")
-    if not nginx:
-        (pytest.fail if os.environ.get("CI") else pytest.skip)("needs nginx (Debian: apt install nginx-light)")
+    nginx = installed("nginx")
     inner, outer = free_port(), free_port()
     cluster = make_cluster(
         nodes=2, web_port=inner, web_public_url=f"https://{HOST}:{outer}", gateway_behind_proxy=True, **CALM

@@ -11,6 +11,8 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.file_transfers import CHUNK, MIB, content
 from support.servers.tcp_proxy import Line
 
+pytestmark = pytest.mark.slow
+
 FILM = content(3 * CHUNK + 5)
 
 

@@ -24,6 +24,8 @@ if TYPE_CHECKING:
     from support.clients.grpc_user import User
     from support.servers.campay_sandbox import SandboxServer
 
+pytestmark = pytest.mark.slow
+
 AT_ONCE, NEVER, FOREIGN, NOTHING_MADE = ("2376700000" + digits for digits in ("01", "12", "21", "17"))
 KEY = "the-admin-key-of-this-test"
 

@@ -19,6 +19,8 @@ from support.servers.campay_sandbox import SandboxServer
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
+pytestmark = pytest.mark.slow
+
 LAUNCHER = FAULTS / "crash_launcher.py"
 AT_ONCE = "237670000015"  # this test number pays after 3 s, and its webhook is never called
 BOUGHT_BYTES = 250 << 20
@@ -39,6 +41,7 @@ def campay() -> Iterator[SandboxServer]:
         yield campay
 
 
+@pytest.mark.sample
 @pytest.mark.parametrize("moment", MOMENTS)
 def test_a_gateway_that_dies_loses_no_money_and_asks_nobody_twice(
     make_cluster: Callable[..., Cluster], campay: SandboxServer, monkeypatch: pytest.MonkeyPatch, moment: str

@@ -33,6 +33,8 @@ if TYPE_CHECKING:
     from support.clients.shell_user import Terminal
     from support.servers.campay_sandbox import SandboxServer
 
+pytestmark = pytest.mark.slow
+
 AT_ONCE, DECLINED, NEVER, CUT, POOR = ("2376700000" + digits for digits in ("01", "11", "12", "22", "20"))
 ORANGE = "237690000001"
 

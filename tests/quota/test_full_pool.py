@@ -21,6 +21,8 @@ from support.faults.wrong_clock import AHEAD, LAUNCHER, set_clock, wait_rounds
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module")
 def tiny(make_shared_cluster: Callable[..., Cluster]) -> Cluster:

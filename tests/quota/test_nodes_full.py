@@ -15,6 +15,8 @@ from support.faults.failing_nodes import CHUNK, NOTHING_MOVES, SMALL, cut, failu
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module")
 def tiny(make_shared_cluster: Callable[..., Cluster]) -> Cluster:

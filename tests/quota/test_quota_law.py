@@ -38,6 +38,8 @@ if TYPE_CHECKING:
     from support.clients.grpc_user import User
     from support.cluster import Cluster
 
+pytestmark = pytest.mark.slow
+
 QUOTA = 16 * MIB
 ON_NODES = 5 * QUOTA  # each chunk counted once
 IN_DATABASE = 5 * QUOTA + 100 * MIB

@@ -23,6 +23,8 @@ if TYPE_CHECKING:
     from cloudgrpc.errors import CloudError
     from support.clients.grpc_user import User
 
+pytestmark = pytest.mark.slow
+
 CHUNK = 4 << 20
 SMALL = 50_000  # bytes; such a file has one chunk
 
@@ -60,6 +62,7 @@ def alice(cluster: Cluster) -> User:
     return cluster.enroll("alice@example.com")
 
 
+@pytest.mark.sample
 @pytest.mark.parametrize("harm", HARMS)
 def test_one_bad_copy_never_reaches_a_reader_and_is_made_again(
     cluster: Cluster, alice: User, harm: Callable[[Path], None]

@@ -29,6 +29,8 @@ if TYPE_CHECKING:
 
     from support.clients.grpc_user import User
 
+pytestmark = pytest.mark.slow
+
 SMALL = 2_000
 FILES = 130  # enough that one unknown file on a node is less than 1 %, the limit at which garbage collection stops
 GRACE_US = 3_600_000_000

@@ -29,6 +29,8 @@ if TYPE_CHECKING:
 
     from support.clients.grpc_user import User
 
+pytestmark = pytest.mark.slow
+
 MIB = 1 << 20
 FILM = os.urandom(3 * CHUNK_BYTES)
 SEALED = bytes(CHUNK_BYTES + TAG_BYTES)

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+import pytest
+
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.grpc_user import CALL_S
 from support.cluster import PATIENT, Cluster
@@ -12,6 +14,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from support.clients.grpc_user import User
+
+pytestmark = pytest.mark.slow
 
 ZONES = {"node1": "east", "node2": "east", "node3": "west", "node4": "west"}
 KEY = "the key of the operators"

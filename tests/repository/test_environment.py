@@ -24,7 +24,10 @@ OLDEST_PIP = {
     (3, 14): ("25.2", "6d67a2b4e7f14d8b31b8b52648866fa717f45a1eb70e83002f4331d07e953717"),
 }
 
-pytestmark = pytest.mark.timeout(600)  # each test starts pip several times, which takes seconds of CPU time
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.timeout(600),
+]  # each test starts pip several times, which takes seconds of CPU time
 
 
 class Checkout:

@@ -18,6 +18,8 @@ from support.program import PATIENCE_S, ROOT
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
+pytestmark = pytest.mark.slow
+
 # A test run that starts a process in its own session, which ignores SIGHUP, SIGINT and SIGTERM. It prints the process
 # ID and the name of a folder.
 RUN = """

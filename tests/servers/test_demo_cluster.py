@@ -26,6 +26,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
     from pathlib import Path
 
+pytestmark = pytest.mark.slow
+
 NODES = 2
 CHILDREN = NODES + 2  # nodes, gateway and sandbox
 PATIENT_S = 3 * PATIENCE_S  # long, because several programs start at once

@@ -30,6 +30,8 @@ if TYPE_CHECKING:
     from support.cluster import Cluster
     from support.servers.s3 import S3Server
 
+pytestmark = pytest.mark.slow
+
 LAUNCHER = FAULTS / "sandbox_launcher.py"
 NODES = ("node1", "node2", "node3", "node4")
 STARTER_BYTES = 250 << 20

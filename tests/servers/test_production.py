@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import os
-import shutil
 import socket
 import subprocess
 from contextlib import closing
@@ -18,25 +17,23 @@ from cloudgrpc import Drive, cli
 from cloudgrpc.doctor.checks_recovery import judge_space, judge_standbys
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.cluster import CALM
+from support.installed import installed
 from support.manual import ROOT
 from support.program import HOST, _is_heard, free_port
 from support.servers.campay_sandbox import SandboxServer
 from support.servers.smtp import Certificate
 from support.tls_cluster import TlsCluster
 
+pytestmark = pytest.mark.slow
+
 DEPLOY = ROOT / "scripts" / "deploy"
-
-
-def tool(name: str) -> str:
-    found = shutil.which(name) or shutil.which(f"/usr/sbin/{name}")
-    return found or (pytest.fail if os.environ.get("CI") else pytest.skip)(f"needs {name}")
 
 
 @pytest.fixture(scope="module")
 def site(real_disk):
     """A cluster with certificates behind nginx. `url`: its public address; `roots`: whom its clients trust."""
     folder, port, web, http = real_disk, free_port(), free_port(), free_port()
-    nginx = [tool("nginx"), "-p", folder, "-c", "nginx.conf", "-e", "stderr"]
+    nginx = [installed("nginx"), "-p", folder, "-c", "nginx.conf", "-e", "stderr"]
     settings = {"web_port": web, "http_port": http, "gateway_behind_proxy": True, "campay_webhook_key": "k" * 32}
     cluster = TlsCluster(folder, nodes=2, web_public_url=f"https://{HOST}:{port}", **settings, **CALM)
     cluster.settings["node_direct"] = False  # all bytes must pass the proxy
@@ -180,7 +177,7 @@ def test_only_a_connected_synchronous_standby_is_enough():
 def test_systemd_accepts_the_units(tmp_path):
     for unit in (DEPLOY / "systemd").iterdir():
         (tmp_path / unit.name).write_text(unit.read_text().replace("/opt/cloudgrpc/bin/cloudgrpc", "/bin/true"))
-    ran = subprocess.run([tool("systemd-analyze"), "verify", *tmp_path.iterdir()], capture_output=True, check=True)
+    ran = subprocess.run([installed("systemd-analyze"), "verify", *tmp_path.iterdir()], capture_output=True, check=True)
     assert b"cloudgrpc" not in ran.stderr
 
 

@@ -36,6 +36,8 @@ if TYPE_CHECKING:
 
     Pair = tuple[Cluster, Cluster]
 
+pytestmark = pytest.mark.slow
+
 PUBLIC_URL = "https://drive.invalid"
 
 

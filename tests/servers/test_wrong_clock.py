@@ -20,6 +20,8 @@ if TYPE_CHECKING:
 
     from support.cluster import Cluster
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize("engine", ["sqlite", "postgres"])
 def test_a_clock_that_was_ahead_destroys_nothing_and_holds_nothing_back(

@@ -23,6 +23,8 @@ if TYPE_CHECKING:
     import grpc
     from google.protobuf.message import Message
 
+pytestmark = pytest.mark.slow
+
 # RPCs that take an ID and only read. All others that take an ID change something.
 LOOKS = {
     "FileService/DownloadFile",

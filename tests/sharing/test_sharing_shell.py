@@ -18,6 +18,8 @@ if TYPE_CHECKING:
 
     from support.clients.grpc_user import User
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module")
 def shared_cluster(make_shared_cluster: Callable[..., Cluster]) -> Cluster:

@@ -18,6 +18,8 @@ if TYPE_CHECKING:
 
     from support.clients.grpc_user import User
 
+pytestmark = pytest.mark.slow
+
 ODD_NAMES = [
     "it is",
     'it\'s a > b; c|d "e" #1',

@@ -26,6 +26,8 @@ if TYPE_CHECKING:
     from support.clients.grpc_user import User
     from support.cluster import Cluster
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def person(calm: Cluster, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Person:

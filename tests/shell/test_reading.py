@@ -23,6 +23,8 @@ if TYPE_CHECKING:
 
     from support.clients.grpc_user import User
 
+pytestmark = pytest.mark.slow
+
 ALICE, BOB = "alice@example.org", "bob@example.org"
 ODD = "it's b c.txt"
 MANY = 1100  # more than one page

@@ -20,6 +20,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
+pytestmark = pytest.mark.slow
+
 EMAIL = "alice@example.org"
 NAME_THAT_NEEDS_QUOTES = 'it\'s a > b; c|d "e" #1.txt'
 

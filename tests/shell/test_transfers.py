@@ -24,6 +24,8 @@ if TYPE_CHECKING:
 
     from support.clients.grpc_user import User
 
+pytestmark = pytest.mark.slow
+
 FILM = os.urandom(9 * CHUNK_BYTES + 5)
 MIB = 1 << 20
 

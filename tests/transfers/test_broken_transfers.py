@@ -35,6 +35,8 @@ if TYPE_CHECKING:
 
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
+pytestmark = pytest.mark.slow
+
 T = TypeVar("T")
 
 SILENCE_S = 1.0

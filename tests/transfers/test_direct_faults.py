@@ -36,6 +36,8 @@ if TYPE_CHECKING:
 
     from support.clients.grpc_user import User
 
+pytestmark = pytest.mark.slow
+
 FILM = os.urandom(7 * CHUNK_BYTES + 5)
 NODES = ("node1", "node2", "node3")
 LAUNCHER = FAULTS / "crash_launcher.py"

@@ -27,6 +27,8 @@ from support.program import HOST, PATIENCE_S
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
+pytestmark = pytest.mark.slow
+
 ID = "a" * 32
 PATIENT = DirectLimits(head_s=300, silence_s=300)
 

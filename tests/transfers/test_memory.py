@@ -25,7 +25,10 @@ MAX_MIB = 200.0
 AT_ONCE = 8
 PIECE = os.urandom(MIB)
 
-pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="peaks of memory are read from /proc")
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.skipif(sys.platform != "linux", reason="peaks of memory are read from /proc"),
+]
 
 
 @pytest.fixture

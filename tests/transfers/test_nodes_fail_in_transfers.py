@@ -17,6 +17,8 @@ from support.program import PATIENCE_S
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
+pytestmark = pytest.mark.slow
+
 NODE_TIMEOUT_S = 4.0
 BIG = "node3"  # a node with so much more free space that almost every chunk is offered to it first
 

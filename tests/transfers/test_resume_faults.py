@@ -31,6 +31,8 @@ if TYPE_CHECKING:
     from support.clients.grpc_user import User
     from support.servers.postgres import Database
 
+pytestmark = pytest.mark.slow
+
 FILM = os.urandom(11 * CHUNK_BYTES + 5)
 CHUNKS = 12
 COPIES = 2
@@ -126,6 +128,7 @@ def check_film(alice: Traveller) -> None:
     assert alice.cluster.used_bytes(alice.user.email) == (len(FILM), 0)
 
 
+@pytest.mark.sample
 def test_after_the_client_was_killed_only_what_is_missing_travels(alice: Traveller) -> None:
     process = held_upload(alice, "film.mkv")
     process.kill()

@@ -24,6 +24,8 @@ if TYPE_CHECKING:
     from support.clients.grpc_user import User
     from support.cluster import Cluster
 
+pytestmark = pytest.mark.slow
+
 RECORDING = Path(__file__).with_name("restic_nights.txt")
 SET_BYTES = 200_000  # all of it changes every night, and two nights are kept
 QUOTA_BYTES = 1_000_000

@@ -22,6 +22,8 @@ if TYPE_CHECKING:
 
     from support.cluster import Cluster
 
+pytestmark = pytest.mark.slow
+
 CONCERN = "If the master key is lost, so is every file"
 
 

@@ -59,6 +59,8 @@ if TYPE_CHECKING:
 
     from support.program import Program
 
+pytestmark = pytest.mark.slow
+
 
 STRANGER = "a" * 32
 EXPECTED = THE_GATEWAY.host

@@ -21,6 +21,8 @@ if TYPE_CHECKING:
     from support.clients.grpc_user import User
     from support.cluster import Cluster
 
+pytestmark = pytest.mark.slow
+
 STEPS = sorted(path.stem for path in schema.STEPS.glob("[0-9]*.py"))
 KEPT = sorted(path.name.removesuffix(".sqlite.tar.gz") for path in HERE.glob("*.sqlite.tar.gz"))
 LASTING = {"drive_trash_days": 36_000, "drive_upload_days": 36_000, "upkeep_event_days": 36_000}
@@ -40,6 +42,7 @@ def test_every_schema_but_the_newest_is_kept_on_both_engines() -> None:
     assert not missing, f"make them by tests/upgrades/make.py: {missing}"
 
 
+@pytest.mark.sample
 @pytest.mark.parametrize(("step", "engine"), BOTH)
 def test_what_an_earlier_program_left_is_all_there(
     step: str, engine: str, make_cluster: Callable[..., Cluster], request: pytest.FixtureRequest

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from cloudgrpc.pb import cloud_storage_pb2 as pb
     from support.servers.postgres import Postgres
 
-pytestmark = pytest.mark.timeout(300)
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
 FILES = [small_file(f"file{number}", b"new %d" % number, request_id=f"{number}") for number in range(10)]
 SIZE = sum(len(file.content) for file in FILES)
@@ -51,6 +51,7 @@ def crashes(
                 postgres.drop(database)
 
 
+@pytest.mark.sample
 @pytest.mark.parametrize("moment", MOMENTS)
 def test_after_a_crash_there_are_all_files_of_a_batch_or_none(crashes: Batches, moment: str) -> None:
     user = crashes.cluster.enroll(f"person{next(NUMBERS)}@example.org")

@@ -24,7 +24,10 @@ if TYPE_CHECKING:
     from cloudgrpc.pb import cloud_storage_pb2 as pb
     from support.servers.postgres import Postgres
 
-pytestmark = pytest.mark.timeout(600)  # the first test waits for all crashes, which take two minutes with `--soak`
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.timeout(600),
+]  # the first test waits for all crashes, which take two minutes with `--soak`
 
 LAUNCHER = FAULTS / "crash_launcher.py"
 NEW = random.Random(1).randbytes((8 << 20) + 1)  # three chunks

@@ -22,6 +22,8 @@ if TYPE_CHECKING:
 
     from support.cluster import Cluster
 
+pytestmark = pytest.mark.slow
+
 NOWHERE = "f" * 32
 
 

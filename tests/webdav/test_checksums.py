@@ -24,6 +24,8 @@ if TYPE_CHECKING:
 
     from support.cluster import Cluster
 
+pytestmark = pytest.mark.slow
+
 MEDIUM = content(100_000)
 
 

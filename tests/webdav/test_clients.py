@@ -18,6 +18,8 @@ if TYPE_CHECKING:
 
     from support.cluster import Cluster
 
+pytestmark = pytest.mark.slow
+
 THEN_S, THEN = 1_500_000_000, "Fri, 14 Jul 2017 02:40:00 GMT"
 
 

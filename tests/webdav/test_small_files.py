@@ -14,6 +14,8 @@ from support.clients.grpc_user import CALL_S
 from support.cluster import CALM, Cluster
 from support.program import HOST, PATIENCE_S, free_port
 
+pytestmark = pytest.mark.slow
+
 FILES = {f"{number:02}": content(number + 1) for number in range(60)}
 
 

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from support.clients.grpc_user import CALL_S
+from support.installed import installed, search_path
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -60,10 +61,8 @@ def rclone_options(address: str, key: str) -> tuple[str, ...]:
 
 
 def _environment(home: Path, program: str) -> dict[str, str]:
-    path = f"{os.environ['PATH']}:/usr/sbin"
-    if not shutil.which(program, path=path):
-        (pytest.fail if os.environ.get("CI") else pytest.skip)(f"needs {program}; .ci/run names the packages")
-    return {"PATH": path, "HOME": str(home), "LC_ALL": "C.UTF-8"}
+    installed(program)
+    return {"PATH": search_path(), "HOME": str(home), "LC_ALL": "C.UTF-8"}
 
 
 def _mount_point(home: Path) -> Path:

@@ -3,15 +3,13 @@
 from __future__ import annotations
 
 import os
-import shutil
 import subprocess
 import time
 from contextlib import contextmanager
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-import pytest
-
+from support.installed import installed
 from support.program import PATIENCE_S, _is_heard, free_port
 from support.servers.postgres import OS_USER
 
@@ -40,9 +38,7 @@ query_wait_timeout = 10
 @contextmanager
 def pooled(database: Database, folder: Path, sessions: int = 40) -> Iterator[Database]:
     """Yield the same database as it is reached through the pooler."""
-    program = shutil.which("pgbouncer") or shutil.which("/usr/sbin/pgbouncer")
-    if not program:
-        (pytest.fail if os.environ.get("CI") else pytest.skip)("needs PgBouncer (Debian: apt install pgbouncer)")
+    program = installed("pgbouncer")
     port = free_port()
     settings, log = folder / f"pgbouncer-{port}.ini", folder / f"pgbouncer-{port}.log"
     settings.write_text(SETTINGS.format(database=database, port=port, sessions=sessions))

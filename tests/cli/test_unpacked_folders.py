@@ -19,6 +19,8 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
+pytestmark = pytest.mark.slow
+
 AN_HOUR_S = 3600
 # Code that behaves like the packaged program, started by its loader. This test process takes the loader's place.
 HELD = """

@@ -1,0 +1,74 @@
+"""Check which tests each tier chooses, and what happens when a test lacks a program."""
+
+from __future__ import annotations
+
+import os
+import subprocess
+import sys
+from typing import TYPE_CHECKING
+
+import pytest
+
+from support.installed import installed
+from support.program import ROOT
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+pytestmark = pytest.mark.slow
+
+MARKED = """
+import pytest
+mark = pytest.mark
+
+def test_plain(): ...
+@mark.quick
+def test_quick(): ...
+@mark.slow
+def test_slow(): ...
+@mark.slow
+@mark.sample
+@mark.parametrize("case", [pytest.param(0, marks=mark.soak), 1, 2])
+def test_sample(case): ...
+@mark.executable
+def test_executable(): ...
+"""
+DEFAULT = {"plain", "quick", "sample[1]"}
+SLOW = DEFAULT | {"slow", "sample[2]"}
+
+
+@pytest.mark.parametrize(
+    ("words", "expected"),
+    [
+        (["--quick"], {"quick"}),
+        ([], DEFAULT),
+        (["--release"], SLOW | {"executable"}),
+        (["--soak"], SLOW | {"sample[0]"}),
+        (["test_marked.py"], SLOW | {"executable"}),
+        (["-k", "test_slow"], {"slow"}),
+    ],
+    ids=["quick", "default", "release", "soak", "path", "name"],
+)
+def test_a_tier_chooses_tests_by_their_marks(tmp_path: Path, words: list[str], expected: set[str]) -> None:
+    (tmp_path / "test_marked.py").write_text(MARKED)
+    command = [sys.executable, "-m", "pytest", "-c", ROOT / "pyproject.toml", "--rootdir=.", "-p", "conftest", "--co"]
+    environment = {**os.environ, "PYTHONPATH": str(ROOT / "tests")}
+    ran = subprocess.run(
+        [*command, "-o", "testpaths=.", *words],
+        cwd=tmp_path,
+        env=environment,
+        capture_output=True,
+        text=True,
+        check=True,
+    )
+    assert {line.partition("::test_")[2] for line in ran.stdout.splitlines() if "::" in line} == expected
+
+
+@pytest.mark.parametrize(("ci", "outcome"), [("", pytest.skip.Exception), ("true", pytest.fail.Exception)])
+def test_a_missing_program_skips_a_test_except_in_ci(
+    monkeypatch: pytest.MonkeyPatch, ci: str, outcome: type[BaseException]
+) -> None:
+    monkeypatch.setenv("CI", ci)
+    with pytest.raises((pytest.skip.Exception, pytest.fail.Exception), match="needs no-such-program") as caught:
+        installed("no-such-program")
+    assert caught.type is outcome

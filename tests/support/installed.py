@@ -1,0 +1,20 @@
+"""Find the programs that some tests need, such as rclone or nginx."""
+
+from __future__ import annotations
+
+import os
+import shutil
+
+import pytest
+
+
+def search_path() -> str:
+    return f"{os.environ['PATH']}:/usr/sbin"
+
+
+def installed(*names: str) -> str:
+    """Return the path of the first installed program. Without one, skip the test, or fail it if `CI` is set."""
+    for name in names:
+        if path := shutil.which(name, path=search_path()):
+            return path
+    return (pytest.fail if os.environ.get("CI") else pytest.skip)(f"needs {names[0]}; .ci/run names the packages")
