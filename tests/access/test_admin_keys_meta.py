@@ -77,7 +77,7 @@ def office(database: Meta) -> Office:
     return Office(database)
 
 
-def test_a_key_opens_what_its_role_may(office: Office) -> None:
+def test_an_admin_key_passes_up_to_its_role_and_no_further(office: Office) -> None:
     view, operate = office.add("looker", "view"), office.add("night-shift")
     assert office.check(OWN, Role.OWN) == OWNER
     assert office.check(operate, Role.OPERATE) == Operator("night-shift", Role.OPERATE)

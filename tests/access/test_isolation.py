@@ -237,7 +237,7 @@ def test_a_session_counts_only_where_the_contract_has_it(
 
 
 @pytest.mark.parametrize("name", names(Needs.SESSION))
-def test_anothers_things_do_not_exist(
+def test_no_rpc_reveals_or_changes_the_data_of_another_user(
     watch: Watch, stranger: grpc.Channel, alice: Person, bob: Person, name: str
 ) -> None:
     """bob sends a request that works for alice.
@@ -258,7 +258,7 @@ def test_anothers_things_do_not_exist(
 
 
 @pytest.mark.parametrize("name", WITH_IDS)
-def test_no_id_of_anothers_opens_anything(
+def test_an_id_of_another_user_is_not_found_in_any_field(
     watch: Watch, stranger: grpc.Channel, alice: Person, bob: Person, name: str
 ) -> None:
     """Try each of alice's IDs in each field that takes one, also those of her root folder and of internal objects."""
@@ -306,7 +306,9 @@ def test_a_page_token_opens_no_other_list(stranger: grpc.Channel, carol: Person,
     assert pb.ListFilesResponse.FromString(outcome.replies[0]) == pb.ListFilesResponse(success=True)
 
 
-def test_anothers_request_id_is_just_a_name(stranger: grpc.Channel, alice: Person, bob: Person) -> None:
+def test_the_request_id_of_another_user_starts_a_separate_upload(
+    stranger: grpc.Channel, alice: Person, bob: Person
+) -> None:
     """bob uploads with the same request_id, name and size as alice. He must get an upload of his own, not her reply."""
     messages = list(upload_messages(bob.token, f"{alice.name}-file", CONTENT, request_id=alice.request_id))
     outcome = call(stranger, "FileService/UploadFile", messages)
@@ -534,7 +536,7 @@ def test_with_the_admin_key_operators_get_what_they_ask_for(stranger: grpc.Chann
 
 
 @pytest.mark.parametrize("name", names(Needs.LATER))
-def test_what_is_not_offered_is_so_for_everybody(
+def test_an_unimplemented_rpc_is_refused_even_with_the_cluster_secret(
     cluster: Cluster, watch: Watch, stranger: grpc.Channel, alice: Person, name: str
 ) -> None:
     for metadata in ([], [(rpc.SECRET_KEY, cluster_secret(cluster))]):

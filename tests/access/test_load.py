@@ -103,7 +103,7 @@ def idle(user: User, over: threading.Event, first: bytes = b"") -> Iterator[pb.U
     over.wait()
 
 
-def test_a_thousand_idle_streams(cluster: Cluster, mallory: User, bob: Bystander) -> None:
+def test_a_thousand_idle_streams_do_not_delay_other_users(cluster: Cluster, mallory: User, bob: Bystander) -> None:
     """Half of the streams send the beginning of an upload and stop. The others send nothing."""
     over = threading.Event()
     channels = [own_channel(cluster) for _ in range(10)]
@@ -122,7 +122,9 @@ def test_a_thousand_idle_streams(cluster: Cluster, mallory: User, bob: Bystander
             channel.close()
 
 
-def test_ten_thousand_sign_in_tries(cluster: Cluster, mallory: User, bob: Bystander) -> None:
+def test_ten_thousand_guessed_codes_are_refused_without_flooding_the_events(
+    cluster: Cluster, mallory: User, bob: Bystander
+) -> None:
     cluster.send_code("victim@example.org")
     codes: list[str] = []
 

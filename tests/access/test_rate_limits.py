@@ -83,7 +83,7 @@ def test_behind_a_proxy_counts_what_the_proxy_saw_and_no_connection_proves_anyth
     assert visitor_of("ipv4:127.0.0.1:1", forwarded, "", behind_proxy=True) == Visitor("", host, "")
 
 
-def test_what_a_client_says_of_itself_is_cut_and_cleaned() -> None:
+def test_a_client_name_is_shortened_and_loses_control_characters() -> None:
     assert visitor_of("", "", "a\nb\x1b" + "c" * 200, behind_proxy=False).client == "ab" + "c" * 96
 
 

@@ -83,7 +83,7 @@ def rest_of(answer: Any) -> bytes:
 
 
 @pytest.mark.parametrize("end", ENDS)
-def test_a_download_by_grpc_stops(scene: Scene, end: str) -> None:
+def test_a_grpc_download_stops_when_its_access_ends(scene: Scene, end: str) -> None:
     pieces = scene.guest.pieces(scene.long)
     next(pieces)
     ENDS[end][0](scene)
@@ -92,7 +92,7 @@ def test_a_download_by_grpc_stops(scene: Scene, end: str) -> None:
 
 
 @pytest.mark.parametrize(("route", "end"), [("file", "signed out"), ("zip", "unshared"), ("zip", "signed out")])
-def test_a_download_by_the_page_stops(scene: Scene, route: str, end: str) -> None:
+def test_an_http_download_stops_when_its_access_ends(scene: Scene, route: str, end: str) -> None:
     path = f"/files/{scene.long}/a.bin" if route == "file" else f"/zip?id={scene.folder}"
     answer = Browser(scene.guest).get(path, stream=True)
     assert answer.raw.read(1000)

@@ -94,7 +94,7 @@ def test_of_operators_who_expect_the_same_quota_one_wins(database: Meta, alice: 
     assert database.events("quota.changed") == 1
 
 
-def test_nobody_has_no_quota(database: Meta) -> None:
+def test_setting_the_quota_of_an_unknown_user_is_refused(database: Meta) -> None:
     with pytest.raises(UserUnknown):
         database.run(account_admin.set_quota, "nobody@example.org", GB, None, KEY, OPERATOR)
 
@@ -158,7 +158,7 @@ def test_an_enabled_account_is_as_it_was(database: Meta, alice: Caller) -> None:
     assert newest(database, "user.enabled")["operator"] == KEY
 
 
-def test_what_is_so_already_is_no_event(database: Meta, alice: Caller) -> None:
+def test_enabling_or_disabling_an_account_again_records_no_event(database: Meta, alice: Caller) -> None:
     enable(database, alice)
     disable(database, alice)
     since = database.rows("SELECT disabled_at FROM account")

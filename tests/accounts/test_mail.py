@@ -195,7 +195,7 @@ def test_a_wrong_password_is_told_to_the_operator_only(server: MailServer, log: 
     assert server.received == []
 
 
-def test_a_recipient_that_is_refused(server: MailServer, log: list[str]) -> None:
+def test_a_refused_recipient_is_logged_with_the_servers_reply(server: MailServer, log: list[str]) -> None:
     server.refused.add(ALICE)
     fail(server.settings())
     assert f"handing over the mail: SMTPRecipientsRefused: 550 5.1.1 <{ALICE}>: no such mailbox" in log[0]
@@ -229,7 +229,7 @@ def test_without_starttls_no_password_is_told(certificate: Certificate, log: lis
     assert "starting TLS: SMTPNotSupportedError" in log[0]
 
 
-def test_a_server_that_is_down(certificate: Certificate, log: list[str]) -> None:
+def test_an_unreachable_mail_server_is_logged_with_its_address(certificate: Certificate, log: list[str]) -> None:
     port = free_port()
     fail(Mail(host=HOST, port=port, user=USER, password=PASSWORD, ca_file=str(certificate.file)))
     assert f"connecting to {HOST}:{port}: ConnectionRefusedError" in log[0]
@@ -249,7 +249,7 @@ def test_what_a_server_quotes_of_the_code_or_the_password_is_not_logged(server: 
     assert log[1].endswith("535 5.7.8 wrong: AUTH PLAIN …, …, …")
 
 
-def test_a_password_that_cannot_be_sent(server: MailServer, log: list[str]) -> None:
+def test_a_password_outside_ascii_fails_and_stays_out_of_the_log(server: MailServer, log: list[str]) -> None:
     fail(server.settings(password="geheimß"))
     assert "ß" not in log[0]
     assert "xdf" not in log[0]
@@ -300,7 +300,7 @@ def test_a_machine_that_does_not_answer_at_all_is_left_at_the_deadline(deaf: int
     assert "not done within" in log[0]
 
 
-def test_who_hangs_up_ends_even_the_connecting(deaf: int) -> None:
+def test_a_cancelled_mail_stops_while_it_is_still_connecting(deaf: int) -> None:
     async def hang_up() -> None:
         mailer = Mailer(Mail(host=HOST, port=deaf, user=USER, timeout_s=FOREVER_S))
         with pytest.raises(TimeoutError):
@@ -355,7 +355,7 @@ def test_connections_are_free_again_after_a_deadline(server: MailServer, log: li
     assert all("handing over the mail: not done within 100 s" in line for line in log)
 
 
-def test_who_hangs_up_frees_the_connection(server: MailServer) -> None:
+def test_a_cancelled_mail_frees_its_connection_for_the_next(server: MailServer) -> None:
     server.stuck.add(ALICE)
 
     async def hang_up() -> None:

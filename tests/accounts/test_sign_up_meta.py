@@ -156,7 +156,7 @@ def test_a_used_token_takes_the_connections_proof_with_it(database: Meta) -> Non
         log_in(database, "", peer="here")
 
 
-def test_no_connection_proves_anything_behind_a_proxy(database: Meta) -> None:
+def test_behind_a_proxy_enrolment_needs_the_verification_token(database: Meta) -> None:
     database.prove(EMAIL, peer="")
     with pytest.raises(ProofMissing):
         enroll(database, "", peer="")

@@ -96,7 +96,7 @@ def events(cluster: Cluster, kind: str) -> list[dict[str, object]]:
         "key revoke bob",
     ],
 )
-def test_a_script_must_be_sure(site: Cluster, words: str) -> None:
+def test_a_command_that_would_ask_needs_yes_in_a_script(site: Cluster, words: str) -> None:
     assert "--yes" in admin(site, *words.split(), exit_code=Exit.USAGE)
 
 

@@ -77,6 +77,6 @@ def test_a_stream_that_the_gateway_ended_is_opened_again() -> None:
     assert notices == []
 
 
-def test_what_does_not_pass_by_itself_ends_it() -> None:
+def test_a_permanent_error_ends_the_feed() -> None:
     with pytest.raises(AdminKeyWrong):
         followed(Wire(2, AdminKeyWrong()), Start(after_id=0))

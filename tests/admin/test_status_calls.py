@@ -69,7 +69,7 @@ def refusal(error: pytest.ExceptionInfo[grpc.RpcError]) -> tuple[str, str]:
     return failure.code().name, dict(failure.trailing_metadata())[rpc.ERROR_KEY]
 
 
-def test_the_status_tells_the_whole(cluster: Cluster, alice: User) -> None:
+def test_the_status_reports_the_totals_of_the_cluster(cluster: Cluster, alice: User) -> None:
     alice.upload("a", b"x" * 1000)
     alice.begin("resting", 5)
     cluster.wait(lambda: status(cluster).chunks.whole == 1, what="counted")
@@ -132,7 +132,7 @@ def test_users_are_listed_by_pages_and_searched(cluster: Cluster, alice: User) -
 
 
 @pytest.mark.parametrize(("size", "token"), [(-1, ""), (10_001, ""), (1, "nonsense")])
-def test_a_page_that_cannot_be_is_refused(cluster: Cluster, size: int, token: str) -> None:
+def test_an_invalid_page_size_or_token_is_refused(cluster: Cluster, size: int, token: str) -> None:
     with pytest.raises(grpc.RpcError) as error:
         ask(cluster, "ListAllUsers", pb.ListUsersRequest(page_size=size, page_token=token))
     assert refusal(error) == ("INVALID_ARGUMENT", "invalid_field")
@@ -182,7 +182,7 @@ def test_an_event_is_told_the_same_of_an_account_and_in_the_stream(cluster: Clus
 
 
 @pytest.mark.parametrize("quota", [-1, (1 << 50) + 1])
-def test_a_quota_that_cannot_be_is_refused(cluster: Cluster, alice: User, quota: int) -> None:
+def test_an_invalid_quota_is_refused_and_the_old_one_stays(cluster: Cluster, alice: User, quota: int) -> None:
     with pytest.raises(grpc.RpcError) as error:
         set_quota(cluster, alice, quota)
     assert refusal(error) == ("INVALID_ARGUMENT", "invalid_field")

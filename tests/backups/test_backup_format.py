@@ -117,6 +117,6 @@ def test_bytes_that_are_no_backup_are_refused(body: bytes) -> None:
 
 
 @given(st.binary(max_size=200))
-def test_no_bytes_do_harm(body: bytes) -> None:
+def test_arbitrary_bytes_are_refused_as_an_unreadable_backup(body: bytes) -> None:
     with pytest.raises(BackupUnreadable):
         list(read([body]))

@@ -174,7 +174,7 @@ def test_deleting_twice_is_no_error(store: Any) -> None:
     assert store.get(kept.chunk_id) == kept
 
 
-def test_nothing_can_be_deleted(store: Any) -> None:
+def test_deleting_an_empty_list_succeeds(store: Any) -> None:
     assert store.delete([]) == []
 
 

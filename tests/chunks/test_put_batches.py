@@ -39,7 +39,7 @@ def test_a_put_right_after_the_answer_to_the_last_is_answered_too() -> None:
     asyncio.run(one_after_the_other())
 
 
-def test_what_waits_goes_together_and_in_order() -> None:
+def test_waiting_puts_are_sent_in_batches_and_in_order() -> None:
     node = Node()
 
     async def at_once() -> None:

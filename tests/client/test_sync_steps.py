@@ -76,7 +76,7 @@ def test_with_delete_both_sides_are_the_same_but_for_links(source: Side, target:
 
 
 @given(SIDES, SIDES)
-def test_without_delete_nothing_goes(source: Side, target: Side) -> None:
+def test_a_sync_without_delete_keeps_every_entry_of_the_target(source: Side, target: Side) -> None:
     after = synced(source, target, is_deleting=False)
     assert after.keys() >= target.keys()
     for names, content in after.items():

@@ -153,7 +153,9 @@ def test_a_copy_has_the_indexes_and_laws_of_a_database_made_by_the_steps(
     postgres.drop(other)
 
 
-def test_events_are_numbered_on(newest: Path, postgres_database: Database, tmp_path: Path) -> None:
+def test_new_events_are_numbered_after_the_copied_ones(
+    newest: Path, postgres_database: Database, tmp_path: Path
+) -> None:
     last = max(row[0] for row in all_rows(newest)["event"])
     copy(newest, postgres_database)
     with opened(settings_of(postgres_database), tmp_path) as meta:

@@ -192,7 +192,9 @@ def test_a_development_database_is_emptied_and_says_what_is_lost(old_drive: Path
     assert "there are no accounts" in told(old_drive, "reset-database", "--yes")
 
 
-def test_only_tables_of_ours_go(postgres_database: Database, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_reset_keeps_the_tables_of_other_programs(
+    postgres_database: Database, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     unpack(KEPT[-1], "postgres", tmp_path, postgres_database)
     ask(postgres_database, "CREATE TABLE theirs (a INT)")
     for name, value in postgres_database.environment.items():

@@ -31,6 +31,6 @@ def test_how_far_encryption_is_stands_in_the_status(told: pb.SystemStatusRespons
     assert status_text.encryption(told) == words
 
 
-def test_programs_are_told_it_too() -> None:
+def test_the_json_status_reports_how_much_is_left_to_encrypt() -> None:
     told = status_view.facts(status(600, 3 * GB, encrypts=True))["encryption"]
     assert told == {"at_rest": True, "chunks_left": 600, "bytes_left": 3 * GB}

@@ -442,7 +442,7 @@ def test_what_is_deleted_meanwhile_leaves_no_chunk_behind(database: Meta, alice:
         database.check_books(alice)
 
 
-def test_a_chunk_that_took_the_place_under_a_sweep_is_let_go_by_it(
+def test_a_sweep_releases_a_chunk_that_was_swapped_in_meanwhile(
     database: Meta, alice: Caller, one: Plain, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The chunk is replaced after the sweep has read which chunks the file has, and before it releases them."""

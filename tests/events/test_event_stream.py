@@ -164,7 +164,7 @@ def test_a_filter_lets_through_what_it_says_alone(gateway: Cluster) -> None:
         ({"after_id": 1 << 40}, "INVALID_ARGUMENT"),
     ],
 )
-def test_what_makes_no_sense_is_refused(gateway: Cluster, asked: dict[str, Any], status: str) -> None:
+def test_an_invalid_request_for_events_is_refused(gateway: Cluster, asked: dict[str, Any], status: str) -> None:
     assert Stream(gateway, **asked).end()[0] == status
 
 

@@ -57,7 +57,7 @@ def test_what_happened_comes_newest_first_and_says_who_did_it(database: Meta, al
     assert (made.kind, made.by_email, made.details) == ("folder.made", bob.email, {"folder_id": inner})
 
 
-def test_nobody_else_sees_it(database: Meta, alice: Caller, bob: Caller) -> None:
+def test_a_history_shows_no_events_of_another_drive(database: Meta, alice: Caller, bob: Caller) -> None:
     file_id = database.put(alice, "a", 1)
     database.run(sharing.share, alice, file_id, bob.email, Terms("read", None))
     assert {one.kind for one in happenings(database, bob)} == {"session.started", "account.enrolled"}

@@ -28,7 +28,7 @@ def test_no_token_is_the_beginning() -> None:
 
 
 @given(st.one_of(st.text(), st.binary().map(lambda data: base64.urlsafe_b64encode(data).decode())))
-def test_whatever_else_comes_is_refused(token: str) -> None:
+def test_arbitrary_text_is_a_valid_token_or_is_refused(token: str) -> None:
     try:
         found = read_token(token, int, str)
     except InvalidField:

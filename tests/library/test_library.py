@@ -276,7 +276,7 @@ def test_versions_and_the_trash_bring_contents_back(drive: Drive) -> None:
     assert (drive.storage().used_bytes, drive.empty_trash()) == (3, 3)
 
 
-def test_shares_and_links_begin_and_end(calm: Cluster, user: User, drive: Drive) -> None:
+def test_a_program_creates_lists_and_ends_shares_and_links(calm: Cluster, user: User, drive: Drive) -> None:
     friend, until = sign_in(calm), datetime.now(UTC).replace(microsecond=0) + timedelta(days=1)
     drive.write_bytes("/d/a", b"1")
     with Drive(calm.address) as theirs:

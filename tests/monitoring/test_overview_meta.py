@@ -173,7 +173,7 @@ def test_details_are_found_by_id_and_by_address(database: Meta) -> None:
 
 
 @pytest.mark.parametrize("user", [*NOT_IDS, "", "nobody@example.org"])
-def test_nobody_is_found_by_what_is_none(database: Meta, user: str) -> None:
+def test_details_of_an_unknown_user_are_refused(database: Meta, user: str) -> None:
     database.enroll()
     with pytest.raises(UserUnknown):
         details(database, user)

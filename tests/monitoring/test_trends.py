@@ -31,7 +31,7 @@ def samples(points: Points) -> list[Sample]:
         ([(0, 100), (10, 0)], 0),
     ],
 )
-def test_the_time_left_is_told_by_what_went(points: Points, seconds: float) -> None:
+def test_the_time_left_is_estimated_from_past_progress(points: Points, seconds: float) -> None:
     assert trends.seconds_left(samples(points)) == pytest.approx(seconds)
 
 
@@ -41,7 +41,7 @@ def test_once_all_is_done_what_comes_later_is_another_story() -> None:
     assert trends.seconds_left(trends.recent(done, Sample(30, 1000))) == UNKNOWN
 
 
-def test_what_is_old_is_forgotten() -> None:
+def test_samples_older_than_the_window_are_dropped() -> None:
     kept = trends.recent(samples([(0, 100), (trends.WINDOW_S, 90)]), Sample(trends.WINDOW_S + 1, 80))
     assert [one.at_s for one in kept] == [trends.WINDOW_S, trends.WINDOW_S + 1]
 

@@ -25,7 +25,7 @@ codes = st.builds(
 
 
 @given(codes)
-def test_what_goes_in_comes_out(code: JoinCode) -> None:
+def test_a_join_code_decodes_to_what_was_encoded(code: JoinCode) -> None:
     assert decoded(encoded(code)) == code
 
 
@@ -45,7 +45,7 @@ def test_a_letter_that_is_missing_or_another_is_noticed(data: st.DataObject) -> 
 
 
 @given(st.text() | st.text().map("join1-".__add__) | st.binary().map(lambda junk: f"join1-{junk.hex()}"))
-def test_what_is_none_is_refused(told: str) -> None:
+def test_text_that_is_no_join_code_is_refused(told: str) -> None:
     with pytest.raises(JoinCodeUnreadable):
         decoded(told)
 

@@ -417,7 +417,7 @@ def test_a_bad_copy_is_looked_at_again_only_while_nothing_better_can_be_read(dat
     assert database.read(copies.doubts, 10) == []
 
 
-def test_doubts_that_stay_do_not_starve_the_others(database: Meta, alice: Caller) -> None:
+def test_every_doubtful_copy_gets_its_turn_to_be_checked(database: Meta, alice: Caller) -> None:
     chunks = {put(database, alice, "node1") for _ in range(8)}
     for chunk_id in chunks:
         database.lose(chunk_id, "node1")

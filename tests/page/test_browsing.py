@@ -76,7 +76,7 @@ def test_a_mouse_sorts_selects_and_drags(visit, user):
     assert (name, saved.read_bytes()) == ("f2", b"f2")
 
 
-def test_the_keyboard_alone_does_it(visit, user):
+def test_files_can_be_browsed_and_previewed_by_keyboard_alone(visit, user):
     store(user, "a.txt", "b.txt", "c.txt", "d.txt", folder=user.mkdir("docs"))
     tab = visit(user)
     expect(tab.row("docs")).to_be_focused()

@@ -17,7 +17,7 @@ def address_in(tab):
 
 
 @pytest.mark.parametrize("how", [("desktop", "en"), pytest.param(("phone", "fr"), marks=pytest.mark.soak)])
-def test_two_people_and_a_stranger(visit, user, calm, how):
+def test_a_share_reaches_another_user_and_a_link_a_stranger_until_it_ends(visit, user, calm, how):
     user.upload("lease.txt", b"signed")
     folder, bob = user.mkdir("Bills"), someone(calm)
     alice = visit(user, "/", *how, permissions=CLIPBOARD, timezone_id="Africa/Douala")

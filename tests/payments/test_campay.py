@@ -198,7 +198,7 @@ def test_a_number_whose_transaction_goes_its_way(server: SandboxServer, number: 
     ]
 
 
-def test_a_number_that_stays_pending(server: SandboxServer) -> None:
+def test_a_pending_sandbox_number_stays_pending_until_it_is_settled(server: SandboxServer) -> None:
     reference = collect(server.settings(), "237670000012", payment_id="p-12").reference
     becomes(server.settings(), collect(server.settings(), "237670000019").reference, "SUCCESSFUL")
     assert becomes(server.settings(), reference, "PENDING")
@@ -232,7 +232,7 @@ def test_a_number_that_is_refused_for_its_balance(server: SandboxServer) -> None
     assert server.sandbox.transactions == {}
 
 
-def test_a_number_whose_amount_differs(server: SandboxServer) -> None:
+def test_a_sandbox_number_can_succeed_with_another_amount(server: SandboxServer) -> None:
     record = transaction(server.settings(), collect(server.settings(), "237690000021").reference)
     assert record is not None
     assert (record.amount_xaf, record.status) == (11, "SUCCESSFUL")
@@ -312,7 +312,7 @@ def test_a_page_that_is_not_campays_is_no_answer_about_a_transaction(odd: HTTPSe
 # Tokens
 
 
-def test_one_token_serves_all(server: SandboxServer) -> None:
+def test_concurrent_calls_fetch_one_token(server: SandboxServer) -> None:
     async def often(campay: Campay) -> None:
         await asyncio.gather(*(campay.balance() for _ in range(8)))
 
@@ -398,7 +398,7 @@ def test_who_waited_for_a_token_in_vain_does_not_ask_again() -> None:
 # Unexpected replies to /collect/
 
 
-def test_what_is_sent_to_collect(odd: HTTPServer) -> None:
+def test_a_collect_request_carries_amount_phone_reference_and_token(odd: HTTPServer) -> None:
     odd.expect_request("/api/collect/").respond_with_json({"reference": "r-1", "ussd_code": None, "operator": "mtn"})
     assert collect(settings(odd.port)) == Collected("r-1", "")
     request = odd.log[-1][0]
@@ -672,7 +672,9 @@ def over_tls(server: HTTPServer, authority: Certificate | None) -> Settings:
 
 
 @pytest.mark.parametrize("secure", ["good"], indirect=True)
-def test_a_certificate_that_is_trusted(secure: HTTPServer, certificates: dict[str, Certificate]) -> None:
+def test_a_server_with_a_trusted_certificate_is_accepted(
+    secure: HTTPServer, certificates: dict[str, Certificate]
+) -> None:
     assert collect(over_tls(secure, certificates["good"])).reference == "r-1"
 
 
@@ -727,7 +729,7 @@ def test_what_was_asked_for_is_done_though_its_caller_leaves(server: SandboxServ
     assert server.sandbox.requests["/collect/"] == 1
 
 
-def test_who_is_closed_ends_what_is_under_way() -> None:
+def test_closing_the_client_ends_its_running_requests() -> None:
     begun = threading.Event()
 
     def stay(line: socket.socket) -> None:

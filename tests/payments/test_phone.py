@@ -34,7 +34,7 @@ DIGITS = st.from_regex(r"6[0-9]{8}", fullmatch=True, alphabet="0123456789")
         "tel:+237670000001",
     ],
 )
-def test_any_usual_way_of_writing_is_one_number(typed: str) -> None:
+def test_every_usual_notation_gives_the_same_phone_number(typed: str) -> None:
     assert normalised(typed) == "237670000001"
 
 

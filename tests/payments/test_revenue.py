@@ -39,7 +39,7 @@ def test_the_best_day_has_the_longest_bar_and_the_others_their_share() -> None:
     assert second.count(FULL) // 3 == first.count(FULL) > 0
 
 
-def test_what_is_more_than_nothing_can_be_seen() -> None:
+def test_the_smallest_revenue_still_gets_a_visible_bar() -> None:
     assert bar(1, 1_000_000_000, 20) == "▏"
     assert bar(0, 1000, 20) == ""
 

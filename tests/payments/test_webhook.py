@@ -87,7 +87,9 @@ WAYS = [in_query, in_query_of_post, in_form, in_json]
 
 
 @pytest.mark.parametrize("way", WAYS)
-def test_who_is_signed_rings_however_the_parameters_come(receiver: Receiver, url: str, way: Callable[..., int]) -> None:
+def test_a_signed_call_is_accepted_however_its_parameters_arrive(
+    receiver: Receiver, url: str, way: Callable[..., int]
+) -> None:
     assert way(url, {**TOLD, "signature": signature()}) == 200
     assert receiver.rung == [("p-1", "r-1")]
 
@@ -145,7 +147,7 @@ def test_who_calls_too_often_waits(receiver: Receiver) -> None:
     assert len(receiver.rung) == 3
 
 
-def test_bad_signatures_count_as_calls_too(receiver: Receiver) -> None:
+def test_bad_signatures_count_towards_the_rate_limit(receiver: Receiver) -> None:
     with serving(build_app(receiver, WEBHOOK_KEY, 2)) as port:
         url = f"http://{HOST}:{port}/webhooks/campay"
         assert [in_query(url, TOLD) for _ in range(3)] == [403, 403, 429]
@@ -176,7 +178,7 @@ def test_while_the_database_is_away_campay_is_asked_to_call_again(receiver: Rece
     assert in_query(url, {**TOLD, "signature": signature()}) == 200
 
 
-def test_there_is_nothing_else(receiver: Receiver, url: str) -> None:
+def test_other_paths_and_methods_are_refused(receiver: Receiver, url: str) -> None:
     site = url.removesuffix("/webhooks/campay")
     for path in ("/", "/webhooks", "/webhooks/campay/", "/webhooks/campay/x", "/docs", "//"):
         assert requests.get(site + path, timeout=10, allow_redirects=False).status_code == 404

@@ -141,7 +141,7 @@ def test_only_after_a_node_has_answered_do_the_rows_go(database: Meta, alice: Ca
     assert database.events("chunks.collected") == 1
 
 
-def test_no_answer_is_no_event(database: Meta, alice: Caller) -> None:
+def test_confirming_no_deleted_chunks_records_no_event(database: Meta, alice: Caller) -> None:
     database.run(orphans.confirm_deleted, "node1", [])
     assert database.events("chunks.collected") == 0
 

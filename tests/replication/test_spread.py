@@ -75,7 +75,9 @@ def test_never_fewer_copies_than_wanted_stay(holders: list[str], members: dict[s
 
 @FEW
 @given(HOLDERS, clusters(), st.integers(1, 4))
-def test_what_is_surplus_goes_whole(holders: list[str], members: dict[str, Member], wanted: int) -> None:
+def test_removing_the_surplus_leaves_exactly_the_wanted_copies(
+    holders: list[str], members: dict[str, Member], wanted: int
+) -> None:
     going = surplus(holders, members, wanted)
     if len(stay(holders, members, [])) >= wanted:
         left = [one for one in holders if one in members and members[one].is_online and one not in going]

@@ -122,7 +122,7 @@ def test_the_root_folder_is_not_shared(database: Meta, alice: Caller, bob: Calle
         share(database, alice, entry_id and alice.root_id, bob)
 
 
-def test_an_end_lies_ahead(database: Meta, alice: Caller, bob: Caller) -> None:
+def test_a_share_cannot_expire_in_the_past(database: Meta, alice: Caller, bob: Caller) -> None:
     file_id = database.put(alice, "a", 1)
     existing = share(database, alice, file_id, bob)
     with pytest.raises(InvalidField, match="until"):

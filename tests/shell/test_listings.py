@@ -98,7 +98,7 @@ def test_a_long_name_that_is_shared_twice_stays_a_name() -> None:
 
 
 @given(st.lists(st.integers()))
-def test_only_the_last_is_told_to_be_it(things: list[int]) -> None:
+def test_with_last_marks_only_the_last_item(things: list[int]) -> None:
     told = list(with_last(things))
     assert [thing for thing, _ in told] == things
     assert [is_last for _, is_last in told] == [False] * (len(things) - 1) + [True] * bool(things)
@@ -140,7 +140,9 @@ def test_what_is_no_size_is_refused(word: str) -> None:
         ([".profile"], None, (".", ".profile")),
     ],
 )
-def test_find_knows_where_from_what(words: list[str], name: str | None, meant: tuple[str, str]) -> None:
+def test_find_tells_the_folder_from_the_pattern_in_its_arguments(
+    words: list[str], name: str | None, meant: tuple[str, str]
+) -> None:
     assert split_words(words, name) == meant
 
 

@@ -41,7 +41,7 @@ def test_a_bar_tells_name_share_and_size_on_stderr(monkeypatch: pytest.MonkeyPat
     assert "50%" in stderr.getvalue()
 
 
-def test_the_speed_is_that_of_the_last_seconds() -> None:
+def test_the_speed_counts_only_the_bytes_of_the_last_seconds() -> None:
     pace = SpeedMeter()
     assert pace.speed(0) is None
     pace.moved(1000)

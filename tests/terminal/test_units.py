@@ -69,5 +69,5 @@ def test_a_time_on_the_wire_is_the_stored_one_to_the_millisecond(micros: int) ->
     assert timedelta(0) <= exact - read_back < timedelta(milliseconds=1)
 
 
-def test_never_is_an_empty_text() -> None:
+def test_a_missing_time_is_formatted_as_empty_text() -> None:
     assert rfc3339(None) == ""

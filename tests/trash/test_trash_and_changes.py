@@ -46,7 +46,7 @@ def versions_of(user: User, file_id: str) -> list[pb.VersionEntry]:
     return list(call(user, pb.ListVersionsRequest(file_id=file_id)).versions)
 
 
-def test_a_day_in_a_drive(anna: User) -> None:
+def test_moves_copies_and_restores_in_a_row_keep_contents_and_quota_right(anna: User) -> None:
     photos = anna.mkdir("photos")
     file_id = anna.upload("a.jpg", b"first", folder=photos).file_id
     anna.upload("a.jpg", b"second", folder=photos)

@@ -121,7 +121,7 @@ def test_a_changed_file_stays_closed_to_others(config: Config, name: str) -> Non
     assert {stat.S_IMODE(path.stat().st_mode) for path in folder_of(config).glob("*.key")} == {0o600}
 
 
-def test_two_who_add_at_once_both_do(config: Config) -> None:
+def test_secrets_that_are_added_at_the_same_time_are_all_kept(config: Config) -> None:
     with ThreadPoolExecutor(8) as threads:
         added = list(threads.map(lambda _: SecretFile(config, "cluster").add()[0], range(16)))
     assert sorted(added) == sorted(prints(config, "cluster")[1:])

@@ -240,7 +240,7 @@ def test_a_file_that_is_spoilt_meanwhile_leaves_the_secret_in_use_and_mends(
     assert list(secret.accepted) == [SECOND, was]
 
 
-def test_where_a_secret_is_kept(config: Config, tmp_path: Path) -> None:
+def test_a_secret_is_in_its_named_file_else_the_settings_else_the_default_file(config: Config, tmp_path: Path) -> None:
     assert file_of(config, MASTER) == folder_of(config) / "master.key"
     assert file_of(Config(encryption=Encryption(master_key=KEY)), MASTER) is None
     named = Config(encryption=Encryption(master_key=KEY, master_key_file=str(tmp_path / "m")))
