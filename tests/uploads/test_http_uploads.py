@@ -190,6 +190,14 @@ def test_every_byte_of_a_part_of_any_length_is_acknowledged(calm_on_either: Clus
     assert tails(upload) == []
 
 
+@pytest.mark.parametrize("pieces", [[b"abcdef"], [b"abc", b"def"]])
+def test_a_part_without_a_length_that_exceeds_the_file_is_not_cut_short(browser: Browser, pieces: list[bytes]) -> None:
+    upload = Upload(browser, b"xyz")
+    assert upload.send(0, 3, iter(pieces)).status_code == 400
+    assert upload.offset() == 0
+    upload.finish()
+
+
 def test_the_database_holds_a_short_part_encrypted(browser: Browser) -> None:
     upload = Upload(browser, b"a secret " * 100)
     upload.send(0, 600)

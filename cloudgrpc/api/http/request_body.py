@@ -14,11 +14,11 @@ NOTHING = memoryview(b"")
 
 
 class RequestBody:
-    """The first `length` bytes of a body, or all of it if that is None."""
+    """A body of at most `max_bytes`, or of any length if that is None."""
 
-    def __init__(self, request: Request, length: int | None = None) -> None:
+    def __init__(self, request: Request, max_bytes: int | None = None) -> None:
         self._receive = request.receive
-        self._left = length
+        self._left = max_bytes
         self._has_more = True
         self._is_broken = False
         self._waits_since: float | None = None
@@ -32,12 +32,16 @@ class RequestBody:
         """Return the next bytes, or none at the end.
 
         A connection that breaks looks like the end, too. So the caller must know how much has to come.
+        Raises: InvalidField if the body is too long, before its last allowed byte is returned.
         """
-        while self._has_more and self._left != 0:
+        while self._has_more:
             data = await self._next()
             if self._left is not None:
-                data = data[: self._left]
                 self._left -= len(data)
+                while self._has_more and not self._left:
+                    self._left -= len(await self._next())
+                if self._left < 0:
+                    raise InvalidField(field="body", reason="is longer than the rest of the file")
             if data:
                 return data
         return NOTHING
@@ -48,11 +52,6 @@ class RequestBody:
         if self._is_broken:
             raise InvalidField(field="body", reason="is not complete")
         return data
-
-    async def skip_rest(self) -> None:
-        """Read what follows, so that the client gets the response and can use the connection again."""
-        while self._has_more:
-            await self._next()
 
     async def _next(self) -> memoryview:
         self._waits_since = time.monotonic()

@@ -217,7 +217,6 @@ class TusUploads:
         finally:
             if self._senders.get(session.upload_id) is sender:
                 del self._senders[session.upload_id]
-        await body.skip_rest()
         return progress
 
 
