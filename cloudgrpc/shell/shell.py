@@ -30,6 +30,7 @@ from cloudgrpc.errors import (
     Unexpected,
     UsageWrong,
 )
+from cloudgrpc.network import rpc
 from cloudgrpc.shell.command_table import NAMES, CommandGroup, CommandTable
 from cloudgrpc.shell.lines import LOCAL, split_line
 from cloudgrpc.terminal import render
@@ -64,7 +65,7 @@ class Shell:
         self._store = store
         self._key = SignIn(KEY_HOLDER, key) if key else None
         self._user = AtStdin()
-        self._outages = Outages(gateway, chosen_retry_s(), self._user.tell, math.inf if can_ask() else DEFAULT_RETRY_S)
+        self._outages = Outages(gateway, self._retry_s(), self._user.tell, math.inf if can_ask() else DEFAULT_RETRY_S)
         self._sign_in = SignInFlow(gateway, store, self._user)
         self._folders: dict[str, WorkingFolder] = {}  # current folder of each user, by e-mail address
         self.commands = CommandTable(self._parts())
@@ -91,6 +92,12 @@ class Shell:
         sign_in = self._signed_in()
         session = self._session() if is_patient else Session(self.gateway, sign_in.session_token)
         return Places(session, self._working(sign_in.email))
+
+    def _retry_s(self) -> float | None:
+        """Return how long to wait even for the first answer. A stored sign-in proves that the address is right."""
+        chosen_s = chosen_retry_s()
+        is_known_line = not self._key and self._known() and not rpc.are_loopback(self.gateway.address)
+        return math.inf if chosen_s is None and can_ask() and is_known_line else chosen_s
 
     def _working(self, email: str) -> WorkingFolder:
         from cloudgrpc.client.places import WorkingFolder

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import os
+import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
 from typing import TYPE_CHECKING
@@ -11,10 +12,11 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc import AsyncDrive, Drive, errors
+from cloudgrpc.client.session import SignIn
 from cloudgrpc.client.transfers import retries
 from cloudgrpc.errors import Exit
 from support.clients.shell_user import Person
-from support.program import PATIENCE_S
+from support.program import HOST, PATIENCE_S
 from support.servers.tcp_proxy import Line
 
 if TYPE_CHECKING:
@@ -160,6 +162,22 @@ def test_the_shell_at_a_terminal_says_that_it_waits_and_continues(person: Person
     terminal.expect_exact(BACK)
     assert terminal.left() == Exit.OK
     assert user.download(user.resolve("/film.bin").file.file_id) == content
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="needs 0.0.0.0 as a name for this machine that is no loopback")
+def test_a_terminal_waits_from_the_start_for_a_distant_gateway_where_it_is_signed_in(
+    calm: Cluster, tmp_path: Path, line: Line, user: User
+) -> None:
+    distant = line.address.replace(HOST, "0.0.0.0")
+    person = Person(calm, tmp_path, gateway=distant)
+    person.environment["CLOUDGRPC_CLUSTER_ALLOW_PLAINTEXT"] = "true"
+    person.store.remember(distant, SignIn(user.email, user.token))
+    line.drop()
+    terminal = person.terminal("mkdir", "/new")
+    terminal.expect_exact("Ctrl-C stops")
+    line.is_down = False
+    assert terminal.left() == Exit.OK
+    assert user.resolve("/new").HasField("folder")
 
 
 @pytest.mark.parametrize("seconds", ["soon", "-1", "nan"])
