@@ -3,9 +3,12 @@
 from __future__ import annotations
 
 import asyncio
+import socket
+import struct
+import sys
 import time
 from collections import deque
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
@@ -16,6 +19,7 @@ STALLED_S = 120.0  # how long a client may read nothing of a response; transfers
 MIN_BYTES_PER_S = 1000  # a slower transfer falls behind
 SENDING_S = 30.0  # how long a large write may take to reach a phone, during which nothing shows progress
 WORKING_WEIGHT = 0.05  # of the time in which the client waits for the server
+BYTES_ACKED = struct.Struct("120xQ")  # in Linux's tcp_info
 
 
 class ClientSocket(asyncio.Protocol):
@@ -25,6 +29,7 @@ class ClientSocket(asyncio.Protocol):
         self.endpoints = endpoints
         self.is_idle = True  # no request is being answered
         self._transport: Any = None
+        self._socket: Any = None
         self._received = deque[bytes]()
         self._offset = 0  # in the first of them
         self._ahead_bytes = 0
@@ -81,14 +86,25 @@ class ClientSocket(asyncio.Protocol):
 
     async def drain(self) -> None:
         """Wait until the client can take more. Raises: CancelledError if it has left or takes nothing."""
-        if not self._writable.is_set():
-            timer = asyncio.get_running_loop().call_later(STALLED_S, self.abort)
-            try:
-                await self._writable.wait()
-            finally:
-                timer.cancel()
+        await self._wait_while_delivering(self._writable)
         if self._transport.is_closing():
             raise asyncio.CancelledError
+
+    def delivered_bytes(self) -> int:
+        """Return how much the client has acknowledged, or 0 if the system does not tell.
+
+        The buffers of TLS and the kernel hold megabytes, so a slow client makes progress long before a write returns.
+        """
+        if sys.platform == "linux" and not self._lost.is_set():
+            with suppress(OSError, ValueError, struct.error):  # the socket may have been closed a moment ago
+                info = self._socket.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, BYTES_ACKED.size)
+                return int(BYTES_ACKED.unpack(info)[0])
+        return 0
+
+    async def finish(self) -> None:
+        """Close the connection, and wait until what was written has left."""
+        self.close()
+        await self._wait_while_delivering(self._lost)
 
     def cancel_when_lost(self, task: asyncio.Task[Any] | None) -> None:
         self._responding = task
@@ -106,7 +122,7 @@ class ClientSocket(asyncio.Protocol):
             self._transport.abort()
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        self._transport = transport
+        self._transport, self._socket = transport, transport.get_extra_info("socket")
 
     def data_received(self, data: bytes) -> None:
         self._received.append(data)
@@ -124,6 +140,18 @@ class ClientSocket(asyncio.Protocol):
 
     def resume_writing(self) -> None:
         self._writable.set()
+
+    async def _wait_while_delivering(self, event: asyncio.Event) -> None:
+        """Wait for an event, and end the connection if the client receives nothing meanwhile."""
+        while not event.is_set():
+            before = self.delivered_bytes()
+            try:
+                async with asyncio.timeout(STALLED_S):
+                    await event.wait()
+            except TimeoutError:
+                if self.delivered_bytes() <= before:
+                    self.abort()
+                    raise asyncio.CancelledError from None
 
     def _count_ahead(self, change_bytes: int) -> None:
         was_full = self._ahead_bytes > AHEAD_BYTES

@@ -111,6 +111,7 @@ class _Exchange:
             "query_string": query,
             "headers": headers,
             "cloudgrpc.abort": self._client.abort,  # the payment sandbox simulates lost answers with it
+            "cloudgrpc.delivered_bytes": self._client.delivered_bytes,
             **self._client.endpoints,
         }
 
@@ -186,6 +187,8 @@ class _Exchange:
             self._write(*events, h11.EndOfMessage())
 
     def _begin(self, status: int, headers: list[tuple[bytes, bytes]]) -> None:
+        if self._http.they_are_waiting_for_100_continue:  # the body may never come: RFC 9110, 10.1.1
+            headers.append((b"connection", b"close"))
         headers.append((b"date", formatdate(usegmt=True).encode()))
         self._unsent = self._http.send(h11.Response(status_code=status, headers=headers, reason=PHRASES[status]))
 

@@ -18,7 +18,7 @@ from cloudgrpc.errors import PortInUse
 from cloudgrpc.network import rpc
 from cloudgrpc.network.tls_contexts import server_context
 from cloudgrpc.servers import http_connection
-from cloudgrpc.servers.client_socket import STALLED_S, ClientSocket
+from cloudgrpc.servers.client_socket import ClientSocket
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -33,6 +33,7 @@ MAX_CONNECTIONS = 2000
 BACKLOG = 1024
 RETRY_S = 0.1  # after a failure to accept, as when descriptors have run out
 STOP_S = 1.0
+TLS_CLOSING_S = 3600.0  # includes sending the end of a response; `ClientSocket.finish` ends a stalled one sooner
 MIN_WASTED_S = 0.01  # among connections that are all busy, the number of each address decides
 
 
@@ -137,7 +138,7 @@ class HttpListener:
                 del self._by_address[connection.address]
 
     async def _serve(self, accepted: socket.socket, client: ClientSocket) -> None:
-        timeouts = {"ssl_handshake_timeout": http_connection.HEADERS_S, "ssl_shutdown_timeout": STALLED_S}
+        timeouts = {"ssl_handshake_timeout": http_connection.HEADERS_S, "ssl_shutdown_timeout": TLS_CLOSING_S}
         tls: Any = {"ssl": self._context, **timeouts} if self._context else {}
         try:
             with suppress(OSError):  # the client has left, is late, or failed its handshake
@@ -146,7 +147,6 @@ class HttpListener:
                 await http_connection.serve(self._app, client)
                 await client.drain()
                 with client.idle():
-                    client.close()
-                    await asyncio.wait_for(client.wait_lost(), STALLED_S)
+                    await client.finish()
         finally:
             client.abort()

@@ -92,6 +92,13 @@ def test_a_client_that_asks_first_is_invited_to_send_its_body(port):
         assert b"</a a>" in reader.read()
 
 
+def test_a_client_that_asked_first_and_was_not_invited_is_told_that_the_connection_ends(port):
+    # Otherwise it must send the whole body, or its next request is taken for that body.
+    with socket.create_connection((HOST, port), PATIENCE_S) as line:
+        line.sendall(PUT + b"Unread: 1\r\nExpect: 100-continue\r\nContent-Length: 1\r\n\r\n")
+        assert b"connection: close" in line.recv(1000).lower()
+
+
 def test_a_request_may_name_its_whole_address(port):
     assert answers(port, LAST.replace(b"/last", b"http://x/last?a")) == [b"/last "]
 

@@ -178,6 +178,20 @@ def test_readers_that_stall_hold_neither_others_nor_memory(make_cluster: Callabl
     assert all(len(rest(line)) < size for line in lines)
 
 
+@pytest.mark.skipif(sys.platform != "linux", reason="only Linux tells how much a client has received")
+def test_a_reader_that_needs_long_for_one_piece_is_not_a_silent_one(make_cluster: Callable[..., Cluster]) -> None:
+    cluster = make_cluster(nodes=1, web_port=free_port(), drive_silence_s=2, cluster_node_timeout_s=20)
+    user, data = someone(cluster), content(3 * CHUNK)
+    browser, file = Browser(user), {"fileId": user.upload("film.mp4", data).file_id}
+    heads = (f"GET {target} HTTP/1.0" for target in (path(file), f"/zip?id={file['fileId']}"))
+    received = {browser.connect(head, receive_buffer=4096): b"" for head in heads}
+    for _ in range(60):  # 20 kB a second, for three times the limit on silence
+        time.sleep(0.1)
+        for line in received:
+            received[line] += line.recv(2000)
+    assert all(data in start + rest(line) for line, start in received.items())
+
+
 def test_a_response_stops_when_its_reader_leaves() -> None:
     async def check() -> None:
         stopped = asyncio.Event()

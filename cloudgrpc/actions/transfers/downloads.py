@@ -162,11 +162,12 @@ class Downloads:
     async def date_history(self, opened: Opened) -> DateHistory:
         return await self._db.read(dates.history, opened.reader, opened.file)
 
-    async def send(self, opened: Opened, write: Write) -> None:
+    async def send(self, opened: Opened, write: Write, delivered_bytes: Callable[[], int] = lambda: 0) -> None:
         """Send the bytes in pieces to `write`, which returns when the client can take more.
 
         A client that takes nothing for a moment gives its slots of the budget to others. When it continues, the next
         chunks are fetched again. So stalled clients delay no other transfer and take no memory.
+        A client is not silent while `delivered_bytes()` grows, however long one piece takes.
         Raises: DataLost (no good copy of a chunk exists), CopiesUnreachable, Missing (purged meanwhile), PeerSilent,
             and what `access.check_download` raises.
         """
@@ -184,7 +185,7 @@ class Downloads:
         while not place.is_at_end:
             stalled = await self._send_until_stalled(chunks, place, counted)
             if stalled is not None:
-                await self._wait_for_reader(stalled)
+                await self._wait_for_reader(stalled, delivered_bytes)
 
     async def small(self, opened: Opened) -> bytes | None:
         """Return the bytes at once if a stalled client may hold as many anyway, else None. Raises: as `send`."""
@@ -215,10 +216,13 @@ class Downloads:
                         return writing
         return None
 
-    async def _wait_for_reader(self, writing: asyncio.Task[None]) -> None:
-        if not await _done_within(writing, self._silence_s):
-            writing.cancel()
-            raise PeerSilent(seconds=self._silence_s)
+    async def _wait_for_reader(self, writing: asyncio.Task[None], delivered_bytes: Callable[[], int]) -> None:
+        before = delivered_bytes()
+        while not await _done_within(writing, self._silence_s):
+            if (delivered := delivered_bytes()) <= before:
+                writing.cancel()
+                raise PeerSilent(seconds=self._silence_s)
+            before = delivered
 
     async def read(self, chunks: Chunks, position: int) -> AsyncGenerator[tuple[Piece, Bytes]]:
         """Yield the chunks from `position` on, in order. The caller must close the generator.

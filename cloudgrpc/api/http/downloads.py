@@ -73,9 +73,6 @@ class FileDownload:
             return Response(content, status, headers)
 
         async def write_body(write: Write) -> None:
-            async def write_piece(piece: memoryview) -> None:
-                await write(piece)
-
-            await self._downloads.send(opened, write_piece)
+            await self._downloads.send(opened, write, write.delivered_bytes)
 
         return StreamedResponse(write_body, {**headers, "Content-Length": str(opened.length)}, status)

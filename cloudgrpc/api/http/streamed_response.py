@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from starlette.responses import Response
@@ -12,7 +13,17 @@ if TYPE_CHECKING:
     from starlette.types import Receive, Scope, Send
 
     Buffer = bytes | memoryview
-    Write = Callable[[Buffer], Awaitable[None]]
+
+
+@dataclass(frozen=True)
+class Write:
+    """Sends a piece of a body. `delivered_bytes` grows while the client receives, also within one piece."""
+
+    send: Callable[[Buffer], Awaitable[None]]
+    delivered_bytes: Callable[[], int]
+
+    def __call__(self, data: Buffer) -> Awaitable[None]:
+        return self.send(data)
 
 
 class StreamedResponse(Response):
@@ -39,5 +50,5 @@ class StreamedResponse(Response):
 
         await send({"type": "http.response.start", "status": self.status_code, "headers": self.raw_headers})
         if scope["method"] != "HEAD":
-            await self._write_body(write)
+            await self._write_body(Write(write, scope["cloudgrpc.delivered_bytes"]))
         await send({"type": "http.response.body", "body": b"", "more_body": False})

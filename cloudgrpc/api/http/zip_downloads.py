@@ -115,13 +115,14 @@ class ZipDownload:
                 file.write(piece)
                 await output.send()
 
-            await self._downloads.send(opened, write_piece)
+            await self._downloads.send(opened, write_piece, output.delivered_bytes)
 
 
 class _Output:
     """What an archive is written to. It cannot seek, and holds what was not sent yet."""
 
     def __init__(self, write: Write) -> None:
+        self.delivered_bytes = write.delivered_bytes
         self._write = write
         self._waiting: list[Buffer] = []
 

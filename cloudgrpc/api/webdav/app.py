@@ -61,11 +61,11 @@ class DavApp:
         elif not f"{path}/".startswith(f"{headers.ROOT}/"):
             await self._others(scope, receive, send)
         elif verb not in self._methods:
-            await _report(Request(scope), NotOffered(method=verb[:100]))(scope, receive, send)
+            await _report(NotOffered(method=verb[:100]))(scope, receive, send)
         else:
             (method, name), request = self._methods[verb], Request(scope, receive, send)
             rpc = f"FileService/{name}"
-            await self._calls.run(request, rpc, partial(self._respond, method, rpc), send, partial(_report, request))
+            await self._calls.run(request, rpc, partial(self._respond, method, rpc), send, _report)
 
     async def _respond(self, method: Method, rpc: str, request: Request) -> Response:
         caller = await self._accounts.key_holder(headers.key_of(request))
@@ -75,8 +75,8 @@ class DavApp:
         return await method(request, DavRequest(caller, names, headers.conditions_of(request, names)))
 
 
-def _report(request: Request, error: CloudError) -> Response:
+def _report(error: CloudError) -> Response:
     response = replies.failure(error)
-    if "expect" in request.headers or isinstance(error, BodyTooLarge | PeerSilent):
-        response.headers["Connection"] = "close"  # the rest of the body may never come
+    if isinstance(error, BodyTooLarge | PeerSilent):
+        response.headers["Connection"] = "close"  # the rest of the body is not read
     return response
