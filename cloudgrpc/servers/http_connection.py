@@ -27,6 +27,8 @@ LINGER_S = 1.0  # before a connection ends with unread bytes, which would reset 
 # h11 parses all headers or trailers in one go. So it gets small steps wherever it could find too many of them.
 SMALL_STEP_BYTES, LARGE_STEP_BYTES, STEP_LINES = 2 << 10, 128 << 10, 5000
 EVENTS_PER_TURN = 64  # then other connections run, because a body may consist of chunks of one byte
+# Tiny chunks cost much time for little traffic. So an unwanted body is skipped only while its pieces are larger.
+SKIPPED_PIECES, PIECE_COST_BYTES = 256, 256
 PHRASES = {status.value: status.phrase.encode() for status in HTTPStatus}
 
 
@@ -79,11 +81,13 @@ class _Exchange:
 
     async def _skip_body(self) -> None:
         """Read what the app has left, because many clients read no response before they have sent everything."""
+        credit_bytes = SKIPPED_PIECES * PIECE_COST_BYTES
         with self._client.idle():
             async with asyncio.timeout(None if self._http.our_state is h11.DONE else LINGER_S):
-                while self._http.their_state is h11.SEND_BODY:
+                while self._http.their_state is h11.SEND_BODY and credit_bytes > 0:
                     async with asyncio.timeout(HEADERS_S):
-                        await self._next_event()
+                        event = await self._next_event()
+                    credit_bytes += (len(event.data) if isinstance(event, h11.Data) else 0) - PIECE_COST_BYTES
 
     def _scope(self, request: h11.Request) -> Scope:
         """Describe a request for the app. Raises: RemoteProtocolError."""

@@ -5,6 +5,7 @@ The tests read the CPU time of the loop's thread, which other processes on the m
 
 from __future__ import annotations
 
+import select
 import socket
 import sys
 from contextlib import suppress
@@ -168,14 +169,23 @@ def test_forms_xml_and_headers_with_very_many_elements_are_refused_cheaply(clust
 
 
 def test_a_body_in_chunks_of_one_byte_does_not_hold_up_another_request(cluster: Cluster) -> None:
-    head = b"PUT /dav/a HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n"
-    other = WebClient(cluster)
+    dav, other = Dav(cluster.enroll("chunks@example.com")), WebClient(cluster)
     assert other.get("/").ok
-    with socket.create_connection((HOST, int(str(cluster.settings["web_port"]))), PATIENCE_S) as line:
-        line.sendall(head + b"1\r\na\r\n" * 100_000 + b"0\r\n\r\nGET /dav HTTP/1.1\r\nHost: x\r\n\r\n")
-        answers = line.recv(10_000)
+    with dav.connect("PUT /dav/a HTTP/1.1\r\nTransfer-Encoding: chunked\r\nExpect: 100-continue") as line:
+        assert line.recv(100).startswith(b"HTTP/1.1 100")
+        line.sendall(b"1\r\na\r\n" * 30_000 + b"0\r\n\r\n")
         assert other.get("/").ok
-        with suppress(BlockingIOError):
-            line.setblocking(False)
-            answers += line.recv(10_000)
-        assert answers.count(b"HTTP/1.1 401") == 1  # the gateway is still reading the chunks
+        assert not select.select([line], [], [], 0)[0]  # the gateway is still reading the chunks
+        assert line.recv(100).startswith(b"HTTP/1.1 201")
+
+
+def test_a_refused_body_in_chunks_of_one_byte_is_not_read_to_its_end(cluster: Cluster) -> None:
+    def put() -> None:
+        head = b"PUT /dav/a HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\nConnection: close\r\n\r\n"
+        with socket.create_connection((HOST, int(str(cluster.settings["web_port"]))), PATIENCE_S) as line:
+            line.sendall(head + b"1\r\na\r\n" * 20_000 + b"0\r\n\r\n")
+            with suppress(ConnectionError):
+                while line.recv(10_000):
+                    pass
+
+    assert_cheap(cluster, {"chunks": put})
