@@ -12,10 +12,24 @@ import requests
 from cloudgrpc import Drive
 from cloudgrpc.errors import Exit
 from cloudgrpc.pb import cloud_storage_pb2 as pb
+from support.clients.cookie_client import Browser
 from support.clients.dav_client import Dav
-from support.clients.file_transfers import arrived, data, limit_quota, metadata, send, someone, versions_of
+from support.clients.direct_client import upload_claiming
+from support.clients.file_transfers import (
+    CHUNK,
+    arrived,
+    content,
+    data,
+    digest,
+    limit_quota,
+    metadata,
+    send,
+    someone,
+    versions_of,
+)
 from support.clients.grpc_user import CALL_S, refused, small_file
 from support.clients.shell_user import Person
+from uploads.test_http_uploads import Upload
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -299,6 +313,25 @@ def test_auto_free_serves_every_way_of_adding_data(full: User, way: str) -> None
     assert (past(full), full.storage().used_bytes) == ((["/t2"], 0), 500)
 
 
+@pytest.mark.parametrize("way", ["tus", "direct"])
+def test_auto_free_serves_uploads_in_several_steps(calm: Cluster, way: str) -> None:
+    ada, body = someone(calm), content(2 * CHUNK + 1)
+    discard(ada, "old", len(body))
+    discard(ada, "recent", 1)
+    limit_quota(ada, len(body) + 1)
+    auto_free(ada)
+    if way == "tus":
+        upload = Upload(Browser(ada), body)
+        upload.begin()
+        upload.send(0, CHUNK)
+        assert trash(ada) == ["/recent", "/old"]
+        upload.send(CHUNK)
+    else:
+        upload_claiming(ada, "a.bin", body, digest(body))
+    assert ada.download(ada.resolve("/a.bin").file.file_id) == body
+    assert (trash(ada), calm.used_bytes(ada.email)) == (["/recent"], (len(body) + 1, 0))
+
+
 def test_auto_free_can_give_a_restored_version_the_storage_of_its_original(ada: User) -> None:
     file_id = save(ada, "v", 100, 200)
     limit_quota(ada, 300)
@@ -311,9 +344,9 @@ def test_auto_free_gathers_many_small_items_but_not_the_versions_in_a_deleted_fo
     folder = ada.mkdir("f")
     save(ada, "gone", 50, 50, folder=folder)
     ada.delete(folder, permanent=True)
-    for content in (b"a", b"b"):
-        ada.upload_small(*(small_file(str(number), content) for number in range(40)))
-        ada.upload_small(*(small_file(str(number), content) for number in range(40, 80)))
+    for body in (b"a", b"b"):
+        ada.upload_small(*(small_file(str(number), body) for number in range(40)))
+        ada.upload_small(*(small_file(str(number), body) for number in range(40, 80)))
     for number in range(7):
         discard(ada, f"t{number}", 1)
     ada.delete(save(ada, "newest", 2, 3))

@@ -6,7 +6,6 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
-from functools import cache
 from typing import TYPE_CHECKING, Any
 
 from peewee import fn
@@ -30,7 +29,7 @@ from cloudgrpc.meta.models import Account, Upload
 from cloudgrpc.meta.prepared import Prepared, Records, blank
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
+    from collections.abc import Sequence
 
     from cloudgrpc.meta.files.past import Past
     from cloudgrpc.meta.files.tree import Person
@@ -95,7 +94,7 @@ def end_purged_credits(owner_id: str) -> None:
 def reserve(claims: Sequence[Claim]) -> list[Claim | CloudError]:
     """Reserve quota for each claim that still fits, in order. Return it as it was granted, or the error."""
     before = {owner_id: balance_of(owner_id) for owner_id in {claim.owner_id for claim in claims}}
-    after, outcomes, measure = dict(before), list[Claim | CloudError](), cache(past.measure)
+    after, outcomes = dict(before), list[Claim | CloudError]()
     for claim in claims:
         balance = after[claim.owner_id]
         if balance.may_reserve(claim.size_bytes, claim.credit_bytes):
@@ -105,7 +104,7 @@ def reserve(claims: Sequence[Claim]) -> list[Claim | CloudError]:
             after[claim.owner_id], uncovered_bytes = balance.overdrawing(claim.size_bytes)
             outcomes.append(replace(claim, credit_bytes=uncovered_bytes, has_credit_ended=True))
         else:
-            outcomes.append(_exceeded(balance, claim, claim.size_bytes - claim.credit_bytes, measure))
+            outcomes.append(_exceeded(balance, claim, claim.size_bytes - claim.credit_bytes))
     for owner_id, balance in after.items():
         _add(owner_id, reserved_bytes=balance.reserved_bytes - before[owner_id].reserved_bytes)
     return outcomes
@@ -207,10 +206,8 @@ def _may_overdraw(balance: Balance, claim: Claim, size_bytes: int) -> bool:
     return balance.auto_free and claim.is_by_owner and past.holds(claim.owner_id, balance.lacking_bytes(size_bytes))
 
 
-def _exceeded(
-    balance: Balance, claim: Claim, needed_bytes: int, measure: Callable[[str], Past] = past.measure
-) -> QuotaExceeded:
-    held = measure(claim.owner_id) if claim.is_by_owner else None
+def _exceeded(balance: Balance, claim: Claim, needed_bytes: int) -> QuotaExceeded:
+    held = past.measure(claim.owner_id) if claim.is_by_owner else None
     return _error(claim.name, format_size(needed_bytes), balance.left_bytes, balance, held)
 
 

@@ -4,18 +4,21 @@ from __future__ import annotations
 
 import heapq
 from dataclasses import dataclass
+from functools import lru_cache
+from itertools import accumulate, chain, islice
 from typing import TYPE_CHECKING, Any
 
-from peewee import SQL, fn
+from peewee import SQL, Tuple, fn
 
 from cloudgrpc.meta.db import rows
 from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.models import Account, Entry, Version
+from cloudgrpc.meta.models import Account, Entry, Event, Version
 from cloudgrpc.meta.prepared import Prepared, blank
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+FIRST_ITEMS = 1000
 FIRST_VERSIONS = 64  # each further read of older versions takes eight times as many
 
 
@@ -39,11 +42,23 @@ class Item:
     size_bytes: int
 
 
+@dataclass
+class _Memo:
+    past: Past | None = None
+
+
 def measure(owner_id: str) -> Past:
-    """Add up the drive's past. This reads the whole trash, and the files that were ever replaced."""
-    trash_bytes = sum(tree.bytes_below((Entry.account == owner_id) & Entry.trashed_at.is_null(False)).values())
-    of_all, *of_deleted = (int(query.one(owner_id=owner_id)[0] or 0) for query in (_VERSION_BYTES, _TRASHED, _PURGED))
-    return Past(trash_bytes, of_all - sum(of_deleted))
+    """Add up the drive's past.
+
+    This reads the whole trash, and the files that were ever replaced. A sync program on a full drive is refused for
+    each of its files, inside the writer's transaction, so the result is remembered until the drive changes.
+    """
+    memo = _memo(owner_id)
+    if memo.past is None:
+        trash_bytes = sum(tree.bytes_below((Entry.account == owner_id) & Entry.trashed_at.is_null(False)).values())
+        of_all, *of_deleted = (int(sums.one(owner_id=owner_id)[0] or 0) for sums in (_VERSION_BYTES, _TRASHED, _PURGED))
+        memo.past = Past(trash_bytes, of_all - sum(of_deleted))
+    return memo.past
 
 
 def oldest(owner_id: str, needed_bytes: int) -> list[Item]:
@@ -51,31 +66,39 @@ def oldest(owner_id: str, needed_bytes: int) -> list[Item]:
     found = []
     items = heapq.merge(_trash(owner_id), _versions(owner_id))
     while needed_bytes > 0 and (item := next(items, None)):
-        if item.size_bytes:
-            found.append(item)
-            needed_bytes -= item.size_bytes
+        found.append(item)  # an empty one too, or every later call would read it again
+        needed_bytes -= item.size_bytes
     return found
 
 
 def holds(owner_id: str, needed_bytes: int) -> bool:
-    """Return whether the past holds at least this much. Unlike `measure`, it stops as soon as that is known."""
-    for source in (_trash, _versions):
-        for item in source(owner_id):
-            needed_bytes -= item.size_bytes
-            if needed_bytes <= 0:
-                return True
-    return needed_bytes <= 0
+    """Return whether the past holds at least this much. Its first items mostly tell, which spares `measure`."""
+    if _memo(owner_id).past is None:
+        first = islice(chain(_trash(owner_id), _versions(owner_id)), FIRST_ITEMS)
+        if any(total >= needed_bytes for total in accumulate((item.size_bytes for item in first), initial=0)):
+            return True
+    return measure(owner_id).total_bytes >= needed_bytes
+
+
+def _memo(owner_id: str) -> _Memo:
+    return _memo_of_state(owner_id, *_STATE.one(owner_id=owner_id))
+
+
+@lru_cache(maxsize=1024)
+def _memo_of_state(_owner_id: str, _used_bytes: int, _last_event_id: int | None) -> _Memo:
+    return _Memo()
 
 
 def _trash(owner_id: str) -> Iterator[Item]:
     query = Entry.select(Entry.trashed_at, Entry.entry_id).order_by(Entry.trashed_at, Entry.entry_id)
     query = query.where((Entry.account == owner_id) & Entry.trashed_at.is_null(False))
     # The pages begin small, because each entry may be a large folder that must be added up.
-    start, count = 0, 1
-    while page := rows(query.offset(start).limit(count)):
+    rest, count = query, 1
+    while page := rows(rest.limit(count)):
         sizes = tree.bytes_below(Entry.entry_id.in_([entry_id for _, entry_id in page]))
         yield from (Item(trashed_at, entry_id, "", sizes.get(entry_id, 0)) for trashed_at, entry_id in page)
-        start, count = start + count, min(4 * count, tree.IDS_PER_STATEMENT)
+        rest = query.where(Tuple(Entry.trashed_at, Entry.entry_id) > Tuple(*page[-1]))
+        count = min(4 * count, tree.IDS_PER_STATEMENT)
 
 
 def _versions(owner_id: str) -> Iterator[Item]:
@@ -119,6 +142,12 @@ def _oldest_versions() -> Any:
     )
 
 
+# Every change of a drive records an event, and holds the drive's lock until its commit.
+_STATE = Prepared(
+    lambda: Account.select(
+        Account.used_bytes, Event.select(fn.MAX(Event.event_id)).where(Event.account_id == blank("owner_id"))
+    ).where(Account.account_id == blank("owner_id"))
+)
 _VERSION_BYTES = Prepared(_version_bytes)
 _TRASHED = Prepared(lambda: _version_bytes_below(Entry.trashed_at))
 _PURGED = Prepared(lambda: _version_bytes_below(Entry.purged_at))

@@ -1,0 +1,47 @@
+"""A large trash does not hold up the database's writer, which all accounts share."""
+
+from __future__ import annotations
+
+import logging
+from typing import TYPE_CHECKING
+
+import pytest
+
+from cloudgrpc.errors import QuotaExceeded
+from cloudgrpc.meta.files import auto_free, changes, trash
+from cloudgrpc.meta.files.trash import RestoreTarget
+from support.metadata.meta_database import LIMITS
+
+if TYPE_CHECKING:
+    from support.metadata.meta_database import Meta
+
+
+@pytest.mark.parametrize("is_on", [False, True], ids=["plain", "auto_free"])
+def test_refusals_add_up_the_trash_once_until_the_drive_changes(
+    database: Meta, caplog: pytest.LogCaptureFixture, is_on: bool
+) -> None:
+    ada = database.enroll(quota=30)
+    ids = [database.put(ada, str(number), 1) for number in range(30)]
+    for one in ids:
+        database.run(changes.trash, ada, one)
+    database.run(auto_free.choose, ada, is_on=is_on)
+    with pytest.raises(QuotaExceeded, match="trash holds 30 B"):
+        database.begin(ada, "large", 31)
+    with caplog.at_level(logging.DEBUG, "peewee"), pytest.raises(QuotaExceeded, match="trash holds 30 B"):
+        database.begin(ada, "larger", 32)
+    assert "SELECT" in caplog.text
+    assert 'SUM("t1"."size_bytes")' not in caplog.text
+    database.run(trash.restore, ada, ids[0], RestoreTarget(None), LIMITS)
+    with pytest.raises(QuotaExceeded, match="trash holds 29 B"):
+        database.begin(ada, "fitted before", 30)
+
+
+def test_auto_free_does_not_leave_empty_items_to_be_read_again(database: Meta) -> None:
+    ada = database.enroll(quota=2)
+    ids = [database.mkdir(ada, "empty"), database.put(ada, "a", 1), database.mkdir(ada, "b"), database.put(ada, "c", 1)]
+    for one in ids:
+        database.run(changes.trash, ada, one)
+    database.run(auto_free.choose, ada, is_on=True)
+    database.put(ada, "new", 1)
+    assert [one.name for one in database.read(trash.page, ada, None, 10)[0]] == ["c", "b"]
+    database.check_books(ada)
