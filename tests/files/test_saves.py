@@ -12,6 +12,7 @@ from urllib.parse import quote, urlsplit
 import pytest
 import requests
 
+from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.library.filesystem import DriveFileSystem
 from cloudgrpc.meta.files.vacated_names import MOMENT_US
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -232,6 +233,59 @@ def test_other_new_files_get_nothing_of_the_old_one(document: Document, differen
     assert (document.by_link(), trashed(owner)) == (None, [NAME])
 
 
+@pytest.mark.parametrize("aside", ["swap", "swap.tmp", f"{NAME}.bak"])
+def test_files_that_swap_names_keep_their_links(document: Document, aside: str) -> None:
+    dav = document.dav
+    dav("PUT", "/work/private.odt", 201, b"private")
+    other_id = document.owner.resolve("/work/private.odt").file.file_id
+    for old, new in ((NAME, aside), ("private.odt", NAME), (aside, "private.odt")):
+        dav("MOVE", f"/work/{old}", 201, to=f"/work/{new}")
+        assert document.by_link() == b"original"
+    assert document.owner.resolve(document.path).file.file_id == other_id
+    assert document.owner.resolve("/work/private.odt").file.file_id == document.file_id
+
+
+def test_a_placeholder_does_not_revive_a_link_days_later(document: Document) -> None:
+    document.dav("DELETE", document.path, 204)
+    document.dav("PUT", document.path, 201, User_Agent="WebDAVFS/3.0.0")
+    _let_time_pass(document, 2 * DAY_US)
+    document.dav("PUT", document.path, 204, b"private")
+    assert (document.by_link(), trashed(document.owner)) == (None, [NAME])
+
+
+def test_a_copy_of_a_placeholder_does_not_empty_a_deleted_file(document: Document) -> None:
+    document.dav.lock("/work/lu1.tmp", 201)
+    document.dav("DELETE", document.path, 204)
+    document.dav("COPY", "/work/lu1.tmp", 201, to=document.path)
+    assert document.by_link() != b""
+    _let_time_pass(document)
+    document.dav("PUT", document.path, 204, b"new")
+    document.check(b"new", beside=("lu1.tmp",))
+
+
+def test_a_backup_or_empty_file_that_was_kept_goes_to_the_trash(document: Document) -> None:
+    names = {f"{NAME}.bak": b"original", "job.done.marker": b""}
+    for name, body in names.items():
+        document.dav("PUT", f"/work/{name}", 201, body)
+    document.dav("PUT", f"/work/.~lock.{NAME}#", 201, b"open all day")
+    with document.owner.cluster.transaction("rw") as cursor:
+        cursor.execute(f"UPDATE entry SET created_at = 1 WHERE parent_id = '{document.folder_id}'")
+    for name in (*names, f".~lock.{NAME}#"):
+        document.dav("DELETE", f"/work/{name}", 204)
+    assert trashed(document.owner) == sorted(names)
+
+
+def test_the_backup_of_a_save_frees_no_trash(document: Document) -> None:
+    dav, owner = document.dav, document.owner
+    owner.delete(owner.upload("deleted", b"still wanted").file_id)
+    limit_quota(owner, len(b"original" + b"new" + b"still wanted"))
+    owner.cluster.storage.SetAutoFree(pb.SetAutoFreeRequest(session_token=owner.token, enabled=True))
+    dav("MOVE", document.path, 201, to=f"{document.path}~")
+    dav("PUT", document.path, 201, b"new")
+    dav("DELETE", f"{document.path}~", 204)
+    assert (document.by_link(), trashed(owner)) == (b"new", ["deleted"])
+
+
 def test_a_key_for_backups_continues_nothing(document: Document) -> None:
     dav = Dav(document.owner, for_backups=True)
     dav("MOVE", document.path, 201, to=f"{document.path}.bak")
@@ -359,9 +413,9 @@ def test_an_editor_on_a_real_mount_keeps_the_file(
     document.check(b"edited")
 
 
-def _let_time_pass(document: Document) -> None:
+def _let_time_pass(document: Document, span_us: int = 2 * MOMENT_US) -> None:
     mine = f"entry_id IN (SELECT entry_id FROM entry WHERE account_id = '{document.owner.user_id}')"
     with document.owner.cluster.transaction("rw") as cursor:
         for table, column in (("vacated_name", "vacated_at"), ("version", "created_at"), ("entry", "modified_at")):
-            earlier = f"UPDATE {table} SET {column} = {column} - {2 * MOMENT_US}"
+            earlier = f"UPDATE {table} SET {column} = {column} - {span_us}"
             cursor.execute(f"{earlier} WHERE {mine}")

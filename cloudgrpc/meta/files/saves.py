@@ -17,6 +17,7 @@ from peewee import fn
 from cloudgrpc.core.files.paths import name_key
 from cloudgrpc.core.files.temporary_names import is_temporary
 from cloudgrpc.errors import CloudError
+from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.files import auto_free, changes, copying, digests, scratch_files, tree, vacated_names, versions
@@ -31,7 +32,6 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import Limits, Person, Reached
 
 UNKNOWN_TYPE = "application/octet-stream"
-FRESH_US = 3_600_000_000  # a file that is older was not made for this save
 _UNLIMITED = tree.Limits(tree.MAX_STEPS, 1 << 30)  # for a path that existed until now
 
 
@@ -86,7 +86,9 @@ def move(person: Person, entry_id: str, to: changes.Move, limits: Limits, *, onl
         return path
     is_written = not scratch_files.is_placeholder(entry_id, moved.version_id)
     is_carrier = _only_carries_content(person, moved, file.name)
-    file_id = _continue_name(person, file, now(), may_revive=True) if is_carrier else entry_id
+    # A document with a name of its own may only be swapping names with the other, whose link must not show it.
+    is_new_content = is_temporary(moved.name) or file.name in moved.name
+    file_id = _continue_name(person, file, now(), may_recall=is_new_content) if is_carrier else entry_id
     if file_id != entry_id:
         if is_written:
             _finish(person, file_id, limits, Writing(only_if_changed=only_if_changed))
@@ -103,7 +105,9 @@ def copy(
     copied = copying.copy(person, entry_id, to, limits, limits.keep_versions)
     if copied.folders:
         return copied
-    return replace(copied, entry_id=_finish(person, copied.entry_id, limits, Writing(only_if_changed=only_if_changed)))
+    is_placeholder = scratch_files.is_placeholder(entry_id, Entry.get_by_id(entry_id).version_id)
+    how = Writing(is_placeholder=is_placeholder, only_if_changed=only_if_changed)
+    return replace(copied, entry_id=_finish(person, copied.entry_id, limits, how))
 
 
 def overwrite(person: Person, source: Reached, target: Reached, limits: Limits, *, is_move: bool) -> None:
@@ -155,7 +159,7 @@ def _only_carries_content(person: Person, file: Reached, new_name: str) -> bool:
     if person.key is None or (is_temporary(new_name) and not is_temporary(file.name)):
         return False
     is_own_work = Version.get_by_id(file.version_id).made_by == person.email
-    return is_own_work and abs(now() - file.created_at) < FRESH_US and scratch_files.is_bare(file.entry_id)
+    return is_own_work and scratch_files.is_fresh(file) and scratch_files.is_bare(file.entry_id)
 
 
 def _finish(person: Person, file_id: str, limits: Limits, how: Writing) -> str:
@@ -166,17 +170,21 @@ def _finish(person: Person, file_id: str, limits: Limits, how: Writing) -> str:
     return file_id
 
 
-def _continue_name(person: Person, new: Entry, filled_at: int, *, may_revive: bool) -> str:
+def _continue_name(
+    person: Person, new: Entry, filled_at: int, *, may_revive: bool = True, may_recall: bool = True
+) -> str:
     """Let the file that has just left a new file's name continue there. Return the ID of the file at that name.
 
-    A file that was renamed in earnest goes its own way, unless the key deletes it next. `may_revive` is False for a new
-    placeholder, which may be meant as an empty file. A deleted file then stays in the trash until content arrives.
+    `may_recall` lets a file return that was renamed like a backup. Any other renamed file goes its own way, unless the
+    key deletes it next. `may_revive` is False for a new placeholder, which may be meant as an empty file. A deleted
+    file then stays in the trash until content arrives.
     """
     old_id = vacated_names.find(person, new.parent_id or "", new.name, filled_at)
     if old_id is None or old_id == new.entry_id:
         return str(new.entry_id)
     old = Entry.get_by_id(old_id)
-    if (may_revive if old.trashed_at is not None else is_temporary(old.name)) and _continue(person, old_id, new):
+    may_continue = may_revive if old.trashed_at is not None else may_recall and is_temporary(old.name)
+    if may_continue and _continue(person, old_id, new):
         return old_id
     if may_revive:
         vacated_names.set_successor(new.parent_id or "", new.name, new.entry_id)
@@ -190,6 +198,8 @@ def _continue(person: Person, old_id: str, new: Entry) -> bool:
     """
     old = Entry.get_by_id(old_id)
     if old.purged_at is not None or not scratch_files.is_bare(new.entry_id):
+        return False
+    if old.trashed_at is None and not _has_storage_for_copy(old):
         return False
     try:
         with DATABASE.atomic():
@@ -210,6 +220,11 @@ def _continue(person: Person, old_id: str, new: Entry) -> bool:
     message, seen = (f"{path} was saved again, and stays the same file" for path in _paths(tree.reach(person, old_id)))
     changes.record("entry.restored", message, person, old.account_id, seen=seen, entry_id=old_id)
     return True
+
+
+def _has_storage_for_copy(file: Entry) -> bool:
+    """Return whether a copy fits without `auto_free`, which would delete trash for a backup that lasts a second."""
+    return quota.balance_of(file.account_id).fits(Version.get_by_id(file.version_id).size_bytes)
 
 
 def _absorb(person: Person, file: Entry, new: Entry) -> None:

@@ -21,6 +21,7 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import Person, Reached
 
 MAX_COMPARED = 100  # versions, for one deleted file
+FRESH_US = 3_600_000_000  # a file that is older was not made for this save
 
 
 def mark(person: Person, file_id: str, name: str, placeholder_id: str = "") -> None:
@@ -45,11 +46,16 @@ def is_bare(file_id: str) -> bool:
     return Version.select().where(Version.entry == file_id).count() == 1 and not _is_shared(file_id)
 
 
+def is_fresh(file: Reached) -> bool:
+    return abs(now() - file.created_at) < FRESH_US
+
+
 def is_leftover(person: Person, file: Reached, documents: Sequence[str] = ()) -> bool:
     """Return whether nothing of the person's would be lost with a file.
 
-    The name alone never decides. The same key must have created the file, and it must be empty, or the lock of a
-    document beside it, or a copy of such a document's version. `documents`: IDs of more files to count as such.
+    The name alone never decides. The same key must have created the file, and it must be the lock of a document
+    beside it, or else new and either empty or a copy of such a document's version. `documents`: IDs of more files to
+    count as such.
     """
     key_id, placeholder_id = _FIND.one(entry_id=file.entry_id) or (None, None)
     if placeholder_id and placeholder_id == file.version_id:
@@ -63,7 +69,7 @@ def is_leftover(person: Person, file: Reached, documents: Sequence[str] = ()) ->
     is_beside &= (Entry.kind == "file") & (Entry.entry_id != file.entry_id)
     if end := locked_name(file.name, version.size_bytes):
         return bool(Entry.select().where(is_beside & Entry.name_key.endswith(name_key(end))).exists())
-    if not is_bare(file.entry_id):
+    if not (is_fresh(file) and is_bare(file.entry_id)):
         return False
     is_original = (Entry.modified_at > now() - MOMENT_US) | (Entry.name_key == name_key(backed_up_name(file.name)))
     alike = Version.select(Version, Entry.account).join(Entry).where(Version.size_bytes == version.size_bytes)

@@ -15,12 +15,13 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import Person
 
 MOMENT_US = 120_000_000  # mounts wait up to 10 s before they upload, and rclone pauses between its tries
+MAX_WAIT_US = DAY_US  # for the content of a placeholder, or the end of an upload
 
 
 def add(person: Person, file_id: str, folder_id: str, name: str) -> None:
     """Note that a file has left a name. If another key or a session took it, its earlier names no longer count."""
     place = {"folder_id": folder_id, "name_key": name_key(name), "key_id": tree.key_id_of(person)}
-    _CLEAR.run(**place, entry_id=file_id, before=now() - DAY_US)  # a placeholder may wait for a day
+    _CLEAR.run(**place, entry_id=file_id, before=now() - MAX_WAIT_US)
     if person.key:
         _ADD.run(**place, entry_id=file_id, now=now())
 
@@ -57,7 +58,9 @@ def forget(file_id: str) -> None:
 
 
 def _moment_before(end_at: int) -> dict[str, int]:
-    return {"first_at": end_at - MOMENT_US, "last_at": now() + MOMENT_US}  # a later one is from a wrong clock
+    moment = now()
+    first_at = max(end_at - MOMENT_US, moment - MAX_WAIT_US)
+    return {"first_at": first_at, "last_at": moment + MOMENT_US}  # a later one is from a wrong clock
 
 
 _IS_PLACE = (VacatedName.folder_id == blank("folder_id")) & (VacatedName.name_key == blank("name_key"))
