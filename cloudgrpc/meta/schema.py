@@ -8,7 +8,9 @@ from typing import TYPE_CHECKING
 from playhouse.migrations import Runner
 
 from cloudgrpc.errors import CopyUnfinished, SchemaNewer
+from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.db import is_postgres, lift_timeouts, now
+from cloudgrpc.meta.files import share_names
 from cloudgrpc.meta.models import DATABASE, Cluster, new_id
 
 if TYPE_CHECKING:
@@ -36,7 +38,18 @@ def migrate(last: str | None = None) -> list[str]:
     if unknown:
         raise SchemaNewer(steps=", ".join(unknown))
     applied: list[str] = runner.up(last)
+    if applied and applied[-1] == known_steps()[-1]:
+        fill_derived()
     return applied
+
+
+def fill_derived() -> None:
+    """Compute the columns that an older database or backup lacks and that follow from other rows.
+
+    This uses today's code, which needs today's schema. So it runs after the last migration, and never inside one.
+    """
+    share_names.name_older_shares()
+    quota.recount_items()
 
 
 def _check_copy_finished() -> None:

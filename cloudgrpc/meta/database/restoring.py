@@ -13,13 +13,11 @@ from cloudgrpc.core.database.backup_format import SEAL_BYTES, Header, TableRows,
 from cloudgrpc.core.payments.payment_states import State
 from cloudgrpc.errors import BackupUnreadable, GatewayNotEmpty
 from cloudgrpc.meta import bulk, schema
-from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.database import restore_mode
 from cloudgrpc.meta.database.backup import KEPT, columns_of, name_of
 from cloudgrpc.meta.db import is_postgres, lift_timeouts, now, rows
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import share_names
 from cloudgrpc.meta.models import (
     DATABASE,
     Account,
@@ -83,8 +81,7 @@ def restore(file: BinaryIO, operator: str) -> Restored:
         raise BackupUnreadable(reason=f"its rows are inconsistent: {reason}") from error
     sealing.check_master_keys()
     _update_sequence_and_statistics()
-    share_names.name_older_shares()
-    quota.recount_items()
+    schema.fill_derived()
     cluster_id = _begin_anew(header, own_keys)
     events.record(
         "cluster.restored",

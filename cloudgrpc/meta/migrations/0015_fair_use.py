@@ -3,9 +3,6 @@
 from peewee import Database
 from playhouse.migrate import SchemaMigrator
 
-from cloudgrpc.meta.accounts import quota
-from cloudgrpc.meta.files import share_names
-
 STATEMENTS: list[str] = [
     "ALTER TABLE account ADD COLUMN entry_count BIGINT NOT NULL DEFAULT 0",
     "ALTER TABLE account ADD COLUMN version_count BIGINT NOT NULL DEFAULT 0",
@@ -74,5 +71,3 @@ STATEMENTS: list[str] = [
 def up(_migrator: SchemaMigrator, db: Database) -> None:
     for statement in STATEMENTS:
         db.execute_sql(statement)  # type: ignore[no-untyped-call]
-    share_names.name_older_shares()
-    quota.recount_items()
