@@ -302,7 +302,7 @@ def test_a_sync_to_an_ended_share_leaves_another_of_its_name_alone(
     carol.upload("kept", b"kept", folder=second)
     carol.unshare(token)
     path = f"shared:{carol.email}/Reports"
-    alice.here("sync", "--delete", "--yes", str(photos), path, exit_code=Exit.USAGE)
+    assert path in alice.here("sync", "--delete", "--yes", str(photos), path, exit_code=Exit.NOT_FOUND)
     assert carol.names(second) == ["kept"]
     assert "kept" in alice.here("ls", f"{path} (2)")
 

@@ -153,7 +153,7 @@ class DriveSide:
         try:
             top = places.folder(word)
         except Missing:
-            if not is_target:
+            if not is_target or places.address(word).parent.is_shared_list:  # a share cannot be created
                 raise
             self.parent, self.name = places.new(word)
             self.path = f"{self.parent.path.rstrip('/')}/{self.name}"
