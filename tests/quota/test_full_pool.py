@@ -92,3 +92,20 @@ def test_surplus_copies_stay_until_a_node_on_another_machine_confirms_the_time(t
         request = pb.HeartbeatRequest(node_id=node_id, instance_id=instance_id, clock_id=node_id, clock_us=at)
         NodeServiceStub(tiny.channel).Heartbeat(request, metadata=secret, wait_for_ready=True, timeout=CALL_S)
     tiny.wait(lambda: len(tiny.holders(chunk_id)) == 1, what="the surplus copy going")
+
+
+def test_extra_versions_yield_to_a_full_pool(make_cluster: Callable[..., Cluster]) -> None:
+    settings = {"drive_new_account_mb": 100, "drive_overcommit": 100, "drive_keep_versions": 2}
+    cluster = make_cluster(nodes=2, capacity_gb=18 / 1024, **settings, **PATIENT)
+    ada, bob = cluster.enroll("ada@example.org"), cluster.enroll("bob@example.org")
+    for size in (CHUNK, 1000):
+        ada.upload("thesis", bytes(size))
+        execute(cluster, "UPDATE version SET created_at = created_at - 86400000000")
+    ada.upload("thesis", b"one")
+    ada.upload("thesis", b"two")
+    extra = "SELECT size_bytes FROM version WHERE is_extra ORDER BY 1"
+    assert cluster.rows(extra) == [(1000,), (CHUNK,)]
+    bob.upload("film", bytes(CHUNK * 7 // 4))
+    cluster.wait(lambda: len(cluster.rows(extra)) < 2)
+    wait_rounds(cluster, 3)
+    assert cluster.rows(extra) == [(1000,)]

@@ -8,8 +8,9 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.nodes.nodes import VIEW_S
 from cloudgrpc.actions.replication.garbage_collection import DELETES, GarbageCollector
-from cloudgrpc.core.replication.pool import excess_bytes
+from cloudgrpc.core.replication.pool import excess_bytes, pool_excess_bytes
 from cloudgrpc.meta.database import recent_backups
+from cloudgrpc.meta.files import versions
 from cloudgrpc.meta.replication import reclaiming
 from cloudgrpc.meta.replication.reclaiming import Holds, Price
 
@@ -38,6 +39,7 @@ class Reclaiming:
             unsealed_us=int(config.drive.upload_lease_s * 1_000_000) if config.encryption.at_rest else 0,
             backup_us=int(config.upkeep.grace_s * 1_000_000),
         )
+        self._copies = config.cluster.replication_factor
         self._outdated: dict[str, int] = {}  # node -> its last heartbeat from before it deleted chunks
         self._report_s = REPORT_HEARTBEATS * config.cluster.heartbeat_s + VIEW_S
         self.longest_wait_s = config.drive.silence_s + 2 * self._report_s  # until an unused chunk's space can be used
@@ -47,6 +49,7 @@ class Reclaiming:
     async def relieve(self) -> None:
         """Delete the oldest unused chunks from nodes that are nearly full. Upkeep calls this every round."""
         await self._db.run(recent_backups.forget_old, self._holds.backup_us)
+        await self._drop_extra_versions()
         for node in (await self._nodes.view()).values():
             excess = excess_bytes(node.used_bytes, node.capacity_bytes, is_read_only=node.is_read_only)
             if excess and node.is_online and self._outdated.get(node.node_id) != node.last_heartbeat_at:
@@ -85,6 +88,25 @@ class Reclaiming:
             pass
         await self._delete_doomed()
         return await self._db.read(reclaiming.waiting_bytes)
+
+    async def _drop_extra_versions(self) -> None:
+        """Delete the oldest extra versions if the pool would be nearly full even without its unused chunks."""
+        nodes = [node for node in (await self._nodes.view()).values() if node.draining_at is None]
+        # A node's figure still includes what it has just deleted, until its next heartbeat.
+        if any(self._outdated.get(node.node_id) == node.last_heartbeat_at for node in nodes if node.is_online):
+            return
+        if not pool_excess_bytes(((node.used_bytes, node.capacity_bytes) for node in nodes), self._copies):
+            return
+        await self._trash.sweep()  # so that the chunks of deleted versions count as unused
+        needed = [
+            (node.used_bytes - await self._db.read(reclaiming.unused_bytes, node.node_id), node.capacity_bytes)
+            for node in nodes
+        ]
+        shares = await self._db.read(versions.oldest_extra, pool_excess_bytes(needed, self._copies), DELETES)
+        for owner_id, size_bytes in shares.items():
+            await self._db.run(versions.drop_extra, owner_id, DELETES, size_bytes)
+        if shares:
+            await self._trash.sweep()
 
     async def _delete_doomed(self) -> None:
         for node in (await self._nodes.view()).values():

@@ -3,6 +3,10 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
 
 PRESSED = 0.9  # a node that is fuller than this deletes unused chunks before their grace period ends
 RELIEVED = 0.8  # until it is only this full
@@ -32,6 +36,12 @@ def excess_bytes(used_bytes: int, capacity_bytes: int, *, is_read_only: bool) ->
     if used_bytes <= min(limit * PRESSED, limit - HEADROOM_BYTES):
         return 0
     return used_bytes - max(0, min(int(limit * RELIEVED), limit - HEADROOM_BYTES))
+
+
+def pool_excess_bytes(nodes: Iterable[tuple[int, int]], copies: int) -> int:
+    """Return how much must be freed until enough nodes have space for new copies. `nodes`: used bytes and capacity."""
+    excesses = sorted(excess_bytes(used, capacity, is_read_only=False) for used, capacity in nodes)
+    return max(excesses[:copies], default=0)
 
 
 def unused_limit_bytes(quota_bytes: int) -> int:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
@@ -299,12 +300,24 @@ def short_of_storage() -> list[str]:
     return _SHORT.column()
 
 
-def drop_extra(owner_id: str, limit: int) -> int:
-    """Delete up to `limit` of a drive's oldest extra versions, until the others fit its quota. Return their number."""
+def oldest_extra(needed_bytes: int, limit: int) -> dict[str, int]:
+    """Find up to `limit` of all drives' oldest extra versions, until they hold `needed_bytes`. Sum them up by owner."""
+    sizes = Counter[str]()
+    for owner_id, size in _ALL_EXTRA.all(limit=limit) if needed_bytes else ():
+        if sizes.total() < needed_bytes:
+            sizes[owner_id] += size
+    return sizes
+
+
+def drop_extra(owner_id: str, limit: int, least_bytes: int = 0) -> int:
+    """Delete up to `limit` of a drive's oldest extra versions, and return their number.
+
+    It stops when `least_bytes` are gone and the others fit the quota.
+    """
     tree.lock([owner_id])
     found = _EXTRA.all(owner_id=owner_id)
     account = Account.get_by_id(owner_id)
-    excess = account.used_bytes + sum(size for _, _, size in found) - account.quota_bytes
+    excess = max(least_bytes, account.used_bytes + sum(size for _, _, size in found) - account.quota_bytes)
     dropped = 0
     for version_id, file_id, size in found:
         if excess <= 0 or dropped == limit:
@@ -361,6 +374,15 @@ _EXTRA = Prepared(
         .join(Entry, JOIN.CROSS)
         .where(Version.is_extra, Version.entry == Entry.entry_id, Entry.account == blank("owner_id"))
         .order_by(Version.created_at, Version.number)
+    )
+)
+_ALL_EXTRA = Prepared(
+    lambda: (
+        Version.select(Entry.account, Version.size_bytes)
+        .join(Entry, JOIN.CROSS)
+        .where(Version.is_extra, Version.entry == Entry.entry_id, Version.size_bytes > 0)
+        .order_by(Version.created_at)
+        .limit(blank("limit"))
     )
 )
 _SHARE_CHUNKS = Prepared(

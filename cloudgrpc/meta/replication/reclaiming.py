@@ -127,6 +127,11 @@ def reclaim(until_at: int, operator: str, limit: int) -> int:
     return len(chosen)
 
 
+def unused_bytes(node_id: str) -> int:
+    """Return the size of a node's copies that no file needs."""
+    return _length(_IS_UNUSED & _has(Copy.chunk, Copy.node.concat("") == node_id))
+
+
 def waiting_bytes() -> int:
     """Return the size of the unused copies that their nodes have yet to delete."""
     return _copy_bytes((Copy.state == "doomed") & NOT_GOOD & _IS_UNUSED)
