@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc.errors import QuotaExceeded
+from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.files import auto_free, changes, trash
 from cloudgrpc.meta.files.trash import RestoreTarget
 from support.metadata.meta_database import LIMITS
@@ -45,3 +46,19 @@ def test_auto_free_does_not_leave_empty_items_to_be_read_again(database: Meta) -
     database.put(ada, "new", 1)
     assert [one.name for one in database.read(trash.page, ada, None, 10)[0]] == ["c", "b"]
     database.check_books(ada)
+
+
+def test_the_trash_of_a_change_that_was_rolled_back_gives_no_storage(database: Meta) -> None:
+    ada = database.enroll(quota=10)
+    file_id = database.put(ada, "file", 10)
+    database.run(auto_free.choose, ada, is_on=True)
+
+    def replace_by_too_much() -> None:
+        changes.trash(ada, file_id)
+        quota.charge(ada, ada.account_id, "large", 11)
+
+    with pytest.raises(QuotaExceeded):
+        database.run(replace_by_too_much)
+    database.mkdir(ada, "its event gets the same ID")
+    with pytest.raises(QuotaExceeded):
+        database.begin(ada, "more", 10)

@@ -81,11 +81,12 @@ def holds(owner_id: str, needed_bytes: int) -> bool:
 
 
 def _memo(owner_id: str) -> _Memo:
-    return _memo_of_state(owner_id, *_STATE.one(owner_id=owner_id))
+    state = _STATE.one(owner_id=owner_id)
+    return _memo_of_state(owner_id, *state) if state else _Memo()
 
 
 @lru_cache(maxsize=1024)
-def _memo_of_state(_owner_id: str, _used_bytes: int, _last_event_id: int | None) -> _Memo:
+def _memo_of_state(_owner_id: str, *_state: int) -> _Memo:
     return _Memo()
 
 
@@ -142,11 +143,15 @@ def _oldest_versions() -> Any:
     )
 
 
-# Every change of a drive records an event, and holds the drive's lock until its commit.
+# Every change of a drive records an event. Its time is needed too, because SQLite gives an ID again after a rollback.
 _STATE = Prepared(
-    lambda: Account.select(
-        Account.used_bytes, Event.select(fn.MAX(Event.event_id)).where(Event.account_id == blank("owner_id"))
-    ).where(Account.account_id == blank("owner_id"))
+    lambda: (
+        Event.select(Event.event_id, Event.at, Account.used_bytes)
+        .join(Account, on=(Account.account_id == Event.account_id))
+        .where(Event.account_id == blank("owner_id"))
+        .order_by(Event.event_id.desc())
+        .limit(1)
+    )
 )
 _VERSION_BYTES = Prepared(_version_bytes)
 _TRASHED = Prepared(lambda: _version_bytes_below(Entry.trashed_at))
