@@ -138,8 +138,8 @@ def test_every_script_that_a_page_names_exists(page: str) -> None:
 @pytest.mark.parametrize("page", PAGES)
 def test_every_link_leads_somewhere(page: str) -> None:
     text, folder = PAGES[page], (ROOT / page).parent
-    if page != "CHANGELOG.md":  # each release has the same headings
-        assert len(set(anchors(text))) == len(anchors(text)), "a second heading of one name has another anchor"
+    for part in re.split(r"(?m)^(?=## )", text) if page == "CHANGELOG.md" else [text]:  # releases repeat headings
+        assert len(set(anchors(part))) == len(anchors(part)), "a second heading of one name has another anchor"
     broken = []
     for link in re.findall(r"\]\(([^)\s]+)\)", prose(text)):
         path, _, anchor = link.partition("#")
