@@ -8,17 +8,16 @@ import os
 import shutil
 import signal
 import tempfile
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 import hypothesis
 import pytest
 
-from support import temp_folders, warm_start
 from support.clients.file_transfers import someone
 from support.cluster import CALM, Cluster
-from support.program import clean_environment, free_port
+from support.program import DISK, clean_environment, free_port
 from support.reaper import Reaper
 from support.servers.campay_sandbox import SandboxServer
 from support.servers.postgres import Postgres
@@ -55,10 +54,6 @@ def pytest_configure(config: pytest.Config) -> None:
     # Remove the developer's own settings from the environment.
     for name in os.environ.keys() - clean_environment().keys():
         del os.environ[name]
-    if not config.getoption("--soak"):
-        temp_folders.prefer_memory()
-        with suppress(AttributeError, OSError):  # Linux then switches less often between the dozens of processes
-            os.sched_setscheduler(0, os.SCHED_BATCH, os.sched_param(0))
     config.stash[REAPER] = Reaper()
     # Also keep the developer's own files apart, such as the list of gateways that use TLS.
     config.stash[CONFIG_HOME] = config.stash[REAPER].new_folder("cloudgrpc-test-config-")
@@ -67,7 +62,6 @@ def pytest_configure(config: pytest.Config) -> None:
 
 
 def pytest_unconfigure(config: pytest.Config) -> None:
-    warm_start.close()
     config.stash[REAPER].close()
     shutil.rmtree(config.stash[CONFIG_HOME], ignore_errors=True)
 
@@ -101,11 +95,6 @@ def in_tier(config: pytest.Config, items: list[pytest.Item]) -> Iterator[pytest.
 def pytest_collection_finish() -> None:
     gc.collect()
     gc.freeze()  # otherwise each full collection would walk through all modules and thousands of tests
-
-
-@pytest.hookimpl(tryfirst=True)
-def pytest_runtest_setup(item: pytest.Item) -> None:
-    warm_start.enable(not item.config.getoption("--soak"))
 
 
 @pytest.hookimpl(wrapper=True)
@@ -147,7 +136,7 @@ def removed_if_killed(pytestconfig: pytest.Config, tmp_path_factory: pytest.Temp
 @pytest.fixture(scope="module")
 def real_disk(pytestconfig: pytest.Config) -> Iterator[Path]:
     """A folder that is not in memory."""
-    with tempfile.TemporaryDirectory(prefix="cloudgrpc-test-", dir=temp_folders.DISK) as folder:
+    with tempfile.TemporaryDirectory(prefix="cloudgrpc-test-", dir=DISK) as folder:
         pytestconfig.stash[REAPER].remove_if_killed(Path(folder))
         yield Path(folder).resolve()
 

@@ -41,7 +41,6 @@ from cloudgrpc.pb.cloud_storage_pb2_grpc import (
     add_NodeServiceServicer_to_server,
 )
 from cloudgrpc.trust.secrets import Secret
-from support import warm_start
 from support.program import PATIENCE_S, ROOT, clean_environment, free_port
 from support.servers.chunk_stores import (
     KNOWN,
@@ -510,7 +509,7 @@ def node_process(
     }
     words = ["node", "--host", host, "--cpus", "3", *more, "--", node_id, str(port), capacity_gb]
     command = [sys.executable, "-m", "cloudgrpc", *words]
-    process = warm_start.popen(
+    process = subprocess.Popen(
         command, env=environment, text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE
     )
     try:

@@ -10,10 +10,9 @@ from support.installed import installed
 
 # Not for the session: Playwright's event loop would be in the way of every later `asyncio.run`.
 @pytest.fixture(scope="module")
-def chromium(request):
+def chromium():
     installed(*PROGRAMS)
-    needs_whole = request.config.getoption("--soak") or request.node.get_closest_marker("whole_browser")
-    with launched(is_shell_enough=not needs_whole) as browser:
+    with launched() as browser:
         yield browser
 
 

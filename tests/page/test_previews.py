@@ -12,7 +12,7 @@ from playwright.sync_api import expect
 
 from support.clients.grpc_user import small_file
 
-pytestmark = [pytest.mark.slow, pytest.mark.whole_browser]
+pytestmark = pytest.mark.slow
 
 PDF = b"""%PDF-1.4
 1 0 obj<</Type/Catalog/Pages 2 0 R>>endobj

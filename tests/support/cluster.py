@@ -26,10 +26,9 @@ import psycopg2
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb import cloud_storage_pb2_grpc as stubs
-from support import warm_start
 from support.clients.grpc_user import CALL_S, User
 from support.faults.backdating import wait_offline
-from support.program import HOST, PATIENCE_S, Program, answers, clean_environment, free_port, kill_all
+from support.program import HOST, PATIENCE_S, Program, answers, clean_environment, free_port, kill_all, run_to_end
 
 if TYPE_CHECKING:
     import subprocess
@@ -294,7 +293,7 @@ class Cluster:
     def run(self, *words: str, timeout_s: float = 120, **settings: object) -> subprocess.CompletedProcess[str]:
         """Run another subcommand to its end, such as `cluster.run("shell", "ls")`. All runs share a home folder."""
         command = [sys.executable, "-m", "cloudgrpc", *words]
-        return warm_start.run(command, timeout_s=timeout_s, cwd=self.logs, env=self.environment(**settings), text=True)
+        return run_to_end(command, timeout_s=timeout_s, cwd=self.logs, env=self.environment(**settings), text=True)
 
     # Files and database
 

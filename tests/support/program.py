@@ -12,12 +12,11 @@ import subprocess
 import sys
 from contextlib import closing, suppress
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import grpc
 
 from cloudgrpc.network import rpc
-from support import temp_folders, warm_start
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -28,6 +27,7 @@ WITHOUT_BYTECODE = "PYTHONDONTWRITEBYTECODE"
 
 ROOT = Path(__file__).resolve().parents[2]
 FAULTS = ROOT / "tests" / "support" / "faults"  # holds the launchers
+DISK = "/var/tmp"  # some systems keep /tmp in memory
 HOST = "127.0.0.1"
 PATIENCE_S = 20.0  # timeout for operations that take a second on an idle machine
 
@@ -52,7 +52,7 @@ class Program:
         with self.out.open("ab") as out, self.err.open("ab") as err:
             self._said_before = out.tell()
             # The process gets its own session, so that Ctrl-C reaches only pytest. Its fixtures then stop the process.
-            self._process = warm_start.popen(
+            self._process = subprocess.Popen(
                 [sys.executable, *entry, *self.words],
                 cwd=self.out.parent,  # this folder contains neither config.toml nor .env
                 env=self.environment,
@@ -107,6 +107,13 @@ class Program:
         if self._process is None:
             raise RuntimeError(f"{self.name} was never started")
         return self._process
+
+
+def run_to_end(command: list[str], timeout_s: float = 120, **options: Any) -> subprocess.CompletedProcess[Any]:
+    """Run a command without input, and capture its output."""
+    return subprocess.run(
+        command, stdin=subprocess.DEVNULL, capture_output=True, timeout=timeout_s, check=False, **options
+    )
 
 
 def kill_all(programs: Iterable[Program]) -> None:
@@ -175,7 +182,7 @@ def _is_ours(port: int) -> bool:
 @functools.cache
 def _port_locks() -> int:
     """Return the shared lock file. It must stay open, because closing it would release all locks."""
-    path = Path(temp_folders.DISK) / f"cloudgrpc-ports-{os.getuid()}"
+    path = Path(DISK) / f"cloudgrpc-ports-{os.getuid()}"
     return os.open(path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
 
 

@@ -46,7 +46,6 @@ from cloudgrpc.trust.credentials import Credentials
 from cloudgrpc.trust.gateway_credentials import certify
 from cloudgrpc.trust.identity import THE_GATEWAY, Identity, node_identity
 from cloudgrpc.trust.secrets import Secret
-from support import warm_start
 from support.clients.admin_cli import admin, admin_key
 from support.clients.grpc_user import CALL_S
 from support.cluster import PATIENT, UNHURRIED
@@ -69,7 +68,6 @@ DAY_S = 86400
 
 @pytest.fixture(scope="module")
 def tls(tmp_path_factory: pytest.TempPathFactory) -> Iterator[TlsCluster]:
-    warm_start.enable(False)  # the program must ask for the trace of handshakes before it imports gRPC
     cluster = TlsCluster(tmp_path_factory.mktemp("tls"), **UNHURRIED)
     try:
         cluster.start()

@@ -27,7 +27,6 @@ PROGRAMS = (
     "google-chrome",
     "/Applications/Google Chrome.app/Contents/MacOS/Google Chrome",
 )
-SHELL = "chromium-headless-shell"  # the same engine without the browser's own windows
 PATIENCE_MS = 3000 * PATIENCE_S  # one step may be a whole upload on a slow line
 # Chromium takes only the last such list, so this one repeats what matters of Playwright's.
 UNWANTED_FEATURES = (
@@ -64,12 +63,11 @@ def find_chromium() -> str | None:
 
 
 @contextmanager
-def launched(*, is_shell_enough: bool = False) -> Iterator[Browser]:
-    program = (is_shell_enough and shutil.which(SHELL)) or find_chromium()
+def launched() -> Iterator[Browser]:
     expect.set_options(timeout=PATIENCE_MS)
     with (
         sync_playwright() as playwright,
-        playwright.chromium.launch(executable_path=program, args=FLAGS) as browser,
+        playwright.chromium.launch(executable_path=find_chromium(), args=FLAGS) as browser,
     ):
         yield browser
 

@@ -17,8 +17,7 @@ from pexpect.fdpexpect import fdspawn
 from cloudgrpc.client.session import Gateway, SessionStore, SignIn
 from cloudgrpc.errors import Exit
 from cloudgrpc.shell.shell import Shell
-from support import warm_start
-from support.program import PATIENCE_S
+from support.program import PATIENCE_S, run_to_end
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -54,7 +53,7 @@ class Person:
         return SessionStore(self.folder / "home" / ".config" / "cloudgrpc")
 
     def start(self, *words: str) -> subprocess.Popen[str]:
-        return warm_start.popen(
+        return subprocess.Popen(
             self._command(*words),
             cwd=self.folder,
             env=self.environment,
@@ -93,7 +92,7 @@ class Person:
 
     def output(self, *words: str) -> bytes:
         """Run one command, which must succeed, and return its stdout."""
-        ran = warm_start.run(self._command(*words), cwd=self.folder, env=self.environment)
+        ran = run_to_end(self._command(*words), cwd=self.folder, env=self.environment)
         ran.check_returncode()
         return ran.stdout
 
@@ -145,7 +144,7 @@ class Terminal(Spawn):
     def __init__(self, command: list[str], folder: Path, environment: dict[str, str]) -> None:
         ours, theirs = os.openpty()
         termios.tcsetwinsize(theirs, (40, 100))
-        self._process = warm_start.popen(
+        self._process = subprocess.Popen(
             command, stdin=theirs, stdout=theirs, stderr=theirs, cwd=folder, env=environment, start_new_session=True
         )
         os.close(theirs)
