@@ -216,7 +216,7 @@ class TransferCommands:
         actions = Actions(parser, self._show_uploads)
         drop = actions.add("drop", self._drop_uploads, "Discard unfinished uploads.", "uploads drop --all")
         drop.add_argument("ids", metavar="ID", nargs="*", help="ID from the list of uploads")
-        drop.add_argument("--all", action="store_true", help="all in the list, also running ones and those of others")
+        drop.add_argument("--all", action="store_true", help="all of your own that can be resumed")
         return parser
 
     # The following methods import the modules for transfers only when needed, so that other commands start faster.

@@ -44,12 +44,16 @@ class Unfinished:
         render.print_table(["Stored", "Kept until", "ID", "From", "Name"], rows, right=["Stored"])
 
     def drop(self, upload_ids: Sequence[str], is_all: bool) -> None:
-        """Discard unfinished uploads. Raises: UsageWrong; one error for all failures."""
+        """Discard unfinished uploads. `is_all`: those that the person can resume.
+
+        Raises: UsageWrong; one error for all failures.
+        """
         if is_all == bool(upload_ids):
             raise UsageWrong(reason="uploads drop needs --all or IDs from the list of uploads")
         known = {upload.upload_id: upload for upload in unfinished_uploads(self._session, whole_drive=True)}
+        own = [upload_id for upload_id, upload in known.items() if not (upload.sender_email or upload.is_single_stream)]
         attempts = Attempts()
-        for upload_id in known if is_all else map(str.lower, upload_ids):
+        for upload_id in own if is_all else map(str.lower, upload_ids):
             with attempts.one():
                 if upload_id not in known:
                     raise UploadUnknown(upload_id=upload_id)
@@ -57,6 +61,8 @@ class Unfinished:
                 print(f"Discarded the upload of {render.printable(known[upload_id].filename)}")
         if is_all and not known:
             print("You have no unfinished uploads.")
+        elif is_all and len(known) > len(own):
+            print(f"{len(known) - len(own)} more are running or come from others. Drop those by their IDs.")
         attempts.finish("dropped")
 
 
