@@ -14,6 +14,7 @@ import pytest
 from cloudgrpc.chunks.sealed import closed
 from cloudgrpc.core.encryption.rotation import MasterKeys
 from cloudgrpc.core.encryption.sealing import TAG_BYTES, Seal, master_id
+from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.errors import KeyDamaged, MasterKeyMissing, Missing
 from cloudgrpc.meta.accounts import accounts, closed_accounts, exports
 from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
@@ -152,12 +153,12 @@ def test_a_chunks_row_tells_of_the_sealed_bytes_and_the_version_of_the_plain_one
 
 
 def test_what_is_left_of_an_abandoned_upload_is_as_long_as_it_is_on_disk(database: Meta, alice: Caller) -> None:
-    upload_id, planned = database.begin(alice, "a", 20), Planned(1, new_id())
+    upload_id, planned = database.begin(alice, "a", CHUNK_BYTES + 20), Planned(1, new_id())
     sent = database.send(upload_id, 0, 10)
     database.run(plan, upload_id, planned)
     database.run(uploads.abandon, upload_id)
     assert chunk(database, sent).length == 10 + TAG_BYTES
-    assert chunk(database, planned.chunk_id).length == 0, "nothing was sent"
+    assert chunk(database, planned.chunk_id).length == 20 + TAG_BYTES, "it may have been sent without a receipt"
 
 
 def test_a_chunk_that_is_sent_again_leaves_the_first_as_long_as_it_is_on_disk(database: Meta, alice: Caller) -> None:

@@ -79,6 +79,16 @@ def test_nor_can_a_bare_folder_until_the_quota_grows(database: Meta, alice: Call
     database.run(writing.copy, dav(alice, "f"), writing.Destination(("g",), False, MIME), LIMITS)
 
 
+def test_copies_that_are_deleted_again_do_not_pile_up_until_upkeep_removes_them(database: Meta, alice: Caller) -> None:
+    folder = database.mkdir(alice, "f")
+    double(database, alice, 9)
+    for _ in range(8):
+        copied = database.run(copying.copy, alice, folder, copying.CopyTo("", "twin"), LIMITS, KEEP)
+        database.run(changes.purge, alice, copied.entry_id)
+    assert database.rows("SELECT COUNT(*) FROM entry")[0][0] <= 3 * 2**9
+    database.check_books(alice)
+
+
 def test_a_drive_above_the_limit_takes_nothing_new_but_everything_else_works(database: Meta, alice: Caller) -> None:
     folder, file_id, other = database.mkdir(alice, "f"), database.put(alice, "a", 1), database.put(alice, "b", 1)
     leave_entries(database, -1)

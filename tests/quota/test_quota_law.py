@@ -61,6 +61,11 @@ RECOUNT = """
         (SELECT COUNT(*) FROM kept JOIN version USING (entry_id) WHERE NOT is_extra),
         (SELECT COALESCE(SUM(LENGTH(content)), 0) FROM kept JOIN dav_properties USING (entry_id))
     FROM account WHERE account_id = '{owner}'"""
+UNCOUNTED = """
+    SELECT (SELECT COUNT(*) FROM entry WHERE account_id = '{owner}'),
+        (SELECT COALESCE(SUM(length), 0) FROM upload_tail JOIN upload USING (upload_id) WHERE account_id = '{owner}'),
+        reserved_bytes
+    FROM account WHERE account_id = '{owner}'"""
 
 
 @contextmanager
@@ -158,9 +163,12 @@ class Account(RuleBasedStateMachine):
             with may_be_refused():
                 self.send(entrance, self.guest if is_guest else self.owner, name, DATA[turn:size])
 
-    @rule(is_guest=st.booleans(), name=NAME, way=st.sampled_from(["nothing", "chunks", "tickets"]))
+    @rule(is_guest=st.booleans(), name=NAME, way=st.sampled_from(["nothing", "chunks", "tickets", "tail"]))
     def leave_unfinished(self, is_guest: bool, name: str, way: str) -> None:
         with may_be_refused():
+            if way == "tail":
+                Upload(self.browser, DATA, name, parent=self.folder).send(0, MIB).raise_for_status()
+                return
             upload = self.begin(self.guest if is_guest else self.owner, name, FILM if way == "tickets" else DATA)
             if way == "chunks":
                 upload.put(0, 1)
@@ -168,6 +176,15 @@ class Account(RuleBasedStateMachine):
             for _ in range(12 if way == "tickets" else 0):
                 for chunk in call(upload.user, "GetUploadTickets", upload_id=upload.upload_id, first=0, count=2).chunks:
                     ask(chunk.tickets[0], chunk.chunk_id, SEALED)
+
+    @rule(is_guest=st.booleans())
+    def announce_and_send_nothing(self, is_guest: bool) -> None:
+        """No limit counts such uploads, so they must leave no chunks in the database."""
+        before = set(self.cluster.rows("SELECT chunk_id FROM chunk"))
+        for _ in range(3):
+            with may_be_refused():
+                (self.guest if is_guest else self.owner).upload("never", b"", size=len(FILM), folder=self.folder)
+        assert before.issuperset(self.cluster.rows("SELECT chunk_id FROM chunk"))
 
     @rule(which=ANY, is_finished=st.booleans())
     def end_upload(self, which: int, is_finished: bool) -> None:
@@ -247,6 +264,12 @@ class Account(RuleBasedStateMachine):
         assert property_bytes <= items.PROPERTY_BYTES.of(QUOTA)
 
     @invariant()
+    def what_has_no_counter_is_bounded_too(self) -> None:
+        ((entries, tail_bytes, reserved_bytes),) = self.cluster.rows(UNCOUNTED.format(owner=self.owner.user_id))
+        assert entries <= 3 * items.ENTRIES.of(QUOTA)
+        assert tail_bytes <= reserved_bytes
+
+    @invariant()
     def nodes_hold_a_multiple_of_the_quota(self) -> None:
         assert sum(size for name, size in self.chunk_sizes().items() if name not in self.earlier_chunks) <= ON_NODES
 
@@ -272,15 +295,18 @@ class Account(RuleBasedStateMachine):
 def take_known_ways(account: Account) -> None:
     """Take the steps that once broke the law, and overwrite by every entrance. A short random run may miss them."""
     steps = [
+        partial(account.announce_and_send_nothing, False),
         partial(account.leave_unfinished, False, "a", "tickets"),
         partial(account.end_upload, 0, False),
         partial(account.double_a_folder, 8000, False),
         *(partial(account.upload, entrance, False, "a", 5000, 3) for entrance in ENTRANCES if entrance != "direct"),
+        partial(account.leave_unfinished, False, "a", "tail"),
         account.count_on_versions_that_go,
     ]
     for step in steps:
         step()
         account.counters_equal_a_recount_and_keep_their_limits()
+        account.what_has_no_counter_is_bounded_too()
         account.nodes_hold_a_multiple_of_the_quota()
     account.teardown()
 

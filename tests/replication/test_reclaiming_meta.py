@@ -9,7 +9,7 @@ import pytest
 
 from cloudgrpc.core.clock import ClockState
 from cloudgrpc.core.encryption.sealing import TAG_BYTES
-from cloudgrpc.core.replication.pool import DiskUse, excess_bytes
+from cloudgrpc.core.replication.pool import UNUSED_CHUNK_BYTES, DiskUse, excess_bytes
 from cloudgrpc.errors import DriveRestored
 from cloudgrpc.meta.database import recent_backups
 from cloudgrpc.meta.db import now
@@ -100,8 +100,10 @@ def test_each_byte_on_disk_counts_in_one_part(database: Meta, unsealed: None) ->
 
 
 def trimmed(database: Meta, account_id: str, allowed: int, holds: reclaiming.Holds = HOLDS) -> tuple[set[str], int]:
-    excess_bytes = database.run(reclaiming.trim, account_id, allowed, holds, 100).excess_bytes
-    return set(database.run(orphans.doomed_on, "pool", 100)), excess_bytes
+    """Return the doomed chunks, and how many are still too many. Each of these tiny ones counts as a block."""
+    excess = database.read(reclaiming.excess, account_id, allowed * UNUSED_CHUNK_BYTES, holds, 100)
+    database.run(reclaiming.trim, account_id, excess.chunk_ids, holds)
+    return set(database.run(orphans.doomed_on, "pool", 100)), excess.rest_bytes // UNUSED_CHUNK_BYTES
 
 
 def unconfirmed(database: Meta, person: Caller) -> str:
@@ -117,10 +119,10 @@ def test_an_account_loses_only_its_own_excess_and_first_what_never_was_a_file(da
     database.orphan(bob)
     database.put(alice, "live", 1)
     older, newer, attempt = database.orphan(alice), database.orphan(alice), unconfirmed(database, alice)
-    assert trimmed(database, alice.account_id, 3 * STORED) == (set(), 0)
-    assert trimmed(database, alice.account_id, 0, replace(HOLDS, transfer_us=HOUR)) == (set(), 3 * STORED)
-    assert trimmed(database, alice.account_id, 2 * STORED) == ({attempt}, 0)
-    assert trimmed(database, alice.account_id, STORED) == ({attempt, older}, 0)
+    assert trimmed(database, alice.account_id, 3) == (set(), 0)
+    assert trimmed(database, alice.account_id, 0, replace(HOLDS, transfer_us=HOUR)) == (set(), 3)
+    assert trimmed(database, alice.account_id, 2) == ({attempt}, 0)
+    assert trimmed(database, alice.account_id, 1) == ({attempt, older}, 0)
     assert trimmed(database, alice.account_id, 0) == ({attempt, older, newer}, 0)
 
 
@@ -130,7 +132,7 @@ def test_what_a_backup_contains_stays_and_does_not_count_against_the_account(dat
     backup_id, made_at = database.run(recent_backups.begin), database.run(now)
     database.run(changes.purge, alice, file_id)
     database.sweep()
-    assert trimmed(database, alice.account_id, 0) == (set(), STORED)
+    assert trimmed(database, alice.account_id, 0) == (set(), 1)
     database.run(recent_backups.finish, backup_id, made_at)
     assert trimmed(database, alice.account_id, 0) == (set(), 0)
     assert not database.read(reclaiming.is_freeing, HOLDS, HOUR, HOUR)
@@ -138,12 +140,34 @@ def test_what_a_backup_contains_stays_and_does_not_count_against_the_account(dat
     assert database.read(reclaiming.is_freeing, replace(HOLDS, transfer_us=HOUR), HOUR, 0)
 
 
+def test_a_backup_that_begins_after_the_choice_keeps_its_chunks(database: Meta) -> None:
+    alice = database.enroll()
+    database.orphan(alice)
+    chosen = database.read(reclaiming.excess, alice.account_id, 0, HOLDS, 100).chunk_ids
+    database.run(recent_backups.begin)
+    database.age("backup", "began_at", HOUR // 60)
+    assert (len(chosen), database.run(reclaiming.trim, alice.account_id, chosen, HOLDS)) == (1, 0)
+
+
+def test_the_row_of_a_deleted_chunk_goes_early_only_after_an_inventory_of_every_node(database: Meta) -> None:
+    alice, bob = database.enroll(), database.enroll()
+    deleted = [database.orphan(alice), database.orphan(bob)]
+    database.run(orphans.confirm_deleted, "pool", sorted(relieved(database)))
+    kept = database.orphan(alice)
+    database.age("chunk", "unreferenced_at", 2 * HOUR)
+    assert database.read(reclaiming.count_deleted, alice.account_id) == 1
+    assert not database.run(reclaiming.forget_deleted, alice.account_id, HOUR, 100)
+    database.sql(f"UPDATE node SET inventory_at = {database.run(now)}")
+    database.run(reclaiming.forget_deleted, alice.account_id, HOUR, 100)
+    assert set(database.rows("SELECT chunk_id FROM chunk")) == {(deleted[1],), (kept,)}
+
+
 def test_an_account_loses_nothing_early_while_the_time_or_the_database_is_in_doubt(database: Meta) -> None:
     alice = database.enroll()
     database.orphan(alice)
     unconfirmed(database, alice)
     database.run(Clock.create, name="database", **asdict(ClockState(database.run(now), is_confirmed=False)))
-    assert trimmed(database, alice.account_id, 0) == (set(), 2 * STORED)
+    assert trimmed(database, alice.account_id, 0) == (set(), 2)
     database.sql("DELETE FROM clock")
     database.sql("UPDATE node SET is_collecting = FALSE")
     trimmed(database, alice.account_id, 0)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import time
 import uuid
 from contextlib import suppress
 from typing import TYPE_CHECKING
@@ -10,15 +11,17 @@ from typing import TYPE_CHECKING
 import grpc
 import pytest
 
+from cloudgrpc.core.accounts.items import DELETED_CHUNKS
 from cloudgrpc.core.encryption.sealing import TAG_BYTES
 from cloudgrpc.core.replication.pool import unchecked_bytes, unused_limit_bytes
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.pb import cloud_storage_pb2 as pb
+from quota.test_item_limits import SERIES
 from support.clients.admin_cli import admin
 from support.clients.cookie_client import Browser
 from support.clients.dav_client import Dav
 from support.clients.direct_client import ask, call, connected, deliver
-from support.clients.grpc_user import CALL_S, small_file
+from support.clients.grpc_user import CALL_S, refused, small_file
 from support.cluster import CALM, Cluster
 from support.program import free_port
 from uploads.test_http_uploads import Upload
@@ -81,9 +84,9 @@ def cancel(user: User, upload_id: str) -> None:
     user.cluster.uploads.CancelUpload(request, timeout=CALL_S)
 
 
-def put(user: User, upload_id: str) -> None:
+def put(user: User, upload_id: str, data: bytes = FILM) -> None:
     header = pb.PutChunksHeader(session_token=user.token, upload_id=upload_id, first=0, count=3)
-    pieces = [pb.PutChunksRequest(chunk_data=FILM[start : start + MIB]) for start in range(0, len(FILM), MIB)]
+    pieces = [pb.PutChunksRequest(chunk_data=data[start : start + MIB]) for start in range(0, len(data), MIB)]
     user.cluster.uploads.PutChunks(iter([pb.PutChunksRequest(header=header), *pieces]), timeout=CALL_S)
 
 
@@ -159,6 +162,53 @@ def test_no_loop_takes_more_than_the_limit_and_an_operator_can_free_it_all(
     large.wait(lambda: large.used_bytes(user.email) == (0, 0))
     assert "Freed" in admin(large, "reclaim", "--yes")
     assert on_nodes(large) == before
+
+
+def change_all(cluster: Cluster, statement: str) -> None:
+    with cluster.transaction("rw") as cursor:
+        cursor.execute(statement)
+
+
+def unused_rows(user: User) -> int:
+    return int(user.cluster.rows(f"SELECT COUNT(*) FROM chunk WHERE account_id = '{user.user_id}'")[0][0])
+
+
+def test_chunks_that_were_announced_but_never_sent_leave_no_rows(large: Cluster) -> None:
+    user = someone(large)
+    strays = large.rows("SELECT COUNT(*) FROM stray")
+    with pytest.raises(grpc.RpcError):
+        user.upload("film", b"", size=len(FILM))
+    upload_id = user.begin("film", len(FILM))
+    for _ in range(2):
+        with pytest.raises(grpc.RpcError):
+            put(user, upload_id, b"")
+    cancel(user, upload_id)
+    assert (unused_rows(user), large.rows("SELECT COUNT(*) FROM stray")) == (0, strays)
+
+
+def test_uploads_wait_while_an_account_has_too_many_rows_of_deleted_chunks(large: Cluster) -> None:
+    user, limit = someone(large), DELETED_CHUNKS.of(QUOTA)
+    change_all(
+        large,
+        "INSERT INTO chunk (chunk_id, length, checksum, created_at, unreferenced_at, account_id) "
+        f"SELECT 'gone' || n, 1, '', 1, {time.time_ns() // 1000}, '{user.user_id}' FROM {SERIES.format(limit + 9)}",
+    )
+    user.upload("first", FILM[:CHUNK_BYTES])
+    with refused("RESOURCE_EXHAUSTED", "too_much_deleted"):
+        user.upload_small(small_file("second", b"x"))
+    assert unused_rows(user) == limit + 9
+    someone(large).upload("film", FILM)
+    change_all(large, f"UPDATE node SET inventory_at = {time.time_ns() // 1000}")
+    change_all(large, f"UPDATE chunk SET unreferenced_at = 1 WHERE account_id = '{user.user_id}'")
+    assert user.upload_small(small_file("second", b"x"))[0].file_id
+    assert unused_rows(user) <= limit
+
+
+def test_an_upload_does_not_wait_for_the_removal_of_what_others_have_deleted(large: Cluster) -> None:
+    user, other = someone(large), someone(large)
+    other.delete(other.mkdir("folder"), permanent=True)
+    user.upload("film", FILM)
+    assert large.rows(f"SELECT 1 FROM entry WHERE account_id = '{other.user_id}' AND purged_at IS NOT NULL")
 
 
 def test_a_ticket_does_not_bring_back_a_deleted_chunk(large: Cluster) -> None:

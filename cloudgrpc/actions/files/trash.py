@@ -82,7 +82,7 @@ class Trash:
         if ended:
             log.info("permanently deleted %d expired items from the trash", ended)
 
-    async def sweep(self) -> None:
-        """Remove the rows of permanently deleted entries. Upkeep calls this every round."""
-        while await self._db.run(purging.sweep, SWEPT_AT_ONCE):
+    async def sweep(self, owner_id: str = "") -> None:
+        """Remove the rows of permanently deleted entries, in one drive or in all. Upkeep calls this every round."""
+        while await self._db.run(purging.sweep, SWEPT_AT_ONCE, owner_id):
             pass

@@ -8,9 +8,11 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.nodes.nodes import VIEW_S
 from cloudgrpc.actions.replication.garbage_collection import DELETES, GarbageCollector
-from cloudgrpc.core.replication.pool import excess_bytes, pool_excess_bytes
+from cloudgrpc.core.accounts.items import DELETED_CHUNKS
+from cloudgrpc.core.replication.pool import excess_bytes, pool_excess_bytes, unused_limit_bytes
 from cloudgrpc.meta.database import recent_backups
 from cloudgrpc.meta.files import versions
+from cloudgrpc.meta.files.tree import batches
 from cloudgrpc.meta.replication import reclaiming
 from cloudgrpc.meta.replication.reclaiming import Holds, Price
 
@@ -23,6 +25,7 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.nodes.nodes import NodeState
 
 REPORT_HEARTBEATS = 2  # after this many heartbeats, every gateway knows what a node has deleted
+CHOSEN_AT_ONCE = 50_000  # of the unused chunks of one account, for which all of them are read
 FRESH_S = 0.25  # uploads that wait for space share one attempt to free it for this long
 
 
@@ -40,6 +43,8 @@ class Reclaiming:
             backup_us=int(config.upkeep.grace_s * 1_000_000),
         )
         self._copies = config.cluster.replication_factor
+        # An inventory that ended this long after a chunk's last use has seen every file that a late sender left.
+        self._settled_us = int((config.upkeep.inventory_s + config.drive.upload_lease_s) * 1_000_000)
         self._outdated: dict[str, int] = {}  # node -> its last heartbeat from before it deleted chunks
         self._report_s = REPORT_HEARTBEATS * config.cluster.heartbeat_s + VIEW_S
         self.longest_wait_s = config.drive.silence_s + 2 * self._report_s  # until an unused chunk's space can be used
@@ -66,15 +71,22 @@ class Reclaiming:
                 self._fresh_until = time.monotonic() + FRESH_S
             return self._is_freeing
 
-    async def trim(self, account_id: str, allowed_bytes: int) -> bool:
-        """Delete an account's unused chunks beyond `allowed_bytes`. Return False if some of those must stay for now."""
-        await self._trash.sweep()
+    async def trim(self, account_id: str, quota_bytes: int) -> bool:
+        """Delete an account's unused chunks and their rows beyond its limits. Return False if some must stay."""
+        await self._trash.sweep(account_id)
+        if not await self._trim_rows(account_id, DELETED_CHUNKS.of(quota_bytes)):
+            return False
+        allowed_bytes = unused_limit_bytes(quota_bytes)
         while True:
-            trimmed = await self._db.run(reclaiming.trim, account_id, allowed_bytes, self._holds, DELETES)
-            if trimmed.doomed_bytes:
-                await self._delete_doomed()
-            if not (trimmed.doomed_bytes and trimmed.excess_bytes):
-                return not trimmed.excess_bytes
+            excess = await self._db.read(reclaiming.excess, account_id, allowed_bytes, self._holds, CHOSEN_AT_ONCE)
+            doomed = 0
+            for batch in batches(excess.chunk_ids):
+                doomed += await self._db.run(reclaiming.trim, account_id, batch, self._holds)
+            if not doomed:
+                return not (excess.chunk_ids or excess.rest_bytes)
+            await self._delete_doomed()
+            if not excess.rest_bytes:
+                return True
 
     async def price(self, until_at: int | None) -> Price:
         """Return what `reclaim` would free and cost. Raises: DriveRestored."""
@@ -107,6 +119,14 @@ class Reclaiming:
             await self._db.run(versions.drop_extra, owner_id, DELETES, size_bytes)
         if shares:
             await self._trash.sweep()
+
+    async def _trim_rows(self, account_id: str, limit: int) -> bool:
+        surplus = await self._db.read(reclaiming.count_deleted, account_id) - limit
+        while surplus > 0 and (
+            forgotten := await self._db.run(reclaiming.forget_deleted, account_id, self._settled_us, DELETES)
+        ):
+            surplus -= forgotten
+        return surplus <= 0
 
     async def _delete_doomed(self) -> None:
         for node in (await self._nodes.view()).values():

@@ -11,7 +11,7 @@ import asyncio
 import math
 import secrets
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.actions.transfers.arriving_chunk import ArrivingChunk
@@ -76,14 +76,17 @@ class ChunkRange:
     is_kept: bool  # whether chunks that arrived are kept after a lost connection
     wrong_size: type[BadInput]
     is_guest: bool = False  # a visitor of a link of that account sends it
+    unsent: set[str] = field(default_factory=set)  # IDs from `plan` whose chunks were not admitted yet
 
     @property
     def length(self) -> int:
         return min(self.positions.stop * CHUNK_BYTES, self.size_bytes) - self.positions.start * CHUNK_BYTES
 
-    def plan(self) -> list[Planned]:
-        """Create IDs for the first IDS_AHEAD chunks."""
-        return [plan(position) for position in self.positions[:IDS_AHEAD]]
+    def plan(self, positions: range | None = None) -> list[Planned]:
+        """Create IDs for the chunks at these positions, or else for the first IDS_AHEAD."""
+        planned = [plan(position) for position in (self.positions[:IDS_AHEAD] if positions is None else positions)]
+        self.unsent.update(one.chunk_id for one in planned)
+        return planned
 
 
 class ByteReader:
@@ -238,6 +241,7 @@ class Intake:
             yield part
         if not await self._storing.admit({planned.chunk_id: length}):
             raise UploadEnded
+        self._range.unsent.remove(planned.chunk_id)
 
     async def _prepare(self, planned: Planned, length: int, parts: list[memoryview]) -> Chunk:
         if length < INLINE_BYTES:
@@ -265,7 +269,7 @@ class Intake:
         if not self._is_write_waiting and await self._is_time_to_write():
             self._write_after = asyncio.get_running_loop().time() + RECEIPTS_EVERY_S
             self._write_now.clear()
-            upcoming = [plan(position) for position in self._to_plan[: len(self.unwritten)]]
+            upcoming = self._range.plan(self._to_plan[: len(self.unwritten)])
             self._to_plan = self._to_plan[len(upcoming) :]
             await self._write_down(upcoming)
 

@@ -66,6 +66,7 @@ class _Upload:
     digest: str = ""
     checksums: str = ""
     quorum: int = 1
+    is_admitted: bool = False
 
     @classmethod
     def of(cls, file: SmallFile, prefix: str) -> _Upload:
@@ -160,8 +161,9 @@ class SmallUploads:
                 slot.release()
             await self._commit([upload for upload in uploads if upload.outcome is None])
         finally:
-            if lost := [upload.wanted.upload_id for upload in uploads if upload.is_lost]:
-                await self._parts.db.run(abandon_all, lost)
+            if lost := [upload for upload in uploads if upload.is_lost]:
+                unsent = [one.chunk_id for upload in lost if not upload.is_admitted for one in upload.wanted.planned]
+                await self._parts.db.run(abandon_all, [upload.wanted.upload_id for upload in lost], unsent)
 
     async def _begin(self, uploads: Sequence[_Upload]) -> None:
         wanted = [upload.wanted for upload in uploads]
@@ -172,8 +174,11 @@ class SmallUploads:
     async def _admit(self, uploads: Sequence[_Upload]) -> None:
         by_chunk = {one.chunk_id: upload for upload in uploads for one in upload.wanted.planned}
         lengths = {chunk_id: len(upload.file.content) for chunk_id, upload in by_chunk.items()}
-        for chunk_id in by_chunk.keys() - await self._parts.storing.admit(lengths):
-            by_chunk[chunk_id].outcome = UploadEnded()
+        admitted = await self._parts.storing.admit(lengths)
+        for chunk_id, upload in by_chunk.items():
+            upload.is_admitted = chunk_id in admitted
+            if not upload.is_admitted:
+                upload.outcome = UploadEnded()
 
     async def _send_all(self, uploads: Sequence[_Upload]) -> None:
         await _seal(uploads)

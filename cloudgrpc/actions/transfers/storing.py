@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from weakref import WeakValueDictionary
 
 from cloudgrpc.chunks.replicated import ReplicatedStore
-from cloudgrpc.core.replication.pool import unchecked_bytes, unused_limit_bytes
+from cloudgrpc.core.replication.pool import UNUSED_CHUNK_BYTES, unchecked_bytes
 from cloudgrpc.errors import DiskFull, NodesTooFew, PoolFull, QuorumMissed, TooMuchDeleted
 from cloudgrpc.meta.replication import unused
 
@@ -57,12 +57,13 @@ class Storing:
             due = next(filter(self._is_check_due, owners.values()), None)
             if due is None:
                 break
+            is_last = time.monotonic() >= until  # asked first, because a slow check reports the past
             if not await self._check(due):
-                if time.monotonic() >= until:
+                if is_last:
                     raise TooMuchDeleted
                 await asyncio.sleep(RETRY_S)
         for chunk_id, owner in owners.items():
-            self._admitted[owner.account_id] += lengths[chunk_id]
+            self._admitted[owner.account_id] += max(lengths[chunk_id], UNUSED_CHUNK_BYTES)
         return set(owners)
 
     async def admit_tickets(self, upload_id: str, length: int) -> bool:
@@ -70,7 +71,7 @@ class Storing:
         owner = await self._db.look(unused.owner_of, upload_id)
         if not await self._check(owner):
             return False
-        self._admitted[owner.account_id] += length
+        self._admitted[owner.account_id] += max(length, UNUSED_CHUNK_BYTES)
         return True
 
     async def store(self, chunk: Chunk, placing: Placing | None = None) -> StoredCopies:
@@ -102,7 +103,7 @@ class Storing:
     async def _check(self, owner: Owner) -> bool:
         async with self._checks.setdefault(owner.account_id, asyncio.Lock()):
             if self._is_check_due(owner):
-                if not await self._reclaiming.trim(owner.account_id, unused_limit_bytes(owner.quota_bytes)):
+                if not await self._reclaiming.trim(owner.account_id, owner.quota_bytes):
                     return False
                 del self._admitted[owner.account_id]
             return True

@@ -35,6 +35,7 @@ from cloudgrpc.errors import (
     UploadEnded,
     UploadUnfinished,
 )
+from cloudgrpc.meta.replication import unused
 from cloudgrpc.meta.transfers import upload_sessions as sessions
 from cloudgrpc.meta.transfers import uploads
 
@@ -88,15 +89,18 @@ class UploadSessions:
         chunk_range = self._chunk_range(person, session, first, count)
         read = rechecked(self._db, person, session.parent_id, read)
         planned = chunk_range.plan()
-        await self._db.run(uploads.receive, upload_id, [], planned, self.lease_us)
         content = self._contents.take_up(upload_id, first)
         note = functools.partial(self._contents.note, upload_id)
         intake = Intake(self._parts, chunk_range, planned, read, seal=session.seal, content=content, note=note)
         try:
+            await self._db.run(uploads.receive, upload_id, [], planned, self.lease_us)
             await intake.run()
         except BaseException:
             with suppress(CloudError):
-                await intake.write_rest()
+                try:
+                    await intake.write_rest()
+                finally:  # also if the call was cancelled meanwhile
+                    await self._db.run(unused.forget_unsent, sorted(chunk_range.unsent))
             raise
         await intake.write_rest()
         return count

@@ -78,7 +78,7 @@ class Uploads:
                 checksums=content.checksums,
             )
         except BaseException as error:
-            await run(uploads.abandon, upload_id)
+            await run(uploads.abandon_all, [upload_id], sorted(chunk_range.unsent))
             if isinstance(error, UploadEnded):
                 await self._parts.db.read(lapsed.explain, request)
             raise

@@ -23,6 +23,7 @@ class ItemLimit:
 ENTRIES = ItemLimit(10_000, 2 * KIB)  # ext4 provides for one in 16 KiB
 OLDER_VERSIONS = ENTRIES
 RECORDS = ENTRIES  # of each kind, such as events; the oldest ones are deleted
+DELETED_CHUNKS = ItemLimit(50_000, KIB)  # their rows outlive their files, until inventories have found none
 PROPERTY_BYTES = ItemLimit(4 << 20, 4)  # Windows stores about 400 bytes for each file
 UPLOADS = ItemLimit(2_000, 256 * KIB)  # unfinished; a client's batches hold up to 1,024
 SHARES = ItemLimit(2_000, 128 * KIB)

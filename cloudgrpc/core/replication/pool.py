@@ -13,6 +13,7 @@ RELIEVED = 0.8  # until it is only this full
 HEADROOM_BYTES = 8 << 20  # two chunks; on a tiny node this is more than those shares
 UNUSED_QUOTAS = 2  # the unused chunks of an account may take this many times its quota
 MIN_UNUSED_BYTES = 32 << 20  # or this much, so that a tiny account can repeat an upload without waiting
+UNUSED_CHUNK_BYTES = 4 << 10  # a smaller chunk counts as this much, because it takes a block of the disk and its rows
 CHECKS_PER_LIMIT = 8  # a gateway counts them this often while an account uploads as much as that limit
 
 

@@ -14,7 +14,7 @@ from cloudgrpc.errors import CopyTooLarge, FolderCycle, InvalidField, NameTaken,
 from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meta.files import auto_free, tree, versions
+from cloudgrpc.meta.files import auto_free, purging, tree, versions
 from cloudgrpc.meta.files.changes import inside, record
 from cloudgrpc.meta.models import Entry, Extent, Version, new_id
 from cloudgrpc.meta.prepared import Prepared, blank, records
@@ -213,6 +213,7 @@ def _copy_folder(person: Person, source: Reached, target: Reached, name: str) ->
     files = sum(one.version_id is not None for one in descendants)
     quota.add(target.owner_id, items.Items(entries=len(descendants) + 1, versions=files))
     quota.charge(person, target.owner_id, name, size)
+    purging.sweep_for_copy(target.owner_id, 2 * (len(descendants) + 1))  # a folder is handled twice
     top_id = _make_top(source, target, name)
     twins = _twins(source.entry_id, top_id, descendants, _Rewrapping(source.owner_id, target.owner_id))
     _insert(twins, target.owner_id, person.email, is_foreign=_is_foreign(source, target))

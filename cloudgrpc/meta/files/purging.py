@@ -19,19 +19,28 @@ if TYPE_CHECKING:
 
     _Extent = tuple[str, int, str, str]  # version, position, chunk, owner
 
+MAX_ROWS = 1000  # of one step
 
-def sweep(limit: int) -> int:
+
+def sweep(limit: int, owner_id: str = "") -> int:
     """Delete about `limit` rows from each table. Return the number of handled rows, which is 0 when nothing is left.
 
     Extents are deleted before their version, versions before their file, and a folder's contents before the folder.
+    `owner_id` confines this to one drive.
     """
     # This query locks its rows, so that concurrent sweeps take turns.
-    tops = _TOPS.all(limit=limit)
+    tops = _TOPS.all(limit=limit, owner_id=owner_id)
     folders = [entry_id for entry_id, kind in tops if kind == "folder"]
     held = _first(_HELD, folders, limit)
     moved = _take_out([entry_id for entry_id, kind in held if kind == "folder"])
     files = [entry_id for entry_id, kind in [*held, *tops] if kind == "file"]
     return moved + _delete_files(files, limit) + _delete_empty(folders)
+
+
+def sweep_for_copy(owner_id: str, rows: int) -> None:
+    """Delete about as many rows of a drive as a copy adds. Upkeep is slower than a loop that copies and deletes."""
+    while rows > 0 and (handled := sweep(min(rows, MAX_ROWS), owner_id)):
+        rows -= handled
 
 
 def _first(query: Prepared, ids: Sequence[str], limit: int) -> list[Any]:
@@ -122,7 +131,7 @@ def _extents_of_some() -> Any:
 _TOPS = Prepared(
     lambda: locked(
         Entry.select(Entry.entry_id, Entry.kind)
-        .where(Entry.purged_at.is_null(False))
+        .where(Entry.purged_at.is_null(False), blank("owner_id").in_(["", Entry.account]))
         .order_by(Entry.purged_at, Entry.entry_id)
         .limit(blank("limit"))
     )

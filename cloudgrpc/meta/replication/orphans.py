@@ -103,13 +103,18 @@ def forget_bare_chunks(grace_us: int, limit: int) -> int:
     least two grace periods after the chunk became unreferenced. This is safe even if nodes or gateways were offline for
     a long time.
     """
-    if is_restored() or not _is_any_older(2 * grace_us):
+    return forget_bare(True, 2 * grace_us, limit) if _is_any_older(2 * grace_us) else 0
+
+
+def forget_bare(chunks: Any, age_us: int, limit: int) -> int:
+    """Do as `forget_bare_chunks` for the chunks that meet a condition, with `age_us` instead of two grace periods."""
+    if is_restored():
         return 0
     oldest_inventory_at = Node.select(fn.MIN(fn.COALESCE(Node.inventory_at, 0))).scalar() or 0
     unused = [
         chunk.chunk_id
         for chunk in Chunk.select(Chunk.chunk_id)
-        .where(Chunk.unreferenced_at < min(oldest_inventory_at, confirmed_now()) - 2 * grace_us)
+        .where(Chunk.unreferenced_at < min(oldest_inventory_at, confirmed_now()) - age_us, chunks)
         .where(~fn.EXISTS(Copy.select().where(Copy.chunk == Chunk.chunk_id)))
         .where(~fn.EXISTS(Stray.select().where(Stray.chunk_id == Chunk.chunk_id)))
         .limit(limit)

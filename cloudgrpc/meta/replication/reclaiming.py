@@ -7,10 +7,11 @@ of open uploads are in another table, and so are never touched.
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
-from peewee import SQL, Expression, fn
+from peewee import SQL, Case, Expression, fn
 
+from cloudgrpc.core.replication.pool import UNUSED_CHUNK_BYTES
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import DriveRestored
 from cloudgrpc.meta.clock.confirmed import confirmed_now
@@ -19,7 +20,11 @@ from cloudgrpc.meta.database.restore_mode import is_restored
 from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.models import Backup, Chunk, Copy, Event, Extent, Node, Stray
+from cloudgrpc.meta.replication import orphans
 from cloudgrpc.meta.replication.spread import NOT_GOOD
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
 
 _IS_UNUSED = Chunk.unreferenced_at.is_null(False)
 _IS_UNCONFIRMED = Chunk.checksum == ""  # no receipt says where it is, or whether it was sent at all
@@ -47,9 +52,11 @@ class Price:
 
 
 @dataclass(frozen=True)
-class Trimmed:
-    doomed_bytes: int
-    excess_bytes: int  # what is still above the limit
+class Excess:
+    """An account's unused chunks beyond its limit."""
+
+    chunk_ids: list[str]  # those to delete now
+    rest_bytes: int  # what is then still above the limit
 
 
 def relieve(node_id: str, excess_bytes: int, holds: Holds, limit: int) -> int:
@@ -65,23 +72,47 @@ def relieve(node_id: str, excess_bytes: int, holds: Holds, limit: int) -> int:
     return size
 
 
-def trim(account_id: str, allowed_bytes: int, holds: Holds, limit: int) -> Trimmed:
-    """Mark up to `limit` unused chunks of an account, until the others add up to `allowed_bytes`.
+def excess(account_id: str, allowed_bytes: int, holds: Holds, limit: int) -> Excess:
+    """Choose up to `limit` unused chunks of an account, so that the others add up to `allowed_bytes`.
 
     Each chunk counts once. Those that a finished backup keeps do not count, because the account cannot help that.
+    This reads all its unused chunks, so it must not run in a transaction that others wait for.
     """
     saved = Backup.select(SQL("1")).where(refers_to_chunk(holds.backup_us) & Backup.made_at.is_null(False))
-    its = (Chunk.account_id == account_id) & _IS_UNUSED
-    excess_bytes = _length(its & _has_file(True) & ~fn.EXISTS(saved)) - allowed_bytes
-    if excess_bytes <= 0 or is_restored():
-        return Trimmed(0, max(0, excess_bytes))
+    its, weight = (
+        _unused_of(account_id),
+        Case(None, [(Chunk.length < UNUSED_CHUNK_BYTES, UNUSED_CHUNK_BYTES)], Chunk.length),
+    )
+    counted_bytes = Chunk.select(fn.SUM(weight)).where(its & _has_file(True) & ~fn.EXISTS(saved)).scalar()
+    excess_bytes = int(counted_bytes or 0) - allowed_bytes
+    if excess_bytes <= 0:
+        return Excess([], 0)
     # What never belonged to a file goes first, so that failed attempts do not shorten the grace of deleted files.
-    never_used = (Chunk.created_at == Chunk.unreferenced_at).desc()
-    chosen = _first(_deletable(its & _is_free(holds, confirmed_now()), True, limit, never_used), excess_bytes)
+    order = (Chunk.created_at == Chunk.unreferenced_at).desc(), Chunk.unreferenced_at
+    free = Chunk.select(Chunk.chunk_id, weight).where(its & _is_free(holds, confirmed_now()) & _has_file(True))
+    chosen = _first(dict(rows(free.order_by(*order).limit(limit))), excess_bytes)
+    return Excess(list(chosen), max(0, excess_bytes - sum(chosen.values())))
+
+
+def trim(account_id: str, chunk_ids: Sequence[str], holds: Holds) -> int:
+    """Mark the chunks that `excess` chose, unless something keeps them by now. Return how many."""
+    if is_restored():
+        return 0
+    chosen = _deletable(Chunk.chunk_id.in_(chunk_ids) & _is_free(holds, confirmed_now()), True, len(chunk_ids))
     if size := _doom(chosen, True):
         words = f"an account has too many unused chunks, so {format_size(size)} of them are deleted early"
         events.record("chunks.reclaimed", words, owner_id=account_id, bytes=size)
-    return Trimmed(sum(chosen.values()), max(0, excess_bytes - sum(chosen.values())))
+    return len(chosen)
+
+
+def count_deleted(account_id: str) -> int:
+    """Count the rows of an account's unused chunks for which no node has a file that could still be marked."""
+    return int(Chunk.select().where(_unused_of(account_id) & ~_has_file(True)).count())
+
+
+def forget_deleted(account_id: str, age_us: int, limit: int) -> int:
+    """Delete up to `limit` of those rows, if all nodes had an inventory `age_us` after their use. Return how many."""
+    return orphans.forget_bare(_unused_of(account_id), age_us, limit)
 
 
 def is_freeing(holds: Holds, within_us: int, report_us: int) -> bool:
@@ -137,6 +168,10 @@ def waiting_bytes() -> int:
     return _copy_bytes((Copy.state == "doomed") & NOT_GOOD & _IS_UNUSED)
 
 
+def _unused_of(account_id: str) -> Any:
+    return (Chunk.account_id == account_id) & _IS_UNUSED
+
+
 def _is_free(holds: Holds, moment: int) -> Any:
     """Return the condition that no hold keeps an unused chunk at this moment."""
     return (
@@ -173,10 +208,10 @@ def _has_file(nodes: Any) -> Any:
     return _has(Copy.chunk, _copies(nodes)) | _has_stray(nodes)
 
 
-def _deletable(chunks: Any, nodes: Any, limit: int, *order: Any) -> dict[str, int]:
+def _deletable(chunks: Any, nodes: Any, limit: int) -> dict[str, int]:
     """Lock chunks that no file needs, and return their lengths, the oldest first."""
     query = Chunk.select(Chunk.chunk_id, Chunk.length).where(chunks & _has_file(nodes) & ~_has(Extent.chunk))
-    return dict(rows(locked(query.order_by(*order, Chunk.unreferenced_at).limit(limit))))
+    return dict(rows(locked(query.order_by(Chunk.unreferenced_at).limit(limit))))
 
 
 def _first(lengths: dict[str, int], total_bytes: int) -> dict[str, int]:

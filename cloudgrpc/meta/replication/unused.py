@@ -13,7 +13,8 @@ from peewee import SQL, Case, Value, fn
 from cloudgrpc.core.encryption.sealing import TAG_BYTES
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.errors import UploadEnded
-from cloudgrpc.meta.db import now
+from cloudgrpc.meta.db import locked, now, rows
+from cloudgrpc.meta.files.tree import batches
 from cloudgrpc.meta.models import Account, Chunk, Copy, Node, Receipt, Stray, Upload, UploadChunk
 from cloudgrpc.meta.prepared import Prepared, blank, some, spread
 
@@ -71,6 +72,17 @@ def discard(upload_id: str, first: int = 0, last: int = LAST_POSITION) -> None:
         _ADOPT_COPIES.run(**which, now=now())
         _SUSPECT_ALL_NODES.run(**which, now=now())
         _FORGET_CHUNKS.run(**which)
+
+
+def forget_unsent(chunk_ids: Sequence[str]) -> None:
+    """Delete all rows of planned chunks that no node can have, because their IDs never left the gateway."""
+    for batch in batches(chunk_ids):
+        is_planned = UploadChunk.chunk_id.in_(batch)
+        their_uploads = UploadChunk.select(UploadChunk.upload).where(is_planned)
+        rows(locked(Upload.select(Upload.upload_id).where(Upload.upload_id.in_(their_uploads))))
+        UploadChunk.delete().where(is_planned).execute()
+        Chunk.delete().where(Chunk.chunk_id.in_(batch)).execute()
+        Stray.delete().where(Stray.chunk_id.in_(batch)).execute()
 
 
 def _adopt_chunks() -> Any:

@@ -182,11 +182,12 @@ def abandon(upload_id: str) -> bool:
     return True
 
 
-def abandon_all(upload_ids: Sequence[str]) -> None:
-    """Abandon those of the uploads that are open."""
+def abandon_all(upload_ids: Sequence[str], unsent_ids: Sequence[str] = ()) -> None:
+    """Abandon those of the uploads that are open. `unsent_ids`: their chunks for `unused.forget_unsent`."""
     lock_drives(upload_ids)
     for upload_id in upload_ids:
         abandon(upload_id)
+    unused.forget_unsent(unsent_ids)
 
 
 def expired(limit: int) -> list[str]:
