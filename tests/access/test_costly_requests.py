@@ -180,12 +180,13 @@ def test_a_body_in_chunks_of_one_byte_does_not_hold_up_another_request(cluster: 
 
 
 def test_a_refused_body_in_chunks_of_one_byte_is_not_read_to_its_end(cluster: Cluster) -> None:
-    def put() -> None:
-        head = b"PUT /dav/a HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\nConnection: close\r\n\r\n"
+    def send_chunks(start: str) -> None:
+        head = f"{start} HTTP/1.1\r\nHost: x\r\nOrigin: http://x\r\nTransfer-Encoding: chunked\r\nConnection: close"
         with socket.create_connection((HOST, int(str(cluster.settings["web_port"]))), PATIENCE_S) as line:
-            line.sendall(head + b"1\r\na\r\n" * 20_000 + b"0\r\n\r\n")
+            line.sendall(f"{head}\r\n\r\n".encode() + b"1\r\na\r\n" * 15_000 + b"0\r\n\r\n")
             with suppress(ConnectionError):
                 while line.recv(10_000):
                     pass
 
-    assert_cheap(cluster, {"chunks": put})
+    starts = ("PUT /dav/a", "POST /api/AuthService/Login")
+    assert_cheap(cluster, {start: partial(send_chunks, start) for start in starts})

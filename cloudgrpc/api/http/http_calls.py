@@ -16,7 +16,7 @@ from starlette.routing import Route
 
 from cloudgrpc.api.calls import PREFIX
 from cloudgrpc.core.nodes.peers import Visitor, visitor_of
-from cloudgrpc.errors import BodyTooLarge, CloudError, LinkFull, LinkUsedUp, PeerSilent, Status, TooMany
+from cloudgrpc.errors import BodyTooLarge, CloudError, InvalidField, LinkFull, LinkUsedUp, PeerSilent, Status, TooMany
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Sequence
@@ -52,6 +52,7 @@ OWN_STATUS: dict[type[CloudError], int] = {BodyTooLarge: 413, PeerSilent: 408, L
 # What most browsers report besides their name and system. Only the first letters of it all are kept.
 COMPATIBLE = re.compile(r"AppleWebKit/\S+ \(KHTML, like Gecko\) ")
 HEADER_LETTERS = 500
+TINY_PIECES, TINY_BYTES = 1000, 256  # each piece of a body costs the event loop as much as many kilobytes
 
 
 class HttpCalls:
@@ -163,18 +164,21 @@ def error_response(error: CloudError) -> Response:
 
 
 async def body_of(request: Request, max_bytes: int, patience_s: float) -> bytes:
-    """Return the body of a request. Raises: BodyTooLarge, PeerSilent."""
+    """Return the body of a request. Raises: BodyTooLarge, InvalidField, PeerSilent."""
     limit = f"{max_bytes >> 10} KiB"
     length = request.headers.get("content-length", "")
     if length.isdigit() and int(length) > max_bytes:
         raise BodyTooLarge(most=limit)
     if length in {"", "0"} and "transfer-encoding" not in request.headers:
         return b""
-    body = bytearray()
+    body, pieces = bytearray(), 0
     try:
         async with asyncio.timeout(patience_s):
             async for piece in request.stream():
                 body += piece
+                pieces += 1
+                if pieces > TINY_PIECES + len(body) // TINY_BYTES:
+                    raise InvalidField(field="body", reason="comes in too many tiny chunks")
                 if len(body) > max_bytes:
                     raise BodyTooLarge(most=limit)
     except (TimeoutError, ClientDisconnect) as error:
