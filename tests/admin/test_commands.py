@@ -34,7 +34,7 @@ pytestmark = pytest.mark.slow
 
 MB = 1 << 20
 OWN_KEY = "the gateway's own key"
-REPAIR_S = 90.0  # test_admin_nodes.py explains this value
+REPAIR_S = 90.0  # tests/nodes/test_node_admin.py explains this value
 
 
 @pytest.fixture(scope="module")
