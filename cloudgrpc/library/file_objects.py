@@ -25,7 +25,7 @@ class FileReader(io.BufferedReader):
 class FileWriter(io.BufferedWriter):
     """A file that is open for writing. The content collects in a temporary file, and `close` stores it.
 
-    Nothing is stored if a `with` block ends with an exception, or if the file is never closed.
+    Nothing is stored if a `with` block ends with an exception, or if a file of `Drive.open` is never closed.
     """
 
     mode = "wb"
@@ -70,7 +70,9 @@ class FileWriter(io.BufferedWriter):
         """Stay silent when a text wrapper goes away while its deferred file is still open."""
 
     def __del__(self) -> None:
-        if not self.closed:
+        if self.fs is not None and not self.is_deferred:
+            self.commit()  # fsspec relies on this: its compressors leave the file below them open
+        elif not self.closed:
             self.discard()
             warnings.warn(f"{self.name} was never closed, so it was not stored", RuntimeWarning, stacklevel=1)
 

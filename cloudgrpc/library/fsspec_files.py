@@ -55,6 +55,3 @@ class CompressingWriter(io.BufferedIOBase):
             self._compressor.close()
             self._writer.discard()
         self.close()
-
-    def __del__(self) -> None:
-        """Leave it to the FileWriter to report a file that was never closed."""

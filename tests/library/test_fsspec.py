@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gzip
 import os
 import pickle
 import uuid
@@ -114,6 +115,13 @@ class TestDrive(Fixtures):
         with fs.open("/packed", f"r{form}", compression=compression) as file:
             assert file.read() == content
         fs.rm("/packed")
+
+    def test_a_compressor_that_fsspec_put_on_top_stores_its_file(self, fs: DriveFileSystem) -> None:
+        file = fsspec.core.OpenFile(fs, "/on-top.gz", "wb", compression="gzip").open()
+        file.write(b"kept")
+        file.close()
+        del file
+        assert gzip.decompress(fs.cat("/on-top.gz")) == b"kept"
 
     def test_a_failed_block_leaves_a_compressed_file_as_it_was(self, fs: DriveFileSystem) -> None:
         fs.pipe("/kept.gz", b"old")
