@@ -288,12 +288,10 @@ def test_the_owner_of_a_shared_folder_pays_and_may_end_the_share(user: User) -> 
     file_id = first.finish().file_id
     assert user.download(file_id) == FILM
     user.share(folder, bob.email, "read")
+    with refused("ABORTED", "upload_ended"):
+        second.finish()
     with refused("PERMISSION_DENIED", "read_only_share"):
-        second.finish()
-    user.unshare(file_id=folder, email=bob.email)
-    with refused("NOT_FOUND", "not_found"):
-        second.finish()
-    second.cancel()
+        Unfinished(bob, "late", FILM, parent_folder_id=folder)
     assert user.cluster.used_bytes(user.email) == (len(FILM), 0)
     assert user.cluster.used_bytes(bob.email) == (0, 0)
 
