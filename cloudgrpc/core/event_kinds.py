@@ -69,7 +69,7 @@ KINDS = {
     "link.made": "a public link was created",
     "link.received": "a visitor sent a file through a public link",
     "link.used_up": "the last download that a public link allows began",
-    "mail.limited": "the daily budget of mailed codes is used up, or only its reserve for existing accounts is left",
+    "mail.limited": "the daily budget of mailed codes is used up, or only its reserve is left for some or all",
     "master_key.rewrapped": "the keys of accounts were wrapped again with the current master key",
     "node.drained": "a node that is being drained is empty",
     "node.draining": "an operator started to drain a node",

@@ -149,7 +149,6 @@ class MailedCode(Table):
 
     mail_id = TextField(primary_key=True)
     sent_at = BigIntegerField(index=True)
-    reserve_for = TextField()  # the account for which it was taken from the reserve; "" if it was not
 
     class Meta:
         table_name = "mailed_code"

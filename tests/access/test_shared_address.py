@@ -108,14 +108,40 @@ def test_one_stranger_cannot_lock_a_customer_out_and_many_cannot_lock_out_her_ow
     assert outcome(alice, VERIFY, email=email, otp=code) == "ok"
 
 
-def test_one_device_or_address_cannot_waste_the_mails_of_a_day(make_cluster, tmp_path):
+@pytest.fixture
+def mailing(make_cluster, tmp_path):
+    """A cluster with the default limits, and its mail server."""
     with MailServer(Certificate.make(tmp_path)) as server:
-        cluster = make_cluster(nodes=0, web_port=free_port(), **CALM | DEFAULTS, **server.variables())
-        mailed = []
-        for round_ in range(5):
-            abuser = browser(cluster)
-            mailed.append([outcome(abuser, SEND, email=f"{round_}.{n}@example.org") for n in range(30)].count("ok"))
-        assert mailed == [28, 28, 28, 28, 0]
+        yield make_cluster(nodes=1, web_port=free_port(), **CALM | DEFAULTS, **server.variables()), server
+
+
+def test_somebody_who_wastes_the_mails_of_an_address_does_not_lock_its_customers_out(mailing):
+    cluster, server = mailing
+    email = "alice@example.org"
+    cluster.auth.SendOTP(pb.SendOTPRequest(email=email))
+    proof = cluster.auth.VerifyOTP(pb.VerifyOTPRequest(email=email, otp=server.mail_to(email).code)).verification_token
+    cluster.auth.Enroll(pb.EnrollRequest(email=email, full_name="Alice", verification_token=proof))
+    for round_ in range(5):
+        abuser = browser(cluster)
+        assert [outcome(abuser, SEND, email=f"{round_}.{n}@example.org") for n in range(30)].count("ok") == 28
+    assert cluster.rows("SELECT count(*) FROM mailed_code") == [(1 + 112,)]
+    (warning,) = cluster.rows("SELECT message FROM event WHERE kind = 'mail.limited'")
+    assert HOST in warning[0]
+    new_phone = browser(cluster)
+    assert outcome(new_phone, SEND, email=email) == "ok"
+    assert outcome(new_phone, VERIFY, email=email, otp=server.mail_to(email, after=1).code) == "ok"
+
+
+def test_other_spellings_of_an_address_bring_no_more_mails_to_its_mailbox(mailing):
+    cluster, _ = mailing
+    spellings = [f"vic.tim+{number}@gmail.com" for number in range(10)] + ["v.ictim@googlemail.com"]
+    assert Counter(outcome(browser(cluster), SEND, email=one) for one in spellings) == {"ok": 10, "too_many_codes": 1}
+
+
+def test_mails_that_failed_are_not_held_against_their_caller(mailing):
+    cluster, server = mailing
+    person, server.refused = browser(cluster), {f"{number}@example.org" for number in range(30)}
+    assert {outcome(person, SEND, email=email) for email in server.refused} == {"mail_failed"}
 
 
 def test_everybody_opens_a_link_beside_somebody_who_guesses_its_password(carrier):

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
+
 import pytest
 
 from cloudgrpc.core.nodes.peers import Visitor, email_mark
 from cloudgrpc.errors import MailBudgetSpent
 from cloudgrpc.meta.accounts import mail_budget
 from cloudgrpc.meta.accounts.mail_budget import Grant
-from cloudgrpc.meta.models import new_id
+from cloudgrpc.meta.models import Account, MailedCode, new_id
 from support.metadata.meta_database import HOUR, Meta
 
 pytestmark = pytest.mark.quick
@@ -53,3 +55,20 @@ def test_the_reserve_refuses_addresses_with_and_without_an_account_alike(databas
     for device, count in (("one", 5), ("two", 3), ("three", 0)):
         assert granted(database, NOBODY, device) == [Grant.NO_MAIL] * count
         assert granted(database, alice, device) == [Grant.RESERVE] * count
+
+
+def test_the_accounts_of_one_mailbox_share_their_part_of_the_reserve(database: Meta) -> None:
+    emails = [f"mallory+{number}@example.org" for number in range(3)]
+    for email in emails:
+        database.run(Account.update(email=email).where(Account.email == database.enroll().email).execute)
+    spend_what_anybody_gets(database)
+    assert [len(granted(database, email, email, is_known=True)) for email in emails] == [5, 3, 0]
+
+
+def test_one_address_cannot_waste_the_reserve(database: Meta) -> None:
+    budget, emails = mail_budget.MailBudget(450, 50), [database.enroll().email for _ in range(30)]
+    for number in range(8 * len(emails) + 112):
+        email = NOBODY if number < 112 else emails[number % len(emails)]
+        with suppress(MailBudgetSpent):
+            database.run(mail_budget.take, budget, new_id(), email, Visitor(host="192.0.2.1", device=str(number)))
+    assert database.read(lambda: MailedCode.select().count()) == 2 * 112

@@ -112,7 +112,8 @@ class Accounts:
         address, visitor = check_email(email), VISITOR.get()
         code = pyotp.HOTP(pyotp.random_base32()).at(secrets.randbelow(1 << 31))
         waiting = self._resend_limit(parties.subject(address, visitor))
-        rules = [waiting, self._codes.for_all(address, visitor), *self._unused_codes(address, visitor)]
+        unused = [*self._codes.for_failures(address, visitor), *self._unused_mails(address, visitor).of_party]
+        rules = [waiting, self._codes.for_all(address, visitor), *unused]
         digest = self._digest("code", f"{address}:{code}")
         mail_id = secrets.token_hex(16)
         spend = partial(mail_budget.take, self._budget, mail_id, address, visitor) if self._budget else None
@@ -131,12 +132,13 @@ class Accounts:
         try:
             await self._deliver(address, code)
         except CloudError:  # if the caller left instead, the mail may have been sent
-            await self._db.run(mail_budget.give_back, mail_id)
+            await self._db.run(mail_budget.give_back, mail_id, self._unused_mails(address, VISITOR.get()).all)
             raise
 
-    def _unused_codes(self, address: str, visitor: Visitor) -> list[RateLimit]:
-        mails = parties.unused_mails(address, visitor, self._budget.for_anybody) if self._budget else []
-        return [*self._codes.for_failures(address, visitor), *mails]
+    def _unused_mails(self, address: str, visitor: Visitor) -> parties.UnusedMails:
+        if self._budget is None:
+            return parties.NO_LIMITS
+        return parties.unused_mails(address, visitor, self._budget.for_anybody)
 
     async def wait_with_valid_code(self, email: str) -> int:
         """Return the seconds until another code can be sent if the last one is still valid, otherwise 0."""
@@ -173,7 +175,8 @@ class Accounts:
             raise CodeWrong(left=left)
         if verdict is Verdict.SPENT:
             raise CodeSpent(email=address)
-        await self._db.run(rate_limits.refund, [*failures, *self._unused_codes(address, visitor)])
+        unused = [*self._codes.for_failures(address, visitor), *self._unused_mails(address, visitor).all]
+        await self._db.run(rate_limits.refund, [*failures, *unused])
         return token, self.devices.token_with(visitor, address, secrets.token_hex(16))
 
     async def enroll(self, email: str, full_name: str, token: str, *, stays: bool = False) -> tuple[str, Caller]:

@@ -20,6 +20,7 @@ REQUESTERS = 50  # the same for sign-in codes, which honest people often leave u
 MIN_PER_HOUR = 60  # for a party, however low the limit of its address is
 MIN_MAILS_PER_DAY = 100  # for an address, however small the mail budget is
 MIN_DIVIDED = 10  # half of a lower limit would stop honest people
+GMAIL = {"gmail.com", "googlemail.com"}
 
 
 def wrong_guesses(what: str, visitor: Visitor, count: int) -> list[RateLimit]:
@@ -38,6 +39,13 @@ def subject(email: str, visitor: Visitor) -> str:
     return f"{email} on known devices" if visitor.has_verified(email) else email
 
 
+def mailbox(email: str) -> str:
+    """Return one name for all spellings that usually reach the same person: with a +tag, or at Gmail with dots."""
+    name, _, domain = email.rpartition("@")
+    name = name.partition("+")[0]
+    return f"{name.replace('.', '')}@gmail.com" if domain in GMAIL else f"{name}@{domain}"
+
+
 @dataclass(frozen=True)
 class SignInLimit:
     """The hourly limits of one step of a sign-in, such as "codes" or "tries"."""
@@ -54,21 +62,44 @@ class SignInLimit:
         """Return the limits that a call counts against until its code turns out right."""
         if visitor.has_verified(email) or not visitor.host:
             return []
-        rules = [per_hour(f"{self.what} by {_neighbours(visitor)}", self.per_address)]
+        to_mailbox = f"{self.what} for {mailbox(email)}"
+        rules = [
+            per_hour(to_mailbox, self.per_email),
+            per_hour(f"{self.what} by {_neighbours(visitor)}", self.per_address),
+        ]
         if party := visitor.party:
             rules.append(per_hour(f"{self.what} by {party}", max(MIN_PER_HOUR, self.per_address // REQUESTERS)))
             if self.per_email >= MIN_DIVIDED:  # one stranger leaves half to the owner
-                rules.append(per_hour(f"{self.what} {email} by {party}", self.per_email // 2))
+                rules.append(per_hour(f"{to_mailbox} by {party}", self.per_email // 2))
         return rules
 
 
-def unused_mails(email: str, visitor: Visitor, budget: int) -> list[RateLimit]:
-    """Return the limits that keep one caller from wasting a daily budget of mails."""
+@dataclass(frozen=True)
+class UnusedMails:
+    """The daily limits that keep a caller from wasting the budget of mails. Known devices have none."""
+
+    of_party: list[RateLimit]
+    of_address: list[RateLimit]  # beyond these, its callers are served from the reserve
+    from_reserve: list[RateLimit]
+
+    @property
+    def all(self) -> list[RateLimit]:
+        return [*self.of_party, *self.of_address, *self.from_reserve]
+
+
+NO_LIMITS = UnusedMails([], [], [])
+
+
+def unused_mails(email: str, visitor: Visitor, budget: int) -> UnusedMails:
+    """Return the limits of a caller. `budget`: the mails a day that are not kept in reserve."""
     if visitor.has_verified(email) or not visitor.host:
-        return []
+        return NO_LIMITS
     count = max(MIN_MAILS_PER_DAY, budget // 2)
-    rules = [per_day(f"mails by {_neighbours(visitor)}", count)]
-    return [*rules, per_day(f"mails by {visitor.party}", count // 4)] if visitor.party else rules
+    return UnusedMails(
+        of_party=[per_day(f"mails by {visitor.party}", count // 4)] if visitor.party else [],
+        of_address=[per_day(f"mails by {_neighbours(visitor)}", count)],
+        from_reserve=[per_day(f"reserve mails at {visitor.host}", count)],
+    )
 
 
 def _neighbours(visitor: Visitor) -> str:

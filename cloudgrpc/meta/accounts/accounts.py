@@ -105,6 +105,8 @@ def remember_code(
     if wait:
         raise TooManyCodes(seconds=in_seconds(wait))
     grant = spend() if spend else Grant.MAIL
+    if grant is Grant.NO_MAIL:
+        digest = "unsent"  # only a guess could match, and the limits on mails do not count these
     prepared(
         lambda: OtpChallenge.insert(
             email=blank("email"), digest=blank("digest"), expires_at=blank("until"), attempts=0

@@ -21,11 +21,13 @@ from cloudgrpc.meta.events import events
 from cloudgrpc.meta.models import Account, MailedCode
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
     from cloudgrpc.core.nodes.peers import Visitor
 
 # Without these limits, anybody who knows one address could use up the reserve.
-RESERVE_OF_PARTY = 5  # a day, for one e-mail address
-RESERVE_AT_ONCE = 8  # for one e-mail address
+RESERVE_OF_PARTY = 5  # a day, for one mailbox
+RESERVE_AT_ONCE = 8  # for one mailbox
 RESERVE_EVERY_US = DAY_US // 12
 
 
@@ -56,31 +58,34 @@ def take(budget: MailBudget, mail_id: str, email: str, visitor: Visitor) -> Gran
     """Count the mail with a code. Raises: MailBudgetSpent, never depending on whether the address has an account."""
     rate_limits.lock("mail budget")
     MailedCode.delete().where(MailedCode.sent_at <= earliest_now() - DAY_US).execute()
-    account_id = ""
-    if wait_us := _wait_us(budget.for_anybody):
-        if reserve_us := _take_reserve(budget, email, visitor):
+    unused, grant = parties.unused_mails(email, visitor, budget.for_anybody), Grant.MAIL
+    if wait_us := _wait_us(budget.for_anybody) or _take_of_address(unused, visitor):
+        if reserve_us := rate_limits.wait(unused.from_reserve) or _take_reserve(budget, email, visitor):
             seconds = in_seconds(min(wait_us, reserve_us))
             raise MailBudgetSpent(seconds=seconds, hours=math.ceil(seconds / 3600))
-        account_id = Account.select(Account.account_id).where(Account.email == email).scalar()
-        if not account_id:
+        if not Account.select().where(Account.email == email).exists():
             return Grant.NO_MAIL
-    MailedCode.create(mail_id=mail_id, sent_at=now(), reserve_for=account_id)
+        rate_limits.take(unused.from_reserve)
+        grant = Grant.RESERVE
+    MailedCode.create(mail_id=mail_id, sent_at=now())
     sent = _recent().count()
     steps = (budget.for_anybody, budget.for_new_devices, budget.per_day)
     if sent in steps and not rate_limits.take([per_hour(f"mail warning {sent}", 1)]):
         events.record("mail.limited", warning(budget), sent=sent)
-    return Grant.RESERVE if account_id else Grant.MAIL
+    return grant
 
 
 def take_spare(budget: MailBudget, mail_id: str) -> int:
     """Do as `take` for a mail that can wait. Such mails leave half of anybody's part and all the reserve to codes."""
     rate_limits.lock("mail budget")
     if not (wait_us := _wait_us(budget.for_anybody // 2)):
-        MailedCode.create(mail_id=mail_id, sent_at=now(), reserve_for="")
+        MailedCode.create(mail_id=mail_id, sent_at=now())
     return wait_us
 
 
-def give_back(mail_id: str) -> None:
+def give_back(mail_id: str, rules: Sequence[RateLimit] = ()) -> None:
+    """Take back a mail that could not be sent, also from these limits of its caller."""
+    rate_limits.refund(rules)
     MailedCode.delete().where(MailedCode.mail_id == mail_id).execute()
 
 
@@ -95,14 +100,24 @@ def warning(budget: MailBudget) -> str:
     return f"{sent} of {budget.per_day} codes were mailed in 24 hours, so {effect}. See [limits] codes_per_day."
 
 
+def _take_of_address(unused: parties.UnusedMails, visitor: Visitor) -> int:
+    """Count a mail against the caller's IP address and return 0, or warn and return the microseconds to wait."""
+    wait_us = rate_limits.take(unused.of_address)
+    if wait_us and not rate_limits.take([per_hour(f"mail warning {visitor.host}", 1)]):
+        message = f"callers at {visitor.host} left too many codes unused, so only existing accounts get more there"
+        events.record("mail.limited", f"{message}. See [limits] codes_per_day.", sent=_recent().count())
+    return wait_us
+
+
 def _take_reserve(budget: MailBudget, email: str, visitor: Visitor) -> int:
     """Count a request for a code from the reserve and return 0, or return the microseconds to wait."""
-    name = f"reserve {parties.subject(email, visitor)}"
+    is_known = visitor.has_verified(email)
+    name = f"reserve {parties.mailbox(email)}{' on known devices' if is_known else ''}"
     rules = [
         RateLimit(name, RESERVE_EVERY_US, RESERVE_AT_ONCE),
         per_day(f"{name} by {visitor.party or visitor.host}", RESERVE_OF_PARTY),
     ]
-    limit = budget.per_day if visitor.has_verified(email) else budget.for_new_devices
+    limit = budget.per_day if is_known else budget.for_new_devices
     return _wait_us(limit) or rate_limits.take(rules)
 
 

@@ -50,6 +50,12 @@ STATEMENTS: list[str] = [
     "CREATE INDEX version_extra ON version (entry_id) WHERE is_extra",
     "CREATE INDEX entry_changed ON entry (account_id, version_id, entry_id) WHERE modified_at <> created_at",
     "ALTER TABLE account ADD COLUMN auto_free BOOLEAN NOT NULL DEFAULT FALSE",
+    "CREATE TABLE mailed_before AS SELECT mail_id, sent_at FROM mailed_code",  # SQLite 3.34 cannot drop a column
+    "DROP TABLE mailed_code",
+    "CREATE TABLE mailed_code (mail_id TEXT PRIMARY KEY, sent_at BIGINT NOT NULL)",
+    "CREATE INDEX mailed_code_sent ON mailed_code (sent_at)",
+    "INSERT INTO mailed_code SELECT mail_id, sent_at FROM mailed_before",
+    "DROP TABLE mailed_before",
     "CREATE TABLE console_sign_out (session_id TEXT PRIMARY KEY, ended_at BIGINT NOT NULL)",
     "CREATE INDEX console_sign_out_ended ON console_sign_out (ended_at)",
     "ALTER TABLE link_download ADD COLUMN content TEXT NOT NULL DEFAULT ''",
