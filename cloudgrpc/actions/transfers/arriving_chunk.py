@@ -7,7 +7,7 @@ from contextlib import ExitStack
 from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.transfers.budget import Slot
-from cloudgrpc.actions.transfers.spool import spooled
+from cloudgrpc.actions.transfers.spool import MIN_RESERVE_BYTES, spooled
 from cloudgrpc.errors import BodyTooLarge, TooManySlow
 
 if TYPE_CHECKING:
@@ -16,8 +16,6 @@ if TYPE_CHECKING:
 
     from cloudgrpc.actions.transfers.budget import Budget
     from cloudgrpc.actions.transfers.spool import Spool
-
-RESERVE_BYTES = 128 << 20  # that slow chunks leave free on the disk
 
 
 class ArrivingChunk:
@@ -74,7 +72,7 @@ class ArrivingChunk:
         if self._spool:
             return
         held.enter_context(self._budget.slow(self._account_id, self._guest))
-        spool = held.enter_context(spooled(self._folder, RESERVE_BYTES))
+        spool = held.enter_context(spooled(self._folder, MIN_RESERVE_BYTES))
         for part in self._parts:
             spool.write_now(part)
         self._spool, self._parts = spool, []

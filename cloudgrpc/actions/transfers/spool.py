@@ -23,17 +23,19 @@ if TYPE_CHECKING:
 
 PIECE_BYTES = 1 << 20
 RESERVE_BYTES = 1 << 30  # stays free on the disk, which may also hold the database
+MIN_RESERVE_BYTES = 128 << 20  # the same for the first piece, of which thousands may wait at once
 MEMORY_BYTES = 32 << 10  # less gets no file
 
 
 class Spool:
     """A file that is written once and then read once."""
 
-    def __init__(self, file: IO[bytes], folder: Path, reserve_bytes: int) -> None:
+    def __init__(self, file: IO[bytes], folder: Path, reserve_bytes: int, min_reserve_bytes: int) -> None:
         self.size_bytes = 0
         self._file = file
         self._folder = folder
         self._reserve_bytes = reserve_bytes
+        self._min_reserve_bytes = min_reserve_bytes
         self._read_bytes = 0
         cipher = Cipher(algorithms.AES(secrets.token_bytes(32)), modes.CTR(bytes(16)))
         self._encryptor, self._decryptor = cipher.encryptor(), cipher.decryptor()
@@ -48,7 +50,8 @@ class Spool:
 
     def write_now(self, data: bytes | bytearray | memoryview) -> None:
         """Do as `write` in this thread."""
-        if self.size_bytes >= PIECE_BYTES and shutil.disk_usage(self._folder).free < self._reserve_bytes:
+        reserve_bytes = self._reserve_bytes if self.size_bytes >= PIECE_BYTES else self._min_reserve_bytes
+        if self.size_bytes + len(data) > MEMORY_BYTES and shutil.disk_usage(self._folder).free < reserve_bytes:
             raise BodyTooLarge(most=format_size(self.size_bytes))
         self.size_bytes += self._file.write(self._encryptor.update(data))
 
@@ -60,7 +63,9 @@ class Spool:
 
 
 @contextlib.contextmanager
-def spooled(folder: Path, reserve_bytes: int = RESERVE_BYTES) -> Iterator[Spool]:
+def spooled(
+    folder: Path, reserve_bytes: int = RESERVE_BYTES, min_reserve_bytes: int = MIN_RESERVE_BYTES
+) -> Iterator[Spool]:
     folder.mkdir(mode=0o700, parents=True, exist_ok=True)
     with tempfile.SpooledTemporaryFile(MEMORY_BYTES, dir=str(folder)) as file:
-        yield Spool(file, folder, reserve_bytes)
+        yield Spool(file, folder, reserve_bytes, min_reserve_bytes)
