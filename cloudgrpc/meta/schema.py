@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import importlib.util
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -14,6 +15,8 @@ from cloudgrpc.meta.files import share_names
 from cloudgrpc.meta.models import DATABASE, Cluster, new_id
 
 if TYPE_CHECKING:
+    from collections.abc import Collection
+
     import peewee
 
 STEPS = Path(__file__).with_name("migrations")
@@ -50,6 +53,16 @@ def fill_derived() -> None:
     """
     share_names.name_older_shares()
     quota.recount_items()
+
+
+def fill_restored(steps_of_backup: Collection[str]) -> None:
+    """Call `fill` of the migrations that a restored backup lacks, where the defaults of new columns are not enough."""
+    for name in sorted(set(steps()) - set(steps_of_backup)):
+        spec = importlib.util.spec_from_file_location(name, STEPS / f"{name}.py")
+        if spec and spec.loader:
+            spec.loader.exec_module(migration := importlib.util.module_from_spec(spec))
+            if hasattr(migration, "fill"):
+                migration.fill(DATABASE.obj)
 
 
 def _check_copy_finished() -> None:

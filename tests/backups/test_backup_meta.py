@@ -126,17 +126,31 @@ def test_what_was_backed_up_comes_back_on_either_engine(
         ).rows
 
 
-def test_the_shares_in_a_backup_of_version_0_2_get_their_names(
-    database: Meta, request: pytest.FixtureRequest, tmp_path: Path
+@pytest.mark.parametrize("engine", ["sqlite", "postgres"])
+def test_a_backup_of_version_0_2_gets_what_the_migration_fills_in(
+    request: pytest.FixtureRequest, engine: str, tmp_path: Path
 ) -> None:
-    alice, bob = database.enroll(), database.enroll()
-    database.run(sharing.share, alice, database.mkdir(alice, "Reports"), bob.email, Terms("read", None))
-    database.sql("UPDATE share SET name = ''")
-    database.sql("DELETE FROM share_name")
-    data = back_up(database)
-    with another(request, "sqlite", tmp_path) as meta:
+    with another(request, "sqlite", tmp_path / "old") as old:
+        alice, bob = old.enroll(), old.enroll()
+        shared = old.mkdir(alice, "Reports")
+        old.run(sharing.share, alice, shared, bob.email, Terms("write", None))
+        old.put(bob, "film", 10, parent_id=old.mkdir(bob, "inner", old.mkdir(bob, "outer", shared)))
+        old.put(alice, "own", 10, parent_id=old.mkdir(alice, "private"))
+        old.sql("UPDATE entry SET mode = 511, is_foreign = FALSE")
+        old.sql("UPDATE version SET mode = 511, is_foreign = FALSE, size_bytes = 9000000, wrapped_key = 'key'")
+        old.sql("UPDATE share SET name = ''")
+        old.sql("DELETE FROM share_name")
+        old.sql("DELETE FROM schema_step WHERE name >= '0015'")
+        data = back_up(old)
+    with another(request, engine, tmp_path / "new") as meta:
         restore(meta, data)
         assert [one.share_name for one in meta.read(sharing.with_me, bob, None, 10)[0]] == ["Reports"]
+        found = kept(meta)
+    assert {row["name"] for row in found["entry"] if row["is_foreign"]} == {"Reports", "outer", "inner"}
+    assert {row["claimed_by"]: row["is_foreign"] for row in found["version"]} == {
+        alice.account_id: False,
+        bob.account_id: True,
+    }
 
 
 def test_followers_of_before_the_loss_pass_nothing_over(

@@ -157,7 +157,7 @@ def test_large_files_of_earlier_releases_count_as_claimed(shared: Shared) -> Non
     copied = copy(owner, forged, shared.folder, "copied")
     small = guest.upload("small", b"small", folder=shared.folder).file_id
     these = f"entry_id IN {(shared.file_id, forged, copied, small)}"
-    statements = importlib.import_module("cloudgrpc.meta.migrations.0015_fair_use").STATEMENTS
+    statements = importlib.import_module("cloudgrpc.meta.migrations.0015_fair_use").FILLS
     (marking,) = (one for one in statements if one.startswith("UPDATE version SET claimed_by"))
     with owner.cluster.transaction("rw") as cursor:
         cursor.execute(f"UPDATE version SET claimed_by = '' WHERE {these}")  # as those releases left them

@@ -81,6 +81,7 @@ def restore(file: BinaryIO, operator: str) -> Restored:
         raise BackupUnreadable(reason=f"its rows are inconsistent: {reason}") from error
     sealing.check_master_keys()
     _update_sequence_and_statistics()
+    schema.fill_restored(header.schema)
     schema.fill_derived()
     cluster_id = _begin_anew(header, own_keys)
     events.record(
@@ -132,7 +133,7 @@ def _pieces(file: BinaryIO) -> Iterator[bytes]:
 
 
 def _check_schema(header: Header) -> None:
-    """Refuse a backup from a newer version. An older one may lack columns, which get their defaults.
+    """Refuse a backup from a newer version. An older one may lack columns, which get their defaults or are filled in.
 
     Raises: BackupUnreadable.
     """

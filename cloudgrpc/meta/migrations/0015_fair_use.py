@@ -10,8 +10,6 @@ STATEMENTS: list[str] = [
     "CREATE INDEX upload_credit ON upload (account_id, entry_id) WHERE state = 'open'",
     "ALTER TABLE entry ADD COLUMN is_foreign BOOLEAN NOT NULL DEFAULT FALSE",
     "ALTER TABLE version ADD COLUMN is_foreign BOOLEAN NOT NULL DEFAULT FALSE",
-    """UPDATE version SET is_foreign = TRUE WHERE (mode IS NOT NULL OR link_target <> '') AND made_by <> (
-        SELECT email FROM account JOIN entry USING (account_id) WHERE entry.entry_id = version.entry_id)""",
     "ALTER TABLE chunk ADD COLUMN account_id TEXT",
     "CREATE INDEX chunk_of_account ON chunk (account_id, unreferenced_at) WHERE account_id IS NOT NULL",
     "ALTER TABLE link ADD COLUMN is_suspended BOOLEAN NOT NULL DEFAULT FALSE",
@@ -34,16 +32,6 @@ STATEMENTS: list[str] = [
     "CREATE INDEX joined_request_payment ON joined_request (payment_id)",
     "ALTER TABLE version ADD COLUMN claimed_by TEXT NOT NULL DEFAULT ''",
     "ALTER TABLE version ADD COLUMN checksums TEXT NOT NULL DEFAULT ''",
-    # Any encrypted content above 8 MiB may have come by the direct path. Its author counts as the sender, unless
-    # somebody else made another version from the same chunks.
-    """UPDATE version SET claimed_by = COALESCE(
-        (SELECT account_id FROM account WHERE email = version.made_by AND NOT EXISTS (
-            SELECT 1 FROM extent own
-            JOIN extent same ON same.chunk_id = own.chunk_id
-            JOIN version other ON other.version_id = same.version_id
-            WHERE own.version_id = version.version_id AND own.position = 0 AND other.made_by <> version.made_by)),
-        'unknown')
-    WHERE size_bytes > 8388608 AND wrapped_key <> '' AND made_by <> ''""",
     "CREATE INDEX version_claimed ON version (version_id) WHERE claimed_by <> ''",
     "ALTER TABLE access_key ADD COLUMN is_for_backups BOOLEAN NOT NULL DEFAULT FALSE",
     "ALTER TABLE version ADD COLUMN is_extra BOOLEAN NOT NULL DEFAULT FALSE",
@@ -73,7 +61,37 @@ STATEMENTS: list[str] = [
     "ALTER TABLE upload ADD COLUMN only_if_changed BOOLEAN NOT NULL DEFAULT FALSE",
 ]
 
+FILLS: list[str] = [
+    """UPDATE version SET is_foreign = TRUE WHERE (mode IS NOT NULL OR link_target <> '') AND made_by <> (
+        SELECT email FROM account JOIN entry USING (account_id) WHERE entry.entry_id = version.entry_id)""",
+    # Folders have no author. Others may have made those in a share for writing, and those that hold their files.
+    """UPDATE entry SET is_foreign = TRUE WHERE mode IS NOT NULL AND entry_id IN (
+        WITH RECURSIVE writable (entry_id) AS (
+            SELECT entry_id FROM share WHERE permission = 'write'
+            UNION SELECT child.entry_id FROM entry child JOIN writable ON child.parent_id = writable.entry_id
+                WHERE child.kind = 'folder')
+        SELECT entry_id FROM writable
+        UNION SELECT parent_id FROM entry file JOIN version USING (entry_id) WHERE version.is_foreign)""",
+    # Any encrypted content above 8 MiB may have come by the direct path. Its author counts as the sender, unless
+    # somebody else made another version from the same chunks.
+    """UPDATE version SET claimed_by = COALESCE(
+        (SELECT account_id FROM account WHERE email = version.made_by AND NOT EXISTS (
+            SELECT 1 FROM extent own
+            JOIN extent same ON same.chunk_id = own.chunk_id
+            JOIN version other ON other.version_id = same.version_id
+            WHERE own.version_id = version.version_id AND own.position = 0 AND other.made_by <> version.made_by)),
+        'unknown')
+    WHERE size_bytes > 8388608 AND wrapped_key <> '' AND made_by <> ''""",
+]
+
 
 def up(_migrator: SchemaMigrator, db: Database) -> None:
     for statement in STATEMENTS:
+        db.execute_sql(statement)  # type: ignore[no-untyped-call]
+    fill(db)
+
+
+def fill(db: Database) -> None:
+    """Give the rows of earlier releases their new columns, also after the restore of their backup."""
+    for statement in FILLS:
         db.execute_sql(statement)  # type: ignore[no-untyped-call]
