@@ -187,7 +187,7 @@ def test_an_answer_that_was_lost_is_found_in_the_history(buying: Buying, phone: 
     assert len(buying.campay.sandbox.transactions) == 1
 
 
-def test_a_doorbell_that_names_the_reference_makes_an_unclear_payment_clear(buying: Buying) -> None:
+def test_a_webhook_that_names_the_reference_makes_an_unclear_payment_clear(buying: Buying) -> None:
     payment = buying.buy(ANSWER_LOST)
     buying.settle(payment, "SUCCESSFUL")
     (reference,) = buying.campay.sandbox.transactions
@@ -195,7 +195,7 @@ def test_a_doorbell_that_names_the_reference_makes_an_unclear_payment_clear(buyi
     assert buying.now(payment).state == "completed"
 
 
-def test_a_doorbell_that_names_another_payments_reference_changes_nothing(buying: Buying) -> None:
+def test_a_webhook_that_names_another_payments_reference_changes_nothing(buying: Buying) -> None:
     paid, unclear = buying.buy(WAITING), buying.buy(NOTHING_MADE, "basic")
     buying.settle(paid, "SUCCESSFUL")
     buying.ring(unclear, paid.reference)
@@ -214,7 +214,7 @@ def test_what_was_never_made_stays_unclear_and_waits_for_an_operator_after_72_ho
     assert len(buying.campay.sandbox.transactions) == 0
 
 
-def test_after_72_hours_a_doorbell_still_credits(buying: Buying) -> None:
+def test_after_72_hours_a_webhook_still_credits(buying: Buying) -> None:
     payment = buying.buy(WAITING)
     buying.pass_by(GIVE_UP_US)
     buying.round()

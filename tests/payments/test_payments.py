@@ -61,8 +61,8 @@ def test_a_webhook_alone_brings_the_storage_and_only_once(
     payment = alice.buy(phone)
     assert payment.amount_xaf == 10
     rung = f"webhook for {payment.transaction_ref}: 200"
-    shop.wait(lambda: campay.told.count(rung) == rings, what="the doorbell")
-    shop.wait(lambda: state_of(shop, payment.payment_id) == "completed", what="the doorbell's effect")
+    shop.wait(lambda: campay.told.count(rung) == rings, what="the webhook")
+    shop.wait(lambda: state_of(shop, payment.payment_id) == "completed", what="the webhook's effect")
     assert alice.quota() == before + BOUGHT_BYTES
     seen = alice.payment(payment.payment_id)
     assert (seen.status, seen.storage_added, seen.quota_bytes) == ("completed", BOUGHT_BYTES, before + BOUGHT_BYTES)

@@ -129,7 +129,7 @@ class Shopping(RuleBasedStateMachine):
             self.campay.sandbox.settle(made[which % len(made)].reference, status)
 
     @rule(which=ANY, crash_at=EFFECTS, lies=st.booleans())
-    def the_doorbell_rings(self, which: int, crash_at: int | None, lies: bool) -> None:
+    def the_webhook_arrives(self, which: int, crash_at: int | None, lies: bool) -> None:
         made = list(self.campay.sandbox.transactions.values())
         if made:
             told = made[which % len(made)]

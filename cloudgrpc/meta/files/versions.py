@@ -309,15 +309,15 @@ def oldest_extra(needed_bytes: int, limit: int) -> dict[str, int]:
     return sizes
 
 
-def drop_extra(owner_id: str, limit: int, least_bytes: int = 0) -> int:
+def drop_extra(owner_id: str, limit: int, min_bytes: int = 0) -> int:
     """Delete up to `limit` of a drive's oldest extra versions, and return their number.
 
-    It stops when `least_bytes` are gone and the others fit the quota.
+    It stops when `min_bytes` are gone and the others fit the quota.
     """
     tree.lock([owner_id])
     found = _EXTRA.all(owner_id=owner_id)
     account = Account.get_by_id(owner_id)
-    excess = max(least_bytes, account.used_bytes + sum(size for _, _, size in found) - account.quota_bytes)
+    excess = max(min_bytes, account.used_bytes + sum(size for _, _, size in found) - account.quota_bytes)
     dropped = 0
     for version_id, file_id, size in found:
         if excess <= 0 or dropped == limit:

@@ -1,0 +1,54 @@
+"""Check that the Python names things with the words of its field, instead of private metaphors."""
+
+from __future__ import annotations
+
+import ast
+import re
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+ROOT = Path(__file__).resolve().parents[2]
+INSTEAD = {
+    "act": "action, subcommand",
+    "bell": "notifier",
+    "door": "route, endpoint",
+    "least": "min",
+    "most": "max",
+    "paper": "credentials",
+    "room": "storage, quota, free space",
+    "seat": "limit",
+    "standing": "status, existing",
+    "stretch": "range",
+    "wish": "request, options",
+}
+AVOIDED = re.compile(f"({'|'.join(INSTEAD)})(e?s)?")
+RELEASED = {"PapersExpired", "PapersRefused", "least_health"}  # two errors and a setting
+
+
+def defined_names(path: Path) -> Iterator[str]:
+    """Yield the names that a module chooses, including its own. A test's name is a sentence, and is left out."""
+    yield path.stem
+    for node in ast.walk(ast.parse(path.read_bytes())):
+        match node:
+            case ast.FunctionDef(name=name) | ast.AsyncFunctionDef(name=name) if not name.startswith("test_"):
+                yield name
+            case ast.ClassDef(name=name) | ast.arg(arg=name):
+                yield name
+            case ast.Name(id=name, ctx=ast.Store()) | ast.Attribute(attr=name, ctx=ast.Store()):
+                yield name
+
+
+def test_no_name_contains_a_private_metaphor() -> None:
+    paths = [path for folder in ("cloudgrpc", "scripts", "tests") for path in (ROOT / folder).rglob("*.py")]
+    found = [
+        f"{path.relative_to(ROOT)}: {name}; write {INSTEAD[avoided[1]]}"
+        for path in paths
+        if path.parent.name != "pb"
+        for name in set(defined_names(path)) - RELEASED
+        for word in re.findall(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+", name)
+        if (avoided := AVOIDED.fullmatch(word.lower()))
+    ]
+    assert not found, "\n".join(sorted(found))
