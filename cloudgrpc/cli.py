@@ -142,6 +142,9 @@ def _resume_collection() -> None:
     """
     if not gc.isenabled():
         gc.freeze()
+        # A batch of small files creates thousands of short-lived objects. With Python's 700, collecting them takes a
+        # tenth of the gateway's time.
+        gc.set_threshold(20_000)
         gc.enable()
 
 
