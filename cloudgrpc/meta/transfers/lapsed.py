@@ -15,7 +15,7 @@ from peewee import SQL
 from cloudgrpc.core.webdav.locks import lock_path
 from cloudgrpc.errors import CloudError, LinkEnded, Missing
 from cloudgrpc.meta.accounts import key_holders
-from cloudgrpc.meta.clock.confirmed import confirmed_now
+from cloudgrpc.meta.clock.confirmed import confirmed_now, is_confirmed
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.links import visits
@@ -50,14 +50,14 @@ def drives(after: str, limit: int) -> tuple[list[str], str]:
         *_DRIVES_WITH_LOCKS.column(after=after, limit=limit),
     }
     page = sorted(used)[:limit]
-    if not page or not _is_time_trusted():
+    if not page or now() > confirmed_now():
         return [], ""
     return [one for one in page if _uploads(one) or _locks(one)], page[-1] if len(page) == limit else ""
 
 
 def end(owner_id: str) -> None:
     """End the lapsed uploads and locks in one drive, which frees the quota that the uploads reserved."""
-    if not _is_time_trusted():
+    if not is_confirmed():  # the last check of the clock may be a whole round old, and the owner is waiting
         return
     tree.lock([owner_id])
     for upload_id in _uploads(owner_id):
@@ -72,10 +72,6 @@ def explain(request: UploadRequest) -> None:
     _sender(person.account_id, tree.key_id_of(person), request.link_id)
     with suppress(Missing):
         tree.reach(person, request.parent_id).check_writable()
-
-
-def _is_time_trusted() -> bool:
-    return now() <= confirmed_now()
 
 
 def _uploads(owner_id: str) -> list[str]:
