@@ -440,11 +440,11 @@ def test_refused_requests_are_not_kept_in_memory(cluster: Cluster) -> None:
         return psutil.Process(cluster.gateway.pid).memory_info().rss / 2**20
 
     large = pb.ListFilesRequest(session_token="x" * (3 << 20))
-    wrong = pb.CreateFolderRequest(session_token="none", folder_name="x" * (3 << 20))
+    wrong = pb.UploadFilesRequest(session_token="none", files=[pb.SmallFile(content=bytes(3 << 20))])
     before = memory_mib()
     for _ in range(100):
-        with refused("UNAUTHENTICATED"):
+        with refused("INVALID_ARGUMENT"):
             cluster.files.ListFiles(large, timeout=CALL_S)
         with refused("UNAUTHENTICATED"):
-            cluster.files.CreateFolder(wrong, timeout=CALL_S)
+            cluster.files.UploadFiles(wrong, timeout=CALL_S)
     assert memory_mib() - before < 150

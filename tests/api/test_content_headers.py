@@ -14,7 +14,7 @@ from support.program import ROOT
 JPEG = b"\xff\xd8\xff<script>alert(1)</script>"
 # By module of api/http. The others with routes send nothing that people uploaded.
 CONTENT = {"downloads": "/files/{}/a.html", "thumbnails": "/thumbnails/{}", "zip_downloads": "/zip?id={}"}
-OTHERS = {"account_export", "branding", "json_calls", "monitoring", "tus", "uploads"}
+OTHERS = {"account_export", "branding", "json_calls", "monitoring", "security_txt", "tus", "uploads"}
 
 
 def test_every_module_with_routes_is_known_here():

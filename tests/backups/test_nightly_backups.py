@@ -82,7 +82,9 @@ def test_a_month_of_nightly_backups_reports_each_failure_and_loses_nothing(make_
 
     admin(cluster, "quota", owner.email, "1MB", "--yes")
     machine.write("home/Documents/film", bytes(2 << 20))
-    assert re.fullmatch(r".*film needs 2.+ quota is left.\n.+\n.+\n.+ exit code 20.\n", machine.night())
+    assert re.fullmatch(
+        r".*film needs 2.+ quota is left. The trash holds .+\n.+\n.+\n.+ exit code 20.\n", machine.night()
+    )
     admin(cluster, "quota", owner.email, "9MB", "--yes")
     machine.quiet_nights(7)
 

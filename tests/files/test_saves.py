@@ -340,8 +340,12 @@ def test_equal_content_replaces_a_damaged_version(document: Document) -> None:
     (chunk_id,) = document.owner.cluster.chunks_of(document.file_id)
     with document.owner.cluster.transaction("rw") as cursor:
         cursor.execute(f"UPDATE copy SET state = 'bad' WHERE chunk_id = '{chunk_id}'")
-    document.dav("PUT", document.path, 204, b"original")
-    document.check(b"original")
+    try:
+        document.dav("PUT", document.path, 204, b"original")
+        document.check(b"original")
+    finally:  # other tests expect the shared cluster to be healthy
+        with document.owner.cluster.transaction("rw") as cursor:
+            cursor.execute(f"UPDATE copy SET state = 'good' WHERE chunk_id = '{chunk_id}'")
 
 
 def test_a_batch_continues_files(document: Document) -> None:

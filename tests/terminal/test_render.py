@@ -78,7 +78,7 @@ def test_who_has_no_space_left_is_told_how_to_make_some(capsys: pytest.CaptureFi
     assert "cloudgrpc pay buy" in error.advice
     render.print_failure(error, is_in_shell=True)
     told = capsys.readouterr().err
-    assert "Free some with rm --permanent or trash empty (storage shows what uses it)" in told
+    assert "trash empty, versions rm / --older, uploads drop or rm --permanent (storage shows what uses it)" in told
     assert told.endswith("with: pay buy\n")
 
 

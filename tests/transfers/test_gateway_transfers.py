@@ -536,9 +536,9 @@ class SlowToTakeUp:
     async def read(self, function: Callable[..., Any], *words: Any) -> Any:
         return await self._db.read(function, *words)
 
-    async def run(self, function: Callable[..., Any], *words: Any) -> Any:
+    async def run(self, function: Callable[..., Any], *words: Any, **options: Any) -> Any:
         if function is not self._begin or self.holds.is_set():
-            return await self._db.run(function, *words)
+            return await self._db.run(function, *words, **options)
         self.holds.set()
         handed_over = asyncio.create_task(self._run_late(function, *words))
         try:

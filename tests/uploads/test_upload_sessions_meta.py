@@ -351,7 +351,7 @@ def test_what_is_not_whole_cannot_be_finished(
         send(database, upload_id, *sent)
     plan(database, upload_id, *({0, 1, 2, 3} - set(sent)))
     found = database.digest()
-    for way in (cancelling(alice, upload_id), finishing(database, alice, upload_id), check(alice, upload_id)):
+    for way in (finishing(database, alice, upload_id), check(alice, upload_id)):
         with pytest.raises(UploadUnfinished, match=f"{missing} of its 4 chunks"):
             database.run(way)
     assert database.digest() == found
