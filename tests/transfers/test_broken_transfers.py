@@ -48,7 +48,7 @@ TWO_CHUNKS = CHUNK + 1
 def patient(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
     """Start a cluster that tolerates silent clients for as long as a call may take."""
     settings = {**PATIENT, "upkeep_inventory_s": 0.3}
-    return make_shared_cluster(2, 200, drive_silence_s=CALL_S, **settings)
+    return make_shared_cluster(nodes=2, capacity_gb=200, drive_silence_s=CALL_S, **settings)
 
 
 @pytest.fixture(scope="module")
