@@ -142,8 +142,7 @@ def _resume_collection() -> None:
     """
     if not gc.isenabled():
         gc.freeze()
-        # A batch of small files creates thousands of short-lived objects. With Python's 700, collecting them takes a
-        # tenth of the gateway's time.
+        # A batch of small files creates thousands of short-lived objects, and Python would collect after every 700.
         gc.set_threshold(20_000)
         gc.enable()
 
