@@ -42,6 +42,7 @@ class Program:
         self.out = logs / f"{name}.out"
         self.err = logs / f"{name}.err"
         self.launcher: Path | None = None
+        self.prefix: list[str] = []  # a command that replaces itself with the program, such as nsenter
         self._process: subprocess.Popen[bytes] | None = None
         self._said_before = 0
 
@@ -53,7 +54,7 @@ class Program:
             self._said_before = out.tell()
             # The process gets its own session, so that Ctrl-C reaches only pytest. Its fixtures then stop the process.
             self._process = subprocess.Popen(
-                [sys.executable, *entry, *self.words],
+                [*self.prefix, sys.executable, *entry, *self.words],
                 cwd=self.out.parent,  # this folder contains neither config.toml nor .env
                 env=self.environment,
                 stdin=subprocess.DEVNULL,

@@ -5,9 +5,12 @@ from __future__ import annotations
 import socket
 import threading
 from contextlib import suppress
-from typing import Self
+from typing import TYPE_CHECKING, Self
 
 from support.program import HOST, PATIENCE_S
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
 
 BLOCK_BYTES = 64 << 10
 
@@ -18,12 +21,12 @@ class Line:
     `up` controls the bytes from clients, and `down` the bytes from the gateway.
     """
 
-    def __init__(self, port: int, own_port: int = 0) -> None:
-        """`port`: the port of the gateway."""
+    def __init__(self, port: int, own_port: int = 0, connect: Callable[[], socket.socket] | None = None) -> None:
+        """`port`: the port of the gateway. `connect`: another way to reach it."""
         self.up = _Way()
         self.down = _Way()
         self.is_down = False  # new connections are closed at once
-        self._port = port
+        self._connect = connect or (lambda: socket.create_connection((HOST, port)))
         self._sockets: list[socket.socket] = []
         self._pumps: list[threading.Thread] = []
         self._listener = socket.create_server((HOST, own_port))
@@ -75,7 +78,7 @@ class Line:
                 try:
                     if self.is_down:
                         raise ConnectionResetError
-                    gateway = socket.create_connection((HOST, self._port))
+                    gateway = self._connect()
                 except OSError:  # the gateway is offline
                     client.close()
                     continue

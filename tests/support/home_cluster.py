@@ -1,0 +1,54 @@
+"""Run a cluster with certificates whose processes each have a machine and a line of their own."""
+
+from __future__ import annotations
+
+import sys
+from typing import TYPE_CHECKING, Any
+
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+from support.clients.admin_cli import admin_key
+from support.clients.grpc_user import CALL_S
+from support.program import HOST, run_to_end
+from support.tls_cluster import TlsCluster
+
+if TYPE_CHECKING:
+    import subprocess
+    from pathlib import Path
+
+    from support.faults.namespaces import Host, Internet
+    from support.program import Program
+
+
+class HomeCluster(TlsCluster):
+    """A gateway on a public host, and the nodes that `add_node` puts on other hosts. They listen on all addresses.
+
+    `enroll`, `admin` and the other stubs reach the gateway as usual, and `run` runs on the gateway's host. Do not use
+    the library in the test's own process: its direct transfers would call the nodes' addresses outside the namespaces.
+    """
+
+    def __init__(self, folder: Path, internet: Internet, **settings: Any) -> None:
+        super().__init__(folder, nodes=0, **settings)
+        self.hosts = {"gateway": internet.host()}
+        internet.forward(self.port, self.hosts["gateway"])
+
+    def add_node(self, node_id: str, host: Host, **how: Any) -> Program:
+        """Let a node join from a host. `how`: as for `start_node`, which starts it again later."""
+        self.hosts[node_id] = host
+        return self.start_node(node_id, **how)
+
+    def invite(self, node_id: str) -> str:
+        address = f"{self.hosts['gateway'].address}:{self.port}"
+        request = pb.InviteNodeRequest(admin_key=admin_key(self), node_id=node_id, address=address)
+        return self.admin.InviteNode(request, timeout=CALL_S).code
+
+    def run(self, *words: str, timeout_s: float = 120, **settings: object) -> subprocess.CompletedProcess[str]:
+        command = [*self.hosts["gateway"].inside.prefix, sys.executable, "-m", "cloudgrpc", *words]
+        return run_to_end(command, timeout_s=timeout_s, cwd=self.logs, env=self.environment(**settings), text=True)
+
+    def _program(self, name: str, words: list[str], settings: dict[str, object]) -> Program:
+        if "--gateway" in words:  # a node learns the gateway's address when it joins
+            at = words.index("--gateway")
+            words = words[:at] + words[at + 2 :]
+        program = super()._program(name, ["0.0.0.0" if word == HOST else word for word in words], settings)
+        program.prefix = self.hosts[name].inside.prefix
+        return program
