@@ -240,6 +240,14 @@ class Web(Struct, frozen=True, forbid_unknown_fields=True):
     security_contact: str = ""
 
 
+class Apps(Struct, frozen=True, forbid_unknown_fields=True):
+    """Nextcloud's apps for computers and phones."""
+
+    enabled: bool = True
+    color: Annotated[str, Meta(pattern="^#[0-9a-fA-F]{6}$")] = "#1f4488"
+    version: Annotated[int, Meta(ge=20, le=99)] = 32
+
+
 class Links(Struct, frozen=True, forbid_unknown_fields=True):
     """Public links, and the mails about sharing."""
 
@@ -324,6 +332,7 @@ class Config(Struct, frozen=True, forbid_unknown_fields=True):
     campay: Campay = Campay()
     http: Http = Http()
     web: Web = Web()
+    apps: Apps = Apps()
     links: Links = Links()
     site: Site = Site()
     admin: Admin = Admin()

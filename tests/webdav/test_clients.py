@@ -154,7 +154,7 @@ def test_gnome_files_finds_the_root_without_a_slash_and_stops_above_it(dav: Dav)
     """Follow github.com/felixrupp/user_cas/issues/94 and github.com/cryptomator/webdav-nio-adapter/issues/11."""
     assert requests.options(dav.address, timeout=60).headers["WWW-Authenticate"].startswith("Basic ")
     dav("OPTIONS", "", 200)
-    assert "<D:collection/>" in dav("PROPFIND", "", 207, Depth="0").text
+    assert "<d:collection/>" in dav("PROPFIND", "", 207, Depth="0").text
     assert requests.request("PROPFIND", dav.origin, timeout=60).status_code == 403
     for name in NAMES:
         dav("MKCOL", "/Untitled Folder", 201)

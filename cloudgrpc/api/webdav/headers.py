@@ -12,6 +12,7 @@ from urllib.parse import unquote_to_bytes
 from cloudgrpc.api.http.conditional import READS, date_s, preconditions_of
 from cloudgrpc.api.http.content_headers import kind_by_name
 from cloudgrpc.api.http.request_body import length_of
+from cloudgrpc.api.webdav import mounts
 from cloudgrpc.core.files import paths
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, TIME_RANGE_NS, Attributes
 from cloudgrpc.core.webdav.conditions import NO_CONDITIONS, Conditions, parse_if
@@ -24,7 +25,6 @@ if TYPE_CHECKING:
 
     from cloudgrpc.core.webdav.conditions import Names
 
-ROOT = "/dav"
 INFINITY = "infinity"
 SIZE_DIGITS = 18  # fits the database's integers
 _ADDRESS = re.compile(r"(?:https?://(?:[^/]*@)?+(?P<host>[^/]*?)(?::\d+)?)?(?P<path>/[^?]*)(?:\?.*)?", re.IGNORECASE)
@@ -42,12 +42,12 @@ def key_of(request: Request) -> str:
     return ""
 
 
-def names_of(request: Request) -> Names:
+def path_of(request: Request) -> tuple[mounts.Mount, Names]:
     path = request.scope["raw_path"].decode("latin-1")
-    names = None if "#" in path else _names_in(path)
-    if names is None:
+    found = None if "#" in path else mounts.split(path)
+    if found is None:
         raise InvalidField(field="path", reason="is not encoded correctly")
-    return names
+    return found[0], _decoded(found[1])
 
 
 def conditions_of(request: Request, names: Names) -> Conditions:
@@ -123,11 +123,15 @@ def _host(address: str) -> str:
     return (found["host"] or "").lower() if found else ""
 
 
-@lru_cache(64)  # an upload takes several requests for the same paths
 def _names_in(address: str) -> Names | None:
-    """Return the path below /dav, or None for another address. It is split first, so that %2F separates nothing."""
+    """Return the path below a prefix of WebDAV, or None for another address."""
     found = _ADDRESS.fullmatch(address)
-    if found is None or not f"{found['path']}/".startswith(f"{ROOT}/"):
-        return None
-    parts = filter(None, found["path"].removeprefix(ROOT).encode("latin-1").split(b"/"))
+    below = found and mounts.split(found["path"])
+    return _decoded(below[1]) if below else None
+
+
+@lru_cache(64)  # an upload takes several requests for the same paths
+def _decoded(path: str) -> Names:
+    """Return the names in a path. It is split first, so that %2F separates nothing."""
+    parts = filter(None, path.encode("latin-1").split(b"/"))
     return tuple(paths.check_name(unquote_to_bytes(part).decode(errors="surrogateescape"), "path") for part in parts)

@@ -113,14 +113,14 @@ class Methods:
         has_members = depth != "0" and not isinstance(resource.entry, File)
         has_checksums = properties.CHECKSUMS in wanted.names
         if not (has_members or has_checksums):
-            return replies.multistatus(properties.describe(resource, wanted))
+            return replies.multistatus(properties.describe(dav, resource, wanted))
         if has_members and depth == INFINITY:
             raise DepthInfinite
 
         async def write_some(write: Write, some: Sequence[Resource]) -> None:
             if has_checksums:
                 await self._add_checksums(dav, some, write)
-            await write("".join(properties.describe(one, wanted) for one in some).encode())
+            await write("".join(properties.describe(dav, one, wanted) for one in some).encode())
 
         async def write_body(write: Write) -> None:
             await write((replies.PROLOG + replies.OPENING).encode())
@@ -155,15 +155,17 @@ class Methods:
         for name in changes:
             status = patch.refused.get(name, 424) if patch.refused else 200
             by_status.setdefault(status, []).append(replies.empty(name))
-        return replies.multistatus(replies.response(dav.names, by_status, is_folder=request.scope["path"][-1] == "/"))
+        return replies.multistatus(
+            replies.response(dav.root, dav.names, by_status, is_folder=request.scope["path"][-1] == "/")
+        )
 
     async def lock(self, request: Request, dav: DavRequest) -> Response:
         body, seconds = await _body(request), headers.timeout_of(request)
         if not body:
-            return replies.granted(await self._resources.refresh(dav, seconds), 200)
+            return replies.granted(dav.root, await self._resources.refresh(dav, seconds), 200)
         terms = bodies.lock_terms_in(body, seconds, is_deep=headers.depth_of(request, "0", INFINITY) == INFINITY)
         lock, is_new = await self._resources.lock(dav, terms, _kind(dav))
-        return replies.granted(lock, 201 if is_new else 200)
+        return replies.granted(dav.root, lock, 201 if is_new else 200)
 
     async def unlock(self, request: Request, dav: DavRequest) -> Response:
         token = request.headers.get("lock-token", "").strip("<>")

@@ -10,6 +10,7 @@ from wsgiref.handlers import format_date_time
 from cloudgrpc.api.webdav import replies
 from cloudgrpc.api.webdav.bodies import serialized
 from cloudgrpc.api.webdav.headers import time_ns
+from cloudgrpc.api.webdav.replies import OC
 from cloudgrpc.meta.files.files import File
 from cloudgrpc.meta.webdav.checks import etags, modified_s
 
@@ -18,11 +19,11 @@ if TYPE_CHECKING:
     from xml.etree.ElementTree import Element
 
     from cloudgrpc.api.webdav.bodies import Wanted
+    from cloudgrpc.meta.webdav.places import DavRequest
     from cloudgrpc.meta.webdav.reading import Resource
 
 QUOTA = frozenset({"{DAV:}quota-available-bytes", "{DAV:}quota-used-bytes"})
-OWNCLOUD = "http://owncloud.org/ns"
-CHECKSUMS = f"{{{OWNCLOUD}}}checksums"
+CHECKSUMS = f"{OC}checksums"
 # Clients set the time of change with these.
 TIMES = frozenset({"{DAV:}getlastmodified", "{DAV:}lastmodified", "{urn:schemas-microsoft-com:}Win32LastModifiedTime"})
 PROTECTED = QUOTA | {
@@ -30,7 +31,7 @@ PROTECTED = QUOTA | {
     *("{DAV:}getcontentlength", "{DAV:}getcontenttype", "{DAV:}getetag"),
 }
 SUPPORTED_LOCKS = "".join(
-    f"<D:lockentry><D:lockscope><D:{scope}/></D:lockscope><D:locktype><D:write/></D:locktype></D:lockentry>"
+    f"<d:lockentry><d:lockscope><d:{scope}/></d:lockscope><d:locktype><d:write/></d:locktype></d:lockentry>"
     for scope in ("exclusive", "shared")
 )
 
@@ -60,43 +61,47 @@ def patch_of(changes: Mapping[str, Element | None]) -> Patch:
     return patch
 
 
-def describe(resource: Resource, wanted: Wanted) -> str:
+def describe(dav: DavRequest, resource: Resource, wanted: Wanted) -> str:
     """Return the part of PROPFIND's reply for one file or folder."""
     found, missing = [], []
     for name in dict.fromkeys((*_LIVE, *resource.dead, *wanted.names)) if wanted.is_all else wanted.names:
         xml = _checksums(resource) if name == CHECKSUMS else resource.dead.get(name)
-        if not xml and name in _LIVE and (content := _LIVE[name](resource)) is not None:
+        if not xml and name in _LIVE and (content := _LIVE[name](resource, dav)) is not None:
             xml = f"<{_TAGS[name]}>{content}</{_TAGS[name]}>"
         if xml:
             found.append(xml if wanted.has_values else replies.empty(name))
         elif not wanted.is_all or name in wanted.names:
             missing.append(replies.empty(name))
-    return replies.response(resource.names, {200: found, 404: missing}, is_folder=not isinstance(resource.entry, File))
+    return replies.response(
+        dav.root, resource.names, {200: found, 404: missing}, is_folder=not isinstance(resource.entry, File)
+    )
 
 
 def _checksums(resource: Resource) -> str:
     """Return the property. One that a client stored under this name in an earlier release would be stale."""
     if not resource.checksums:
         return ""
-    return f'<oc:checksums xmlns:oc="{OWNCLOUD}"><oc:checksum>{resource.checksums}</oc:checksum></oc:checksums>'
+    return f"<oc:checksums><oc:checksum>{resource.checksums}</oc:checksum></oc:checksums>"
 
 
-def _created(resource: Resource) -> str:
+def _created(resource: Resource, _dav: DavRequest) -> str:
     return strftime("%Y-%m-%dT%H:%M:%SZ", gmtime(resource.entry.created_at // 10**6 if resource.entry else 0))
 
 
 # Each returns the content of a property as XML, or None for a resource without it.
-_LIVE: dict[str, Callable[[Resource], object]] = {
-    "{DAV:}resourcetype": lambda one: "" if isinstance(one.entry, File) else "<D:collection/>",
-    "{DAV:}displayname": lambda one: replies.text(one.names[-1]) if one.names else "",
+_LIVE: dict[str, Callable[[Resource, DavRequest], object]] = {
+    "{DAV:}resourcetype": lambda one, _: "" if isinstance(one.entry, File) else "<d:collection/>",
+    "{DAV:}displayname": lambda one, _: replies.text(one.names[-1]) if one.names else "",
     "{DAV:}creationdate": _created,
-    "{DAV:}getlastmodified": lambda one: format_date_time(modified_s(one.entry) if one.entry else 0),
-    "{DAV:}supportedlock": lambda one: SUPPORTED_LOCKS if one.entry else "",
-    "{DAV:}lockdiscovery": lambda one: "".join(map(replies.active_lock, one.locks)),
-    "{DAV:}getcontentlength": lambda one: one.entry.size_bytes if isinstance(one.entry, File) else None,
-    "{DAV:}getcontenttype": lambda one: replies.text(one.entry.mime_type) if isinstance(one.entry, File) else None,
-    "{DAV:}getetag": lambda one: etags(one.entry)[0] if isinstance(one.entry, File) else None,
-    "{DAV:}quota-available-bytes": lambda one: one.usage and max(0, one.usage.allocated_bytes - one.usage.kept_bytes),
-    "{DAV:}quota-used-bytes": lambda one: one.usage and one.usage.kept_bytes,
+    "{DAV:}getlastmodified": lambda one, _: format_date_time(modified_s(one.entry) if one.entry else 0),
+    "{DAV:}supportedlock": lambda one, _: SUPPORTED_LOCKS if one.entry else "",
+    "{DAV:}lockdiscovery": lambda one, dav: "".join(replies.active_lock(dav.root, lock) for lock in one.locks),
+    "{DAV:}getcontentlength": lambda one, _: one.entry.size_bytes if isinstance(one.entry, File) else None,
+    "{DAV:}getcontenttype": lambda one, _: replies.text(one.entry.mime_type) if isinstance(one.entry, File) else None,
+    "{DAV:}getetag": lambda one, _: etags(one.entry)[0] if isinstance(one.entry, File) else None,
+    "{DAV:}quota-available-bytes": lambda one, _: (
+        one.usage and max(0, one.usage.allocated_bytes - one.usage.kept_bytes)
+    ),
+    "{DAV:}quota-used-bytes": lambda one, _: one.usage and one.usage.kept_bytes,
 }
-_TAGS = {name: name.replace("{DAV:}", "D:") for name in _LIVE}
+_TAGS = {name: replies.tag(name) for name in _LIVE}

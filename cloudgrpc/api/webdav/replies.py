@@ -1,4 +1,4 @@
-"""Write WebDAV's XML replies and errors. The prefix D stands for the namespace DAV:."""
+"""Write WebDAV's XML replies and errors. The app for iOS finds elements only by the prefixes of `PREFIXES`."""
 
 from __future__ import annotations
 
@@ -14,7 +14,6 @@ from starlette.responses import Response
 
 from cloudgrpc import errors
 from cloudgrpc.api.http.http_calls import HTTP_STATUS, OWN_STATUS
-from cloudgrpc.api.webdav.headers import ROOT
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -23,7 +22,10 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.webdav.reading import ShownLock
 
 PROLOG = '<?xml version="1.0" encoding="utf-8"?>\n'
-OPENING, CLOSING = '<D:multistatus xmlns:D="DAV:">', "</D:multistatus>"
+OC, NC = "{http://owncloud.org/ns}", "{http://nextcloud.org/ns}"
+PREFIXES = {"{DAV:}": "d", OC: "oc", NC: "nc"}
+_DECLARED = " ".join(f'xmlns:{prefix}="{space[1:-1]}"' for space, prefix in PREFIXES.items())
+OPENING, CLOSING = f"<d:multistatus {_DECLARED}>", "</d:multistatus>"
 HEADERS = {
     "Content-Type": "application/xml; charset=utf-8",
     "Content-Security-Policy": "sandbox; default-src 'none'",
@@ -50,10 +52,10 @@ STATUS: dict[type, int] = {
 }
 # The names that RFC 4918 and RFC 4331 have for some errors.
 PRECONDITIONS: dict[type, str] = {
-    errors.LockUnknown: "<D:lock-token-matches-request-uri/>",
-    errors.QuotaExceeded: "<D:quota-not-exceeded/>",
-    errors.TooManyItems: "<D:quota-not-exceeded/>",
-    errors.DepthInfinite: "<D:propfind-finite-depth/>",
+    errors.LockUnknown: "<d:lock-token-matches-request-uri/>",
+    errors.QuotaExceeded: "<d:quota-not-exceeded/>",
+    errors.TooManyItems: "<d:quota-not-exceeded/>",
+    errors.DepthInfinite: "<d:propfind-finite-depth/>",
 }
 _PHRASES = {status.value: status.phrase for status in HTTPStatus}
 _NOT_IN_XML = re.compile(r"[\x00-\x08\x0b\x0c\x0e-\x1f\ud800-\udfff\ufffe\uffff]")
@@ -67,37 +69,39 @@ def multistatus(responses: str) -> Response:
     return document(OPENING + responses + CLOSING, 207)
 
 
-def response(names: Names, by_status: Mapping[int, Sequence[str]], *, is_folder: bool) -> str:
+def response(root: str, names: Names, by_status: Mapping[int, Sequence[str]], *, is_folder: bool) -> str:
     """Return the part of a multistatus for one path. `by_status`: the XML of properties."""
     groups = {status: found for status, found in by_status.items() if found} or {200: []}
     parts = "".join(
-        f"<D:propstat><D:prop>{''.join(found)}</D:prop>"
-        f"<D:status>HTTP/1.1 {status} {_PHRASES[status]}</D:status></D:propstat>"
+        f"<d:propstat><d:prop>{''.join(found)}</d:prop>"
+        f"<d:status>HTTP/1.1 {status} {_PHRASES[status]}</d:status></d:propstat>"
         for status, found in groups.items()
     )
-    return f"<D:response>{_href(names, is_folder=is_folder)}{parts}</D:response>"
+    return f"<d:response>{_href(root, names, is_folder=is_folder)}{parts}</d:response>"
 
 
-def active_lock(shown: ShownLock) -> str:
+def active_lock(root: str, shown: ShownLock) -> str:
     terms = shown.lock.terms
     return (
-        "<D:activelock><D:locktype><D:write/></D:locktype>"
-        f"<D:lockscope><D:{'exclusive' if terms.is_exclusive else 'shared'}/></D:lockscope>"
-        f"<D:depth>{'infinity' if terms.is_deep else 0}</D:depth>{terms.owner_xml}"
-        f"<D:timeout>Second-{terms.seconds}</D:timeout>"
-        f"<D:locktoken><D:href>{shown.lock.token}</D:href></D:locktoken>"
-        f"<D:lockroot>{_href(shown.root)}</D:lockroot></D:activelock>"
+        "<d:activelock><d:locktype><d:write/></d:locktype>"
+        f"<d:lockscope><d:{'exclusive' if terms.is_exclusive else 'shared'}/></d:lockscope>"
+        f"<d:depth>{'infinity' if terms.is_deep else 0}</d:depth>{terms.owner_xml}"
+        f"<d:timeout>Second-{terms.seconds}</d:timeout>"
+        f"<d:locktoken><d:href>{shown.lock.token}</d:href></d:locktoken>"
+        f"<d:lockroot>{_href(root, shown.root)}</d:lockroot></d:activelock>"
     )
 
 
-def granted(shown: ShownLock, status: int) -> Response:
-    xml = f'<D:prop xmlns:D="DAV:"><D:lockdiscovery>{active_lock(shown)}</D:lockdiscovery></D:prop>'
+def granted(root: str, shown: ShownLock, status: int) -> Response:
+    xml = f'<d:prop xmlns:d="DAV:"><d:lockdiscovery>{active_lock(root, shown)}</d:lockdiscovery></d:prop>'
     return document(xml, status, {"Lock-Token": f"<{shown.lock.token}>"})
 
 
-def failure(error: errors.CloudError, status: int = 0) -> Response:
-    """Return an error with its stable code. rclone shows the elements `exception` and `message`."""
-    status = status or next((STATUS[one] for one in type(error).__mro__ if one in STATUS), HTTP_STATUS[error.status])
+def status_of(error: errors.CloudError) -> int:
+    return next((STATUS[one] for one in type(error).__mro__ if one in STATUS), HTTP_STATUS[error.status])
+
+
+def headers_for(error: errors.CloudError, status: int) -> dict[str, str]:
     headers = {}
     if status == HTTPStatus.UNAUTHORIZED:
         headers["WWW-Authenticate"] = 'Basic realm="CloudGrpc", charset="UTF-8"'
@@ -105,26 +109,40 @@ def failure(error: errors.CloudError, status: int = 0) -> Response:
         headers["Allow"] = ALLOW
     elif status == HTTPStatus.TOO_MANY_REQUESTS:
         headers["Retry-After"] = str(error.facts.get("seconds", 1))
+    return headers
+
+
+def failure(error: errors.CloudError, status: int = 0) -> Response:
+    """Return an error with its stable code. rclone and the apps show the elements `s:exception` and `s:message`."""
+    status = status or status_of(error)
     xml = (
-        f'<D:error xmlns:D="DAV:" xmlns:C="urn:cloudgrpc">{PRECONDITIONS.get(type(error), "")}'
-        f"<C:exception>{error.code}</C:exception><C:message>{text(str(error))}</C:message>"
-        f"<C:hint>{text(error.advice)}</C:hint></D:error>"
+        f'<d:error xmlns:d="DAV:" xmlns:s="urn:cloudgrpc">{PRECONDITIONS.get(type(error), "")}'
+        f"<s:exception>{error.code}</s:exception><s:message>{text(str(error))}</s:message>"
+        f"<s:hint>{text(error.advice)}</s:hint></d:error>"
     )
-    return document(xml, status, headers)
+    return document(xml, status, headers_for(error, status))
 
 
 def text(value: str) -> str:
-    """Return text for XML. A single character that XML forbids would make a whole list unreadable."""
-    return _NOT_IN_XML.sub("\N{REPLACEMENT CHARACTER}", escape(value, quote=False))
+    return legal(escape(value, quote=False))
+
+
+def legal(value: str) -> str:
+    """Replace the characters that XML forbids. A single one would make a whole list unreadable."""
+    return _NOT_IN_XML.sub("\N{REPLACEMENT CHARACTER}", value)
+
+
+def tag(name: str) -> str:
+    """Return a name with the prefix of its namespace, or "" if a multistatus declares none for it."""
+    space, brace, local = name.rpartition("}")
+    return f"{PREFIXES[space + brace]}:{local}" if space + brace in PREFIXES else ""
 
 
 @lru_cache(maxsize=4096)
 def empty(name: str) -> str:
     """Return an element without content."""
-    if name.startswith("{DAV:}"):
-        return f"<D:{name.rpartition('}')[2]}/>"
-    return tostring(Element(name), encoding="unicode")
+    return f"<{tag(name)}/>" if tag(name) else tostring(Element(name), encoding="unicode")
 
 
-def _href(names: Names, *, is_folder: bool = False) -> str:
-    return f"<D:href>{quote('/'.join((ROOT, *names)))}{'/' if is_folder else ''}</D:href>"
+def _href(root: str, names: Names, *, is_folder: bool = False) -> str:
+    return f"<d:href>{escape(root)}{quote('/'.join(('', *names)))}{'/' if is_folder else ''}</d:href>"

@@ -1,4 +1,4 @@
-"""Find what a path below /dav names.
+"""Find what a path of WebDAV names.
 
 What others share appears as shared/OWNER/NAME. The first two of these folders are virtual: no entry belongs to them.
 An own entry that later got the name of the first one appears as "shared (own)".
@@ -34,6 +34,8 @@ class DavRequest:
     person: Caller
     names: Names
     conditions: Conditions = NO_CONDITIONS
+    root: str = ""  # the prefix of the addresses in the reply
+    is_by_app: bool = False  # a sync app, which deletes on its disk what a list lacks
 
     @property
     def is_plain(self) -> bool:

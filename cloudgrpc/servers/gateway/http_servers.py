@@ -106,6 +106,7 @@ def _page_listener(
     tls = trust.people if trust and has_tls(config, trust) else None
     if tls is None:
         rpc.check_listen(config.web_host, config.cluster.allow_plaintext)
+    from cloudgrpc.api.apps.app import AppsApp
     from cloudgrpc.api.http import account_export, downloads, security_txt, thumbnails, tus, uploads, zip_downloads
     from cloudgrpc.api.http.device_cookie import DeviceCookie
     from cloudgrpc.api.http.http_calls import HttpCalls
@@ -115,7 +116,9 @@ def _page_listener(
     from cloudgrpc.api.http.session_cookie import SessionCookie
     from cloudgrpc.api.http.web_app import build_app
     from cloudgrpc.api.webdav.app import DavApp
+    from cloudgrpc.api.webdav.key_calls import KeyCalls
     from cloudgrpc.api.webdav.methods import Methods
+    from cloudgrpc.servers.gateway.app_routes import app_routes
     from cloudgrpc.servers.http_listener import HttpListener
 
     is_secure = page_address(config, trust).startswith("https:")
@@ -157,7 +160,9 @@ def _page_listener(
         ],
     )
     dav = Methods(components.resources, components.path_uploads, files, components.checksums, config.web.public_url)
-    app = DavApp(app, calls, components.accounts, dav)
+    keys = KeyCalls(calls, components.accounts)
+    app = AppsApp(app, app_routes(config, components, keys) if config.apps.enabled else [])
+    app = DavApp(app, keys, dav, has_apps=config.apps.enabled)
     return HttpListener(app, config.web_host, config.web.port, "[web] port", tls=tls)
 
 

@@ -49,15 +49,16 @@ LOCK = (
 
 
 class Dav:
-    """A client with a new key. Paths are below /dav, and not encoded. `options`: those of the key."""
+    """A client with a new key. Paths are below `root`, and not encoded. `options`: those of the key."""
 
-    def __init__(self, user: User, **options: Any) -> None:
+    def __init__(self, user: User, root: str = "/dav", **options: Any) -> None:
+        self.root = root
         self.user = user
         self.key_name = secrets.token_hex(4)
         self.key = user.add_key(self.key_name, **options).key
         self.port = int(str(user.cluster.settings["web_port"]))
         self.origin = f"http://{HOST}:{self.port}"
-        self.address = f"{self.origin}/dav"
+        self.address = f"{self.origin}{root}"
 
     def __call__(self, verb: str, path: str, status: int, body: Any = None, **headers: str) -> requests.Response:
         """Send a request and check its status. `_` in a header's name stands for `-`. `to` is the destination."""
@@ -84,7 +85,7 @@ class Dav:
         names = "".join(f"<{name}/>" for name in wanted.split())
         body = names and f'<propfind xmlns="DAV:"><prop>{names}</prop></propfind>'
         return {
-            unquote(response.findtext("{DAV:}href", "")).removeprefix("/dav"): {
+            unquote(response.findtext("{DAV:}href", "")).removeprefix(self.root): {
                 one.tag.removeprefix("{DAV:}"): "".join(one.itertext())
                 for one in response.iterfind("{DAV:}propstat[{DAV:}status='HTTP/1.1 200 OK']/{DAV:}prop/*")
             }

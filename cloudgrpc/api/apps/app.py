@@ -1,0 +1,34 @@
+"""Take the requests of the sync apps that are not about a file's path."""
+
+from __future__ import annotations
+
+import re
+from typing import TYPE_CHECKING
+
+from starlette.responses import Response
+from starlette.routing import Router
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from starlette.routing import BaseRoute
+    from starlette.types import ASGIApp, Receive, Scope, Send
+
+_OURS = re.compile(r"/+(?:ocs|(?:status|index|remote)\.php)(?:/|\Z)")
+
+
+class AppsApp:
+    """An ASGI app that serves `routes`, and passes requests outside the apps' prefixes on to `others`.
+
+    Routes see a path without double slashes and without a slash at its end.
+    """
+
+    def __init__(self, others: ASGIApp, routes: Sequence[BaseRoute]) -> None:
+        self._others = others
+        self._router = Router(routes, redirect_slashes=False, default=Response(status_code=404))
+
+    async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
+        if _OURS.match(scope["path"]):
+            await self._router({**scope, "path": re.sub("/+", "/", scope["path"]).rstrip("/")}, receive, send)
+        else:
+            await self._others(scope, receive, send)

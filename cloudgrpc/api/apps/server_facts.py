@@ -1,0 +1,87 @@
+"""Tell an app what this server offers, and whose key it holds."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from starlette.responses import JSONResponse
+from starlette.routing import Route
+
+from cloudgrpc.api.apps import ocs
+from cloudgrpc.config import MIB
+
+if TYPE_CHECKING:
+    from starlette.requests import Request
+    from starlette.responses import Response
+
+    from cloudgrpc.actions.accounts.site import SiteAdmin
+    from cloudgrpc.actions.files.files import Files
+    from cloudgrpc.api.webdav.key_calls import KeyCalls
+    from cloudgrpc.config import Config
+    from cloudgrpc.meta.accounts.accounts import Caller
+
+POLL_S = 60
+PART_BYTES = 8 * MIB  # a broken line loses at most this much of an upload
+
+
+class ServerFacts:
+    def __init__(self, config: Config, site: SiteAdmin, files: Files) -> None:
+        self._config = config
+        self._site = site
+        self._files = files
+
+    def routes(self, keys: KeyCalls) -> list[Route]:
+        return [
+            Route("/status.php", self._status),
+            Route(f"{ocs.PREFIX}/cloud/capabilities", self._capabilities),  # apps ask before they have a key
+            ocs.route(keys, "GET", "/cloud/user", self._user, "AuthService/WhoAmI"),
+            ocs.route(keys, "GET", "/cloud/users/{user}", self._user, "AuthService/WhoAmI"),
+        ]
+
+    async def _status(self, _request: Request) -> Response:
+        version = self._config.apps.version
+        status = {
+            "installed": True,
+            "maintenance": False,
+            "needsDbUpgrade": False,
+            "version": f"{version}.0.0.0",
+            "versionstring": f"{version}.0.0",
+            "edition": "",
+            "productname": (await self._site.for_pages()).title,
+            "extendedSupport": True,  # otherwise Android warns of the version's end of life
+        }
+        return JSONResponse(status, headers=ocs.HEADERS)
+
+    async def _capabilities(self, request: Request) -> Response:
+        """Answer with every key that Android insists on."""
+        apps, title = self._config.apps, (await self._site.for_pages()).title
+        version = {"major": apps.version, "minor": 0, "micro": 0, "string": f"{apps.version}.0.0", "edition": ""}
+        capabilities = {
+            "core": {"pollinterval": POLL_S, "webdav-root": "remote.php/webdav"},
+            "dav": {"chunking": "1.0"},
+            "files": {"bigfilechunking": True, "chunked_upload": {"max_size": PART_BYTES, "max_parallel_count": 1}},
+            "checksums": {"supportedTypes": ["SHA1"], "preferredUploadType": "SHA1"},
+            "uploadConflictFiles": True,  # otherwise the losing edit exists on one computer only
+            "files_sharing": {"api_enabled": False, "resharing": False},
+            "theming": {"name": title, "slogan": "", "color": apps.color, "color-text": _text_on(apps.color)},
+        }
+        return ocs.answer(request, {"version": {**version, "extendedSupport": True}, "capabilities": capabilities})
+
+    async def _user(self, _request: Request, caller: Caller) -> object:
+        usage = await self._files.storage_usage(caller)
+        total, used = usage.allocated_bytes, usage.kept_bytes
+        percent = round(100 * used / total, 2) if total else 100
+        return {
+            "id": caller.account_id,  # goes into paths, so it must outlast a change of the address
+            "enabled": True,
+            "display-name": caller.full_name,
+            "displayname": caller.full_name,
+            "email": caller.email,
+            "quota": {"free": max(0, total - used), "used": used, "total": total, "relative": percent, "quota": total},
+        }
+
+
+def _text_on(color: str) -> str:
+    """Return black or white, whichever is easier to read on the colour (brightness by ITU-R BT.601)."""
+    red, green, blue = bytes.fromhex(color[1:])
+    return "#000000" if 0.299 * red + 0.587 * green + 0.114 * blue > 0.6 * 255 else "#ffffff"

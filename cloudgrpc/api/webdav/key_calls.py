@@ -1,0 +1,74 @@
+"""Run requests that carry an access key as calls.
+
+Cookies open nothing here. Another site cannot use a password that a browser remembers either: every method of WebDAV
+that changes something needs CORS, which is never granted.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from functools import partial
+from typing import TYPE_CHECKING
+
+from starlette.requests import Request
+from starlette.routing import Route
+
+from cloudgrpc.api.calls import is_change
+from cloudgrpc.api.webdav import headers, replies
+from cloudgrpc.api.webdav.mounts import check_user
+from cloudgrpc.errors import AccessKeyReadOnly, BodyTooLarge, PeerSilent
+
+if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable
+
+    from starlette.responses import Response
+    from starlette.types import Receive, Scope, Send
+
+    from cloudgrpc.actions.accounts.accounts import Accounts
+    from cloudgrpc.api.http.http_calls import HttpCalls
+    from cloudgrpc.errors import CloudError
+    from cloudgrpc.meta.accounts.accounts import Caller
+
+    KeyEndpoint = Callable[[Request, Caller], Awaitable[Response]]
+    Report = Callable[[Request, CloudError], Response]
+
+
+def report_xml(_request: Request, error: CloudError) -> Response:
+    response = replies.failure(error)
+    if isinstance(error, BodyTooLarge | PeerSilent):
+        response.headers["Connection"] = "close"  # the rest of the body is not read
+    return response
+
+
+@dataclass(frozen=True)
+class KeyCalls:
+    calls: HttpCalls
+    accounts: Accounts
+
+    def route(self, verb: str, path: str, endpoint: KeyEndpoint, rpc: str, report: Report = report_xml) -> Route:
+        """Return a route for holders of a key. A parameter `{user}` in the path must name the key's account.
+
+        `rpc`, such as FileService/ListFiles, decides about read-only keys and drives, and is the name in metrics.
+        """
+        return Route(path, KeyCall(self, endpoint, rpc, report), methods=[verb])
+
+
+@dataclass(frozen=True)
+class KeyCall:
+    """An ASGI app that checks the key and runs one endpoint."""
+
+    keys: KeyCalls
+    endpoint: KeyEndpoint
+    rpc: str
+    report: Report = report_xml
+
+    async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
+        request = Request(scope, receive, send)
+        await self.keys.calls.run(request, self.rpc, self._respond, send, partial(self.report, request))
+
+    async def _respond(self, request: Request) -> Response:
+        caller = await self.keys.accounts.key_holder(headers.key_of(request))
+        if caller.key and caller.key.is_read_only and is_change(self.rpc):
+            raise AccessKeyReadOnly
+        check_user(request.path_params.get("user", ""), caller)
+        return await self.endpoint(request, caller)

@@ -1,0 +1,21 @@
+"""Connect the routes of the sync apps to the gateway's components."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from cloudgrpc.api.apps.server_facts import ServerFacts
+
+if TYPE_CHECKING:
+    from starlette.routing import Route
+
+    from cloudgrpc.api.webdav.key_calls import KeyCalls
+    from cloudgrpc.config import Config
+    from cloudgrpc.servers.gateway.components import GatewayComponents
+
+
+def app_routes(config: Config, components: GatewayComponents, keys: KeyCalls) -> list[Route]:
+    """Return the routes below /remote.php, /index.php and /ocs. `KeyCalls.route` and `ocs.route` make them."""
+    return [
+        *ServerFacts(config, components.site, components.files).routes(keys),
+    ]
