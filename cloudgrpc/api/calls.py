@@ -38,6 +38,7 @@ REFUSED = frozenset(
             for name in ("UploadFile", "UploadFiles", "CreateFolder", "MoveFile", "RenameFile", "CopyFile")
         ),
         *(f"FileService/{name}" for name in ("DeleteFile", "DeleteFolder", "ShareFile", "SetAttributes")),
+        "FileService/SetFavourite",
         *(f"HistoryService/{name}" for name in ("RestoreFile", "EmptyTrash", "RestoreVersion", "DeleteVersion")),
         *(f"HistoryService/{name}" for name in ("RestoreSince", "DeleteOlderVersions")),
         *(f"SharingService/{name}" for name in ("UnshareFile", "CreateLink", "ChangeLink")),
@@ -56,6 +57,7 @@ OFFERED = frozenset(
         ),
         *(f"FileService/{name}" for name in ("DownloadFile", "ListFiles", "GetFileMetadata", "GetSharedFiles")),
         *(f"FileService/{name}" for name in ("ResolvePath", "SearchFiles", "DownloadFiles")),
+        *(f"FileService/{name}" for name in ("ListPhotoMonths", "ListPhotos", "ListRecentFiles", "ListFavourites")),
         *(f"HistoryService/{name}" for name in ("ListTrash", "ListVersions", "ListHistory")),
         *(f"SharingService/{name}" for name in ("ListShares", "OpenShare", "ListLinks", "EndLink")),
         *(f"UploadService/{name}" for name in ("GetUpload", "ListUploads")),

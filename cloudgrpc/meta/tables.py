@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from cloudgrpc.meta.favourite_models import Favourite
 from cloudgrpc.meta.key_models import AccessKey
 from cloudgrpc.meta.link_models import Link, LinkDownload, Notice
 from cloudgrpc.meta.models import (
@@ -61,6 +62,7 @@ TABLES: list[type[Table]] = [
     Extent,
     Share,
     ShareName,
+    Favourite,
     Link,
     LinkDownload,
     Notice,

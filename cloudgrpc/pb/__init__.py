@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 752c7f5e670b0fc3351323c9fd77fdfbb2e099836e5199af9d8eb40550d31563
+# sha256 of the proto: ad7a87ac79afe8a2a149d0fa53cf377b18a490b90d686cdd6051f56970d1c66f

@@ -832,6 +832,31 @@ class FileServiceStub:
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SearchFilesRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SearchFilesResponse.FromString,
                 _registered_method=True)
+        self.ListPhotoMonths = channel.unary_unary(
+                '/cloudstorage.FileService/ListPhotoMonths',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListPhotoMonthsRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListPhotoMonthsResponse.FromString,
+                _registered_method=True)
+        self.ListPhotos = channel.unary_unary(
+                '/cloudstorage.FileService/ListPhotos',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListPhotosRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.FoundPage.FromString,
+                _registered_method=True)
+        self.ListRecentFiles = channel.unary_unary(
+                '/cloudstorage.FileService/ListRecentFiles',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListRecentFilesRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.FoundPage.FromString,
+                _registered_method=True)
+        self.ListFavourites = channel.unary_unary(
+                '/cloudstorage.FileService/ListFavourites',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListFavouritesRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.FoundPage.FromString,
+                _registered_method=True)
+        self.SetFavourite = channel.unary_unary(
+                '/cloudstorage.FileService/SetFavourite',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetFavouriteRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetFavouriteResponse.FromString,
+                _registered_method=True)
         self.UploadFiles = channel.unary_unary(
                 '/cloudstorage.FileService/UploadFiles',
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.UploadFilesRequest.SerializeToString,
@@ -943,6 +968,41 @@ class FileServiceServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def ListPhotoMonths(self, request, context):
+        """Added: count the pictures and videos at any depth below a folder, by the month in which they were taken.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def ListPhotos(self, request, context):
+        """Added: list these pictures and videos by the date when they were taken, the newest first, without checksums.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def ListRecentFiles(self, request, context):
+        """Added: list the caller's own files by modified_at, the newest first, without checksums.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def ListFavourites(self, request, context):
+        """Added: list the caller's favourites, unsorted. Those in the trash or in an ended share are left out.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def SetFavourite(self, request, context):
+        """Added: mark a file or folder that the caller can read as a favourite, or remove the mark. Nobody else sees it.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
     def UploadFiles(self, request, context):
         """Added: upload many small files in one call. Each file succeeds or fails separately.
         """
@@ -1036,6 +1096,31 @@ def add_FileServiceServicer_to_server(servicer, server):
                     servicer.SearchFiles,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SearchFilesRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SearchFilesResponse.SerializeToString,
+            ),
+            'ListPhotoMonths': grpc.unary_unary_rpc_method_handler(
+                    servicer.ListPhotoMonths,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListPhotoMonthsRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListPhotoMonthsResponse.SerializeToString,
+            ),
+            'ListPhotos': grpc.unary_unary_rpc_method_handler(
+                    servicer.ListPhotos,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListPhotosRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.FoundPage.SerializeToString,
+            ),
+            'ListRecentFiles': grpc.unary_unary_rpc_method_handler(
+                    servicer.ListRecentFiles,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListRecentFilesRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.FoundPage.SerializeToString,
+            ),
+            'ListFavourites': grpc.unary_unary_rpc_method_handler(
+                    servicer.ListFavourites,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListFavouritesRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.FoundPage.SerializeToString,
+            ),
+            'SetFavourite': grpc.unary_unary_rpc_method_handler(
+                    servicer.SetFavourite,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetFavouriteRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetFavouriteResponse.SerializeToString,
             ),
             'UploadFiles': grpc.unary_unary_rpc_method_handler(
                     servicer.UploadFiles,
@@ -1431,6 +1516,141 @@ class FileService:
             '/cloudstorage.FileService/SearchFiles',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.SearchFilesRequest.SerializeToString,
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.SearchFilesResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ListPhotoMonths(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.FileService/ListPhotoMonths',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListPhotoMonthsRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListPhotoMonthsResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ListPhotos(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.FileService/ListPhotos',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListPhotosRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.FoundPage.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ListRecentFiles(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.FileService/ListRecentFiles',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListRecentFilesRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.FoundPage.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ListFavourites(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.FileService/ListFavourites',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListFavouritesRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.FoundPage.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def SetFavourite(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.FileService/SetFavourite',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetFavouriteRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetFavouriteResponse.FromString,
             options,
             channel_credentials,
             insecure,

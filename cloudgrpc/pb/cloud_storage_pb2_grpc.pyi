@@ -252,6 +252,16 @@ class FileServiceStub:
     """Added: delete a folder. Unlike DeleteFile, this can refuse a folder that is not empty."""
     SearchFiles: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.SearchFilesRequest, _cloud_storage_pb2.SearchFilesResponse]
     """Added: find files and folders at any depth below a folder. The trash is not searched."""
+    ListPhotoMonths: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListPhotoMonthsRequest, _cloud_storage_pb2.ListPhotoMonthsResponse]
+    """Added: count the pictures and videos at any depth below a folder, by the month in which they were taken."""
+    ListPhotos: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListPhotosRequest, _cloud_storage_pb2.FoundPage]
+    """Added: list these pictures and videos by the date when they were taken, the newest first, without checksums."""
+    ListRecentFiles: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListRecentFilesRequest, _cloud_storage_pb2.FoundPage]
+    """Added: list the caller's own files by modified_at, the newest first, without checksums."""
+    ListFavourites: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListFavouritesRequest, _cloud_storage_pb2.FoundPage]
+    """Added: list the caller's favourites, unsorted. Those in the trash or in an ended share are left out."""
+    SetFavourite: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetFavouriteRequest, _cloud_storage_pb2.SetFavouriteResponse]
+    """Added: mark a file or folder that the caller can read as a favourite, or remove the mark. Nobody else sees it."""
     UploadFiles: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.UploadFilesRequest, _cloud_storage_pb2.UploadFilesResponse]
     """Added: upload many small files in one call. Each file succeeds or fails separately."""
     DownloadFiles: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.DownloadFilesRequest, _cloud_storage_pb2.DownloadFilesResponse]
@@ -284,6 +294,16 @@ class FileServiceAsyncStub(FileServiceStub):
     """Added: delete a folder. Unlike DeleteFile, this can refuse a folder that is not empty."""
     SearchFiles: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.SearchFilesRequest, _cloud_storage_pb2.SearchFilesResponse]  # type: ignore[assignment]
     """Added: find files and folders at any depth below a folder. The trash is not searched."""
+    ListPhotoMonths: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListPhotoMonthsRequest, _cloud_storage_pb2.ListPhotoMonthsResponse]  # type: ignore[assignment]
+    """Added: count the pictures and videos at any depth below a folder, by the month in which they were taken."""
+    ListPhotos: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListPhotosRequest, _cloud_storage_pb2.FoundPage]  # type: ignore[assignment]
+    """Added: list these pictures and videos by the date when they were taken, the newest first, without checksums."""
+    ListRecentFiles: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListRecentFilesRequest, _cloud_storage_pb2.FoundPage]  # type: ignore[assignment]
+    """Added: list the caller's own files by modified_at, the newest first, without checksums."""
+    ListFavourites: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListFavouritesRequest, _cloud_storage_pb2.FoundPage]  # type: ignore[assignment]
+    """Added: list the caller's favourites, unsorted. Those in the trash or in an ended share are left out."""
+    SetFavourite: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetFavouriteRequest, _cloud_storage_pb2.SetFavouriteResponse]  # type: ignore[assignment]
+    """Added: mark a file or folder that the caller can read as a favourite, or remove the mark. Nobody else sees it."""
     UploadFiles: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.UploadFilesRequest, _cloud_storage_pb2.UploadFilesResponse]  # type: ignore[assignment]
     """Added: upload many small files in one call. Each file succeeds or fails separately."""
     DownloadFiles: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.DownloadFilesRequest, _cloud_storage_pb2.DownloadFilesResponse]  # type: ignore[assignment]
@@ -397,6 +417,46 @@ class FileServiceServicer(metaclass=_abc_1.ABCMeta):
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.SearchFilesResponse, _abc.Awaitable[_cloud_storage_pb2.SearchFilesResponse]]:
         """Added: find files and folders at any depth below a folder. The trash is not searched."""
+
+    @_abc_1.abstractmethod
+    def ListPhotoMonths(
+        self,
+        request: _cloud_storage_pb2.ListPhotoMonthsRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.ListPhotoMonthsResponse, _abc.Awaitable[_cloud_storage_pb2.ListPhotoMonthsResponse]]:
+        """Added: count the pictures and videos at any depth below a folder, by the month in which they were taken."""
+
+    @_abc_1.abstractmethod
+    def ListPhotos(
+        self,
+        request: _cloud_storage_pb2.ListPhotosRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.FoundPage, _abc.Awaitable[_cloud_storage_pb2.FoundPage]]:
+        """Added: list these pictures and videos by the date when they were taken, the newest first, without checksums."""
+
+    @_abc_1.abstractmethod
+    def ListRecentFiles(
+        self,
+        request: _cloud_storage_pb2.ListRecentFilesRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.FoundPage, _abc.Awaitable[_cloud_storage_pb2.FoundPage]]:
+        """Added: list the caller's own files by modified_at, the newest first, without checksums."""
+
+    @_abc_1.abstractmethod
+    def ListFavourites(
+        self,
+        request: _cloud_storage_pb2.ListFavouritesRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.FoundPage, _abc.Awaitable[_cloud_storage_pb2.FoundPage]]:
+        """Added: list the caller's favourites, unsorted. Those in the trash or in an ended share are left out."""
+
+    @_abc_1.abstractmethod
+    def SetFavourite(
+        self,
+        request: _cloud_storage_pb2.SetFavouriteRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.SetFavouriteResponse, _abc.Awaitable[_cloud_storage_pb2.SetFavouriteResponse]]:
+        """Added: mark a file or folder that the caller can read as a favourite, or remove the mark. Nobody else sees it."""
 
     @_abc_1.abstractmethod
     def UploadFiles(

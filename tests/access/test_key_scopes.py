@@ -18,11 +18,13 @@ READS = {
     *("ListDirectNodes", "GetDownloadTickets"),
     *("WhoAmI", "DownloadFile", "ListFiles", "GetFileMetadata", "ResolvePath", "SearchFiles", "GetSharedFiles"),
     "DownloadFiles",
+    *("ListPhotoMonths", "ListPhotos", "ListRecentFiles", "ListFavourites"),
     *("OpenShare", "ListTrash", "ListVersions", "GetUpload", "ListUploads", "GetStorageInfo", "GetStorageUsage"),
 }
 WRITES = {
     *("UploadFile", "UploadFiles", "CreateFolder", "DeleteFile", "DeleteFolder", "MoveFile", "RenameFile", "CopyFile"),
     *("SetAttributes", "RestoreFile", "EmptyTrash", "RestoreVersion", "DeleteVersion"),
+    "SetFavourite",
     *("RestoreSince", "DeleteOlderVersions"),
     *("BeginUpload", "PutChunks", "FinishUpload", "CancelUpload", "GetUploadTickets", "RecordReceipts"),
 }

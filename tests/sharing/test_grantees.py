@@ -34,6 +34,9 @@ LOOKS = {
     "FileService/GetFileMetadata",
     "FileService/ResolvePath",
     "FileService/SearchFiles",
+    "FileService/ListPhotoMonths",
+    "FileService/ListPhotos",
+    "FileService/SetFavourite",  # changes only what the caller sees
     "HistoryService/ListVersions",
     "SharingService/ListShares",
     "SharingService/OpenShare",

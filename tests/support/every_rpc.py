@@ -347,6 +347,15 @@ RPCS: dict[str, Rpc] = {
     "FileService/SearchFiles": _ones_own(
         lambda p: pb.SearchFilesRequest(session_token=p.token, folder_id=p.folder_id, name="*inner")
     ),
+    "FileService/ListPhotoMonths": _ones_own(
+        lambda p: pb.ListPhotoMonthsRequest(session_token=p.token, folder_id=p.folder_id)
+    ),
+    "FileService/ListPhotos": _ones_own(lambda p: pb.ListPhotosRequest(session_token=p.token, folder_id=p.folder_id)),
+    "FileService/ListRecentFiles": _session(lambda p: pb.ListRecentFilesRequest(session_token=p.token)),
+    "FileService/ListFavourites": _session(lambda p: pb.ListFavouritesRequest(session_token=p.token)),
+    "FileService/SetFavourite": _ones_own(
+        lambda p: pb.SetFavouriteRequest(session_token=p.token, file_id=p.file_id, is_favourite=True)
+    ),
     "HistoryService/ListTrash": _session(lambda p: pb.ListTrashRequest(session_token=p.token)),
     "HistoryService/RestoreFile": _ones_own(
         lambda p: pb.RestoreFileRequest(session_token=p.token, file_id=p.trashed_id)

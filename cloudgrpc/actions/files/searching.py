@@ -1,26 +1,29 @@
-"""Search files and folders by name, type, size and age."""
+"""Find files and folders: by name, type, size and age, photos by date, recent files and favourites."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass
+from functools import partial
 from typing import TYPE_CHECKING
 
-from cloudgrpc.actions.page_tokens import read_token, write_token
+from cloudgrpc.actions.page_tokens import MAX_NUMBER, read_token, write_token
 from cloudgrpc.core import units
 from cloudgrpc.core.files.name_patterns import name_matcher
 from cloudgrpc.core.paging import check_page_size
 from cloudgrpc.errors import InvalidField
-from cloudgrpc.meta.files import searching
+from cloudgrpc.meta.files import favourites, photos, searching
 from cloudgrpc.meta.files.searching import SearchFilter
 
 if TYPE_CHECKING:
     from cloudgrpc.meta.db import Database
+    from cloudgrpc.meta.files.photos import PhotoFilter
     from cloudgrpc.meta.files.searching import Found
     from cloudgrpc.meta.files.tree import Person
 
 MAX_PAGE_SIZE = 1000
 PAGE_USUAL = 100
 MIME_BYTES = 255
+BEFORE_1970 = MAX_NUMBER // 2  # a token holds no negative numbers, but a photo may be that old
 
 
 @dataclass(frozen=True)
@@ -49,6 +52,44 @@ class Searching:
         (after,) = read_token(page_token, str) or ("",)
         found, last = await self._db.read(searching.search, person, folder_id, _filter_of(question), after, limit)
         return found, write_token(last) if last else ""
+
+    async def photo_months(self, person: Person, wanted: PhotoFilter) -> list[tuple[str, int]]:
+        """Return the months that have photos with their numbers, the newest first. Raises: Missing."""
+        return await self._db.read(photos.months, person, wanted)
+
+    async def photos(
+        self, person: Person, wanted: PhotoFilter, page_size: int, page_token: str
+    ) -> tuple[list[Found], str]:
+        """Return a page of pictures and videos as `search` does, the newest first."""
+        limit = check_page_size(page_size, MAX_PAGE_SIZE, PAGE_USUAL)
+        found, last = await self._db.read(photos.page, person, wanted, _place_of(page_token), limit)
+        return found, _token_of(last)
+
+    async def recent(self, person: Person, page_size: int, page_token: str) -> tuple[list[Found], str]:
+        """Return a page of the person's files as `search` does, the last one stored first."""
+        limit = check_page_size(page_size, MAX_PAGE_SIZE, PAGE_USUAL)
+        found, last = await self._db.read(searching.recent, person, _place_of(page_token), limit)
+        return found, _token_of(last)
+
+    async def favourites(self, person: Person, page_size: int, page_token: str) -> tuple[list[Found], str]:
+        """Return a page of the person's favourites as `search` does."""
+        limit = check_page_size(page_size, MAX_PAGE_SIZE, PAGE_USUAL)
+        (after,) = read_token(page_token, str) or ("",)
+        found, last = await self._db.read(searching.favourite, person, after, limit)
+        return found, write_token(last) if last else ""
+
+    async def set_favourite(self, person: Person, entry_id: str, *, is_favourite: bool) -> None:
+        """Mark a file or folder as a favourite of the person, or remove the mark. Raises: Missing."""
+        await self._db.run(partial(favourites.mark, is_favourite=is_favourite), person, entry_id)
+
+
+def _token_of(place: tuple[int, str] | None) -> str:
+    return write_token(place[0] + BEFORE_1970, place[1]) if place else ""
+
+
+def _place_of(page_token: str) -> tuple[int, str] | None:
+    place = read_token(page_token, int, str)
+    return (place[0] - BEFORE_1970, place[1]) if place else None
 
 
 def _filter_of(question: Question) -> SearchFilter:

@@ -9,7 +9,7 @@ from cloudgrpc.core.units import rfc3339
 from cloudgrpc.meta.accounts import access_keys
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.events import history
-from cloudgrpc.meta.files import sharing
+from cloudgrpc.meta.files import favourites, sharing
 from cloudgrpc.meta.files.ancestry import Ancestry
 from cloudgrpc.meta.files.digests import trusted_digest
 from cloudgrpc.meta.files.tree import Person
@@ -163,6 +163,12 @@ def shared_with_me(person: Person, after: After, limit: int) -> Page:
     ], last
 
 
+def favourite_entries(person: Person, after: After, limit: int) -> Page:
+    """Return the person's favourites that they can reach, in the order of their IDs."""
+    found, last = favourites.reachable(person, after or "", limit)
+    return [{"entry_id": one.entry_id, "path": one.seen_path} for one in found], last or None
+
+
 def public_links(person: Person, after: After, limit: int) -> Page:
     """Return the person's public links, the newest first, without the addresses that would open their files."""
     found, last = links.mine(person, "", after, limit)
@@ -234,6 +240,7 @@ SECTIONS: dict[str, Section] = {
     "versions": versions,
     "shares": shares,
     "shared_with_me": shared_with_me,
+    "favourites": favourite_entries,
     "links": public_links,
     "payments": payments,
     "events": events,

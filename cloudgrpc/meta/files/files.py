@@ -16,7 +16,7 @@ from cloudgrpc.core.transfers import chunking
 from cloudgrpc.errors import InvalidField, Missing, VersionUnknown
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meta.files import digests, past, tree
+from cloudgrpc.meta.files import digests, favourites, past, tree
 from cloudgrpc.meta.link_models import Link
 from cloudgrpc.meta.models import Account, Chunk, Copy, Entry, Extent, Share, Version
 from cloudgrpc.meta.prepared import Prepared, blank, records, some, spread
@@ -54,6 +54,7 @@ class File:
     seal: Seal | None = field(default=None, repr=False, compare=False)  # None if not encrypted or not needed
     attributes: Attributes = NO_ATTRIBUTES
     claimed_digest: str = ""  # in place of `digest`: another person's claim, which can only make a download fail
+    is_favourite: bool = False
 
 
 @dataclass(frozen=True)
@@ -67,6 +68,7 @@ class Folder:
     folder_count: int = 0
     is_trashed: bool = False
     is_shared: bool = False
+    is_favourite: bool = False
     attributes: Attributes = NO_ATTRIBUTES
 
 
@@ -145,6 +147,7 @@ def find_file(person: Person, file_id: str, version: int = 0) -> File:
     row = (_NUMBERED if version else _NEWEST).named(entry_id=reached.entry_id, number=version)
     if row is None:
         raise VersionUnknown(version=version, name=reached.name)
+    _mark_favourites([row], person)
     return _file_to_read(row, _own_shared(reached), person, is_top=reached.is_top)
 
 
@@ -194,7 +197,7 @@ def resolve(person: Person, folder_id: str, names: Iterable[str], *, loosely: bo
         if found is None:
             raise Missing(what=walked)
         entry_id, kind = found.entry_id, found.kind
-    return _locate(tree.reach(person, entry_id) if walked else reached, person)
+    return locate(tree.reach(person, entry_id) if walked else reached, person)
 
 
 def page(
@@ -250,15 +253,16 @@ def views(found: Sequence[dict[str, Any]], person: Person | None, *, is_own: boo
     """
     folder_ids = [row["entry_id"] for row in found if row["kind"] == "folder"]
     counts, shared = _child_counts(folder_ids), _shared_ids([row["entry_id"] for row in found]) if is_own else set()
+    _mark_favourites(found, person)
     return (
         [_folder(row, counts, shared, person) for row in found if row["kind"] == "folder"],
         [_file_to_list(row, shared, person) for row in found if row["kind"] == "file"],
     )
 
 
-def listed() -> Any:
+def listed(*, with_digests: bool = True) -> Any:
     """Return a query for files and folders with the columns that `views` needs. The caller adds conditions."""
-    return _files(_IS_NEWEST, JOIN.LEFT_OUTER)
+    return _files(_IS_NEWEST, JOIN.LEFT_OUTER, with_digests=with_digests)
 
 
 def pieces(version_id: str, after: int, limit: int, seal: Seal | None = None) -> list[Piece]:
@@ -382,8 +386,10 @@ def _lookalike(folder_id: str, name: str) -> tree.Child | None:
     return found[0] if found else None
 
 
-def _locate(reached: Reached, person: Person) -> LocatedEntry:
+def locate(reached: Reached, person: Person) -> LocatedEntry:
+    """Return an entry with all its details."""
     row, shared = _NEWEST.named(entry_id=reached.entry_id), _own_shared(reached)
+    _mark_favourites([row], person)
     if reached.is_folder:
         if reached.path == "/":
             row["name"] = ""  # the folder of an access key looks like any root folder
@@ -481,6 +487,7 @@ def _file_to_list(
         modified_at=row["modified_at"],
         is_trashed=row["trashed_at"] is not None,
         is_shared=row["entry_id"] in shared,
+        is_favourite=row.get("is_favourite", False),
         version_id=row["version_id"],
         chunk_count=chunk_count,
         seal=seal,
@@ -507,7 +514,14 @@ def _folder(
         folder_count=counts.get((row["entry_id"], "folder"), 0),
         is_trashed=row["trashed_at"] is not None,
         is_shared=row["entry_id"] in shared,
+        is_favourite=row.get("is_favourite", False),
     )
+
+
+def _mark_favourites(found: Sequence[dict[str, Any]], person: Person | None) -> None:
+    marked = favourites.among(person, [row["entry_id"] for row in found])
+    for row in found:
+        row["is_favourite"] = row["entry_id"] in marked
 
 
 def _attributes(row: dict[str, Any], person: Person | None) -> Attributes:

@@ -1,15 +1,15 @@
-"""Search for files and folders below a folder. Each call reads only a limited part of the drive."""
+"""Find files and folders anywhere below a folder: by a search, the recent ones, and favourites."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, cast
 
-from peewee import JOIN, fn
+from peewee import JOIN, SQL, fn
 
 from cloudgrpc.core.paging import how_many_fit
 from cloudgrpc.meta.db import rows
-from cloudgrpc.meta.files import files, tree
+from cloudgrpc.meta.files import favourites, files, tree
 from cloudgrpc.meta.files.ancestry import Ancestry
 from cloudgrpc.meta.models import Entry, Version
 
@@ -37,6 +37,7 @@ class SearchFilter:
 class Found:
     entry: File | Folder
     path: str  # as the person sees it
+    permission: str = ""  # only for favourites, which come from several drives
 
 
 def search(person: Person, folder_id: str, wanted: SearchFilter, after: str, limit: int) -> tuple[list[Found], str]:
@@ -56,6 +57,51 @@ def search(person: Person, folder_id: str, wanted: SearchFilter, after: str, lim
     count = min(limit, how_many_fit(len(path.encode()) for path in paths.values()))
     page_ids = list(paths)[:count]
     return _views(person, page_ids, paths, is_own=folder.is_own), page_ids[-1] if count < len(paths) else last
+
+
+def recent(person: Person, after: tuple[int, str] | None, limit: int) -> tuple[list[Found], tuple[int, str] | None]:
+    """Return the person's own files as `newest_first` does, by the time when their newest version was stored."""
+    columns = Entry.modified_at, Entry.entry_id, Entry.parent, Entry.name
+    query = Entry.select(*columns).where(
+        Entry.account == person.account_id, Entry.kind == SQL("'file'"), Entry.parent.is_null(False)
+    )
+    return newest_first(person, tree.reach_folder(person, ""), query, after, limit)
+
+
+def favourite(person: Person, after: str, limit: int) -> tuple[list[Found], str]:
+    """Return a page of the person's favourites as `search` does, also those in other people's drives."""
+    reached, last = favourites.reachable(person, after, limit)
+    shown = reached[: how_many_fit(len(one.seen_path.encode()) for one in reached)]
+    found = [Found(files.locate(one, person).entry, one.seen_path, one.permission) for one in shown]
+    return found, shown[-1].entry_id if len(shown) < len(reached) else last
+
+
+def newest_first(
+    person: Person, folder: Reached, query: Any, after: tuple[int, str] | None, limit: int
+) -> tuple[list[Found], tuple[int, str] | None]:
+    """Read the next `limit` files of a query by their falling moment, and return those that lie below the folder.
+
+    `query` selects the moment, the ID, the parent and the name. The second value is the `after` of the next page, or
+    None at the end. A page may be empty although more pages follow.
+    """
+    moment = query.selected_columns[0]
+    if after:
+        # `moment <= …` stands apart, so that the database can use an index.
+        query = query.where(moment <= after[0], (moment < after[0]) | (Entry.entry_id < after[1]))
+    read = rows(query.order_by(moment.desc(), Entry.entry_id.desc()).limit(limit + 1))
+    ancestry = Ancestry()
+    ancestry.learn(parent_id for _, _, parent_id, _ in read)
+    paths = {
+        entry_id: "/".join([folder.path.rstrip("/"), *names, name])
+        for _, entry_id, parent_id, name in read
+        if (names := ancestry.names_below(parent_id, folder.entry_id)) is not None
+    }
+    used = read[: min(limit, how_many_fit(len(paths.get(row[1], "").encode()) for row in read))]
+    places = {row[1]: place for place, row in enumerate(used) if row[1] in paths}
+    # Without digests, which would be most of the time to read a list and half of its bytes on the line.
+    found = _views(person, list(places), paths, is_own=folder.is_own, with_digests=False)
+    found.sort(key=lambda one: places[cast("File", one.entry).file_id])
+    return found, (used[-1][0], used[-1][1]) if len(used) < len(read) else None
 
 
 def _parts(folder: Reached, after: str) -> tuple[list[Any], str]:
@@ -119,10 +165,13 @@ def _condition(wanted: SearchFilter) -> Any:
     return condition
 
 
-def _views(person: Person, entry_ids: list[str], paths: dict[str, str], *, is_own: bool) -> list[Found]:
+def _views(
+    person: Person, entry_ids: list[str], paths: dict[str, str], *, is_own: bool, with_digests: bool = True
+) -> list[Found]:
     found = []
     for batch in tree.batches(entry_ids):
-        folders, found_files = files.views(list(files.listed().where(Entry.entry_id.in_(batch))), person, is_own=is_own)
+        query = files.listed(with_digests=with_digests).where(Entry.entry_id.in_(batch))
+        folders, found_files = files.views(list(query), person, is_own=is_own)
         found += [Found(folder, paths[folder.folder_id]) for folder in folders]
         found += [Found(file, paths[file.file_id]) for file in found_files]
     return found

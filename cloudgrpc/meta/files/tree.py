@@ -436,7 +436,7 @@ def count_below(folder_ids: Sequence[str], limit: int) -> int:
 
 def extent_below(entry_id: str) -> tuple[int, int]:
     """Return the number of levels below an entry, and the bytes of the longest path below it."""
-    folders = _folders_below(Entry.entry_id == entry_id)
+    folders = folders_below(Entry.entry_id == entry_id)
     length = folders.c.length + text_bytes(Entry.name) + 1
     query = entries_of(folders, fn.MAX(folders.c.step + 1), fn.MAX(length), by=Entry.parent)
     ((height, longest),) = rows(query)
@@ -450,7 +450,7 @@ def bytes_below(tops: Any) -> dict[str, int]:
     """
     size = fn.SUM(Version.size_bytes)
     themselves = Version.select(Version.entry, size).join(Entry).where(tops & ~Version.is_extra).group_by(Version.entry)
-    folders = _folders_below(tops)
+    folders = folders_below(tops)
     held = (
         entries_of(folders, folders.c.top_id, size, by=Entry.parent)
         .join(Version, on=(Version.entry == Entry.entry_id))
@@ -460,7 +460,7 @@ def bytes_below(tops: Any) -> dict[str, int]:
     return {top_id: int(total) for top_id, total in [*rows(themselves), *rows(held)]}
 
 
-def _folders_below(tops: Any) -> Any:
+def folders_below(tops: Any) -> Any:
     """Return an SQL expression like that of `below`, but only with folders. This is faster, because folders are few.
 
     Its columns are entry_id, top_id, step and length (bytes of the path below the top).

@@ -7,6 +7,10 @@ STATEMENTS: list[str] = [
     # Previews, and what a picture says about itself.
     #
     # Favourites.
+    """CREATE TABLE favourite (
+        account_id TEXT NOT NULL REFERENCES account (account_id) ON DELETE CASCADE,
+        entry_id TEXT NOT NULL REFERENCES entry (entry_id) ON DELETE CASCADE, PRIMARY KEY (account_id, entry_id))""",
+    "CREATE INDEX favourite_entry ON favourite (entry_id)",
     #
     # Backing up a phone.
     #

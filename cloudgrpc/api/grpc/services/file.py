@@ -8,9 +8,11 @@ import grpc
 
 from cloudgrpc.actions.files.searching import Question
 from cloudgrpc.api.grpc.services import serializers, small_files, upload_stream
+from cloudgrpc.core.units import micros_of
 from cloudgrpc.errors import ListTooLong
 from cloudgrpc.meta.files.changes import Move, Removal
 from cloudgrpc.meta.files.copying import CopyTo
+from cloudgrpc.meta.files.photos import PhotoFilter
 from cloudgrpc.network import rpc
 from cloudgrpc.network.wire import pack_data
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -26,6 +28,7 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.transfers.small_uploads import SmallUploads
     from cloudgrpc.actions.transfers.uploads import Uploads
     from cloudgrpc.config import Drive
+    from cloudgrpc.meta.files.searching import Found
 
 Context = grpc.aio.ServicerContext[Any, Any]
 ListResponse = TypeVar("ListResponse", pb.ListFilesResponse, pb.GetSharedFilesResponse)
@@ -212,6 +215,40 @@ class FileService(FileServiceServicer):
         )
         return pb.SearchFilesResponse(success=True, found=map(serializers.found_entry, found), next_page_token=token)
 
+    async def ListPhotoMonths(
+        self, request: pb.ListPhotoMonthsRequest, _context: Context
+    ) -> pb.ListPhotoMonthsResponse:
+        caller = await self._accounts.reader(request.session_token)
+        wanted = PhotoFilter(serializers.folder_id(request.folder_id), request.only_favourites)
+        months = await self._searching.photo_months(caller, wanted)
+        return pb.ListPhotoMonthsResponse(
+            success=True, months=[pb.PhotoMonth(month=month, count=count) for month, count in months]
+        )
+
+    async def ListPhotos(self, request: pb.ListPhotosRequest, _context: Context) -> pb.FoundPage:
+        caller = await self._accounts.reader(request.session_token)
+        wanted = PhotoFilter(
+            serializers.folder_id(request.folder_id),
+            request.only_favourites,
+            since=micros_of(request.since, "since") if request.since else None,
+            before=micros_of(request.before, "before") if request.before else None,
+        )
+        return _found_page(*await self._searching.photos(caller, wanted, request.page_size, request.page_token))
+
+    async def ListRecentFiles(self, request: pb.ListRecentFilesRequest, _context: Context) -> pb.FoundPage:
+        caller = await self._accounts.reader(request.session_token)
+        return _found_page(*await self._searching.recent(caller, request.page_size, request.page_token))
+
+    async def ListFavourites(self, request: pb.ListFavouritesRequest, _context: Context) -> pb.FoundPage:
+        caller = await self._accounts.reader(request.session_token)
+        return _found_page(*await self._searching.favourites(caller, request.page_size, request.page_token))
+
+    async def SetFavourite(self, request: pb.SetFavouriteRequest, _context: Context) -> pb.SetFavouriteResponse:
+        caller = await self._accounts.writer(request.session_token)
+        entry_id = serializers.file_id(request.file_id)
+        await self._searching.set_favourite(caller, entry_id, is_favourite=request.is_favourite)
+        return pb.SetFavouriteResponse(success=True)
+
     async def ShareFile(self, request: pb.ShareFileRequest, _context: Context) -> pb.ShareFileResponse:
         caller = await self._accounts.caller(request.session_token)
         token = await self._sharing.share(
@@ -248,6 +285,10 @@ def add_file_service(service: FileService, server: grpc.aio.Server) -> None:
     add_FileServiceServicer_to_server(service, server)
     # If a method has two handlers, gRPC uses the one that was registered last.
     server.add_registered_method_handlers("cloudstorage.FileService", handlers)
+
+
+def _found_page(found: list[Found], token: str) -> pb.FoundPage:
+    return pb.FoundPage(success=True, found=map(serializers.found_entry, found), next_page_token=token)
 
 
 def _deletion_message(is_trashed: bool) -> str:

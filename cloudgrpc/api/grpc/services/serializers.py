@@ -76,6 +76,7 @@ def file_entry(file: File) -> pb.FileEntry:
         created_at=rfc3339(file.created_at),
         modified_at=rfc3339(file.modified_at),
         is_shared=file.is_shared,
+        is_favourite=file.is_favourite,
         is_deleted=file.is_trashed,
         version=file.version,
         checksum=file.digest,
@@ -94,6 +95,7 @@ def folder_entry(folder: Folder) -> pb.FolderEntry:
         is_deleted=folder.is_trashed,
         modified_at=rfc3339(folder.modified_at),
         is_shared=folder.is_shared,
+        is_favourite=folder.is_favourite,
         parent_folder_id=folder.parent_id,
         attributes=file_attributes(folder.attributes),
     )
@@ -137,7 +139,7 @@ def info(file: File, offset: int, length: int) -> pb.FileInfo:
 
 
 def found_entry(found: Found) -> pb.FoundEntry:
-    return pb.FoundEntry(path=found.path, **entry(found.entry))
+    return pb.FoundEntry(path=found.path, permission=found.permission, **entry(found.entry))
 
 
 def shared_file(share: WithMe) -> pb.SharedFileEntry:

@@ -217,6 +217,7 @@ export interface FileEntry {
   createdAt?: string;
   modifiedAt?: string;
   isShared?: boolean;
+  isFavourite?: boolean;
   isDeleted?: boolean;
   version?: number;
   checksum?: string;
@@ -239,6 +240,7 @@ export interface FolderEntry {
   isDeleted?: boolean;
   modifiedAt?: string;
   isShared?: boolean;
+  isFavourite?: boolean;
   parentFolderId?: string;
   attributes?: FileAttributes;
   folderCount?: number;
@@ -406,6 +408,56 @@ export interface FoundEntry {
   file?: FileEntry;
   folder?: FolderEntry;
   path?: string;
+  permission?: string;
+}
+
+export interface ListPhotoMonthsRequest {
+  folderId?: string;
+  onlyFavourites?: boolean;
+}
+
+export interface ListPhotoMonthsResponse {
+  success?: boolean;
+  months?: PhotoMonth[];
+}
+
+export interface PhotoMonth {
+  month?: string;
+  count?: number;
+}
+
+export interface ListPhotosRequest {
+  folderId?: string;
+  onlyFavourites?: boolean;
+  since?: string;
+  before?: string;
+  pageSize?: number;
+  pageToken?: string;
+}
+
+export interface FoundPage {
+  success?: boolean;
+  found?: FoundEntry[];
+  nextPageToken?: string;
+}
+
+export interface ListRecentFilesRequest {
+  pageSize?: number;
+  pageToken?: string;
+}
+
+export interface ListFavouritesRequest {
+  pageSize?: number;
+  pageToken?: string;
+}
+
+export interface SetFavouriteRequest {
+  fileId?: string;
+  isFavourite?: boolean;
+}
+
+export interface SetFavouriteResponse {
+  success?: boolean;
 }
 
 export interface UploadFilesRequest {
@@ -1738,6 +1790,11 @@ export interface Requests {
   "FileService/CopyFile": CopyFileRequest;
   "FileService/DeleteFolder": DeleteFolderRequest;
   "FileService/SearchFiles": SearchFilesRequest;
+  "FileService/ListPhotoMonths": ListPhotoMonthsRequest;
+  "FileService/ListPhotos": ListPhotosRequest;
+  "FileService/ListRecentFiles": ListRecentFilesRequest;
+  "FileService/ListFavourites": ListFavouritesRequest;
+  "FileService/SetFavourite": SetFavouriteRequest;
   "FileService/UploadFiles": UploadFilesRequest;
   "FileService/DownloadFiles": DownloadFilesRequest;
   "FileService/SetAttributes": SetAttributesRequest;
@@ -1800,6 +1857,11 @@ export interface Answers {
   "FileService/CopyFile": CopyFileResponse;
   "FileService/DeleteFolder": DeleteFolderResponse;
   "FileService/SearchFiles": SearchFilesResponse;
+  "FileService/ListPhotoMonths": ListPhotoMonthsResponse;
+  "FileService/ListPhotos": FoundPage;
+  "FileService/ListRecentFiles": FoundPage;
+  "FileService/ListFavourites": FoundPage;
+  "FileService/SetFavourite": SetFavouriteResponse;
   "FileService/UploadFiles": UploadFilesResponse;
   "FileService/DownloadFiles": DownloadFilesResponse;
   "FileService/SetAttributes": SetAttributesResponse;

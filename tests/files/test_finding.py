@@ -1,0 +1,140 @@
+"""The gateway lists photos by date, recent files, and each person's favourites."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from datetime import UTC, datetime
+from typing import TYPE_CHECKING, Any
+
+import pytest
+
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+from support.clients.file_transfers import someone
+from support.clients.grpc_user import refused, small_file
+
+if TYPE_CHECKING:
+    from support.clients.grpc_user import User
+
+pytestmark = pytest.mark.slow
+
+
+def call(user: User, method: str, **fields: Any) -> Any:
+    request = getattr(pb, f"{method}Request")(session_token=user.token, **fields)
+    return getattr(user.cluster.files, method)(request, timeout=30)
+
+
+def paths(user: User, method: str, **fields: Any) -> list[str]:
+    """Read a list to its end, two entries at a time."""
+    found, token = [], ""
+    while True:
+        page = call(user, method, page_size=2, page_token=token, **fields)
+        found += [one.path for one in page.found]
+        if not (token := page.next_page_token):
+            return found
+
+
+def months(user: User, **fields: Any) -> list[tuple[str, int]]:
+    return [(one.month, one.count) for one in call(user, "ListPhotoMonths", **fields).months]
+
+
+def add(user: User, name: str, when: str = "2024-03-10", folder: str = "", mime_type: str = "image/jpeg") -> str:
+    changed = pb.FileAttributes(modified_ns=int(datetime.fromisoformat(when).replace(tzinfo=UTC).timestamp()) * 10**9)
+    file = small_file(name, name.encode(), folder=folder, mime_type=mime_type, attributes=changed)
+    return user.upload_small(file)[0].file_id
+
+
+def mark(user: User, entry_id: str, *, is_favourite: bool = True) -> None:
+    call(user, "SetFavourite", file_id=entry_id, is_favourite=is_favourite)
+
+
+def test_photos_of_all_folders_are_counted_by_month_and_listed_by_date(anna: User) -> None:
+    trip = anna.mkdir("trip")
+    add(anna, "last.jpg", "2024-03-31T23:59", trip)
+    add(anna, "first.jpg", "2024-03-01T00:00")
+    add(anna, "april.mp4", "2024-04-01T00:00", anna.mkdir("films", trip), "video/mp4")
+    add(anna, "moon.jpg", "1969-06-30T20:17")
+    add(anna, "older.jpg", "1950-01-01")
+    add(anna, "scan.PNG", "1949-05-05", mime_type="application/octet-stream")
+    add(anna, "notes.txt", mime_type="text/plain")
+    add(anna, "logo.svg", mime_type="image/svg+xml")
+
+    assert months(anna) == [("2024-04", 1), ("2024-03", 2), ("1969-06", 1), ("1950-01", 1), ("1949-05", 1)]
+    march = ["/trip/last.jpg", "/first.jpg"]
+    assert paths(anna, "ListPhotos") == ["/trip/films/april.mp4", *march, "/moon.jpg", "/older.jpg", "/scan.PNG"]
+    assert paths(anna, "ListPhotos", since="2024-03-01T00:00:00Z", before="2024-04-01T00:00:00Z") == march
+    assert months(anna, folder_id=trip) == [("2024-04", 1), ("2024-03", 1)]
+    assert months(someone(anna.cluster)) == []
+
+
+def test_photos_of_the_same_moment_are_each_listed_once(anna: User) -> None:
+    names = [f"/{number}.jpg" for number in range(5)]
+    for name in names:
+        add(anna, name[1:])
+    assert sorted(paths(anna, "ListPhotos")) == names
+
+
+def test_the_lists_leave_out_the_trash_and_what_lies_outside_the_folder_of_a_key(anna: User) -> None:
+    gone, phone = anna.mkdir("gone"), anna.mkdir("phone")
+    ids = [add(anna, "in.jpg", folder=phone), add(anna, "out.jpg", "2020-01-01"), add(anna, "deleted.jpg")]
+    ids += [add(anna, f"{number}.jpg", folder=gone) for number in range(3)]
+    for entry_id in ids:
+        mark(anna, entry_id)
+    anna.delete(ids[2])
+    anna.delete(gone)
+    program = replace(anna, token=anna.add_key(folder="/phone").key)
+
+    for method in ("ListPhotos", "ListRecentFiles", "ListFavourites"):
+        assert sorted(paths(anna, method)) == ["/out.jpg", "/phone/in.jpg"], method
+        assert paths(program, method) == ["/in.jpg"], method
+    assert months(anna) == [("2024-03", 1), ("2020-01", 1)]
+    assert months(program) == [("2024-03", 1)]
+
+
+def test_recent_files_begin_with_the_last_one_stored(anna: User) -> None:
+    folder = anna.mkdir("work")
+    for name, place in (("a", ""), ("b", folder), ("c", "")):
+        anna.upload(name, b"first", folder=place)
+    anna.upload("a", b"second")
+    assert paths(anna, "ListRecentFiles") == ["/a", "/c", "/work/b"]
+
+
+def test_a_favourite_stays_through_versions_moves_and_the_trash(anna: User) -> None:
+    folder, photo = anna.mkdir("best"), add(anna, "a.jpg")
+    add(anna, "b.jpg")
+    for entry_id in (folder, photo, photo):
+        mark(anna, entry_id)
+    assert [(one.filename, one.is_favourite) for one in anna.ls().files] == [("a.jpg", True), ("b.jpg", False)]
+    assert anna.ls().folders[0].is_favourite
+    assert paths(anna, "ListPhotos", only_favourites=True) == ["/a.jpg"]
+
+    anna.upload("a.jpg", b"retouched")
+    anna.move(photo, folder, "c.jpg")
+    anna.delete(photo)
+    anna.cluster.history.RestoreFile(pb.RestoreFileRequest(session_token=anna.token, file_id=photo), timeout=30)
+    assert anna.metadata(photo).file.is_favourite
+    assert anna.resolve("/best/c.jpg").file.is_favourite
+
+    mark(anna, folder, is_favourite=False)
+    assert paths(anna, "ListFavourites") == ["/best/c.jpg"]
+
+
+def test_a_favourite_in_a_share_is_the_readers_own_and_ends_with_the_share(anna: User) -> None:
+    ben, folder = someone(anna.cluster), anna.mkdir("family")
+    photo = add(anna, "a.jpg", folder=folder)
+    with refused("NOT_FOUND"):
+        mark(ben, photo)
+    share = anna.share(folder, ben.email, "read")
+    mark(ben, photo)
+
+    (found,) = call(ben, "ListFavourites").found
+    assert (found.path, found.permission) == (f"shared:{anna.email}/family/a.jpg", "read")
+    assert not anna.metadata(photo).file.is_favourite
+    assert paths(anna, "ListFavourites") == []
+    anna.unshare(share)
+    assert paths(ben, "ListFavourites") == []
+
+
+@pytest.mark.parametrize("fields", [{"since": "March"}, {"before": "2024"}, {"page_token": "x"}, {"page_size": 1001}])
+def test_a_wrong_request_for_photos_is_refused(user: User, fields: dict[str, Any]) -> None:
+    with refused("INVALID_ARGUMENT"):
+        call(user, "ListPhotos", **fields)
