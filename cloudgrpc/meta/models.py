@@ -332,13 +332,16 @@ class Extent(Table):
     """The position of a chunk in a version. A chunk is needed while it has an extent. There are no reference counts."""
 
     version = ForeignKeyField(Version, on_delete="CASCADE")
-    position = IntegerField()  # 0, 1, 2 … without gaps
+    position = IntegerField()  # 0, 1, 2 … without gaps; below 0 for previews, see `core.photos.media`
     chunk = ForeignKeyField(Chunk, on_delete="RESTRICT")
     length = IntegerField()  # of the content, before encryption
 
     class Meta:
         table_name = "extent"
         primary_key = CompositeKey("version", "position")
+
+
+IS_CONTENT = Extent.position >= 0  # an extent that cannot be made again, unlike a preview
 
 
 class AdminKey(Table):

@@ -13,6 +13,7 @@ from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.db import is_postgres, lift_timeouts, now
 from cloudgrpc.meta.files import share_names
 from cloudgrpc.meta.models import DATABASE, Cluster, new_id
+from cloudgrpc.meta.photos import media
 
 if TYPE_CHECKING:
     from collections.abc import Collection
@@ -53,6 +54,7 @@ def fill_derived() -> None:
     """
     share_names.name_older_shares()
     quota.recount_items()
+    media.add_missing()
 
 
 def fill_restored(steps_of_backup: Collection[str]) -> None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from cloudgrpc.meta.favourite_models import Favourite
 from cloudgrpc.meta.key_models import AccessKey
 from cloudgrpc.meta.link_models import Link, LinkDownload, Notice
+from cloudgrpc.meta.media_models import Media
 from cloudgrpc.meta.models import (
     Account,
     AdminKey,
@@ -58,6 +59,7 @@ TABLES: list[type[Table]] = [
     Entry,
     Version,
     Thumbnail,
+    Media,
     Chunk,
     Extent,
     Share,

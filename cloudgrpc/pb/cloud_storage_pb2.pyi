@@ -1591,6 +1591,7 @@ class FileEntry(_message.Message):
     CHECKSUM_FIELD_NUMBER: _builtins.int
     PARENT_FOLDER_ID_FIELD_NUMBER: _builtins.int
     ATTRIBUTES_FIELD_NUMBER: _builtins.int
+    MEDIA_FIELD_NUMBER: _builtins.int
     file_id: _builtins.str
     filename: _builtins.str
     file_size: _builtins.int
@@ -1613,6 +1614,10 @@ class FileEntry(_message.Message):
     def attributes(self) -> Global___FileAttributes:
         """of the newest version"""
 
+    @_builtins.property
+    def media(self) -> Global___MediaInfo:
+        """only for pictures, videos and PDFs"""
+
     def __init__(
         self,
         *,
@@ -1629,14 +1634,59 @@ class FileEntry(_message.Message):
         checksum: _builtins.str = ...,
         parent_folder_id: _builtins.str = ...,
         attributes: Global___FileAttributes | None = ...,
+        media: Global___MediaInfo | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["attributes", b"attributes"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["attributes", b"attributes", "media", b"media"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["attributes", b"attributes", "checksum", b"checksum", "created_at", b"created_at", "file_id", b"file_id", "file_size", b"file_size", "filename", b"filename", "is_deleted", b"is_deleted", "is_favourite", b"is_favourite", "is_shared", b"is_shared", "mime_type", b"mime_type", "modified_at", b"modified_at", "parent_folder_id", b"parent_folder_id", "version", b"version"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["attributes", b"attributes", "checksum", b"checksum", "created_at", b"created_at", "file_id", b"file_id", "file_size", b"file_size", "filename", b"filename", "is_deleted", b"is_deleted", "is_favourite", b"is_favourite", "is_shared", b"is_shared", "media", b"media", "mime_type", b"mime_type", "modified_at", b"modified_at", "parent_folder_id", b"parent_folder_id", "version", b"version"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___FileEntry: _TypeAlias = FileEntry  # noqa: Y015
+
+@_typing.final
+class MediaInfo(_message.Message):
+    """Over HTTP, /thumbnails/ID and /previews/ID have the pictures."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    KIND_FIELD_NUMBER: _builtins.int
+    STATE_FIELD_NUMBER: _builtins.int
+    TAKEN_AT_FIELD_NUMBER: _builtins.int
+    WIDTH_FIELD_NUMBER: _builtins.int
+    HEIGHT_FIELD_NUMBER: _builtins.int
+    DURATION_MS_FIELD_NUMBER: _builtins.int
+    kind: _builtins.str
+    """"picture", "video" or "pdf" """
+    state: _builtins.str
+    """Of thumbnail and preview: "ready"; "waiting": a request makes them at once; "unsupported": the server lacks a
+    program; "failed": the file cannot be decoded.
+    """
+    taken_at: _builtins.str
+    """As the camera's clock showed it, without a zone: "2024-03-15T18:30:12". Until the content is read, or if it has no
+    date: the date in the name, the time of change, or when the file was stored.
+    """
+    width: _builtins.int
+    """in pixels, as it is shown; 0 if unknown, like the next two"""
+    height: _builtins.int
+    duration_ms: _builtins.int
+    def __init__(
+        self,
+        *,
+        kind: _builtins.str = ...,
+        state: _builtins.str = ...,
+        taken_at: _builtins.str = ...,
+        width: _builtins.int = ...,
+        height: _builtins.int = ...,
+        duration_ms: _builtins.int = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["duration_ms", b"duration_ms", "height", b"height", "kind", b"kind", "state", b"state", "taken_at", b"taken_at", "width", b"width"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___MediaInfo: _TypeAlias = MediaInfo  # noqa: Y015
 
 @_typing.final
 class FolderEntry(_message.Message):

@@ -13,7 +13,7 @@ from support.program import ROOT
 
 JPEG = b"\xff\xd8\xff<script>alert(1)</script>"
 # By module of api/http. The others with routes send nothing that people uploaded.
-CONTENT = {"downloads": "/files/{}/a.html", "thumbnails": "/thumbnails/{}", "zip_downloads": "/zip?id={}"}
+CONTENT = {"downloads": "/files/{}/a.html", "previews": "/thumbnails/{}", "zip_downloads": "/zip?id={}"}
 OTHERS = {"account_export", "branding", "json_calls", "monitoring", "security_txt", "tus", "uploads"}
 
 
@@ -54,7 +54,7 @@ def test_a_thumbnail_is_as_private_as_its_version(calm_on_either):
     assert Browser(reader).get(path).status_code == 404
     assert Browser(reader).get(f"{path}?version=1").content == JPEG
     owner.delete(file_id)
-    assert Browser(owner).get(f"{path}?version=1").status_code == 404
+    assert Browser(reader).get(f"{path}?version=1").status_code == 404
 
 
 @pytest.mark.parametrize(

@@ -15,11 +15,12 @@ from cloudgrpc.errors import MasterKeyMissing
 from cloudgrpc.meta.accounts import closed_accounts
 from cloudgrpc.meta.encryption import master_keys, plain_data, sealing
 from cloudgrpc.meta.encryption.plain_data import Copies, Look, Plain, Sealed
-from cloudgrpc.meta.files import changes, copying, files, purging, sharing, thumbnails, versions
+from cloudgrpc.meta.files import changes, copying, files, purging, sharing, versions
 from cloudgrpc.meta.files.copying import CopyTo
 from cloudgrpc.meta.files.sharing import Terms
 from cloudgrpc.meta.models import Account, Stray, Version, new_id
 from cloudgrpc.meta.monitoring import census
+from cloudgrpc.meta.photos import thumbnails
 from cloudgrpc.meta.replication import consistency, orphans
 from cloudgrpc.meta.transfers import beginning
 from support.metadata.meta_database import HOUR, KEEP, LIMITS, MASTER_KEYS, Meta, sealing_with, upload_request
@@ -121,7 +122,7 @@ def remove(database: Meta, person: Caller) -> None:
 def test_no_plain_thumbnail_is_left_of_a_version_with_a_key(database: Meta, alice: Caller) -> None:
     file_id = put_plain(database, alice, "a.jpg", 100)
     database.run(thumbnails.store, alice, file_id, 0, b"picture")
-    assert database.read(thumbnails.read, alice, file_id, 0) == b"picture"
+    assert database.read(thumbnails.read, database.read(files.find_file, alice, file_id).version_id) == b"picture"
     give_keys(database)
     assert database.rows("SELECT 1 FROM thumbnail") == []
 

@@ -194,13 +194,17 @@ class Downloads:
             return None
         content = await self._ahead.content(file, piece)
         if content is None:
-            slot = await self._budget.take_to_send()
-            try:
-                content = b"".join(await self._fetch(file.name, piece))
-            finally:
-                slot.release()
+            content = await self.piece(file.name, piece)
         self._count(opened.length)
         return content[opened.offset : opened.end]
+
+    async def piece(self, name: str, piece: Piece) -> bytes:
+        """Return one chunk of the file `name`. Raises: DataLost, CopiesUnreachable."""
+        slot = await self._budget.take_to_send()
+        try:
+            return b"".join(await self._fetch(name, piece))
+        finally:
+            slot.release()
 
     async def _send_until_stalled(
         self, chunks: Chunks, place: _ReadPosition, write: Write

@@ -37,7 +37,7 @@ SEALS = 128  # of recent contents, which clients often ask for again at once
 ACCOUNT_KEYS = 4096  # how many unwrapped account keys are kept in memory
 
 _NONCE_BYTES = 12
-_POSITION = struct.Struct(">Q")
+_POSITION = struct.Struct(">q")  # previews have negative positions
 _DIGESTS = b"cloudgrpc digest"
 _TAIL = b"tail"
 _THUMBNAIL = b"thumbnail"  # authenticated with a thumbnail, so that it cannot pass for a digest

@@ -12,6 +12,7 @@ do. A test checks that this file names every column that holds a moment. These n
     VacatedName.vacated_at      lets a save begin a new file, or continue the old one when the clock reaches it
     Cluster.backup_made_at      changes which days are compared with Campay after a restore
     Payment.completed_at        counts the revenue on another day
+    Media.due_at                is ignored when it lies further ahead than any wait
     ConsoleSignOut.ended_at     keeps its row for longer
 
     Certificate.issued_at, Certificate.expires_at repeat the dates in the certificate.
@@ -26,8 +27,8 @@ Of these, it only matters whether they are set:
 These are only shown, sorted and searched:
 
     Account.created_at, Account.last_login_at, AdminKey.created_at, Cluster.created_at, Entry.created_at,
-    Entry.modified_at, Invitation.created_at, Invite.created_at, Payment.refunded_at, RemovedNode.removed_at,
-    Session.created_at, Session.last_used_at, StorageGrant.granted_at, Upload.created_at
+    Entry.modified_at, Invitation.created_at, Invite.created_at, Media.taken_at, Payment.refunded_at,
+    RemovedNode.removed_at, Session.created_at, Session.last_used_at, StorageGrant.granted_at, Upload.created_at
 """
 
 from __future__ import annotations

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.core.files.attributes import Attributes
 from cloudgrpc.meta.files.changes import check_version, reach_to_change, record
 from cloudgrpc.meta.models import Entry, Version
+from cloudgrpc.meta.photos import media
 
 if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import Person
@@ -25,6 +26,8 @@ def set_attributes(person: Person, entry_id: str, wanted: Attributes, expected_v
     if after.mode != before.mode and not (isinstance(row, Version) and row.link_target):
         row.is_foreign = not entry.is_own
     row.save(only=row.dirty_fields)
+    if entry.version_id:
+        media.redate(entry.version_id)
     if entry.is_folder and after.mode == before.mode:
         return  # the time of a folder follows its contents, which have their own events
     record(

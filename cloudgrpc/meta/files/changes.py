@@ -15,6 +15,7 @@ from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import item_counts, tree
 from cloudgrpc.meta.files.files import Folder
 from cloudgrpc.meta.models import Entry, Version, new_id
+from cloudgrpc.meta.photos import media
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -106,6 +107,8 @@ def move(person: Person, entry_id: str, to: Move, limits: Limits) -> str:
     Entry.update(
         parent=target.entry_id, name=name, name_key=paths.name_key(name), modified_at=_modified_at(moved)
     ).where(Entry.entry_id == moved.entry_id).execute()
+    if name != moved.name:
+        media.review(moved.version_id)
     record(
         "entry.moved",
         f"{moved.owner_path} was moved to {inside(target.owner_path, name)}",

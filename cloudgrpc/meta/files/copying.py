@@ -16,7 +16,9 @@ from cloudgrpc.meta.db import now
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.files import auto_free, purging, tree, versions
 from cloudgrpc.meta.files.changes import inside, record
+from cloudgrpc.meta.media_models import Media
 from cloudgrpc.meta.models import Entry, Extent, Version, new_id
+from cloudgrpc.meta.photos import media
 from cloudgrpc.meta.prepared import Prepared, blank, records
 
 if TYPE_CHECKING:
@@ -287,6 +289,7 @@ def _insert(twins: Sequence[_Twin], owner_id: str, made_by: str, *, is_foreign: 
         _ENTRIES.run(owner_id=owner_id, now=moment, is_foreign=is_foreign, **ids)
         _VERSIONS.run(made_by=made_by, now=moment, is_foreign=is_foreign, **ids)
         _EXTENTS.run(**ids)
+        _MEDIA.run(owner_id=owner_id, **ids)
 
 
 def _entries() -> Any:
@@ -374,6 +377,12 @@ def _extents() -> Any:
     )
 
 
+def _media() -> Any:
+    twin = _twin_rows()
+    copies, columns = media.copies(twin.c.version_id, blank("owner_id"))
+    return Media.insert_from(copies.join(twin, on=(twin.c.like_version_id == Media.version)).with_cte(twin), columns)
+
+
 def _twin_rows() -> Any:
     """Return one batch of twins as a table for a query. Unused rows are NULL and match nothing."""
     lines = [tuple(blank(f"{column}{place}") for column in _COLUMNS) for place in range(TWINS_AT_ONCE)]
@@ -382,4 +391,4 @@ def _twin_rows() -> Any:
 
 _COLUMNS = ("like_id", "entry_id", "parent_id", "like_version_id", "version_id", "wrapped_key")
 _NO_IDS = [f"{column}{place}" for place in range(TWINS_AT_ONCE) for column in _COLUMNS]
-_ENTRIES, _VERSIONS, _EXTENTS = Prepared(_entries), Prepared(_versions), Prepared(_extents)
+_ENTRIES, _VERSIONS, _EXTENTS, _MEDIA = map(Prepared, (_entries, _versions, _extents, _media))

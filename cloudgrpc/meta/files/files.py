@@ -18,7 +18,9 @@ from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.files import digests, favourites, past, tree
 from cloudgrpc.meta.link_models import Link
-from cloudgrpc.meta.models import Account, Chunk, Copy, Entry, Extent, Share, Version
+from cloudgrpc.meta.media_models import Media
+from cloudgrpc.meta.models import IS_CONTENT, Account, Chunk, Copy, Entry, Extent, Share, Version
+from cloudgrpc.meta.photos import media
 from cloudgrpc.meta.prepared import Prepared, blank, records, some, spread
 
 if TYPE_CHECKING:
@@ -27,6 +29,7 @@ if TYPE_CHECKING:
     import peewee
 
     from cloudgrpc.core.encryption.sealing import Seal
+    from cloudgrpc.core.photos.media import MediaInfo
     from cloudgrpc.meta.files.tree import Person, Reached
 
 
@@ -55,6 +58,7 @@ class File:
     attributes: Attributes = NO_ATTRIBUTES
     claimed_digest: str = ""  # in place of `digest`: another person's claim, which can only make a download fail
     is_favourite: bool = False
+    media: MediaInfo | None = None  # of a picture, video or PDF
 
 
 @dataclass(frozen=True)
@@ -335,7 +339,9 @@ _IS_NEWEST = Entry.version_id == Version.version_id
 _IS_NUMBERED = (Version.entry == Entry.entry_id) & (Version.number == blank("number"))
 _NEWEST = Prepared(lambda: listed().where(Entry.entry_id == blank("entry_id")))
 _NUMBERED = Prepared(lambda: _files(_IS_NUMBERED).where(Entry.entry_id == blank("entry_id")))
-_CHUNK_COUNT = Prepared(lambda: Extent.select(fn.COUNT(Extent.position)).where(Extent.version == blank("version_id")))
+_CHUNK_COUNT = Prepared(
+    lambda: Extent.select(fn.COUNT(Extent.position)).where(Extent.version == blank("version_id"), IS_CONTENT)
+)
 _SHARED = Prepared(lambda: _lasting(Share, [blank("id")], blank("now")) + _lasting(Link, [blank("id")], blank("now")))
 _SHARED_OF = Prepared(lambda: _lasting(Share, some("id"), blank("now")) + _lasting(Link, some("id"), blank("now")))
 _CHILD_COUNTS = Prepared(
@@ -445,9 +451,11 @@ def _files(version: peewee.Expression, join: str = JOIN.INNER, *, with_digests: 
             Version.link_target,
             fn.COALESCE(Version.is_foreign, Entry.is_foreign).alias("is_foreign"),
             Entry.account.alias("owner_id"),
+            *media.COLUMNS,
             *(sealed if with_digests else ()),
         )
         .join(Version, join, on=version)
+        .join(Media, JOIN.LEFT_OUTER, on=(Media.version == Version.version_id))
         .dicts()
     )
 
@@ -492,6 +500,7 @@ def _file_to_list(
         chunk_count=chunk_count,
         seal=seal,
         attributes=_attributes(row, person),
+        media=media.info(row),
     )
 
 

@@ -22,7 +22,8 @@ from cloudgrpc.meta.db import now
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.files import auto_free, changes, copying, digests, scratch_files, tree, vacated_names, versions
 from cloudgrpc.meta.files.vacated_names import MOMENT_US
-from cloudgrpc.meta.models import DATABASE, Copy, Entry, Extent, Version
+from cloudgrpc.meta.models import DATABASE, IS_CONTENT, Copy, Entry, Extent, Version
+from cloudgrpc.meta.photos import media
 from cloudgrpc.meta.prepared import Prepared, blank
 from cloudgrpc.meta.webdav import properties
 
@@ -240,6 +241,7 @@ def _absorb(person: Person, file: Entry, new: Entry) -> None:
         version.save(only=version.dirty_fields)
         Entry.update(version_id=new.version_id, modified_at=now()).where(Entry.entry_id == file.entry_id).execute()
         properties.move(new.entry_id, file.entry_id)
+        media.review(new.version_id)
     changes.take_out(file.account_id, [new.entry_id])
 
 
@@ -271,7 +273,7 @@ def _is_repeated(person: Person, owner_id: str, newest: Version, earlier: Versio
         return False
     # People upload a file again to replace a damaged one.
     good = Copy.select(Copy.chunk).where((Copy.chunk == Extent.chunk) & (Copy.state == "good"))
-    is_damaged = Extent.select().where((Extent.version == earlier.version_id) & ~fn.EXISTS(good)).exists()
+    is_damaged = Extent.select().where((Extent.version == earlier.version_id) & IS_CONTENT & ~fn.EXISTS(good)).exists()
     return not is_damaged and digests.have_same_bytes(newest, earlier, sealing.wrapped_of(owner_id), person)
 
 

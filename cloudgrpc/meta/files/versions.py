@@ -20,6 +20,7 @@ from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import auto_free, digests, tree
 from cloudgrpc.meta.files.changes import check_version, discard, reach_to_change, record
 from cloudgrpc.meta.models import Account, Entry, Extent, Version, new_id
+from cloudgrpc.meta.photos import media
 from cloudgrpc.meta.prepared import Prepared, blank
 
 if TYPE_CHECKING:
@@ -214,6 +215,7 @@ def add(file_id: str, like_id: str, made_by: str, wrapped_key: str, *, is_foreig
         wrapped_key=wrapped_key,
     )
     _SHARE_CHUNKS.run(version_id=version_id, like_id=like_id)
+    media.copy(version_id, like_id)
     Entry.update(version_id=version_id, modified_at=moment).where(Entry.entry_id == file_id).execute()
     return number
 

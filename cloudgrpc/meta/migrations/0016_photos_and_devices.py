@@ -5,6 +5,15 @@ from playhouse.migrate import SchemaMigrator
 
 STATEMENTS: list[str] = [
     # Previews, and what a picture says about itself.
+    """CREATE TABLE media (
+        version_id TEXT PRIMARY KEY REFERENCES version (version_id) ON DELETE CASCADE, account_id TEXT NOT NULL,
+        kind TEXT NOT NULL, taken_at BIGINT NOT NULL, is_dated BOOLEAN NOT NULL DEFAULT FALSE,
+        width INTEGER NOT NULL DEFAULT 0, height INTEGER NOT NULL DEFAULT 0, duration_ms BIGINT NOT NULL DEFAULT 0,
+        state TEXT NOT NULL DEFAULT 'waiting', needs TEXT NOT NULL DEFAULT '', attempts INTEGER NOT NULL DEFAULT 0,
+        due_at BIGINT NOT NULL DEFAULT 0)""",
+    "CREATE INDEX media_taken ON media (account_id, taken_at, version_id, kind)",
+    "CREATE INDEX media_waiting ON media (account_id, taken_at) WHERE state = 'waiting'",
+    "CREATE INDEX media_unsupported ON media (needs) WHERE state = 'unsupported'",
     #
     # Favourites.
     """CREATE TABLE favourite (

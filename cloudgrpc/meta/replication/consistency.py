@@ -21,6 +21,7 @@ from cloudgrpc.meta.files import item_counts
 from cloudgrpc.meta.files.ancestry import Ancestry
 from cloudgrpc.meta.files.tree import batches, below, entries_of, visible_path
 from cloudgrpc.meta.models import (
+    IS_CONTENT,
     Account,
     Chunk,
     Copy,
@@ -153,6 +154,7 @@ def versions(after: str, limit: int = PAGE) -> Page:
         )
         .join(Chunk)
         .where((Extent.version > after) & (Extent.version <= (page[-1][0] if page else after)))
+        .where(IS_CONTENT)
         .group_by(Extent.version)
     )
     extents = {version_id: figures for version_id, *figures in rows(sums)}
@@ -218,7 +220,12 @@ def wanted(factor: int) -> int:
 
 def files_of(chunk_id: str) -> list[str]:
     """Return owner and path of the files that need a chunk. Permanently deleted files are left out."""
-    query = Version.select(Version.entry, Version.version_id).join(Extent).where(Extent.chunk == chunk_id).distinct()
+    query = (
+        Version.select(Version.entry, Version.version_id)
+        .join(Extent)
+        .where(Extent.chunk == chunk_id, IS_CONTENT)
+        .distinct()
+    )
     found = rows(query.limit(PAGE))
     ancestry = Ancestry()
     ancestry.learn(entry_id for entry_id, _ in found)
@@ -233,7 +240,7 @@ def lost(limit: int) -> Lost:
     is_kept = Version.entry.not_in(purged.select(purged.c.entry_id))
     if not Chunk.select().where(is_lost).exists():
         return Lost(0, 0, [])
-    affected = Version.select().join(Extent).join(Chunk).where(is_lost & is_kept).with_cte(purged)
+    affected = Version.select().join(Extent).join(Chunk).where(is_lost & is_kept & IS_CONTENT).with_cte(purged)
     ((chunks, files),) = rows(affected.select(fn.COUNT(Chunk.chunk_id.distinct()), fn.COUNT(Version.entry.distinct())))
     some = rows(affected.select(Version.entry, fn.MAX(Version.version_id)).group_by(Version.entry).limit(limit))
     return Lost(int(chunks), int(files), [_file_label(entry_id, version_id) for entry_id, version_id in some])

@@ -28,6 +28,7 @@ from cloudgrpc.meta.files import auto_free, saves, vacated_names
 from cloudgrpc.meta.files.changes import record
 from cloudgrpc.meta.links import drops
 from cloudgrpc.meta.models import Account, Node, Receipt, Upload, UploadChunk, new_id
+from cloudgrpc.meta.photos import media
 from cloudgrpc.meta.prepared import Prepared, Records, blank, inserted_together, some, spread
 from cloudgrpc.meta.transfers import upload_queries as queries
 from cloudgrpc.meta.transfers import uploads
@@ -254,7 +255,7 @@ def _count(checked: Sequence[_Checked]) -> dict[str, CloudError]:
 def _write(checked: Sequence[_Checked], keep: int) -> dict[str, Answer]:
     moment, sizes = now(), Counter[str]()
     tables = queries.NEW_FILE, queries.NEW_VERSION, queries.NEW_CHUNK, queries.NEW_COPY, queries.NEW_EXTENT
-    with inserted_together(*tables):
+    with inserted_together(*tables, media.NEW):
         added = {one.upload.upload_id: _add_version(one, moment) for one in checked}
     for ids in spread("ids", list(added)):
         queries.FORGET_CHUNKS_OF_ALL.run(**ids)
@@ -302,6 +303,7 @@ def _add_version(checked: _Checked, moment: int) -> tuple[str, int]:
         wrapped_key=upload.wrapped_key,
     )
     _add_chunks(version_id, checked.chunks, moment, is_sealed=bool(upload.wrapped_key))
+    media.add(upload, version_id, moment)
     return entry_id, number
 
 

@@ -30,7 +30,6 @@ from cloudgrpc.actions.files.archiving import Archiving
 from cloudgrpc.actions.files.files import Files, limits_of
 from cloudgrpc.actions.files.searching import Searching
 from cloudgrpc.actions.files.sharing import Sharing
-from cloudgrpc.actions.files.thumbnails import Thumbnails
 from cloudgrpc.actions.files.trash import Trash
 from cloudgrpc.actions.files.versions import Versions
 from cloudgrpc.actions.links.links import Links
@@ -50,6 +49,7 @@ from cloudgrpc.actions.payments.payment_admin import PaymentAdmin
 from cloudgrpc.actions.payments.payment_reconciliation import PaymentReconciler
 from cloudgrpc.actions.payments.payments import Payments
 from cloudgrpc.actions.payments.restored_payments import RestoredPayments
+from cloudgrpc.actions.photos.previews import Previews
 from cloudgrpc.actions.replication.chunk_copier import ChunkCopier, Throttle
 from cloudgrpc.actions.replication.consistency import ConsistencyCheck
 from cloudgrpc.actions.replication.garbage_collection import GarbageCollector
@@ -154,7 +154,7 @@ class GatewayComponents:
     visits: Visits
     searching: Searching
     archiving: Archiving
-    thumbnails: Thumbnails
+    previews: Previews
     uploads: Uploads
     small_uploads: SmallUploads
     small_downloads: SmallDownloads
@@ -307,7 +307,7 @@ def build_components(
         visits=Visits(database, link_key, passwords, uploads, is_enabled=config.links.enabled),
         searching=Searching(database),
         archiving=Archiving(database),
-        thumbnails=Thumbnails(database),
+        previews=Previews(database, downloads),
         uploads=uploads,
         small_downloads=SmallDownloads(parts),
         small_uploads=SmallUploads(parts, config.drive, partial(audit.refused, UPLOAD_FILES)),

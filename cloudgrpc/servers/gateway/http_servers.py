@@ -107,7 +107,7 @@ def _page_listener(
     if tls is None:
         rpc.check_listen(config.web_host, config.cluster.allow_plaintext)
     from cloudgrpc.api.apps.app import AppsApp
-    from cloudgrpc.api.http import account_export, downloads, security_txt, thumbnails, tus, uploads, zip_downloads
+    from cloudgrpc.api.http import account_export, downloads, previews, security_txt, tus, uploads, zip_downloads
     from cloudgrpc.api.http.device_cookie import DeviceCookie
     from cloudgrpc.api.http.http_calls import HttpCalls
     from cloudgrpc.api.http.links.forms import Receiver
@@ -151,7 +151,7 @@ def _page_listener(
             *links.routes(),
             *downloads.routes(calls, components.downloads),
             *uploads.routes(calls, components.uploads),
-            *thumbnails.routes(calls, components.thumbnails),
+            *previews.routes(calls, components.previews),
             *account_export.routes(calls, components.accounts, components.care),
             *tus.routes(calls, components.ordered_uploads),
             *zip_downloads.routes(calls, components.archiving, components.downloads),

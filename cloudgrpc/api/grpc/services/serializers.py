@@ -6,12 +6,14 @@ import re
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, Attributes
+from cloudgrpc.core.photos import dates
 from cloudgrpc.core.units import rfc3339
 from cloudgrpc.errors import Missing, ShareUnknown
 from cloudgrpc.meta.files.files import File, Folder
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
+    from cloudgrpc.core.photos.media import MediaInfo
     from cloudgrpc.meta.files.brief_lists import BriefPage
     from cloudgrpc.meta.files.searching import Found
     from cloudgrpc.meta.files.sharing import WithMe
@@ -82,6 +84,18 @@ def file_entry(file: File) -> pb.FileEntry:
         checksum=file.digest,
         parent_folder_id=file.parent_id,
         attributes=file_attributes(file.attributes),
+        media=media_info(file.media) if file.media else None,
+    )
+
+
+def media_info(media: MediaInfo) -> pb.MediaInfo:
+    return pb.MediaInfo(
+        kind=media.kind,
+        state=media.state,
+        taken_at=dates.text(media.taken_at),
+        width=media.width,
+        height=media.height,
+        duration_ms=media.duration_ms,
     )
 
 

@@ -223,6 +223,7 @@ export interface FileEntry {
   checksum?: string;
   parentFolderId?: string;
   attributes?: FileAttributes;
+  media?: MediaInfo;
 }
 
 export interface FileAttributes {
@@ -230,6 +231,15 @@ export interface FileAttributes {
   mode?: number;
   linkTarget?: string;
   isForeign?: boolean;
+}
+
+export interface MediaInfo {
+  kind?: string;
+  state?: string;
+  takenAt?: string;
+  width?: number;
+  height?: number;
+  durationMs?: string;
 }
 
 export interface FolderEntry {

@@ -1,0 +1,55 @@
+"""Send /thumbnails/{file_id}?version=N and /previews/{file_id}?version=N, and receive thumbnails by PUT."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from starlette.responses import Response
+
+from cloudgrpc.actions.photos.previews import MAX_SENT_BYTES
+from cloudgrpc.api.http import conditional, parameters
+from cloudgrpc.api.http.content_headers import content_headers
+from cloudgrpc.api.http.downloads import CACHED
+from cloudgrpc.api.http.http_calls import body_of
+from cloudgrpc.core.photos.media import MIME_TYPE
+
+if TYPE_CHECKING:
+    from starlette.requests import Request
+    from starlette.routing import Route
+
+    from cloudgrpc.actions.photos.previews import Previews
+    from cloudgrpc.api.http.http_calls import HttpCalls
+    from cloudgrpc.core.photos.media import Size
+
+PATIENCE_S = 30.0  # for the picture to arrive
+
+
+def routes(calls: HttpCalls, previews: Previews) -> list[Route]:
+    def sending(size: Size) -> Route:
+        async def send(request: Request) -> Response:
+            picture = await previews.read(await calls.caller_of(request), *_version_in(request), size)
+            return picture_response(request, picture, size)
+
+        return calls.route(f"/{size}s/{{file_id}}", send, "FileService/DownloadFile")
+
+    async def receive(request: Request) -> Response:
+        caller = await calls.caller_of(request)
+        await previews.store_thumbnail(
+            caller, *_version_in(request), await body_of(request, MAX_SENT_BYTES, PATIENCE_S)
+        )
+        return Response(status_code=204)
+
+    return [
+        sending("thumbnail"),
+        sending("preview"),
+        calls.route("/thumbnails/{file_id}", receive, "FileService/UploadFile", ["PUT"]),
+    ]
+
+
+def picture_response(request: Request, picture: bytes, size: Size) -> Response:
+    headers = {**content_headers(f"{size}.jpg", MIME_TYPE), "Cache-Control": CACHED}
+    return conditional.from_memory(request, picture, headers)
+
+
+def _version_in(request: Request) -> tuple[str, int]:
+    return request.path_params["file_id"], parameters.number(request, "version") or 0

@@ -1,0 +1,48 @@
+"""Decide which files get previews, and describe what is known about them."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Literal
+
+Size = Literal["thumbnail", "preview"]
+
+MIME_TYPE = "image/jpeg"  # of thumbnails and previews; browsers, apps and messengers all show it
+# Thumbnail and preview are chunks of their version, at these positions before its content. So they are repaired,
+# copied, encrypted and collected with it.
+POSITIONS: dict[Size, int] = {"thumbnail": -1, "preview": -2}
+
+ENDINGS = {
+    **dict.fromkeys(("jpg", "jpeg", "png", "gif", "webp", "avif", "heic", "heif", "bmp", "tif", "tiff"), "picture"),
+    **dict.fromkeys(("mp4", "m4v", "mov", "webm", "mkv", "avi", "3gp"), "video"),
+    "pdf": "pdf",
+}
+_SUBTYPES = {  # not all of image/ and video/, which also has drawings, icons and TypeScript (video/mp2t)
+    "image": ("picture", {"jpeg", "png", "gif", "webp", "avif", "heic", "heif", "bmp", "tiff"}),
+    "video": ("video", {"mp4", "x-m4v", "quicktime", "webm", "x-matroska", "x-msvideo", "3gpp"}),
+    "application": ("pdf", {"pdf"}),
+}
+
+
+@dataclass(slots=True)
+class MediaInfo:
+    """What is known about a picture, video or PDF. The table `Media` explains the fields."""
+
+    kind: str
+    state: str
+    taken_at: int
+    width: int
+    height: int
+    duration_ms: int
+
+
+def kind_of(name: str, mime_type: str) -> str:
+    """Return "picture", "video" or "pdf" by the MIME type or else the name, and "" for other files."""
+    if name.startswith("._"):  # macOS keeps the attributes of a file under such a name
+        return ""
+    group, _, subtype = mime_type.partition(";")[0].strip().lower().partition("/")
+    kind, subtypes = _SUBTYPES.get(group, ("", ()))
+    if subtype in subtypes:
+        return kind
+    _, dot, ending = name.rpartition(".")
+    return ENDINGS.get(ending.lower(), "") if dot else ""

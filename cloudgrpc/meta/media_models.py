@@ -1,0 +1,38 @@
+"""Define the table of pictures, videos and PDFs. `models` explains the conventions."""
+
+from __future__ import annotations
+
+from peewee import BigIntegerField, BooleanField, ForeignKeyField, IntegerField, TextField
+
+from cloudgrpc.meta.models import Table, Version
+
+
+class Media(Table):
+    """A version that is a picture, video or PDF. It has this row from its commit on, in one of these states:
+
+    - waiting: Its content has not been read yet.
+    - ready: Its thumbnail and its preview are extents of the version, at `core.photos.media.POSITIONS`.
+    - unsupported: It waits for a program that is not installed.
+    - failed: It cannot be decoded.
+
+    Older versions and files in the trash have rows too. A timeline joins `Version`, and `Entry` by its newest version.
+    """
+
+    version_id: str
+    version = ForeignKeyField(Version, primary_key=True, on_delete="CASCADE")
+    account_id = TextField()  # the owner
+    kind = TextField()  # picture, video or pdf
+    taken_at = BigIntegerField()  # the best date, see `core.photos.dates`
+    is_dated = BooleanField(default=False)  # taken_at comes from the content, so no time of change alters it
+    width = IntegerField(default=0)  # in pixels, as it is shown; 0 if unknown, like the next two
+    height = IntegerField(default=0)
+    duration_ms = BigIntegerField(default=0)
+    state = TextField(default="waiting")
+    needs = TextField(default="")  # the format that no installed program reads; set only while it is unsupported
+    attempts = IntegerField(default=0)  # that began and had no result
+    due_at = BigIntegerField(default=0)  # no attempt begins before this, because one is running or has just failed
+
+    class Meta:
+        table_name = "media"
+        # The migration adds partial indexes for the waiting and the unsupported rows.
+        indexes = ((("account_id", "taken_at", "version", "kind"), False),)

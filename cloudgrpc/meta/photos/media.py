@@ -1,0 +1,143 @@
+"""Give each version that is a picture, video or PDF its row in `Media`. The caller must have locked the drive."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Any, Protocol
+
+from peewee import JOIN
+
+from cloudgrpc.core.photos import dates
+from cloudgrpc.core.photos.media import MediaInfo, kind_of
+from cloudgrpc.meta.media_models import Media
+from cloudgrpc.meta.models import Entry, Version
+from cloudgrpc.meta.prepared import Prepared, Records, blank, inserted_together
+
+PAGE = 2_000
+COLUMNS = (  # for `info`
+    Media.kind.alias("media_kind"),
+    Media.state.alias("media_state"),
+    Media.taken_at,
+    Media.width,
+    Media.height,
+    Media.duration_ms,
+)
+
+
+class Described(Protocol):
+    """An upload, or a version with the name of its file."""
+
+    owner_id: str
+    name: str
+    mime_type: str
+    size_bytes: int
+    link_target: str
+    modified_ns: int | None
+
+
+@dataclass(slots=True)
+class _Named:
+    version_id: str
+    owner_id: str
+    name: str
+    mime_type: str
+    size_bytes: int
+    link_target: str
+    modified_ns: int | None
+    created_at: int
+    is_dated: bool | None  # None if it has no row
+
+
+def info(row: dict[str, Any]) -> MediaInfo | None:
+    """Return what `COLUMNS` hold in a row of a query."""
+    kind = row["media_kind"]
+    return kind and MediaInfo(
+        kind, row["media_state"], row["taken_at"], row["width"], row["height"], row["duration_ms"]
+    )
+
+
+def add(file: Described, version_id: str, stored_at: int) -> None:
+    """Add the row of a new version, if it needs one."""
+    if file.size_bytes and not file.link_target and (kind := kind_of(file.name, file.mime_type)):
+        taken_at = dates.by_name(file.name, file.modified_ns, stored_at)
+        NEW.run(version_id=version_id, account_id=file.owner_id, kind=kind, taken_at=taken_at)
+
+
+def review(version_id: str | None) -> None:
+    """Add the row of a version that has got another name or type, if it needs one now. None is a folder's."""
+    version = _NAMED.one(version_id=version_id) if version_id else None
+    if version and version.is_dated is None:
+        add(version, version.version_id, version.created_at)
+
+
+def redate(version_id: str) -> None:
+    """Correct the date of a version that has got another time of change."""
+    version = _NAMED.one(version_id=version_id)
+    if version and version.is_dated is not None and not version.is_dated:
+        _DATE.run(version_id=version_id, taken_at=dates.by_name(version.name, version.modified_ns, version.created_at))
+
+
+def copy(version_id: str, like_id: str) -> None:
+    """Give a version the row of the one whose extents it has got."""
+    if not _COPY.run(version_id=version_id, like_id=like_id):
+        review(version_id)
+
+
+def copies(version_id: Any, account_id: Any) -> tuple[Any, list[Any]]:
+    """Return a query for copies of rows with another version and owner, and the columns that it fills."""
+    kept = [Media.kind, Media.taken_at, Media.is_dated, Media.width, Media.height, Media.duration_ms]
+    kept += [Media.state, Media.needs]
+    return Media.select(version_id, account_id, *kept), [Media.version, Media.account_id, *kept]
+
+
+def add_missing() -> None:
+    """Add the rows of the versions that an earlier release has stored."""
+    after = ""
+    while found := _WITHOUT_ROW.all(after=after):
+        with inserted_together(NEW):
+            for version in found:
+                add(version, version.version_id, version.created_at)
+        after = found[-1].version_id
+
+
+def _named() -> Any:
+    return (
+        Version.select(
+            Version.version_id,
+            Entry.account.alias("owner_id"),
+            Entry.name,
+            Version.mime_type,
+            Version.size_bytes,
+            Version.link_target,
+            Version.modified_ns,
+            Version.created_at,
+            Media.is_dated,
+        )
+        .join(Entry, on=(Entry.entry_id == Version.entry))
+        .join(Media, JOIN.LEFT_OUTER, on=(Media.version == Version.version_id))
+    )
+
+
+def _copy() -> Any:
+    owner = Entry.select(Entry.account).join(Version, on=(Version.entry == Entry.entry_id))
+    query, columns = copies(blank("version_id"), owner.where(Version.version_id == blank("version_id")))
+    return Media.insert_from(query.where(Media.version == blank("like_id")), columns)
+
+
+NEW = Prepared(
+    lambda: Media.insert(
+        version=blank("version_id"), account_id=blank("account_id"), kind=blank("kind"), taken_at=blank("taken_at")
+    )
+)
+_NAMED = Records(_Named, lambda: _named().where(Version.version_id == blank("version_id")))
+_WITHOUT_ROW = Records(
+    _Named,
+    lambda: (
+        _named()
+        .where(Version.version_id > blank("after"), Media.version.is_null())
+        .order_by(Version.version_id)
+        .limit(PAGE)
+    ),
+)
+_DATE = Prepared(lambda: Media.update(taken_at=blank("taken_at")).where(Media.version == blank("version_id")))
+_COPY = Prepared(_copy)

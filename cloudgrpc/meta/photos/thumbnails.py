@@ -1,0 +1,41 @@
+"""Keep the thumbnails that clients send. They are shown until the gateway has made its own."""
+
+from __future__ import annotations
+
+import base64
+from typing import TYPE_CHECKING
+
+from cloudgrpc.errors import InvalidField
+from cloudgrpc.meta.files import checksums, files, tree
+from cloudgrpc.meta.models import Thumbnail
+from cloudgrpc.meta.prepared import Prepared, blank
+
+if TYPE_CHECKING:
+    from cloudgrpc.meta.files.tree import Person
+
+SMALLER_BY = 4  # thumbnails count in no quota, so this factor bounds what an account can put into the database
+
+
+def store(person: Person, file_id: str, version: int, picture: bytes) -> None:
+    """Store the thumbnail of a version, unless it has one.
+
+    Raises: Missing, VersionUnknown, ReadOnlyShare, InvalidField.
+    """
+    tree.lock([tree.reach_file(person, file_id).check_writable().owner_id])
+    file = files.find_file(person, file_id, version)
+    if len(picture) * SMALLER_BY > file.size_bytes:
+        raise InvalidField(field="body", reason=f"must be at least {SMALLER_BY} times smaller than the file")
+    if file.media is None or file.media.state != "ready":
+        content = file.seal.close_thumbnail(picture) if file.seal else base64.b64encode(picture).decode()
+        Thumbnail.insert(version=file.version_id, content=content).on_conflict_ignore().execute()
+
+
+def read(version_id: str) -> bytes | None:
+    """Return the thumbnail of a version. Raises: KeyDamaged."""
+    for content in _CONTENT.column(version_id=version_id):
+        seal = checksums.content(version_id).seal
+        return seal.open_thumbnail(content) if seal else base64.b64decode(content)
+    return None
+
+
+_CONTENT = Prepared(lambda: Thumbnail.select(Thumbnail.content).where(Thumbnail.version == blank("version_id")))

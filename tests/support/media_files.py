@@ -1,0 +1,115 @@
+"""Make real pictures, videos and PDFs, as cameras and phones write them."""
+
+from __future__ import annotations
+
+import io
+import random
+import subprocess
+import tempfile
+from pathlib import Path
+
+from PIL import ExifTags, Image, ImageChops, ImageDraw
+
+CAMERA = (4000, 3000)  # with `grain=CAMERA_GRAIN` about 3 MB
+CAMERA_GRAIN = 14
+DOUALA = (4.05, 9.7)
+# How a camera stores an upright scene for each value of EXIF's Orientation.
+STORED_AS = {
+    2: Image.Transpose.FLIP_LEFT_RIGHT,
+    3: Image.Transpose.ROTATE_180,
+    4: Image.Transpose.FLIP_TOP_BOTTOM,
+    5: Image.Transpose.TRANSPOSE,
+    6: Image.Transpose.ROTATE_90,
+    7: Image.Transpose.TRANSVERSE,
+    8: Image.Transpose.ROTATE_270,
+}
+
+
+def scene(size: tuple[int, int] = (640, 480), seed: int = 0, grain: int = 0) -> Image.Image:
+    """Return a landscape that differs by `seed`: blue sky, a yellow sun at the upper left, and hills."""
+    chance, (width, height) = random.Random(seed), size
+    picture = Image.new(
+        "RGB", size, (chance.randrange(30, 110), chance.randrange(110, 180), chance.randrange(220, 256))
+    )
+    pen = ImageDraw.Draw(picture)
+    pen.circle((width / 2 - min(size) / 4, height / 2 - min(size) / 4), min(size) / 8, (255, 220, 40))
+    for _ in range(12):
+        x, top, reach = chance.uniform(0, width), chance.uniform(0.5, 0.9) * height, chance.uniform(0.2, 0.6) * width
+        colour = (chance.randrange(20, 200), chance.randrange(90, 190), chance.randrange(10, 80))
+        pen.ellipse((x - reach, top, x + reach, top + height), colour)
+    for step in (1, 6, 24) if grain else ():  # detail at several scales, so that it survives shrinking as in a photo
+        coarse = (width // step + 1, height // step + 1)
+        noise = Image.frombytes("L", coarse, chance.randbytes(coarse[0] * coarse[1]))
+        noise = noise.point(lambda value: value * grain // 128).resize(size, Image.Resampling.BILINEAR)
+        picture = ImageChops.add(picture, noise.convert("RGB"), offset=-grain)
+    return picture
+
+
+def is_upright(picture: bytes) -> bool:
+    """Return whether a picture of a `scene`, or its middle square, has the sun at the upper left."""
+    with Image.open(io.BytesIO(picture)) as image:
+        quarter = min(image.size) // 4
+        spot = (image.width // 2 - quarter, image.height // 2 - quarter)
+        red, green, blue = image.convert("RGB").crop((*spot, spot[0] + 1, spot[1] + 1)).tobytes()
+    return red > 215 and green > 190 and blue < 100
+
+
+def jpeg(
+    taken: str | None = "2024:03:15 18:30:12",
+    *,
+    size: tuple[int, int] = (640, 480),
+    seed: int = 0,
+    grain: int = 0,
+    orientation: int = 1,
+    position: tuple[float, float] | None = None,
+) -> bytes:
+    """Return a photo of a `scene`. `size` is as it is shown; `position` is north and east in degrees."""
+    picture, exif = scene(size, seed, grain), Image.Exif()
+    exif[ExifTags.Base.Make], exif[ExifTags.Base.Orientation] = "TECNO", orientation
+    if taken is not None:
+        exif.get_ifd(ExifTags.IFD.Exif)[ExifTags.Base.DateTimeOriginal] = taken
+    if position:
+        north, east = ((float(int(degrees)), degrees % 1 * 60, 0.0) for degrees in position)
+        exif.get_ifd(ExifTags.IFD.GPSInfo).update({1: "N", 2: north, 3: "E", 4: east})
+    stored = picture.transpose(STORED_AS[orientation]) if orientation in STORED_AS else picture
+    return encoded(stored, "JPEG", quality=90, exif=exif)
+
+
+def encoded(picture: Image.Image, kind: str, **options: object) -> bytes:
+    """Return a picture as "PNG", "WEBP", "GIF", "PDF" or another format of Pillow."""
+    file = io.BytesIO()
+    picture.save(file, kind, **options)
+    return file.getvalue()
+
+
+def video(
+    taken: str | None = "2024-03-15T17:30:12Z",
+    *,
+    size: tuple[int, int] = (320, 240),
+    seconds: float = 2,
+    seed: int = 0,
+    ending: str = "mp4",
+    is_turned: bool = False,
+    position: tuple[float, float] | None = None,
+) -> bytes:
+    """Return a film of a `scene`: H.264, or VP8 for "webm". `is_turned`: the phone was held upright. Needs ffmpeg."""
+    picture = scene(size, seed)
+    tags = [f"creation_time={taken}"] if taken else []
+    tags += [f"location={position[0]:+08.4f}{position[1]:+09.4f}/"] if position else []
+    with tempfile.TemporaryDirectory() as folder:
+        still, raw, film = (Path(folder, name) for name in ("still.png", f"raw.{ending}", f"film.{ending}"))
+        (picture.transpose(STORED_AS[6]) if is_turned else picture).save(still)
+        codec = ["-c:v", "libvpx"] if ending == "webm" else ["-c:v", "libx264", "-preset", "ultrafast"]
+        metadata = [word for tag in tags for word in ("-metadata", tag)]
+        _ffmpeg("-loop", 1, "-r", 5, "-i", still, "-t", seconds, "-pix_fmt", "yuv420p", *codec, *metadata, raw)
+        if not is_turned:
+            return raw.read_bytes()
+        try:
+            _ffmpeg("-display_rotation", 270, "-i", raw, "-c", "copy", *metadata, film)
+        except subprocess.CalledProcessError:  # before ffmpeg 6
+            _ffmpeg("-i", raw, "-c", "copy", *metadata, "-metadata:s:v", "rotate=270", film)
+        return film.read_bytes()
+
+
+def _ffmpeg(*words: object) -> None:
+    subprocess.run(["ffmpeg", "-v", "error", "-nostdin", "-y", *map(str, words)], check=True, capture_output=True)
