@@ -81,6 +81,7 @@ KINDS = {
     "node.replaced": "a node registered with a different data folder; its copies count as lost",
     "node.returned": "a node is online again",
     "node.undrained": "an operator cancelled the drain of a node",
+    "node.unreachable": "a node sends heartbeats, but no gateway can read from it",
     "node.writable": "a node accepts chunks again",
     "node.zone": "a node changed its zone",
     "payment.attention": "a payment needs an operator",

@@ -71,7 +71,7 @@ def look_at_cluster(config: Config) -> Iterator[Finding]:
 def _health(status: pb.SystemStatusResponse) -> Finding:
     words = "; ".join(each.message for each in status.concerns if each.kind != "key_unsaved")
     advice = "Resolve the warnings of: cloudgrpc admin --status"
-    if status.chunks.lost or not status.can_write or status.mode != "open":
+    if status.chunks.lost or status.chunks.unreachable or not status.can_write or status.mode != "open":
         return wrong("cluster", words, advice)
     return note("cluster", words, advice) if words else ok("cluster", "accepts files, and has no warnings")
 

@@ -420,7 +420,7 @@ class Node(Table):
     used_bytes = BigIntegerField()
     chunk_count = IntegerField()
     cpu_cores = IntegerField()
-    is_online = BooleanField()
+    is_online = BooleanField()  # it sends heartbeats and is not unreachable, so its copies count
     is_read_only = BooleanField(default=False)
     registered_at = BigIntegerField()
     last_heartbeat_at = BigIntegerField()
@@ -436,6 +436,8 @@ class Node(Table):
     scrubbed_at = BigIntegerField(null=True)  # when the last complete scrub ended
     scrub_asked_at = BigIntegerField(null=True)  # set if an operator requested a scrub, which then runs at full speed
     scrub_bad = BigIntegerField(default=0)  # number of bad copies that the running or the last scrub found
+    answered_at = BigIntegerField(default=0)  # when it last answered a probe of any gateway
+    is_unreachable = BooleanField(default=False)  # no gateway could read it; only an answer ends that, no heartbeat
 
     class Meta:
         table_name = "node"

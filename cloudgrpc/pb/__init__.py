@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: ac1152d015b493374ab855da649ba7e665599cb3d19a6fdf19112646c6e53fe4
+# sha256 of the proto: f2abff0f6768323b6b050249c382fb80b20951581d21faad5f470eddec595e44

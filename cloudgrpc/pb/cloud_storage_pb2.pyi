@@ -9240,6 +9240,9 @@ class NodeInfo(_message.Message):
     INVENTORY_AT_FIELD_NUMBER: _builtins.int
     INSTANCE_ID_FIELD_NUMBER: _builtins.int
     COPIES_STUCK_FIELD_NUMBER: _builtins.int
+    UNREACHABLE_FIELD_NUMBER: _builtins.int
+    READ_BYTES_S_FIELD_NUMBER: _builtins.int
+    WRITE_BYTES_S_FIELD_NUMBER: _builtins.int
     node_id: _builtins.str
     host: _builtins.str
     port: _builtins.int
@@ -9279,6 +9282,12 @@ class NodeInfo(_message.Message):
     instance_id: _builtins.str
     copies_stuck: _builtins.int
     """part of copies_left: bad copies of chunks without any good copy"""
+    unreachable: _builtins.bool
+    """it sends heartbeats, but this gateway cannot read from it; if it is offline, none can"""
+    read_bytes_s: _builtins.float
+    """measured speed from the node to this gateway; 0 if not measured yet"""
+    write_bytes_s: _builtins.float
+    """the same towards the node"""
     def __init__(
         self,
         *,
@@ -9310,10 +9319,13 @@ class NodeInfo(_message.Message):
         inventory_at: _builtins.str = ...,
         instance_id: _builtins.str = ...,
         copies_stuck: _builtins.int = ...,
+        unreachable: _builtins.bool = ...,
+        read_bytes_s: _builtins.float = ...,
+        write_bytes_s: _builtins.float = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["chunk_count", b"chunk_count", "collecting", b"collecting", "copies_left", b"copies_left", "copies_stuck", b"copies_stuck", "cpu_cores", b"cpu_cores", "drain_seconds_left", b"drain_seconds_left", "draining_since", b"draining_since", "error_rate", b"error_rate", "health_score", b"health_score", "heartbeat_age_s", b"heartbeat_age_s", "host", b"host", "instance_id", b"instance_id", "inventory_at", b"inventory_at", "last_heartbeat", b"last_heartbeat", "latency_ms", b"latency_ms", "metrics_address", b"metrics_address", "node_id", b"node_id", "offline_since", b"offline_since", "port", b"port", "reason", b"reason", "registered_at", b"registered_at", "scrub_bad", b"scrub_bad", "scrub_progress", b"scrub_progress", "scrubbed_at", b"scrubbed_at", "status", b"status", "storage_capacity", b"storage_capacity", "storage_used", b"storage_used", "zone", b"zone"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["chunk_count", b"chunk_count", "collecting", b"collecting", "copies_left", b"copies_left", "copies_stuck", b"copies_stuck", "cpu_cores", b"cpu_cores", "drain_seconds_left", b"drain_seconds_left", "draining_since", b"draining_since", "error_rate", b"error_rate", "health_score", b"health_score", "heartbeat_age_s", b"heartbeat_age_s", "host", b"host", "instance_id", b"instance_id", "inventory_at", b"inventory_at", "last_heartbeat", b"last_heartbeat", "latency_ms", b"latency_ms", "metrics_address", b"metrics_address", "node_id", b"node_id", "offline_since", b"offline_since", "port", b"port", "read_bytes_s", b"read_bytes_s", "reason", b"reason", "registered_at", b"registered_at", "scrub_bad", b"scrub_bad", "scrub_progress", b"scrub_progress", "scrubbed_at", b"scrubbed_at", "status", b"status", "storage_capacity", b"storage_capacity", "storage_used", b"storage_used", "unreachable", b"unreachable", "write_bytes_s", b"write_bytes_s", "zone", b"zone"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

@@ -217,10 +217,11 @@ class Slow:
 
 def test_a_probe_measures_each_node_and_one_that_fails_stops_no_other(watch: NodeWatch, clock: Clock) -> None:
     stores = {"node1": Slow(clock, 3, GONE), "node2": Slow(clock, 0.5), "node3": Slow(clock, 2)}
-    asyncio.run(watch.probe(stores))
+    assert [asyncio.run(watch.probe(*one)) for one in stores.items()] == [False, True, True]
+    assert [watch.failing_s(node_id) for node_id in stores] == [2.5, 0, 0]
     assert [watch.latency_s(node_id) for node_id in stores] == [None, 0.5, pytest.approx(2)]
     stores["node2"].takes_s = 1.5
-    asyncio.run(watch.probe(stores))
+    asyncio.run(watch.probe("node2", stores["node2"]))
     assert 0.9 < (watch.latency_s("node2") or 0) < 1.1
 
 

@@ -127,11 +127,12 @@ class Overviews:
         figures, count = await self._db.read(overview.overview), await self._census.latest()
         nodes = await self.nodes()
         _, quorum = await self._nodes.copies()
-        promisable = self.promisable(figures.capacity_bytes)
+        promisable = self.promisable(figures.online_capacity_bytes)
         facts = Facts(
             whole=count.whole,
             missing=count.missing,
             lost=count.lost,
+            unreachable=count.unreachable,
             copies_missing=count.copies_missing,
             bytes_missing=count.bytes_missing,
             quorum=quorum,
@@ -203,4 +204,5 @@ def _facts(node: NodeView) -> NodeFacts:
         reason=node.health.reason,
         used_bytes=state.used_bytes,
         capacity_bytes=state.capacity_bytes,
+        is_unreachable=node.health.is_unreachable,
     )

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Protocol
 from cloudgrpc.errors import CloudError, DiskFailed, NodeUnavailable
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable, Mapping
+    from collections.abc import Awaitable, Callable, Collection
 
 log = logging.getLogger(__name__)
 
@@ -57,6 +57,7 @@ class NodeWatch:
     def __init__(self, clock: Callable[[], float] = time.monotonic) -> None:
         self._clock = clock
         self._records: defaultdict[str, _Record] = defaultdict(_Record)
+        self._failing_since: dict[str, float] = {}  # outlasts `forget`, or a node that often registers would never fail
         self._awake_since = clock()
 
     def note(self, node_id: str, error: CloudError | None) -> None:
@@ -78,6 +79,15 @@ class NodeWatch:
         probes = record.probes.at(moment)
         return record.probe_s.at(moment) / probes if probes else None
 
+    def failing_s(self, node_id: str) -> float:
+        """Return for how long all probes of the node have failed."""
+        since = self._failing_since.get(node_id)
+        return 0.0 if since is None else min(self._clock() - since, self.awake_s)
+
+    def keep_failures_of(self, node_ids: Collection[str]) -> None:
+        """Forget the failed probes of all other nodes, because they are no longer probed."""
+        self._failing_since = {one: since for one, since in self._failing_since.items() if one in node_ids}
+
     def forget(self, node_id: str) -> None:
         """Forget earlier calls to a node that restarted or is reachable again: they do not show its present health."""
         self._records.pop(node_id, None)
@@ -86,10 +96,6 @@ class NodeWatch:
     def awake_s(self) -> float:
         """Return for how long this gateway has been able to receive heartbeats."""
         return self._clock() - self._awake_since
-
-    async def probe(self, stores: Mapping[str, Probed]) -> None:
-        """Make a small call to all nodes at once. A call that fails raises nothing."""
-        await asyncio.gather(*(self._probe_one(node_id, store) for node_id, store in stores.items()))
 
     async def keep_probing(self, probe: Callable[[], Awaitable[None]], round_s: float, asleep_s: float) -> None:
         """Probe every `round_s` seconds, until cancelled.
@@ -105,17 +111,22 @@ class NodeWatch:
                 await probe()
             except CloudError as error:
                 log.warning("probing the nodes failed: %s", error)
+                self._failing_since.clear()  # without the database, other gateways could not record their answers
             except Exception:
                 log.exception("probing the nodes failed and will be retried")
             await asyncio.sleep(round_s)
 
-    async def _probe_one(self, node_id: str, store: Probed) -> None:
+    async def probe(self, node_id: str, store: Probed) -> bool:
+        """Make a small call that reads the node's disk, and return whether it succeeded."""
         began = self._clock()
         try:
             await store.page("f" * 32, 1)  # after the last ID, so that the node reads only one folder
         except CloudError as error:
             log.debug("%s does not answer a probe: %s", node_id, error)
-            return
+            self._failing_since.setdefault(node_id, self._clock())
+            return False
+        self._failing_since.pop(node_id, None)
         record, moment = self._records[node_id], self._clock()
         record.probes.add(1, moment)
         record.probe_s.add(moment - began, moment)
+        return True

@@ -9,6 +9,7 @@ import time
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Protocol
 
+from cloudgrpc.actions.nodes.reachability import Reachability
 from cloudgrpc.chunks.base import Chunk, ChunkStore, Fetching
 from cloudgrpc.core.nodes import health
 from cloudgrpc.core.nodes.health import Vitals
@@ -47,6 +48,7 @@ if TYPE_CHECKING:
 log = logging.getLogger(__name__)
 
 VIEW_S = 1.0  # how long the list of nodes is cached; an outdated list can cost a retry, but never a chunk
+PROBE_S = 5.0
 SUSPECT_S = 30.0  # for how long after a failure a node is tried last
 
 
@@ -93,6 +95,7 @@ class Nodes:
         self.repair_wanted = asyncio.Event()
         self._db = database
         self._watch = watch
+        self._reachability = Reachability(database, settings, watch, self._reach_changed)
         self._connect = connect
         self._stores: dict[tuple[str, str, int], NodeStore] = {}
         self._view: dict[str, NodeState] = {}
@@ -109,7 +112,7 @@ class Nodes:
         if cluster_id and cluster_id != self.cluster_id:
             log.warning("refused %s: its folder belongs to cluster %s", intro.node_id, cluster_id)
             raise NodeForeign(node_id=intro.node_id, theirs=cluster_id, ours=self.cluster_id)
-        pool = await self._db.run(nodes.register, intro)
+        pool = await self._db.run(nodes.register, intro, int(self.settings.offline_after_s * 1_000_000))
         await self._reconnect(intro.node_id)
         self._welcome_back(intro.node_id)
         log.info(
@@ -196,20 +199,28 @@ class Nodes:
             capacity_bytes=node.capacity_bytes,
             error_rate=self._watch.error_rate(node.node_id),
             latency_s=self._watch.latency_s(node.node_id),
+            failing_s=self._watch.failing_s(node.node_id),
         )
+        if node.is_unreachable and age_s < self.settings.offline_after_s:
+            return health.unreachable(vitals)
         if not node.is_online:
             return health.absent(vitals)
         return health.examine(vitals, self.settings, node.barred)
 
-    async def probe(self) -> None:
-        """Measure how long each online node takes to answer."""
+    async def probe(self, round_s: float = PROBE_S) -> None:
+        """Find out which nodes can be read, and how quickly they answer. `round_s`: the time between two calls."""
+        view = await self.view()
+        await self._reachability.probe(view.values(), self.store, round_s)
+        self._log_health([node for node in view.values() if node.is_online])
+
+    async def read_elsewhere(self) -> set[str]:
+        """Return the online nodes that have answered another gateway since they stopped answering this one."""
         online = [node for node in (await self.view()).values() if node.is_online]
-        await self._watch.probe({node.node_id: self.store(node) for node in online})
-        self._log_health(online)
+        return {node.node_id for node in online if node.answer_age_s < self._watch.failing_s(node.node_id) - VIEW_S}
 
     async def keep_probing(self, round_s: float) -> None:
         """Probe the nodes until cancelled. Every gateway does this, because each has its own connections to them."""
-        await self._watch.keep_probing(self.probe, round_s, self.settings.offline_after_s)
+        await self._watch.keep_probing(lambda: self.probe(round_s), round_s, self.settings.offline_after_s)
 
     async def place(self, length: int) -> Placing:
         """Choose nodes for a new chunk of `length` bytes.
@@ -282,6 +293,7 @@ class Nodes:
             self._suspects[node_id] = time.monotonic()
 
     async def close(self) -> None:
+        await self._reachability.close()
         await asyncio.gather(*self._background, return_exceptions=True)
         for store in self._stores.values():
             await store.close()
@@ -326,6 +338,11 @@ class Nodes:
         self._watch.forget(node_id)
         self.forget_view()
         self.repair_wanted.set()
+
+    def _reach_changed(self, node_id: str, is_reachable: bool) -> None:
+        if is_reachable:
+            self._welcome_back(node_id)
+        self.forget_view()
 
     async def _mark_bad(self, chunk_id: str, node_id: str, reason: str) -> None:
         if await self._db.run(copies.mark_bad, chunk_id, node_id, reason):

@@ -24,6 +24,7 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.nodes.nodes import Nodes, NodeStore
     from cloudgrpc.core.replication.consistency import Disagreement, IdRange
     from cloudgrpc.meta.db import Database
+    from cloudgrpc.meta.nodes.nodes import NodeState
 
 log = logging.getLogger(__name__)
 
@@ -111,8 +112,8 @@ class ConsistencyCheck:
 
     async def _nodes_and_metadata(self, counts: Counter[str]) -> AsyncIterator[Finding]:
         lists = _NodeLists()
-        for node_id in await self._add_new_nodes(lists):
-            yield _unreachable(node_id, "it is offline")
+        for node in await self._add_new_nodes(lists):
+            yield _unreachable(node.node_id, "no gateway can read from it" if node.is_unreachable else "it is offline")
         after, ranges = "", 0
         while True:
             end = await lists.list_ahead(after)
@@ -133,13 +134,13 @@ class ConsistencyCheck:
         counts["nodes"] = len(lists.met)
         counts["unreachable"] = len(lists.met) - len(lists.seen)
 
-    async def _add_new_nodes(self, lists: _NodeLists) -> list[str]:
-        """Add nodes that were registered since the last call. Return the IDs of new nodes that are offline."""
+    async def _add_new_nodes(self, lists: _NodeLists) -> list[NodeState]:
+        """Add nodes that were registered since the last call. Return those of them that are offline."""
         self._nodes.forget_view()
         new = [node for node_id, node in (await self._nodes.view()).items() if node_id not in lists.met]
         for node in new:
             lists.join(node.node_id, self._nodes.store(node) if node.is_online else None)
-        return [node.node_id for node in new if not node.is_online]
+        return [node for node in new if not node.is_online]
 
     async def _compare_range(
         self, lists: _NodeLists, id_range: IdRange, after: str, counts: Counter[str]
@@ -150,8 +151,8 @@ class ConsistencyCheck:
         reported.
         """
         wanted = await self._db.read(consistency.wanted, self._nodes.settings.replication_factor)
-        before = lists.take(id_range.last)
-        found = [*short_chunks(id_range, before, wanted), *unknown_files(id_range, before)]
+        before, elsewhere = lists.take(id_range.last), await self._nodes.read_elsewhere()
+        found = [*short_chunks(id_range, before, wanted, elsewhere), *unknown_files(id_range, before)]
         if not found:
             return
         await asyncio.sleep(self._pause_s)
@@ -161,7 +162,7 @@ class ConsistencyCheck:
         after_it = await lists.list_again(after, id_range.last)
         either = {node_id: (before.get(node_id, set()) | here) & ids for node_id, here in after_it.items()}
         both = {node_id: before.get(node_id, set()) & here & ids for node_id, here in after_it.items()}
-        for one in [*short_chunks(rows, either, wanted), *unknown_files(rows, both)]:
+        for one in [*short_chunks(rows, either, wanted, elsewhere), *unknown_files(rows, both)]:
             async for finding in self._findings_of(one, counts):
                 yield finding
 

@@ -120,7 +120,8 @@ def _row(node: pb.NodeInfo, bar: int) -> list[str]:
 
 def _notes(node: pb.NodeInfo, now: datetime) -> Iterator[str]:
     if node.offline_since:
-        yield f"offline for {charts.ago(node.offline_since, now).removesuffix(' ago')}"
+        cause = ": it sends heartbeats, but no gateway can read from it" if node.unreachable else ""
+        yield f"offline for {charts.ago(node.offline_since, now).removesuffix(' ago')}{cause}"
     elif node.reason and not node.draining_since:
         yield f"accepts no new chunks: {printable(node.reason)}"
     if node.draining_since:

@@ -45,6 +45,7 @@ def facts(node: pb.NodeInfo) -> dict[str, object]:
 
     health, error_rate: 0 to 1.
     reason: why the node accepts no new chunks, or null if it accepts them.
+    unreachable: it sends heartbeats, but this gateway cannot read from it. If it is offline, no gateway can.
     latency_ms: duration of a small call, or null if it has not been measured.
     copies_left, drain_seconds_left: what is left to do if the node is being drained.
     copies_stuck: the part of copies_left that is damaged and has no good copy on any node.
@@ -57,6 +58,7 @@ def facts(node: pb.NodeInfo) -> dict[str, object]:
         "zone": node.zone or None,
         "status": node.status,
         "reason": node.reason or None,
+        "unreachable": node.unreachable,
         "health": node.health_score,
         "capacity_bytes": node.storage_capacity,
         "used_bytes": node.storage_used,

@@ -117,6 +117,7 @@ def _of_status(status: Status) -> Iterator[Metric]:
     figures, count = status.figures, status.count
     states = {"whole": count.whole, "missing": count.missing, "lost": count.lost}
     yield _gauge("chunks", "Chunks that files need, by their copies.", states, "state")
+    yield _single("chunks_unreadable", "Missing chunks whose copies are all on offline nodes.", count.unreachable)
     yield _single("copies_missing", "Copies that are to be made.", count.copies_missing)
     yield _single("copies_missing_bytes", "Bytes of the copies that are to be made.", count.bytes_missing)
     yield _single("copies_wanted", "Copies that a chunk is to have.", count.copies_wanted)
@@ -152,6 +153,7 @@ def _of_nodes(nodes: list[NodeView]) -> Iterator[Metric]:
     by_state = {state: sum(node.status == state for node in nodes) for state in NODE_STATES}
     yield _gauge("nodes", "Nodes, by state.", by_state, "state")
     yield _per_node("node_health_score", "How well a node is, 0 to 1.", nodes, lambda node: node.health.score)
+    yield _per_node("node_unreachable", "It runs, but cannot be read.", nodes, lambda node: node.health.is_unreachable)
     yield _per_node("node_used_bytes", "Bytes on a node.", nodes, lambda node: node.record.row.used_bytes)
     yield _per_node(
         "node_capacity_bytes", "Bytes it keeps at most.", nodes, lambda node: node.record.row.capacity_bytes

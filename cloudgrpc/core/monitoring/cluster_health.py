@@ -31,6 +31,7 @@ class NodeFacts:
     reason: str  # why it takes no new chunks or is unhealthy
     used_bytes: int
     capacity_bytes: int
+    is_unreachable: bool = False  # it sends heartbeats, but this gateway cannot read from it
 
     @property
     def fill(self) -> float:
@@ -58,6 +59,7 @@ class Facts:
     disk: DiskUse = field(default_factory=DiskUse)
     copies_wanted: int = 1  # fewer than promised while too few nodes remain
     copies_promised: int = 1
+    unreachable: int = 0  # those of the `missing` chunks whose copies are all on offline nodes
 
     @property
     def used_bytes(self) -> int:
@@ -127,6 +129,9 @@ def _of_data(facts: Facts) -> list[Concern]:
                 " List the files with: cloudgrpc admin check",
             )
         )
+    if facts.unreachable:
+        words = f"Some files cannot be read: {_chunks(facts.unreachable)} with all copies on offline nodes."
+        lines.append(Concern("unreadable", words))
     if not facts.can_write:
         lines.append(Concern("no_writes", no_writes(facts.takers, facts.quorum)))
     if facts.restored_at is not None:
@@ -148,7 +153,13 @@ def _of_keys(facts: Facts) -> list[Concern]:
 
 def _of_node(node: NodeFacts) -> list[Concern]:
     lines = []
-    if not node.is_online:
+    if node.is_unreachable and node.is_online:
+        words = f"This gateway cannot read from {node.node_id}. Its copies count while another gateway can."
+        lines.append(Concern("cut_off", words, node.node_id))
+    elif node.is_unreachable:
+        words = f"{node.node_id} sends heartbeats, but no gateway can read from it. Check its port, line and disk."
+        lines.append(Concern("unreachable", words, node.node_id))
+    elif not node.is_online:
         lines.append(Concern("offline", f"{node.node_id} is offline.", node.node_id))
     elif not node.takes_chunks and not node.is_draining:
         lines.append(Concern("refusing", f"{node.node_id} takes no new chunks: {node.reason}.", node.node_id))

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.units import format_size
@@ -17,6 +17,8 @@ PROMPT_S = 0.1  # the score drops when a small call takes longer; it uses the ne
 # The lowest factor for latency. It is above the default of `least_health`, so that nodes which are merely busy still
 # accept writes.
 SLOWEST = 0.4
+CUT_OFF = "this gateway cannot read from it"
+UNREACHABLE = "unreachable: it sends heartbeats, but no gateway can read from it"
 
 
 @dataclass(frozen=True)
@@ -25,7 +27,7 @@ class Vitals:
 
     `heartbeat_age_s` is the time since the last heartbeat. `silence_s` is the part of that time in which this gateway
     was running and could have received another heartbeat. `latency_s` is the duration of a small call to the node, None
-    before the first call.
+    before the first call. `failing_s` is for how long all of this gateway's probes have failed.
     """
 
     heartbeat_age_s: float
@@ -34,6 +36,7 @@ class Vitals:
     capacity_bytes: int
     error_rate: float
     latency_s: float | None
+    failing_s: float = 0.0
 
 
 @dataclass(frozen=True)
@@ -41,7 +44,8 @@ class Health:
     """A node's health. `score` goes from 0 (dead) to 1 (perfect).
 
     `reason` says why the node takes no new chunks, and is "" if it takes them. `is_unwell` means that the reason is a
-    fault, not a full disk or an operator's decision.
+    fault, not a full disk or an operator's decision. `is_unreachable` means that the node runs, but this gateway cannot
+    read from it. If the node is offline, no other gateway can.
     """
 
     score: float
@@ -50,6 +54,7 @@ class Health:
     heartbeat_age_s: float
     reason: str = ""
     is_unwell: bool = False
+    is_unreachable: bool = False
 
 
 def examine(vitals: Vitals, settings: Cluster, barred: str = "") -> Health:
@@ -63,6 +68,8 @@ def examine(vitals: Vitals, settings: Cluster, barred: str = "") -> Health:
     Below `least_health` the node takes no new chunks, and the lowest factor is the reason. `barred` is another reason
     for that, such as a read-only disk. If it is not "", it applies regardless of the score.
     """
+    if vitals.failing_s >= settings.offline_after_s > vitals.heartbeat_age_s:
+        return replace(absent(vitals), reason=barred or CUT_OFF, is_unwell=not barred, is_unreachable=True)
     latency_words = f"a small call to it takes {vitals.latency_s or 0:.1f} s"
     space = (_space(vitals), _space_words(vitals))
     factors = [
@@ -87,6 +94,11 @@ def absent(vitals: Vitals) -> Health:
     """Return the health of an offline node."""
     reason = f"offline: its last heartbeat is {_age_words(vitals.heartbeat_age_s)} old"
     return Health(0.0, vitals.latency_s, vitals.error_rate, vitals.heartbeat_age_s, reason)
+
+
+def unreachable(vitals: Vitals) -> Health:
+    """Return the health of a node that is offline although it sends heartbeats."""
+    return replace(absent(vitals), reason=UNREACHABLE, is_unreachable=True)
 
 
 def _heartbeat(silence_s: float, settings: Cluster) -> float:

@@ -48,14 +48,18 @@ class Disagreement:
     message: str
 
 
-def short_chunks(id_range: IdRange, files: Mapping[str, Set[str]], wanted: int) -> list[Disagreement]:
+def short_chunks(
+    id_range: IdRange, files: Mapping[str, Set[str]], wanted: int, elsewhere: Set[str] = frozenset()
+) -> list[Disagreement]:
     """Return the chunks that need more good copies.
 
     `files` has the chunk IDs in this range that each reachable node stores. `wanted` is the number of good copies that
-    a chunk should have.
+    a chunk should have. Only other gateways can read the nodes in `elsewhere`, so their copies count unchecked.
     """
     found = [
-        _of_chunk(chunk_id, known, files, wanted) for chunk_id, known in id_range.chunks.items() if known.is_needed
+        _of_chunk(chunk_id, known, files, wanted, elsewhere)
+        for chunk_id, known in id_range.chunks.items()
+        if known.is_needed
     ]
     return [one for one in found if one is not None]
 
@@ -71,11 +75,13 @@ def unknown_files(id_range: IdRange, files: Mapping[str, Set[str]]) -> list[Disa
     ]
 
 
-def _of_chunk(chunk_id: str, known: Known, files: Mapping[str, Set[str]], wanted: int) -> Disagreement | None:
+def _of_chunk(
+    chunk_id: str, known: Known, files: Mapping[str, Set[str]], wanted: int, elsewhere: Set[str]
+) -> Disagreement | None:
     good = [node_id for node_id, state in known.copies.items() if state == GOOD]
-    there = [node_id for node_id in good if node_id in files and chunk_id in files[node_id]]
+    there = [node_id for node_id in good if (chunk_id in files[node_id] if node_id in files else node_id in elsewhere)]
     absent = [node_id for node_id in good if node_id in files and chunk_id not in files[node_id]]
-    away = [node_id for node_id in good if node_id not in files]
+    away = [node_id for node_id in good if node_id not in files and node_id not in elsewhere]
     if len(there) >= wanted and not absent:
         return None
     words = [f"{len(there)} of {wanted} copies"]

@@ -45,7 +45,7 @@ def check(needed: int, policy: OvercommitPolicy, refusal: type[Limit]) -> None:
 
 
 def capacity_and_promised() -> tuple[int, int]:
-    """Return the capacity of all nodes and the sum of all quotas, in bytes.
+    """Return the capacity of the online nodes and the sum of all quotas, in bytes.
 
     The sum includes storage that open payments will add to quotas.
     """
@@ -57,7 +57,7 @@ def capacity_and_promised() -> tuple[int, int]:
 # literals, because SQLite uses a partial index only if the query repeats its condition.
 _SUMS = Select(
     columns=[
-        Node.select(fn.SUM(Node.capacity_bytes)),
+        Node.select(fn.SUM(Node.capacity_bytes)).where(Node.is_online),
         Account.select(fn.SUM(Account.quota_bytes)),
         Payment.select(fn.SUM(Payment.storage_bytes)).where(SQL("state IN ('pending', 'processing')")),
     ]

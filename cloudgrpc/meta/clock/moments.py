@@ -147,6 +147,7 @@ def _waits(spans: Spans) -> list[Limit]:
         Limit(Lease.until_at, spans.lease_us, ends=True),  # stops all maintenance
         Limit(Payment.look_at, spans.look_us, ends=True),  # leaves a payment open
         Limit(Node.last_heartbeat_at),  # keeps a dead node online
+        Limit(Node.answered_at),  # keeps an unreachable node online
         Limit(Node.offline_since_at),  # delays repair
         Limit(Node.inventory_at),  # stops inventories
         Limit(Node.scrub_began_at),  # stops scrubs

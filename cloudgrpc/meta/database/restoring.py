@@ -177,7 +177,7 @@ def _begin_anew(header: Header, own_keys: list[str]) -> str:
         digest_key_id="",
         last_event_number=Cluster.last_event_number + NUMBERS_PASSED_OVER,
     ).execute()
-    Node.update(is_online=False, offline_since_at=moment, inventory_at=None).execute()
+    Node.update(is_online=False, is_unreachable=False, offline_since_at=moment, inventory_at=None).execute()
     # Otherwise admin keys that were revoked after the backup would be valid again.
     AdminKey.update(revoked_at=moment).where(AdminKey.revoked_at.is_null() & AdminKey.name.not_in(own_keys)).execute()
     # Copies that were about to be deleted may be gone by now, or may have been created again. They are marked as bad,

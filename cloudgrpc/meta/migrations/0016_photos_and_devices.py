@@ -34,6 +34,8 @@ STATEMENTS: list[str] = [
     # The way to a node.
     #
     # Whether a node can be read.
+    "ALTER TABLE node ADD COLUMN answered_at BIGINT NOT NULL DEFAULT 0",
+    "ALTER TABLE node ADD COLUMN is_unreachable BOOLEAN NOT NULL DEFAULT FALSE",
     #
     # Alerts.
     #

@@ -30,6 +30,7 @@ class Overview:
 
     asked_at: int
     capacity_bytes: int
+    online_capacity_bytes: int  # only this is for sale
     allocated_bytes: int
     used_bytes: int  # by all accounts; copies on several nodes count once
     promised_bytes: int  # all quotas, and the storage of open payments
@@ -63,7 +64,8 @@ def overview() -> Overview:
     cluster = Cluster.select().get()
     return Overview(
         asked_at=moment,
-        capacity_bytes=capacity,
+        capacity_bytes=nodes.pool_capacity(),
+        online_capacity_bytes=capacity,
         allocated_bytes=int(allocated),
         used_bytes=int(used),
         promised_bytes=promised,

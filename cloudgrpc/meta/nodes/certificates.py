@@ -221,6 +221,7 @@ def is_removed(serial: str) -> bool:
 
 def _mark_offline(node_id: str, moment: int) -> None:
     """Mark a node as offline at once, so that it gets no more chunks, without waiting for missing heartbeats."""
+    Node.update(is_unreachable=False).where(Node.node_id == node_id).execute()  # or an answer would bring it back
     gone = Node.update(is_online=False, offline_since_at=moment).where((Node.node_id == node_id) & Node.is_online)
     if gone.execute():
         events.record("node.offline", f"{node_id} went offline: its certificates were revoked", node_id=node_id)

@@ -47,6 +47,8 @@ class NodeState:
     scrubbed_at: int | None
     scrub_asked_at: int | None
     scrub_bad: int
+    answered_at: int
+    is_unreachable: bool
     read_at: int  # when the row was read, by the database's clock like all times here
 
     @property
@@ -64,11 +66,16 @@ class NodeState:
     def heartbeat_age_s(self) -> float:
         return max(0, self.read_at - self.last_heartbeat_at) / 1_000_000
 
+    @property
+    def answer_age_s(self) -> float:
+        return max(0, self.read_at - self.answered_at) / 1_000_000
 
-def register(intro: NodeRegistration) -> int:
+
+def register(intro: NodeRegistration, silence_us: int = 0) -> int:
     """Register a new or a returning node. Return the capacity of all nodes, including this one.
 
-    Raises: NodeIdTaken if an online node with another data folder has this ID; NodeRemoved if an operator removed the
+    An unreachable node stays offline. It counts as running if its last heartbeat is younger than `silence_us`.
+    Raises: NodeIdTaken if a running node with another data folder has this ID; NodeRemoved if an operator removed the
     node with this folder.
     """
     moment = now()
@@ -77,10 +84,12 @@ def register(intro: NodeRegistration) -> int:
     # Check this after taking the lock, so that a simultaneous removal is visible.
     if prepared(lambda: RemovedNode.select().where(RemovedNode.instance_id == blank("id"))).one(id=intro.instance_id):
         raise NodeRemoved(node_id=intro.node_id)
+    is_unreachable = existing is not None and bool(existing.is_unreachable)
     if existing is not None and existing.instance_id != intro.instance_id:
-        if existing.is_online:
+        if existing.is_online or (is_unreachable and existing.last_heartbeat_at > moment - silence_us):
             raise NodeIdTaken(node_id=intro.node_id)
         _forget_folder(intro.node_id)
+        is_unreachable = False
     facts = {
         "instance_id": intro.instance_id,
         "host": intro.host,
@@ -89,19 +98,18 @@ def register(intro: NodeRegistration) -> int:
         "used_bytes": intro.used_bytes,
         "chunk_count": intro.chunk_count,
         "cpu_cores": intro.cpu_cores,
-        "is_online": True,
         "is_read_only": intro.is_read_only,
         "read_only_reason": intro.read_only_reason,
         "zone": intro.zone,
         "metrics_address": intro.metrics_address,
         "last_heartbeat_at": moment,
-        "offline_since_at": None,
+        **({} if is_unreachable else _ONLINE),
     }
     if existing is None:
         insert_row(Node, node_id=intro.node_id, registered_at=moment, **facts)
     else:
         update_row(Node.node_id, intro.node_id, **facts)
-    if existing is None or not existing.is_online:
+    if existing is None or not (existing.is_online or is_unreachable):
         events.record(
             "node.joined" if existing is None else "node.returned",
             f"{intro.node_id} {'joined' if existing is None else 'is back'} with {format_size(intro.capacity_bytes)}",
@@ -123,7 +131,7 @@ def heartbeat(
     is_read_only: bool,
     read_only_reason: str = "",
 ) -> bool:
-    """Record a heartbeat. Return True if the node was offline.
+    """Record a heartbeat. Return True if it brought the node back online.
 
     Raises: NodeUnknown if the node is not registered with this data folder. It then registers again.
     """
@@ -138,14 +146,39 @@ def heartbeat(
         chunk_count=chunk_count,
         is_read_only=is_read_only,
         read_only_reason=read_only_reason,
-        is_online=True,
         last_heartbeat_at=now(),
-        offline_since_at=None,
+        **({} if existing.is_unreachable else _ONLINE),
     ).where(Node.node_id == node_id).execute()
-    if not existing.is_online:
+    is_back = not (existing.is_online or existing.is_unreachable)
+    if is_back:
         events.record("node.returned", f"{node_id} is back", node_id=node_id)
     _record_read_only(existing, node_id, is_read_only=is_read_only, reason=read_only_reason)
-    return not existing.is_online
+    return is_back
+
+
+def note_answer(node_id: str, instance_id: str) -> bool:
+    """Record that a gateway could read from the node. Return True if it was unreachable, and is online now."""
+    if _STILL_ANSWERS.run(node_id=node_id, instance_id=instance_id, now=now()):
+        return False
+    is_it = (Node.node_id == node_id) & (Node.instance_id == instance_id) & Node.is_unreachable
+    if not Node.update(answered_at=now(), **_ONLINE).where(is_it).execute():
+        return False
+    events.record("node.returned", f"{node_id} can be reached again", node_id=node_id)
+    return True
+
+
+def call_unreachable(node_id: str, silence_us: int, unanswered_us: int) -> bool:
+    """Take a node offline if no gateway had an answer from it for `unanswered_us`. Return whether it was.
+
+    A node that has sent no heartbeat for `silence_us` either is left to `call_late`.
+    """
+    moment = confirmed.state().checked(now())
+    is_due = (Node.answered_at < moment - unanswered_us) & (Node.last_heartbeat_at >= moment - silence_us)
+    gone = Node.update(is_online=False, is_unreachable=True, offline_since_at=moment)
+    if not gone.where((Node.node_id == node_id) & Node.is_online & is_due).execute():
+        return False
+    events.record("node.unreachable", f"{node_id} sends heartbeats, but no gateway can read from it", node_id=node_id)
+    return True
 
 
 def call_late(silence_us: int) -> list[str]:
@@ -165,7 +198,7 @@ def all_nodes() -> list[NodeState]:
     """Return all nodes in the order of their IDs."""
     moment = now()
     found = prepared(lambda: Node.select().order_by(Node.node_id)).all_named()
-    flags = ("is_online", "is_read_only", "is_collecting")  # SQLite returns numbers for them
+    flags = ("is_online", "is_read_only", "is_collecting", "is_unreachable")  # SQLite returns numbers for them
     return [NodeState(**row | {flag: bool(row[flag]) for flag in flags}, read_at=moment) for row in found]
 
 
@@ -247,6 +280,12 @@ def _record_read_only(previous: Node | None, node_id: str, *, is_read_only: bool
         )
 
 
+_ONLINE = {"is_online": True, "is_unreachable": False, "offline_since_at": None}
+_STILL_ANSWERS = Prepared(
+    lambda: Node.update(answered_at=blank("now")).where(
+        (Node.node_id == blank("node_id")) & (Node.instance_id == blank("instance_id")) & ~Node.is_unreachable
+    )
+)
 # The usual heartbeat, of a node that was online and writable before.
 _AS_BEFORE = Prepared(
     lambda: Node.update(

@@ -95,6 +95,7 @@ def node_info(node: NodeView) -> pb.NodeInfo:
         metrics_address=row.metrics_address,
         inventory_at=rfc3339(row.inventory_at),
         instance_id=row.instance_id,
+        unreachable=health.is_unreachable,
     )
 
 

@@ -1184,6 +1184,9 @@ export interface NodeInfo {
   inventoryAt?: string;
   instanceId?: string;
   copiesStuck?: string;
+  unreachable?: boolean;
+  readBytesS?: number;
+  writeBytesS?: number;
 }
 
 export interface UserDetailsRequest {

@@ -26,6 +26,7 @@ export const frenchErrors: Record<string, string> = {
 };
 
 export const frenchReasons: [RegExp, string][] = [
+  [/this gateway cannot read from it/, "cette passerelle ne peut pas le lire"],
   [/its last heartbeat is (.+) old/, "son dernier signal date de $1"],
   [/(\d+)% of the calls to it failed lately/, "$1 % des derniers appels ont échoué"],
   [/a small call to it takes (\d+)\.(\d) s/, "un petit appel prend $1,$2 s"],

@@ -49,6 +49,7 @@ export const frenchEvents: Record<string, string> = {
   "node.invited": "Nœud invité",
   "node.joined": "Nouveau nœud",
   "node.offline": "Nœud hors ligne",
+  "node.unreachable": "Nœud injoignable",
   "node.read_only": "Nœud en lecture seule",
   "node.removed": "Nœud retiré",
   "node.returned": "Nœud de retour",

@@ -13,7 +13,7 @@ import { addNode, repair, timeLeft } from "../nodes/index.ts";
 import { checkCluster, ClockItem, reclaim, reconcile } from "../upkeep/index.ts";
 import { type Sentence, t } from "./words.ts";
 
-const GRAVE = ["lost", "no_writes", "offline"];
+const GRAVE = ["lost", "unreadable", "no_writes", "offline", "unreachable"];
 
 export function Concerns(): JSX.Element {
   return (
@@ -44,15 +44,22 @@ function ofNode({ kind = "", nodeId: node, message = "" }: Concern): Told {
   const found = nodes.value.find((each) => each.nodeId === node) ?? {};
   const titles: Record<string, Sentence> = {
     offline: "{node} has been offline for {time}",
+    unreachable: "{node} runs, but no gateway can read from it",
+    cut_off: "This gateway cannot read from {node}",
     refusing: "{node} takes no new chunks",
     unwell: "{node} is unhealthy",
     node_full: "{node} is nearly full",
     strays: "{node} has too many unknown files, so nothing is deleted there",
   };
+  const advice: Record<string, Sentence> = {
+    offline: "Start it again. If the machine is lost, remove it.",
+    unreachable: "Its copies do not count. Check its port, line and disk.",
+    cut_off: "Its copies count while another gateway can.",
+  };
   const open = <Link class="button" href={`/admin/nodes/${node}`}>{t("Open {node}", { node })}</Link>;
   return [
     titles[kind] ? t(titles[kind], { node, time: duration(num(found.heartbeatAgeS)) }) : message,
-    kind === "offline" ? t("Start it again. If the machine is lost, remove it.") : reasonText(found.reason),
+    advice[kind] ? t(advice[kind]) : reasonText(found.reason),
     open,
   ];
 }
@@ -69,6 +76,8 @@ function ofCluster({ kind, message = "" }: Concern): Told {
         remedy,
       ];
     }
+    case "unreadable":
+      return [t("Some files cannot be read"), t("All their copies are on nodes that are offline.")];
     case "no_writes":
       return [t("Uploads need {n} nodes that take data", { n: num(chunks.writeQuorum) }), "", add];
     case "restored": {

@@ -8,6 +8,13 @@ export const t = translator(outer, {
   "Free": "Libre",
   "Pool": "Capacité",
   "{node} has been offline for {time}": "{node} est hors ligne depuis {time}",
+  "{node} runs, but no gateway can read from it": "{node} tourne, mais aucune passerelle ne peut le lire",
+  "This gateway cannot read from {node}": "Cette passerelle ne peut pas lire {node}",
+  "Its copies do not count. Check its port, line and disk.":
+    "Ses copies ne comptent pas. Vérifiez son port, sa ligne et son disque.",
+  "Its copies count while another gateway can.": "Ses copies comptent tant qu’une autre passerelle le peut.",
+  "Some files cannot be read": "Certains fichiers sont illisibles",
+  "All their copies are on nodes that are offline.": "Toutes leurs copies sont sur des nœuds hors ligne.",
   "{node} takes no new chunks": "{node} n’accepte plus de données",
   "{node} is unhealthy": "{node} fonctionne mal",
   "{node} is nearly full": "{node} est presque plein",

@@ -20,11 +20,13 @@ const STATES: Record<string, [Sentence, string]> = {
 };
 
 function NodeState({ node }: { node: NodeInfo }): JSX.Element {
+  if (node.unreachable) return <Badge of={[t("unreachable"), node.status === "offline" ? "bad" : "warn"]} />;
   const [words, tone] = STATES[node.status ?? ""] ?? (node.reason ? ["takes no new chunks", "warn"] : ["online", "ok"]);
   return <Badge of={[t(words), tone]} />;
 }
 
 function why(node: NodeInfo): string {
+  if (node.status === "offline" && node.unreachable) return t("It sends heartbeats, but no gateway can read from it.");
   if (node.status === "offline") return t("No heartbeat for {time}.", { time: duration(num(node.heartbeatAgeS)) });
   if (node.status === "drained") return t("It can be removed.");
   if (node.status !== "draining") return reasonText(node.reason);

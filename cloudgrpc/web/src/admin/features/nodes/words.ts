@@ -52,6 +52,8 @@ export const t = translator(outer, {
   "empty": "vide",
   "takes no new chunks": "n’accepte plus de données",
   "online": "en ligne",
+  "unreachable": "injoignable",
+  "It sends heartbeats, but no gateway can read from it.": "Il se signale, mais aucune passerelle ne peut le lire.",
   "No heartbeat for {time}.": "Aucun signal depuis {time}.",
   "It can be removed.": "Il peut être retiré.",
   "{n} copies to move": "{n} copies à déplacer",

@@ -1,0 +1,83 @@
+"""Probe the nodes, and record in the database whether the cluster can read them.
+
+Heartbeats only show that a node reaches a gateway. Every gateway records the answers that it gets, and a node is
+unreachable when none has got one for a while. So a single gateway that is cut off takes no node offline.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from typing import TYPE_CHECKING
+
+from cloudgrpc.errors import CloudError
+from cloudgrpc.meta.nodes import nodes
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable
+
+    from cloudgrpc.actions.nodes.node_watch import NodeWatch, Probed
+    from cloudgrpc.config import Cluster
+    from cloudgrpc.meta.db import Database
+    from cloudgrpc.meta.nodes.nodes import NodeState
+
+log = logging.getLogger(__name__)
+
+RECORDS = 3  # an answer is recorded at most this often within `offline_after_s`
+PATIENCE_S = 1.0  # of a round for its probes; slower ones go on, so that one node does not delay the probes of others
+
+
+class Reachability:
+    """`on_change(node_id, is_reachable)` is called when this gateway has changed a node's state."""
+
+    def __init__(
+        self, database: Database, settings: Cluster, watch: NodeWatch, on_change: Callable[[str, bool], None]
+    ) -> None:
+        self._db = database
+        self._silence_s = settings.offline_after_s
+        self._watch = watch
+        self._on_change = on_change
+        self._probes: dict[str, asyncio.Task[None]] = {}
+
+    async def probe(self, known: Iterable[NodeState], store: Callable[[NodeState], Probed], round_s: float) -> None:
+        """Probe the nodes that send heartbeats. `round_s`: the time between two rounds of any gateway."""
+        running = [
+            one for one in known if one.is_online or (one.is_unreachable and one.heartbeat_age_s < self._silence_s)
+        ]
+        self._watch.keep_failures_of({node.node_id for node in running})
+        self._probes = {node_id: task for node_id, task in self._probes.items() if not task.done()}
+        new = {
+            node.node_id: asyncio.create_task(self._probe(node, store(node)))
+            for node in running
+            if node.node_id not in self._probes
+        }
+        self._probes |= new
+        if new:
+            await asyncio.wait(new.values(), timeout=PATIENCE_S)
+        for node in running:
+            if node.is_online and self._watch.failing_s(node.node_id) >= self._silence_s:
+                await self._give_up(node, self._silence_s + 2 * round_s)
+
+    async def close(self) -> None:
+        for task in self._probes.values():
+            task.cancel()
+        await asyncio.gather(*self._probes.values(), return_exceptions=True)
+
+    async def _probe(self, node: NodeState, store: Probed) -> None:
+        is_due = node.is_unreachable or node.answer_age_s >= self._silence_s / RECORDS
+        if not await self._watch.probe(node.node_id, store) or not is_due:
+            return
+        try:
+            if await self._db.run(nodes.note_answer, node.node_id, node.instance_id):
+                log.info("%s can be reached again", node.node_id)
+                self._on_change(node.node_id, True)
+        except CloudError as error:
+            log.warning("the answer of %s was not recorded: %s", node.node_id, error)
+
+    async def _give_up(self, node: NodeState, unanswered_s: float) -> None:
+        if node.answer_age_s < unanswered_s:
+            return
+        limits_us = int(self._silence_s * 1_000_000), int(unanswered_s * 1_000_000)
+        if await self._db.run(nodes.call_unreachable, node.node_id, *limits_us):
+            log.warning("%s went offline: it sends heartbeats, but no gateway can read from it", node.node_id)
+            self._on_change(node.node_id, False)

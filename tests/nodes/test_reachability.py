@@ -1,0 +1,115 @@
+"""Test that a copy counts only while the cluster can read it, whatever its node's heartbeats say."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import os
+from typing import TYPE_CHECKING
+
+import pytest
+
+from cloudgrpc.actions.nodes.node_watch import NodeWatch
+from cloudgrpc.actions.nodes.nodes import Nodes
+from cloudgrpc.chunks.remote import RemoteStore
+from cloudgrpc.config import Cluster as Settings
+from cloudgrpc.errors import NodeIdTaken
+from cloudgrpc.meta.accounts import overcommit
+from cloudgrpc.meta.nodes import nodes
+from support.faults.backdating import execute
+from support.metadata.meta_database import GB, introduction
+from support.program import HOST, free_port
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from support.cluster import Cluster
+    from support.metadata.meta_database import Meta
+
+HOUR = 3_600_000_000
+
+
+def is_online(database: Meta) -> bool:
+    return database.read(nodes.all_nodes)[0].is_online
+
+
+def test_only_an_answer_brings_an_unreachable_node_back(database: Meta) -> None:
+    database.add_node("node1")
+    assert database.run(nodes.call_unreachable, "node1", HOUR, HOUR)
+    since = database.read(nodes.all_nodes)[0].offline_since_at
+    assert not database.run(nodes.heartbeat, "node1", "folder of node1", 0, 0, is_read_only=False)
+    database.add_node("node1")
+    assert not database.run(nodes.note_answer, "node1", "another folder")
+    with pytest.raises(NodeIdTaken):
+        database.run(nodes.register, introduction("node1", "another folder"), HOUR)
+    assert (is_online(database), database.read(nodes.all_nodes)[0].offline_since_at) == (False, since)
+    assert database.read(overcommit.capacity_and_promised)[0] == 0
+
+    assert database.run(nodes.note_answer, "node1", "folder of node1")
+    assert not database.run(nodes.call_unreachable, "node1", HOUR, HOUR)
+    assert database.read(overcommit.capacity_and_promised)[0] == GB
+    assert (database.events("node.unreachable"), database.events("node.returned")) == (1, 1)
+
+
+def test_a_node_without_heartbeats_is_not_called_unreachable(database: Meta) -> None:
+    database.add_node("node1")
+    database.age("node", "last_heartbeat_at", 2 * HOUR)
+    assert not database.run(nodes.call_unreachable, "node1", HOUR, HOUR)
+
+
+def test_one_gateway_that_is_cut_off_takes_no_node_offline(database: Meta) -> None:
+    database.add_node("node1")
+    now = [0.0]
+
+    async def run() -> None:
+        closed = RemoteStore("node1", HOST, free_port(), Secret(), 5)
+        cut_off = Nodes(database.database, Settings(), "", NodeWatch(lambda: now[0]), lambda _: closed)
+        await database.database.run(nodes.note_answer, "node1", "folder of node1")  # to the other gateway
+        while not cut_off.health((await cut_off.view())["node1"]).is_unreachable:
+            now[0] += 20
+            await cut_off.probe()
+        assert await cut_off.read_elsewhere() == {"node1"}
+
+        await asyncio.to_thread(database.age, "node", "answered_at", HOUR)
+        cut_off.forget_view()
+        await cut_off.probe()
+        assert not (await cut_off.view())["node1"].is_online
+        await cut_off.close()
+
+    asyncio.run(run())
+
+
+class Secret:
+    current, accepted = "secret", ("secret",)
+
+
+@pytest.mark.slow
+def test_a_node_that_sends_heartbeats_but_cannot_be_read_is_reported_and_repaired(
+    make_cluster: Callable[..., Cluster],
+) -> None:
+    cluster = make_cluster(nodes=3, cluster_offline_after_s=3, upkeep_repair_delay_s=600)
+    user = cluster.enroll("anna@example.org")
+    while not cluster.chunk_files("node1"):
+        user.upload(os.urandom(4).hex(), os.urandom(1000))
+    held = set(cluster.chunk_files("node1"))
+
+    def admin(*words: str) -> tuple[int, dict]:
+        done = cluster.run("admin", "--gateway", cluster.address, "--data-dir", str(cluster.data), *words, "--json")
+        return done.returncode, json.loads(done.stdout)
+
+    for_sale = admin("--status")[1]["pool"]["promisable_bytes"]
+    probed = cluster.node_folder("node1") / "ff"
+    probed.rename(probed.with_name("away"))
+    probed.symlink_to(probed)  # reading it fails from now on, as on a failing disk
+    cluster.wait(lambda: cluster.online() == ["node2", "node3"], what="node1 counting as offline")
+    cluster.wait(lambda: admin("--status")[0] == 3, what="the exit code for missing copies")
+    status = admin("--status")[1]
+    assert status["chunks"]["missing"] == admin("check")[1]["summary"]["missing"] == len(held)
+    assert status["pool"]["promisable_bytes"] == for_sale * 2 // 3
+    assert any("node1 sends heartbeats, but no gateway can read" in line for line in status["warnings"])
+
+    execute(cluster, f"UPDATE node SET offline_since_at = offline_since_at - {HOUR} WHERE node_id = 'node1'")
+    cluster.wait(lambda: all(len(cluster.holders(one)) == 3 for one in held), what="repair, which deletes nothing")
+    probed.unlink()
+    probed.with_name("away").rename(probed)
+    cluster.wait(lambda: len(cluster.online()) == 3, what="node1 counting again")
