@@ -1,19 +1,35 @@
-"""Insert many rows into PostgreSQL at once with COPY."""
+"""Insert many rows that come from a backup or another database."""
 
 from __future__ import annotations
 
 import io
+from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any
 
+from cloudgrpc.meta.db import is_postgres
+from cloudgrpc.meta.models import DATABASE, EntryChange
+
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Sequence
+    from collections.abc import Iterable, Iterator, Sequence
 
 NULL = r"\N"  # no value can look like this, because `ESCAPED` doubles every backslash
 ESCAPED = str.maketrans({"\\": r"\\", "\n": r"\n", "\r": r"\r", "\t": r"\t"})
 
 
+@contextmanager
+def keeping_stamps() -> Iterator[None]:
+    """Let the block's rows keep the stamps and sizes that they bring along, which triggers would count again."""
+    if is_postgres():
+        DATABASE.execute_sql("SET LOCAL cloudgrpc.copying = 'on'")
+        yield
+        DATABASE.execute_sql("SET LOCAL cloudgrpc.copying = 'off'")
+    else:
+        yield
+        EntryChange.delete().execute()
+
+
 def copy_in(cursor: Any, into: str, rows: Iterable[Sequence[Any]]) -> None:
-    """Insert the rows. `into` is the table with its columns, such as "account (account_id, email)"."""
+    """Insert into PostgreSQL. `into` is the table with its columns, such as "account (account_id, email)"."""
     cursor.copy_expert(f"COPY {into} FROM STDIN", io.StringIO("".join(map(_line, rows))))
 
 

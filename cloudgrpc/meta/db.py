@@ -292,6 +292,7 @@ def _commit_together(engine: peewee.SqliteDatabase, notifier: EventNotifier, cal
                     if not engine.connection().in_transaction:  # type: ignore[no-untyped-call]
                         raise  # full or failing disk: SQLite has already rolled back the whole batch
                     answers.append((call, None, _translate_error(error)))
+            _apply_entry_changes(engine.connection())  # type: ignore[no-untyped-call]
     except Exception as error:  # noqa: BLE001 - the batch was rolled back: all its callers get the error
         unavailable = _translate_error(error)
         answers = [(call, None, unavailable) for call in calls]
@@ -300,6 +301,15 @@ def _commit_together(engine: peewee.SqliteDatabase, notifier: EventNotifier, cal
         notifier.committed()
     for call, result, failure in answers:
         _set_result(call, result, failure)
+
+
+def _apply_entry_changes(opened: sqlite3.Connection) -> None:
+    """Fire the trigger that updates stamps and sizes of folders. PostgreSQL does that itself at each commit."""
+    try:
+        opened.execute("INSERT INTO entry_change (entry_id, added_bytes) SELECT '', 0 FROM entry_change LIMIT 1")
+    except sqlite3.OperationalError as error:
+        if "no such table" not in str(error):  # before the migration
+            raise
 
 
 def _read_snapshot(engine: peewee.SqliteDatabase, calls: list[Call]) -> None:

@@ -52,6 +52,8 @@ class Cluster(Table):
     repair_asked_at = BigIntegerField(default=0)  # repair does not wait for nodes that went offline before this
     restored_at = BigIntegerField(null=True)  # when it was restored from a backup; set while it is read-only
     backup_made_at = BigIntegerField(null=True)  # when the restored backup was made; null if there was no restore
+    fingerprint = TextField(default=new_id)  # each restore changes it, so that sync apps keep their newer files
+    last_entry_number = BigIntegerField(default=1)  # on PostgreSQL only a lower bound, because a sequence counts there
     sealing_since_at = BigIntegerField(null=True)  # set while old unencrypted data is being encrypted
     master_key_id = TextField(default="")  # every gateway must have this master key; "" before the first use of one
     digest_key_id = TextField(default="")  # the key with which the last started gateway digests codes and tokens
@@ -224,12 +226,27 @@ class Entry(Table):
     modified_ns = BigIntegerField(null=True)  # this and mode are as in Version, but set only for folders
     mode = IntegerField(null=True)
     is_foreign = BooleanField(default=False)  # as in Version
+    # Triggers keep the next three columns, see `files.stamps`.
+    entry_number = BigIntegerField(null=True, unique=True)  # for apps whose IDs are numbers; above 1, and never reused
+    stamp = BigIntegerField(default=0)  # rises with each change of the entry, its shares, or anything below it
+    total_bytes = BigIntegerField(default=0)  # of the newest versions of all files below a folder; 0 for a file
 
     class Meta:
         table_name = "entry"
         # This index is for listing folders. The unique index of live names is in the migration, because it is a partial
         # index, which peewee cannot define here.
         indexes = ((("parent", "kind", "name_key", "entry_id"), False),)
+
+
+class EntryChange(Table):
+    """A trigger's note that an entry has changed. The commit applies it to the folders above, and deletes it."""
+
+    change_id = AutoField()
+    entry_id = TextField(null=True)
+    added_bytes = BigIntegerField()
+
+    class Meta:
+        table_name = "entry_change"
 
 
 class Version(Table):

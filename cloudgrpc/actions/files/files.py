@@ -9,7 +9,7 @@ from cloudgrpc.core.files import paths
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, Attributes
 from cloudgrpc.core.paging import check_page_size
 from cloudgrpc.errors import InvalidField, ListTooLong
-from cloudgrpc.meta.files import auto_free, brief_lists, changes, files, saves
+from cloudgrpc.meta.files import auto_free, brief_lists, changes, files, saves, stamps
 from cloudgrpc.meta.files.attributes import set_attributes
 from cloudgrpc.meta.files.tree import Limits
 
@@ -81,8 +81,8 @@ class Files:
         return page, write_token(*page.last) if page.last else ""
 
     async def stamp(self, person: Person, folder_id: str) -> str:
-        """Return a text that changes whenever the folder's list does. Raises: Missing."""
-        return await self._db.read(files.stamp, person, folder_id)
+        """Return a text that changes with anything in or below the folder. Raises: Missing."""
+        return await self._db.look(stamps.of_folder, person, folder_id)
 
     async def resolve(self, person: Person, folder_id: str, path: str, *, loosely: bool = False) -> LocatedEntry:
         return await self._db.read(files.resolve, person, folder_id, paths.split_path(path or "/"), loosely=loosely)

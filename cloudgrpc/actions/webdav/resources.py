@@ -33,15 +33,10 @@ class Resources:
     async def members(
         self, request: DavRequest, place: Place, folder: Resource, *, with_digests: bool
     ) -> AsyncIterator[list[Resource]]:
-        """Yield the contents of a folder in pages."""
-        after = None
-        while True:
-            page, after = await self._db.read(
-                reading.members, request.person, place, folder.usage, after, with_digests=with_digests
-            )
+        """Yield the contents of a folder in pages, which all come from one snapshot."""
+        listing = await self._db.read(reading.members, request.person, place, folder.usage, with_digests=with_digests)
+        for page in listing.pages():
             yield page
-            if after is None:
-                return
 
     async def open(self, request: DavRequest) -> Opened | None:
         """Return a file that is ready to be sent, or None for a folder."""

@@ -19,6 +19,7 @@ from cloudgrpc.meta.models import (
     Clock,
     Cluster,
     Entry,
+    EntryChange,
     Invite,
     Lease,
     MailedCode,
@@ -59,6 +60,7 @@ LEFT_OUT: frozenset[type[Table]] = frozenset(
         Clock,
         Backup,
         Notice,
+        EntryChange,
     }
 )
 KEPT = [table for table in TABLES if table not in LEFT_OUT]

@@ -115,7 +115,8 @@ def fill(source: Source, heading: Heading) -> int:
         ((rowid,),) = _ask(f"SELECT rowid FROM {schema.COPYING} WHERE kind = %s AND words = %s", TABLE, heading.table)  # noqa: S608 - our own tables
         rows, last = source.after(heading, rowid, batch_rows(heading))
         if rows:
-            _copy_in(heading, rows)
+            with bulk.keeping_stamps():
+                _copy_in(heading, rows)
             _do(
                 f"UPDATE {schema.COPYING} SET rowid = %s, rows = rows + %s WHERE kind = %s AND words = %s",  # noqa: S608 - our own tables
                 *(last, len(rows), TABLE, heading.table),

@@ -13,7 +13,7 @@ from cloudgrpc.core.database.backup_format import SEAL_BYTES, Header, TableRows,
 from cloudgrpc.core.payments.payment_states import State
 from cloudgrpc.errors import BackupUnreadable, GatewayNotEmpty
 from cloudgrpc.meta import bulk, schema
-from cloudgrpc.meta.database import restore_mode
+from cloudgrpc.meta.database import entry_numbers, restore_mode
 from cloudgrpc.meta.database.backup import KEPT, columns_of, name_of
 from cloudgrpc.meta.db import is_postgres, lift_timeouts, now, rows
 from cloudgrpc.meta.encryption import sealing
@@ -31,6 +31,7 @@ from cloudgrpc.meta.models import (
     RemovedNode,
     Table,
     Upload,
+    new_id,
 )
 from cloudgrpc.meta.payment_models import Payment
 from cloudgrpc.meta.site_models import Invitation, SiteSetting
@@ -44,6 +45,7 @@ PIECE_BYTES = 1 << 20
 # Clients that followed events before the restore have seen higher numbers than the backup's last one. New events must
 # get numbers above those.
 NUMBERS_PASSED_OVER = 1_000_000
+NUMBERED_SINCE = "0016_photos_and_devices"
 UNFIT = (peewee.IntegrityError, peewee.DataError, peewee.ProgrammingError, OverflowError, ValueError)
 # Their rows from before the restore stay.
 KEEPS_EXISTING: frozenset[type[Table]] = frozenset({ConsoleSignOut, AdminKey, RemovedNode, SiteSetting, Invitation})
@@ -75,7 +77,8 @@ def restore(file: BinaryIO, operator: str) -> Restored:
     for table in (Event, Cluster):  # the gateway created these rows at its first start
         table.delete().execute()
     try:
-        header, counts = _insert_all(file)
+        with bulk.keeping_stamps():
+            header, counts = _insert_all(file)
     except UNFIT as error:
         reason = str(error).strip().splitlines()[0]
         raise BackupUnreadable(reason=f"its rows are inconsistent: {reason}") from error
@@ -83,6 +86,7 @@ def restore(file: BinaryIO, operator: str) -> Restored:
     _update_sequence_and_statistics()
     schema.fill_restored(header.schema)
     schema.fill_derived()
+    entry_numbers.skip_lost(now() - header.made_at, has_numbers=NUMBERED_SINCE in header.schema)
     cluster_id = _begin_anew(header, own_keys)
     events.record(
         "cluster.restored",
@@ -172,6 +176,7 @@ def _begin_anew(header: Header, own_keys: list[str]) -> str:
     Cluster.update(
         restored_at=moment,
         backup_made_at=header.made_at,
+        fingerprint=new_id(),
         repair_asked_at=0,
         master_key_id="",  # keys may have been rotated since the backup, so this gateway records its own
         digest_key_id="",

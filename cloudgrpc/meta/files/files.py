@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import functools
-import hashlib
 import itertools
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any
@@ -59,6 +58,7 @@ class File:
     claimed_digest: str = ""  # in place of `digest`: another person's claim, which can only make a download fail
     is_favourite: bool = False
     media: MediaInfo | None = None  # of a picture, video or PDF
+    entry_number: int = 0
 
 
 @dataclass(frozen=True)
@@ -74,6 +74,9 @@ class Folder:
     is_shared: bool = False
     is_favourite: bool = False
     attributes: Attributes = NO_ATTRIBUTES
+    entry_number: int = 0
+    size_bytes: int = 0  # of the newest versions of all files below it
+    stamp: int = 0  # clients get it only through `stamps.digest`
 
 
 @dataclass(frozen=True)
@@ -240,14 +243,6 @@ def page(
         *views(found, person, is_own=folder.is_own),
         last=(found[-1]["kind"], found[-1]["name_key"], found[-1]["entry_id"]) if more else None,
     )
-
-
-def stamp(person: Person, folder_id: str) -> str:
-    """Return a digest of a folder's path, permission and entries. Raises: Missing."""
-    folder = tree.reach_folder(person, folder_id)
-    entries = Entry.select(Entry.entry_id, Entry.name, Entry.version_id, MODIFIED_NS)
-    entries = entries.join(Version, JOIN.LEFT_OUTER, on=_IS_NEWEST).where(Entry.parent == folder.entry_id)
-    return hashlib.sha256(repr((folder.path, folder.permission, sorted(rows(entries)))).encode()).hexdigest()[:32]
 
 
 def views(found: Sequence[dict[str, Any]], person: Person | None, *, is_own: bool) -> tuple[list[Folder], list[File]]:
@@ -442,6 +437,9 @@ def _files(version: peewee.Expression, join: str = JOIN.INNER, *, with_digests: 
             Entry.created_at,
             Entry.modified_at,
             Entry.trashed_at,
+            Entry.entry_number,
+            Entry.stamp,
+            Entry.total_bytes,
             Version.version_id,
             Version.number,
             Version.size_bytes,
@@ -501,6 +499,7 @@ def _file_to_list(
         seal=seal,
         attributes=_attributes(row, person),
         media=media.info(row),
+        entry_number=row["entry_number"],
     )
 
 
@@ -519,6 +518,9 @@ def _folder(
         created_at=row["created_at"],
         modified_at=row["modified_at"],
         attributes=_attributes(row, person),
+        entry_number=row["entry_number"],
+        size_bytes=row["total_bytes"],
+        stamp=row["stamp"],
         file_count=counts.get((row["entry_id"], "file"), 0),
         folder_count=counts.get((row["entry_id"], "folder"), 0),
         is_trashed=row["trashed_at"] is not None,

@@ -1,6 +1,6 @@
 """Photos, devices that keep themselves in sync, nodes on home lines, and what keeps an operator informed."""
 
-from peewee import Database
+from peewee import Database, PostgresqlDatabase
 from playhouse.migrate import SchemaMigrator
 
 STATEMENTS: list[str] = [
@@ -26,6 +26,16 @@ STATEMENTS: list[str] = [
     # Albums.
     #
     # Stamps, numbers and sizes of entries.
+    "ALTER TABLE cluster ADD COLUMN fingerprint TEXT NOT NULL DEFAULT ''",
+    "ALTER TABLE cluster ADD COLUMN last_entry_number BIGINT NOT NULL DEFAULT 1",
+    "ALTER TABLE entry ADD COLUMN entry_number BIGINT",
+    "ALTER TABLE entry ADD COLUMN stamp BIGINT NOT NULL DEFAULT 0",
+    "ALTER TABLE entry ADD COLUMN total_bytes BIGINT NOT NULL DEFAULT 0",
+    """UPDATE entry SET entry_number = numbered.place + 1
+        FROM (SELECT entry_id, ROW_NUMBER() OVER (ORDER BY created_at, entry_id) AS place FROM entry) numbered
+        WHERE numbered.entry_id = entry.entry_id""",
+    "CREATE UNIQUE INDEX entry_by_number ON entry (entry_number) WHERE entry_number IS NOT NULL",
+    "UPDATE cluster SET last_entry_number = 1 + (SELECT COUNT(*) FROM entry)",
     #
     # Uploads in parts.
     #
@@ -43,11 +53,92 @@ STATEMENTS: list[str] = [
     #
 ]
 
-FILLS: list[str] = []
+FILLS: list[str] = [
+    "UPDATE cluster SET fingerprint = cluster_id",
+    "UPDATE entry SET total_bytes = 0 WHERE total_bytes <> 0",
+    """INSERT INTO entry_change (entry_id, added_bytes) SELECT parent_id, SUM(size_bytes)
+        FROM entry JOIN version USING (version_id) GROUP BY parent_id""",
+]
+
+# The triggers that keep stamps and sizes. Each one notes in entry_change which entry changed, and by how many bytes.
+NOTE = "INSERT INTO entry_change (entry_id, added_bytes) "
+SIZE = "COALESCE((SELECT size_bytes FROM version WHERE version_id = {0}.version_id), {0}.total_bytes)"
+OLD_SIZE, NEW_SIZE = SIZE.format("OLD"), SIZE.format("NEW")
+IF_NEWEST = " FROM entry WHERE entry_id = NEW.entry_id AND version_id = NEW.version_id"
+# By table and event: the columns whose change counts, and the notes.
+WATCHED = {
+    ("entry", "INSERT"): ("", f"VALUES (NEW.parent_id, {NEW_SIZE})"),
+    ("entry", "UPDATE"): (
+        "parent_id name version_id modified_at modified_ns mode",
+        f"VALUES (NEW.entry_id, 0), (OLD.parent_id, -{OLD_SIZE}), (NEW.parent_id, {NEW_SIZE})",
+    ),
+    ("version", "INSERT"): ("", f"SELECT parent_id, NEW.size_bytes {IF_NEWEST}"),
+    ("version", "UPDATE"): ("number mime_type modified_ns mode claimed_by", f"SELECT entry_id, 0 {IF_NEWEST}"),
+    ("share", "UPDATE"): ("email permission until_at is_suspended", "VALUES (NEW.entry_id, 0)"),
+    ("link", "UPDATE"): ("until_at", "VALUES (NEW.entry_id, 0)"),
+    ("dav_properties", "UPDATE"): ("entry_id content", "VALUES (OLD.entry_id, 0), (NEW.entry_id, 0)"),
+    **{(table, "INSERT"): ("", "VALUES (NEW.entry_id, 0)") for table in ("share", "link", "dav_properties")},
+    **{(table, "DELETE"): ("", "VALUES (OLD.entry_id, 0)") for table in ("share", "link", "dav_properties")},
+}
+# The notes go up the tree as it is at the commit. A folder that moved meanwhile took only its earlier size along.
+APPLY = """
+    UPDATE entry SET stamp = stamp + 1, total_bytes = total_bytes + above.added_bytes FROM (
+        WITH RECURSIVE chain (entry_id, added_bytes, step) AS (
+            SELECT entry_id, SUM(added_bytes), 0 FROM entry_change WHERE {0} GROUP BY entry_id
+            UNION ALL SELECT (SELECT parent_id FROM entry WHERE entry_id = chain.entry_id), added_bytes, step + 1
+            FROM chain WHERE entry_id IS NOT NULL AND step < 1000)
+        SELECT entry_id, SUM(added_bytes) AS added_bytes FROM chain GROUP BY entry_id) above
+    WHERE entry.entry_id = above.entry_id;
+    DELETE FROM entry_change WHERE {0};"""
+OWN_NOTES = "change_id >= NEW.change_id"  # those of other transactions are invisible
+SQLITE_STAMPS = [
+    "CREATE TABLE entry_change (change_id INTEGER PRIMARY KEY, entry_id TEXT, added_bytes BIGINT NOT NULL)",
+    # SQLite has no deferred triggers, so `meta.db` inserts this row before each commit.
+    f"""CREATE TRIGGER apply_entry_changes AFTER INSERT ON entry_change WHEN NEW.entry_id = ''
+        BEGIN {APPLY.format("TRUE")} END""",
+    """CREATE TRIGGER number_entry AFTER INSERT ON entry WHEN NEW.entry_number IS NULL BEGIN
+        UPDATE cluster SET last_entry_number = last_entry_number + 1;
+        UPDATE entry SET entry_number = (SELECT last_entry_number FROM cluster) WHERE rowid = NEW.rowid; END""",
+]
+POSTGRES_STAMPS = [
+    "CREATE UNLOGGED TABLE entry_change (change_id BIGSERIAL PRIMARY KEY, entry_id TEXT, added_bytes BIGINT NOT NULL)",
+    # The lock keeps folders from moving during the walk. Plans are cached, also those made for an empty table.
+    f"""CREATE OR REPLACE FUNCTION apply_entry_changes() RETURNS trigger LANGUAGE plpgsql
+        SET enable_seqscan = off SET enable_hashjoin = off SET enable_mergejoin = off SET jit = off AS $$ BEGIN
+        IF EXISTS (SELECT 1 FROM entry_change WHERE change_id = NEW.change_id) THEN
+            PERFORM 1 FROM account WHERE account_id = ANY (ARRAY (
+                SELECT DISTINCT (SELECT account_id FROM entry WHERE entry_id = note.entry_id AND purged_at IS NULL)
+                FROM entry_change note WHERE {OWN_NOTES})) ORDER BY account_id FOR NO KEY UPDATE;
+            {APPLY.format(OWN_NOTES)}
+        END IF; RETURN NULL; END $$""",  # noqa: S608 - constants
+    """CREATE CONSTRAINT TRIGGER apply_entry_changes AFTER INSERT ON entry_change INITIALLY DEFERRED
+        FOR EACH ROW EXECUTE FUNCTION apply_entry_changes()""",
+    # A counter in a row would make all drives wait for each other.
+    "CREATE SEQUENCE entry_number OWNED BY cluster.last_entry_number",
+    "SELECT setval('entry_number', 1 + COUNT(*)) FROM entry",
+    "ALTER TABLE entry ALTER COLUMN entry_number SET DEFAULT nextval('entry_number')",
+]
+
+
+def _stamp_triggers(*, is_postgres: bool) -> list[str]:
+    statements = list(POSTGRES_STAMPS if is_postgres else SQLITE_STAMPS)
+    for (table, event), (watched, notes) in WATCHED.items():
+        name, columns = f"note_{table}_{event.lower()}", watched.split()
+        differs = "IS DISTINCT FROM" if is_postgres else "IS NOT"
+        when = " OR ".join(f"OLD.{column} {differs} NEW.{column}" for column in columns) or "TRUE"
+        head = f"CREATE TRIGGER {name} AFTER {event} {watched and 'OF'} {', '.join(columns)} ON {table} FOR EACH ROW"
+        if is_postgres:
+            body = f"$$ BEGIN {NOTE} {notes}; RETURN NULL; END $$"
+            is_on = "current_setting('cloudgrpc.copying', TRUE) IS DISTINCT FROM 'on'"
+            statements.append(f"CREATE OR REPLACE FUNCTION {name}() RETURNS trigger LANGUAGE plpgsql AS {body}")
+            statements.append(f"{head} WHEN (({when}) AND {is_on}) EXECUTE FUNCTION {name}()")
+        else:
+            statements.append(f"{head} WHEN {when} BEGIN {NOTE} {notes}; END")
+    return statements
 
 
 def up(_migrator: SchemaMigrator, db: Database) -> None:
-    for statement in STATEMENTS:
+    for statement in [*STATEMENTS, *_stamp_triggers(is_postgres=isinstance(db, PostgresqlDatabase))]:
         db.execute_sql(statement)  # type: ignore[no-untyped-call]
     fill(db)
 

@@ -98,7 +98,7 @@ def accounts(after: str, limit: int = PAGE) -> Page:
 
 
 def entries(after: str, limit: int = PAGE) -> Page:
-    """Check that each file has its own version and is in a folder of the same account. The result counts files."""
+    """Check the version of each file, the size of each folder, and their parents. The result counts files."""
     folder = Entry.alias()
     own = Version.alias()
     query = (
@@ -119,6 +119,7 @@ def entries(after: str, limit: int = PAGE) -> Page:
             faults.append((entry_id, "is a folder but has a version"))
         if parent_id is not None and parent_kind != "folder":
             faults.append((entry_id, f"is in {parent_id}, which is not a folder of the same account"))
+    faults += _wrong_sizes([entry_id for entry_id, kind, *_ in page if kind == "folder"])
     files = sum(kind == "file" for _, kind, *_ in page)
     return Page(_last([entry_id for entry_id, *_ in page], limit), files, _of_kept(faults))
 
@@ -261,6 +262,19 @@ def _read_range(is_meant: Callable[..., Any], last: str) -> IdRange:
         Stray.select(Stray.chunk_id, Stray.node).where(is_meant(Stray.chunk_id) & Stray.doomed_at.is_null(False))
     )
     return IdRange(last, chunks, frozenset(one for (one,) in planned), frozenset(doomed))
+
+
+def _wrong_sizes(folder_ids: Sequence[str]) -> list[tuple[str, str]]:
+    """Compare the size of each folder with the sum of its members. If all agree, each equals a full count."""
+    member, faults = Entry.alias(), []
+    total = fn.COALESCE(fn.SUM(fn.COALESCE(Version.size_bytes, member.total_bytes)), 0)
+    held = member.select(total).join(Version, JOIN.LEFT_OUTER, on=(Version.version_id == member.version_id))
+    query = Entry.select(Entry.entry_id, Entry.total_bytes, held.where(member.parent == Entry.entry_id))
+    for ids in batches(folder_ids):
+        for entry_id, stated, counted in rows(query.where(Entry.entry_id.in_(ids))):
+            if stated != int(counted):
+                faults.append((entry_id, f"holds {counted} bytes, but its size says {stated}"))
+    return faults
 
 
 def _opens(owners_key: str, wrapped_key: str, digest: str) -> bool:

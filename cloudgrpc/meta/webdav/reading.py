@@ -2,26 +2,28 @@
 
 from __future__ import annotations
 
+import pickle
+import zlib
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.files.paths import name_key
 from cloudgrpc.errors import Missing, NameTaken
-from cloudgrpc.meta.files import files, tree, versions
+from cloudgrpc.meta.files import files, share_names, stamps, tree, versions
+from cloudgrpc.meta.files.files import Folder
 from cloudgrpc.meta.webdav import locks, places, properties, shared_files
 from cloudgrpc.meta.webdav.checks import check_conditions, check_unlocked
 from cloudgrpc.meta.webdav.places import Place, locate
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Iterator, Mapping, Sequence
 
     from cloudgrpc.core.webdav.conditions import Names
     from cloudgrpc.core.webdav.locks import Lock
     from cloudgrpc.meta.accounts.accounts import Caller
-    from cloudgrpc.meta.files.files import File, Folder, Piece, StorageUsage
+    from cloudgrpc.meta.files.files import File, Piece, StorageUsage
+    from cloudgrpc.meta.files.tree import Reached
     from cloudgrpc.meta.webdav.places import DavRequest
-
-After = tuple[str, str, str] | None  # see `files.Page.last`
 
 ENTRIES_PER_PAGE = 1000
 
@@ -42,6 +44,24 @@ class Resource:
     locks: Sequence[ShownLock] = ()
     usage: StorageUsage | None = None  # only for folders of the person's own drive, and only on request
     checksums: str = ""  # only for files, and only on request
+    permission: str = ""  # as in `Reached`; "" for a virtual folder
+    number: int = 0  # see `Entry.entry_number`; virtual folders have one, too
+    size_bytes: int = 0  # of a folder: of all files below it; the root folder's is without shares
+    stamp: str = ""  # only for folders; changes with anything below, in the root folder also with the shares
+    fingerprint: str = ""  # only for the root folder; each restore of a backup changes it
+
+
+@dataclass(frozen=True)
+class Listing:
+    """All members of a folder at one moment. Further pages are compressed, because a client may read slowly."""
+
+    first: list[Resource]
+    packed: Sequence[bytes] = ()
+
+    def pages(self) -> Iterator[list[Resource]]:
+        yield self.first
+        for page in self.packed:
+            yield pickle.loads(zlib.decompress(page))  # noqa: S301 - it never left this process
 
 
 @dataclass(frozen=True)
@@ -61,33 +81,18 @@ def find(request: DavRequest, *, with_usage: bool) -> tuple[Place, Resource]:
     return place, resource
 
 
-def members(
-    person: Caller, place: Place, usage: StorageUsage | None, after: After, *, with_digests: bool
-) -> tuple[list[Resource], After]:
-    """Return a page of a folder, and the `after` of the next page or None. Raises: Missing."""
-    if place.entry is None:
-        return _virtual_members(person, place), None
-    page = files.page(
-        person, place.entry.entry_id, with_trash=False, after=after, limit=ENTRIES_PER_PAGE, with_digests=with_digests
-    )
-    dead = properties.of_each([*(one.folder_id for one in page.folders), *(one.file_id for one in page.files)])
-    near, path = locks.near(place), place.lock_path
-    inherited = [shown(lock, place) for lock in near if lock.terms.is_deep and lock.covers(path)]
-    by_path: dict[str, list[Lock]] = {}
-    for lock in near:
-        by_path.setdefault(lock.path, []).append(lock)
-    virtual = "" if place.names else places.shared_name(person)
+def members(person: Caller, place: Place, usage: StorageUsage | None, *, with_digests: bool) -> Listing:
+    """Return all members of a folder. Sync apps delete what a list lacks, so it comes from one snapshot.
 
-    def member(entry_id: str, entry: File | Folder, its_usage: StorageUsage | None) -> Resource:
-        names = (*place.names, places.own_alias(person, virtual) if entry.name == virtual else entry.name)
-        own = [ShownLock(lock, names) for lock in by_path.get(f"{path}{name_key(entry.name)}/", ())] if near else []
-        return Resource(names, entry, dead.get(entry_id, {}), inherited + own, its_usage)
-
-    found = [member(one.folder_id, one, usage) for one in page.folders]
-    found += [member(one.file_id, one, None) for one in page.files]
-    if virtual and after is None and places.shares(person):
-        found.append(Resource((virtual,)))
-    return found, page.last
+    Raises: Missing, also if another folder has taken the place.
+    """
+    present = locate(person, place.names)
+    if not present.exists or _entry_id(present) != _entry_id(place):
+        raise Missing(what=place.path)
+    if present.entry is None:
+        return Listing(_virtual_members(person, present))
+    pages = _pages(person, present, present.entry, usage, with_digests=with_digests)
+    return Listing(next(pages), [zlib.compress(pickle.dumps(page), 1) for page in pages])
 
 
 def content(request: DavRequest) -> tuple[File, list[Piece]] | None:
@@ -141,16 +146,84 @@ def _existing(request: DavRequest) -> Place:
     return place
 
 
+def _entry_id(place: Place) -> str:
+    return place.entry.entry_id if place.entry else ""
+
+
+def _pages(
+    person: Caller, place: Place, folder: Reached, usage: StorageUsage | None, *, with_digests: bool
+) -> Iterator[list[Resource]]:
+    near, path, fingerprint = locks.near(place), place.lock_path, stamps.fingerprint()
+    inherited = [shown(lock, place) for lock in near if lock.terms.is_deep and lock.covers(path)]
+    by_path: dict[str, list[Lock]] = {}
+    for lock in near:
+        by_path.setdefault(lock.path, []).append(lock)
+    virtual = "" if place.names else places.shared_name(person)
+    writable = stamps.received(person) if folder.permission == "read" else []
+    writable_ids = {share.entry_id for share in writable if share.permission == "write"}
+
+    def member(entry_id: str, entry: File | Folder, its_usage: StorageUsage | None) -> Resource:
+        names = (*place.names, places.own_alias(person, virtual) if entry.name == virtual else entry.name)
+        own = [ShownLock(lock, names) for lock in by_path.get(f"{path}{name_key(entry.name)}/", ())] if near else []
+        resource = Resource(names, entry, dead.get(entry_id, {}), inherited + own, its_usage)
+        return _marked(resource, entry, "write" if entry_id in writable_ids else folder.permission, fingerprint)
+
+    after = None
+    while True:
+        page = files.page(
+            person, folder.entry_id, with_trash=False, after=after, limit=ENTRIES_PER_PAGE, with_digests=with_digests
+        )
+        dead = properties.of_each([*(one.folder_id for one in page.folders), *(one.file_id for one in page.files)])
+        found = [member(one.folder_id, one, usage) for one in page.folders]
+        found += [member(one.file_id, one, None) for one in page.files]
+        if virtual and after is None and (shares := stamps.received(person)):
+            found.append(_virtual((virtual,), shares, fingerprint))
+        yield found
+        if (after := page.last) is None:
+            return
+
+
+def _marked(resource: Resource, entry: File | Folder, permission: str, fingerprint: str) -> Resource:
+    resource.permission, resource.number, resource.size_bytes = permission, entry.entry_number, entry.size_bytes
+    if isinstance(entry, Folder):
+        resource.stamp = stamps.digest(fingerprint, entry.folder_id, entry.stamp, permission)
+    return resource
+
+
 def _resource(person: Caller, place: Place) -> Resource:
     if place.entry is None:
-        return Resource(place.names)
+        shares = stamps.received(person)
+        if len(place.names) > 1:
+            shares = [one for one in shares if share_names.owner_folder(one.owner_email) == name_key(place.name)]
+        return _virtual(place.names, shares, stamps.fingerprint())
     covering = [shown(lock, place) for lock in locks.near(place, below=False) if lock.covers(place.lock_path)]
-    return Resource(place.names, files.describe(place.entry, person), properties.of(place.entry.entry_id), covering)
+    entry, fingerprint = files.describe(place.entry, person), stamps.fingerprint() if place.entry.is_folder else ""
+    resource = Resource(place.names, entry, properties.of(place.entry.entry_id), covering)
+    _marked(resource, entry, place.entry.permission, fingerprint)
+    if not place.names:
+        virtual = places.shared_name(person)
+        resource.stamp = stamps.digest(resource.stamp, virtual, stamps.received(person) if virtual else [])
+        resource.fingerprint = fingerprint
+    return resource
+
+
+def _virtual(names: Names, shares: Sequence[stamps.Received], fingerprint: str) -> Resource:
+    """Return the folder with all shares, or with those of one owner."""
+    return Resource(
+        names,
+        number=shares[0].owner_number if shares and len(names) > 1 else stamps.SHARED_NUMBER,
+        size_bytes=sum(one.size_bytes for one in shares),
+        stamp=stamps.digest(fingerprint, shares),
+    )
 
 
 def _virtual_members(person: Caller, place: Place) -> list[Resource]:
     if len(place.names) == 1:
-        return [Resource((*place.names, owner)) for owner in place.members or ()]
+        by_owner: dict[str, list[stamps.Received]] = {}
+        for share in stamps.received(person):
+            by_owner.setdefault(share_names.owner_folder(share.owner_email), []).append(share)
+        fingerprint = stamps.fingerprint()
+        return [_virtual((*place.names, owner), by_owner[owner], fingerprint) for owner in sorted(by_owner)]
     named = places.shares(person).get(name_key(place.name), {})
     listed = {name: one for name, one in named.items() if not shared_files.is_hidden(person, one)}
     if documents := shared_files.editable(person, named.values()):

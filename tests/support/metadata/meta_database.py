@@ -179,6 +179,7 @@ class Meta:
         for person in people:
             assert self.used(person.account_id) == self.counted(person.account_id)
         assert not self.run(consistency.accounts, "").faults
+        assert not self.run(consistency.entries, "").faults
         self.sweep()
         named = {chunk_id for (chunk_id,) in self.rows("SELECT chunk_id FROM extent")}
         assert named == {
