@@ -116,6 +116,12 @@ class PartSizeWrong(BadInput):
     hint = "Resume the upload; complete chunks were kept."
 
 
+class PartsMissing(BadInput):
+    code = "parts_missing"
+    words = "The parts that arrived do not add up to {name}."
+    hint = "Send the missing parts, then finish the upload."
+
+
 class RequestIdReused(BadInput):
     code = "request_id_reused"
     words = "request_id was already used for a different request."
@@ -419,6 +425,12 @@ class TooManyUploads(TooManyItems):
     code = "too_many_uploads"
     words = "The drive's quota allows {most} unfinished uploads."
     hint = "Finish or drop some. They are listed by: cloudgrpc shell uploads"
+
+
+class TooManyParts(TooManyItems):
+    code = "too_many_parts"
+    words = "The drive's quota allows {most} parts of unfinished uploads."
+    hint = "Send larger parts, or drop unfinished uploads. They are listed by: cloudgrpc shell uploads"
 
 
 class TooManyShares(TooManyItems):

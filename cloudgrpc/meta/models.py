@@ -535,6 +535,8 @@ class Upload(Table):
     mode = IntegerField(null=True)
     link_target = TextField(default="")
     only_if_changed = BooleanField(default=False)  # content that the file has already makes no version
+    next_slot = IntegerField(null=True)  # set only for an upload in parts, see UploadPart
+    announced_bytes = BigIntegerField(default=0)  # the least that an upload in parts reserves
 
     class Meta:
         table_name = "upload"
@@ -556,6 +558,23 @@ class UploadChunk(Table):
     class Meta:
         table_name = "upload_chunk"
         indexes = ((("upload", "position"), True),)
+
+
+class UploadPart(Table):
+    """A part of an open upload in parts. `core.transfers.multipart.Part` explains the columns."""
+
+    upload = ForeignKeyField(Upload, on_delete="CASCADE", index=False)
+    first_slot = IntegerField()
+    number = BigIntegerField()
+    name = TextField()
+    size_bytes = BigIntegerField()
+    start_bytes = BigIntegerField()
+    lead_id = TextField()
+    is_whole = BooleanField()
+
+    class Meta:
+        table_name = "upload_part"
+        primary_key = CompositeKey("upload", "first_slot")
 
 
 class UploadTail(Table):

@@ -37,6 +37,7 @@ from cloudgrpc.meta.models import (
     Thumbnail,
     Upload,
     UploadChunk,
+    UploadPart,
     UploadTail,
     Version,
 )
@@ -86,6 +87,7 @@ TABLES: list[type[Table]] = [
     Stray,
     Upload,
     UploadChunk,
+    UploadPart,
     UploadTail,
     Receipt,
     Payment,

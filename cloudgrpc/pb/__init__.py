@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: f2abff0f6768323b6b050249c382fb80b20951581d21faad5f470eddec595e44
+# sha256 of the proto: e53d457a3da4c64923922441b1c0d63281fbda9b05a28b4218979cb14ecaf34c

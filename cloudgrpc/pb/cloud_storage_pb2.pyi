@@ -3985,7 +3985,7 @@ class UploadStatus(_message.Message):
     is_through_link: _builtins.bool
     """a visitor of the caller's link sends it"""
     is_single_stream: _builtins.bool
-    """it cannot be resumed, and ends soon after its connection"""
+    """UploadService cannot resume it: it is one stream, or comes in parts from a sync app"""
     is_in_other_drive: _builtins.bool
     """the caller sends it to a share, so it holds the quota of that drive"""
     @_builtins.property

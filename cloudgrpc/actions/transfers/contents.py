@@ -13,7 +13,7 @@ from collections import OrderedDict
 from cloudgrpc.actions.transfers.intake import IDS_AHEAD
 from cloudgrpc.core.transfers.content import Content
 
-UPLOADS = 64
+UPLOADS = 256
 # How many digests of each upload are kept. The last chunk that arrived is at most this far ahead of the first one that
 # is not stored.
 MARKS = IDS_AHEAD + 1

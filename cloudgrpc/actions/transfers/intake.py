@@ -20,7 +20,8 @@ from cloudgrpc.chunks.sealed import INLINE_BYTES, closed
 from cloudgrpc.core.encryption.sealing import TAG_BYTES
 from cloudgrpc.core.nodes.peers import VISITOR
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
-from cloudgrpc.errors import PeerSilent, UploadEnded
+from cloudgrpc.errors import CloudError, PeerSilent, UploadEnded
+from cloudgrpc.meta.replication import unused
 from cloudgrpc.meta.transfers import uploads
 from cloudgrpc.meta.transfers.uploads import Planned, Stored
 from cloudgrpc.system.shielding import shielded
@@ -76,15 +77,22 @@ class ChunkRange:
     is_kept: bool  # whether chunks that arrived are kept after a lost connection
     wrong_size: type[BadInput]
     is_guest: bool = False  # a visitor of a link of that account sends it
+    start_bytes: int = 0  # the bytes of the file before this one are left out, also of the first chunk
+    shift: int = 0  # a chunk is recorded under its position plus this, see `core.transfers.multipart`
     unsent: set[str] = field(default_factory=set)  # IDs from `plan` whose chunks were not admitted yet
 
     @property
     def length(self) -> int:
-        return min(self.positions.stop * CHUNK_BYTES, self.size_bytes) - self.positions.start * CHUNK_BYTES
+        return self.length_of(self.positions)
+
+    def length_of(self, positions: range) -> int:
+        start = max(positions.start * CHUNK_BYTES, self.start_bytes)
+        return max(0, min(positions.stop * CHUNK_BYTES, self.size_bytes) - start)
 
     def plan(self, positions: range | None = None) -> list[Planned]:
         """Create IDs for the chunks at these positions, or else for the first IDS_AHEAD."""
-        planned = [plan(position) for position in (self.positions[:IDS_AHEAD] if positions is None else positions)]
+        positions = self.positions[:IDS_AHEAD] if positions is None else positions
+        planned = [plan(position + self.shift) for position in positions]
         self.unsent.update(one.chunk_id for one in planned)
         return planned
 
@@ -176,6 +184,7 @@ class Intake:
         self._seal = seal
         self._content = content
         self._note = note
+        self._first = planned
         self._to_plan = chunk_range.positions[len(planned) :]
         self._planned: asyncio.Queue[Planned] = asyncio.Queue()
         for one in planned:
@@ -207,8 +216,18 @@ class Intake:
         except BaseExceptionGroup as group:
             raise _first_error(group) from group
 
-    async def write_rest(self) -> None:
-        """Record the receipts that are not recorded yet. Raises: UploadEnded."""
+    async def run_alone(self) -> None:
+        """Do the same as `run`, but also record the first IDs and the last receipts, even after an error."""
+        try:
+            await self._db.run(uploads.receive, self._range.upload_id, [], self._first, self._range.lease_us)
+            await self.run()
+        except BaseException:
+            with suppress(CloudError):
+                try:
+                    await self._write_down([])
+                finally:  # also if the call was cancelled meanwhile
+                    await self._db.run(unused.forget_unsent, sorted(self._range.unsent))
+            raise
         await self._write_down([])
 
     async def _receive_all(self, sending: asyncio.TaskGroup) -> None:
@@ -216,7 +235,7 @@ class Intake:
             if self._planned.empty():
                 self._write_now.set()
             planned = await self._planned.get()
-            length = min(CHUNK_BYTES, self._range.size_bytes - position * CHUNK_BYTES)
+            length = self._range.length_of(range(position, position + 1))
             parts, slot = await self._receive(planned, length)
             try:
                 chunk = await self._prepare(planned, length, parts)
@@ -256,7 +275,7 @@ class Intake:
         if self._content is not None:
             self._content.add(planned.chunk_id, parts)
         if self._seal is not None:
-            return closed(self._seal, planned.chunk_id, planned.position, parts)
+            return closed(self._seal, planned.chunk_id, planned.position - self._range.shift, parts)
         return Chunk.of_parts(planned.chunk_id, parts)
 
     async def _send(self, chunk: Chunk, slot: Slot) -> None:

@@ -26,7 +26,6 @@ from cloudgrpc.core.paging import check_page_size, how_many_fit
 from cloudgrpc.core.transfers.chunking import DIRECT_BYTES
 from cloudgrpc.core.transfers.content import Content, ReportedContent
 from cloudgrpc.errors import (
-    CloudError,
     DataLost,
     InvalidField,
     PartSizeWrong,
@@ -35,7 +34,6 @@ from cloudgrpc.errors import (
     UploadEnded,
     UploadUnfinished,
 )
-from cloudgrpc.meta.replication import unused
 from cloudgrpc.meta.transfers import upload_sessions as sessions
 from cloudgrpc.meta.transfers import uploads
 
@@ -91,18 +89,7 @@ class UploadSessions:
         planned = chunk_range.plan()
         content = self._contents.take_up(upload_id, first)
         note = functools.partial(self._contents.note, upload_id)
-        intake = Intake(self._parts, chunk_range, planned, read, seal=session.seal, content=content, note=note)
-        try:
-            await self._db.run(uploads.receive, upload_id, [], planned, self.lease_us)
-            await intake.run()
-        except BaseException:
-            with suppress(CloudError):
-                try:
-                    await intake.write_rest()
-                finally:  # also if the call was cancelled meanwhile
-                    await self._db.run(unused.forget_unsent, sorted(chunk_range.unsent))
-            raise
-        await intake.write_rest()
+        await Intake(self._parts, chunk_range, planned, read, seal=session.seal, content=content, note=note).run_alone()
         return count
 
     async def find(self, person: Person, upload_id: str) -> Session:

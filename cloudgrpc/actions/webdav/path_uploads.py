@@ -47,6 +47,21 @@ class Incoming:
     stated_checksums: Stated | None = None
 
 
+def upload_request(request: DavRequest, target: UploadTarget, file: Incoming) -> UploadRequest:
+    return UploadRequest(
+        person=request.person,
+        parent_id=target.parent_id,
+        name=request.names[-1],
+        size_bytes=file.size_bytes or 0,
+        mime_type=file.mime_type,
+        request_id="",
+        expected_version=target.expected_version,
+        attributes=file.attributes,
+        only_if_changed=True,
+        stated_checksums=file.stated_checksums,
+    )
+
+
 class PathUploads:
     """`folder`: where files of unknown size wait until they are complete."""
 
@@ -62,13 +77,17 @@ class PathUploads:
 
     async def put(self, request: DavRequest, file: Incoming) -> tuple[Answer, bool]:
         """Store a file, and return whether it is new. Raises: as `reading.upload_target` and `Uploads.upload`."""
-        began = time.monotonic()
+        began, target = time.monotonic(), await self.target(request)
+        store = self._spool if file.size_bytes is None else self._store
+        return await store(request, target, file, began), target.is_new
+
+    async def target(self, request: DavRequest) -> UploadTarget:
+        """Return where a file goes. Raises: as `reading.upload_target`."""
         read = self._db.look if request.is_plain else self._db.read
         target = await read(reading.upload_target, request)
         if target is None:
             target = await self._db.run(writing.make_way_for_upload, request, limits_of(self._settings))
-        store = self._spool if file.size_bytes is None else self._store
-        return await store(request, target, file, began), target.is_new
+        return target
 
     async def _store(self, request: DavRequest, target: UploadTarget, file: Incoming, began: float) -> Answer:
         async def read() -> memoryview:
@@ -77,18 +96,7 @@ class PathUploads:
                 await self._db.read(checks.check_still_unlocked, request)
             return data
 
-        upload = UploadRequest(
-            person=request.person,
-            parent_id=target.parent_id,
-            name=request.names[-1],
-            size_bytes=file.size_bytes or 0,
-            mime_type=file.mime_type,
-            request_id="",
-            expected_version=target.expected_version,
-            attributes=file.attributes,
-            only_if_changed=True,
-            stated_checksums=file.stated_checksums,
-        )
+        upload = upload_request(request, target, file)
         if upload.size_bytes > FILE_BYTES:
             return await self._uploads.upload(upload, read)
         reader = ByteReader(read, upload.size_bytes, self._settings.silence_s, UploadSizeWrong, count=lambda _: None)

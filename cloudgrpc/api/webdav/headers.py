@@ -92,6 +92,10 @@ def size_of(request: Request) -> int | None:
     if "transfer-encoding" not in request.headers:
         # Some proxies drop Finder's body. The announced size then keeps an empty file from replacing the real one.
         size = str(length_of(request) or size or 0)
+    return size_in(size)
+
+
+def size_in(size: str | None) -> int | None:
     if size is not None and not (size.isascii() and size.isdigit() and len(size) <= SIZE_DIGITS):
         raise InvalidField(field="length", reason=f"must be a number of at most {SIZE_DIGITS} digits")
     return None if size is None else int(size)

@@ -32,6 +32,7 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.webdav.resources import Resources
     from cloudgrpc.api.http.downloads import FileDownload
     from cloudgrpc.api.http.streamed_response import Write
+    from cloudgrpc.meta.transfers.uploads import Answer
     from cloudgrpc.meta.webdav.places import DavRequest
     from cloudgrpc.meta.webdav.reading import Resource
 
@@ -77,15 +78,16 @@ class Methods:
     async def put(self, request: Request, dav: DavRequest) -> Response:
         if "content-range" in request.headers:  # the part would replace the whole file
             raise InvalidField(field="Content-Range", reason="is not supported; send the whole file")
-        attributes = headers.attributes_of(request)
-        read = RequestBody(request).read_unbroken
-        file = Incoming(headers.size_of(request), _kind(dav), attributes, read, stated_checksums(request))
+        file = incoming(request, dav, headers.size_of(request))
         if file.size_bytes == 0 and _is_finder(request) and not dav.conditions.tokens:
             # Finder announces a file in this way. It holds a lock whenever it writes one, also an empty one.
             etag, is_new = await self._resources.reserve(dav, file.mime_type)
             return Response(status_code=201 if is_new else 204, headers={"ETag": etag})
-        answer, is_new = await self._uploads.put(dav, file)
-        accepted = {} if attributes.modified_ns is None else {"X-OC-Mtime": "accepted"}
+        return await self.stored(dav, file, *await self._uploads.put(dav, file))
+
+    async def stored(self, dav: DavRequest, file: Incoming, answer: Answer, is_new: bool) -> Response:
+        """Answer for a file that came whole or in parts."""
+        accepted = {} if file.attributes.modified_ns is None else {"X-OC-Mtime": "accepted"}
         return Response(status_code=201 if is_new else 204, headers={"ETag": etag_of(answer.digest), **accepted})
 
     async def mkcol(self, request: Request, dav: DavRequest) -> Response:
@@ -173,6 +175,12 @@ class Methods:
             raise InvalidField(field="Lock-Token", reason="is required")
         await self._resources.unlock(dav, token)
         return Response(status_code=204)
+
+
+def incoming(request: Request, dav: DavRequest, size_bytes: int | None) -> Incoming:
+    """Return what the request says about a file that it sends whole, or whose parts it joins."""
+    read = RequestBody(request).read_unbroken
+    return Incoming(size_bytes, _kind(dav), headers.attributes_of(request), read, stated_checksums(request))
 
 
 async def _keeping_alive(work: Awaitable[T], write: Write) -> T:

@@ -26,6 +26,7 @@ RECORDS = ENTRIES  # of each kind, such as events; the oldest ones are deleted
 DELETED_CHUNKS = ItemLimit(50_000, KIB)  # their rows outlive their files, until inventories have found none
 PROPERTY_BYTES = ItemLimit(4 << 20, 4)  # Windows stores about 400 bytes for each file
 UPLOADS = ItemLimit(2_000, 256 * KIB)  # unfinished; a client's batches hold up to 1,024
+PARTS = ItemLimit(10_000, 256 * KIB)  # of all unfinished uploads in parts
 SHARES = ItemLimit(2_000, 128 * KIB)
 LINKS = ItemLimit(5_000, 256 * KIB)
 LOCKS = ItemLimit(2_000, 128 * KIB)  # davfs2 holds one for each file that waits for its upload

@@ -5,6 +5,7 @@ They are SHA-1 and MD5, because such clients know no better ones. The gateway it
 
 from __future__ import annotations
 
+import copy
 import hashlib
 import zlib
 from typing import TYPE_CHECKING
@@ -30,6 +31,9 @@ class _Adler32:
     def update(self, data: bytes | memoryview) -> None:
         self._value = zlib.adler32(data, self._value)
 
+    def copy(self) -> _Adler32:
+        return copy.copy(self)
+
     def hexdigest(self) -> str:
         return f"{self._value:08x}"
 
@@ -47,6 +51,16 @@ class Checksums:
     def add(self, data: bytes | memoryview) -> None:
         for one in self._hashes.values():
             one.update(data)
+
+    def copy(self) -> Checksums:
+        other = Checksums()
+        other._hashes = {name: one.copy() for name, one in self._hashes.items()}
+        return other
+
+    def expect(self, stated: Stated) -> bool:
+        """Replace the stated checksums, and return whether all of their algorithms are being computed."""
+        self._stated = stated
+        return dict(stated).keys() <= self._hashes.keys()
 
     @property
     def text(self) -> str:

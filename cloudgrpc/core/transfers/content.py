@@ -10,14 +10,14 @@ from blake3 import blake3
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from cloudgrpc.core.transfers.checksums import Checksums
+    from cloudgrpc.core.transfers.checksums import Checksums, Stated
 
 
 class Content:
     """The digest of a file's content, from its first chunk to the last one added.
 
     A second digest covers the IDs of these chunks. IDs are never reused, so `is_of` can check later whether the file
-    still has the same chunks. `checksums`: also gets the bytes; a copy goes on without it.
+    still has the same chunks. `checksums`: also gets the bytes.
     """
 
     def __init__(self, checksums: Checksums | None = None) -> None:
@@ -35,7 +35,7 @@ class Content:
         self.position += 1
 
     def copy(self) -> Content:
-        other = Content()
+        other = Content(self._checksums.copy() if self._checksums else None)
         other.position, other._bytes, other._ids = self.position, self._bytes.copy(), self._ids.copy()
         return other
 
@@ -46,6 +46,10 @@ class Content:
     @property
     def checksums(self) -> str:
         return self._checksums.text if self._checksums else ""
+
+    def expect(self, stated: Stated) -> bool:
+        """Take checksums that the sender states late. Return False if they were not all computed from the start."""
+        return self._checksums is not None and self._checksums.expect(stated)
 
     def check_stated(self, file_name: str) -> None:
         """Compare with the checksums that the sender has stated. Raises: ChecksumWrong."""

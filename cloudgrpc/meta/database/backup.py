@@ -30,6 +30,7 @@ from cloudgrpc.meta.models import (
     Stray,
     Table,
     Thumbnail,
+    UploadPart,
     UploadTail,
 )
 from cloudgrpc.meta.tables import TABLES
@@ -55,6 +56,7 @@ LEFT_OUT: frozenset[type[Table]] = frozenset(
         AccessKey,
         Stray,
         Thumbnail,
+        UploadPart,
         UploadTail,
         MailedCode,
         Clock,

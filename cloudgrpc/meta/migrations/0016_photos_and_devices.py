@@ -38,6 +38,12 @@ STATEMENTS: list[str] = [
     "UPDATE cluster SET last_entry_number = 1 + (SELECT COUNT(*) FROM entry)",
     #
     # Uploads in parts.
+    "ALTER TABLE upload ADD COLUMN next_slot INTEGER",
+    "ALTER TABLE upload ADD COLUMN announced_bytes BIGINT NOT NULL DEFAULT 0",
+    """CREATE TABLE upload_part (
+        upload_id TEXT NOT NULL REFERENCES upload (upload_id) ON DELETE CASCADE, first_slot INTEGER NOT NULL,
+        number BIGINT NOT NULL, name TEXT NOT NULL, size_bytes BIGINT NOT NULL, start_bytes BIGINT NOT NULL,
+        lead_id TEXT NOT NULL, is_whole BOOLEAN NOT NULL, PRIMARY KEY (upload_id, first_slot))""",
     #
     # Signing in a device.
     #

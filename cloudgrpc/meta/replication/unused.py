@@ -88,7 +88,8 @@ def forget_unsent(chunk_ids: Sequence[str]) -> None:
 def _adopt_chunks() -> Any:
     is_sealed = Upload.wrapped_key != ""
     rest = Upload.size_bytes - UploadChunk.position.cast("BIGINT") * CHUNK_BYTES
-    length = fn.COALESCE(UploadChunk.length, Case(None, [(rest < CHUNK_BYTES, rest)], CHUNK_BYTES))
+    is_last = Upload.next_slot.is_null() & (rest < CHUNK_BYTES)  # a slot says nothing about a chunk's length
+    length = fn.COALESCE(UploadChunk.length, Case(None, [(is_last, rest)], CHUNK_BYTES))
     columns = {
         Chunk.chunk_id: UploadChunk.chunk_id,
         Chunk.length: length + Case(None, [(is_sealed, TAG_BYTES)], 0),

@@ -122,6 +122,19 @@ def look_back(requests: Sequence[UploadRequest]) -> Callable[[UploadRequest], Up
     return earlier
 
 
+def claim_for(request: UploadRequest, target: Target, keep: int) -> quota.Claim:
+    """Return what an upload needs of the quota, if a file may have `keep` versions."""
+    freed_bytes = target.freed_bytes(request.person, keep)
+    credit_bytes = quota.credit(target.owner_id, target.existing_id or "", request.size_bytes, freed_bytes)
+    is_by_owner = request.person.account_id == target.owner_id and not request.link_id
+    return quota.Claim(target.owner_id, request.name, request.size_bytes, credit_bytes, is_by_owner)
+
+
+def credited_id(target: Target, granted: quota.Claim) -> str | None:
+    """Return the file on whose old versions a reservation counts, if any."""
+    return target.existing_id if granted.credit_bytes and not granted.has_credit_ended else None
+
+
 def _begin_round(
     wanted: Sequence[PlannedUpload], targets: Targets, lease_us: int, limits: Limits
 ) -> dict[str, Answer | Opened | CloudError]:
@@ -175,10 +188,7 @@ def _admit(
     wrapped_key, seal = sealing.new_data_key(target.owner_id, key_of(target.owner_id))
     if earlier is not None:
         uploads.abandon(earlier.upload_id)
-    freed_bytes = target.freed_bytes(request.person, limits.keep_versions)
-    credit_bytes = quota.credit(target.owner_id, target.existing_id or "", request.size_bytes, freed_bytes)
-    is_by_owner = request.person.account_id == target.owner_id and not request.link_id
-    claim = quota.Claim(target.owner_id, request.name, request.size_bytes, credit_bytes, is_by_owner)
+    claim = claim_for(request, target, limits.keep_versions)
     return _Admitted(upload, target, claim, wrapped_key, seal)
 
 
@@ -199,7 +209,7 @@ def _open(admitted: _Admitted, claim: quota.Claim, moment: int, lease_us: int) -
         is_resumable=upload.is_resumable,
         fingerprint=upload.fingerprint,
         credit_bytes=claim.credit_bytes,
-        entry_id=admitted.target.existing_id if claim.credit_bytes and not claim.has_credit_ended else None,
+        entry_id=credited_id(admitted.target, claim),
         link_id=request.link_id,
         key_id=tree.key_id_of(request.person),
         modified_ns=request.attributes.modified_ns,

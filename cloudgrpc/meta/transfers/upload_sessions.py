@@ -16,7 +16,7 @@ from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.files.digests import sender_id
 from cloudgrpc.meta.files.files import Holder, Piece
 from cloudgrpc.meta.files.tree import key_id_of
-from cloudgrpc.meta.models import Account, Receipt, Upload, UploadChunk
+from cloudgrpc.meta.models import Account, Receipt, Upload, UploadChunk, UploadPart
 from cloudgrpc.meta.prepared import Prepared, Records, blank
 from cloudgrpc.meta.replication import unused
 from cloudgrpc.meta.transfers import beginning, committing, uploads
@@ -45,7 +45,7 @@ class Origin:
 
     sender_email: str = ""  # of another person
     is_through_link: bool = False
-    is_single_stream: bool = False
+    is_single_stream: bool = False  # or in parts: only the program that began it can go on
     is_in_other_drive: bool = False
 
 
@@ -245,11 +245,14 @@ def _listed(person: Person, row: UploadRow, quorum: int) -> Session:
     origin = Origin(
         sender_email="" if is_own else "".join(_EMAIL.column(account_id=row.actor_id)),
         is_through_link=bool(row.link_id),
-        is_single_stream=not row.is_resumable,
+        is_single_stream=not row.is_resumable or row.next_slot is not None,
         is_in_other_drive=row.account_id != person.account_id,
     )
     # A fingerprint describes a file on the sender's device.
-    return replace(_session(row, quorum), origin=origin, fingerprint=row.fingerprint if is_own else "")
+    session = replace(_session(row, quorum), origin=origin, fingerprint=row.fingerprint if is_own else "")
+    if row.next_slot is None:
+        return session
+    return replace(session, stored=(), stored_bytes=int(_BYTES_OF_PARTS.column(upload_id=row.upload_id)[0] or 0))
 
 
 def _set_attributes(upload_id: str, attributes: Attributes) -> None:
@@ -315,14 +318,14 @@ def _is_visible() -> Any:
 
 def _one_session() -> Any:
     is_it = (Upload.upload_id == blank("upload_id")) & _is_visible()
-    return uploads.select_rows().where(is_it & Upload.is_resumable)
+    return uploads.select_rows().where(is_it & _IS_SESSION)
 
 
 def _is_unfinished() -> Any:
     return (
         _is_visible()
         & (Upload.state == SQL("'open'"))  # a literal as in the partial index, or SQLite would not use it
-        & Upload.is_resumable
+        & _IS_SESSION
         & (Upload.lease_until_at > blank("now"))
     )
 
@@ -347,6 +350,7 @@ def _spans() -> Any:
     )
 
 
+_IS_SESSION = Upload.is_resumable & Upload.next_slot.is_null()
 _FIND = Records(UploadRow, _one_session)
 _FIND_LOCKED = Records(UploadRow, lambda: locked(_one_session()))
 _PAGE = Records(
@@ -370,6 +374,11 @@ _PAGE_OF_DRIVE = Records(
 )
 _IN_DRIVE = Prepared(
     lambda: Upload.select(Upload.upload_id).where(_IS_IN_DRIVE & (Upload.upload_id == blank("upload_id")))
+)
+_BYTES_OF_PARTS = Prepared(
+    lambda: UploadPart.select(fn.SUM(UploadPart.size_bytes)).where(
+        UploadPart.upload == blank("upload_id"), UploadPart.is_whole
+    )
 )
 _EMAIL = Prepared(lambda: Account.select(Account.email).where(Account.account_id == blank("account_id")))
 _SAME = Prepared(

@@ -20,7 +20,7 @@ from cloudgrpc.meta.db import is_postgres, locked, now
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.models import Upload
+from cloudgrpc.meta.models import Upload, UploadPart
 from cloudgrpc.meta.prepared import blank, prepared, spread
 from cloudgrpc.meta.replication import unused
 from cloudgrpc.meta.transfers import upload_queries as queries
@@ -92,6 +92,9 @@ class UploadRow:
     version: int
     wrapped_key: str
     owners_key: str
+    credit_bytes: int
+    next_slot: int | None
+    announced_bytes: int
 
     def answer(self) -> Answer | None:
         """Return the reply to the upload, or None if it is not committed."""
@@ -172,6 +175,7 @@ def abandon(upload_id: str) -> bool:
     quota.unreserve(upload.account_id, upload.size_bytes)
     unused.discard(upload_id)
     queries.FORGET_TAIL.run(upload_id=upload_id)
+    UploadPart.delete().where(UploadPart.upload == upload_id).execute()
     actor_id = upload.actor_id if upload.actor_id != upload.account_id else ""
     events.record(
         "upload.abandoned",

@@ -65,6 +65,7 @@ from cloudgrpc.actions.transfers.direct_downloads import DirectDownloads
 from cloudgrpc.actions.transfers.direct_uploads import DirectUploads
 from cloudgrpc.actions.transfers.downloads import Downloads
 from cloudgrpc.actions.transfers.intake import Parts
+from cloudgrpc.actions.transfers.multipart import MultipartUploads
 from cloudgrpc.actions.transfers.ordered_uploads import OrderedUploads
 from cloudgrpc.actions.transfers.small_downloads import SmallDownloads
 from cloudgrpc.actions.transfers.small_uploads import SmallUploads
@@ -73,6 +74,7 @@ from cloudgrpc.actions.transfers.upload_groups import UploadGroups
 from cloudgrpc.actions.transfers.upload_sessions import UploadSessions
 from cloudgrpc.actions.transfers.uploads import Uploads
 from cloudgrpc.actions.upkeep import Upkeep
+from cloudgrpc.actions.webdav.part_uploads import PartUploads
 from cloudgrpc.actions.webdav.path_uploads import PathUploads
 from cloudgrpc.actions.webdav.resources import Resources
 from cloudgrpc.api.calls import Calls
@@ -164,6 +166,7 @@ class GatewayComponents:
     checksums: ContentChecksums
     resources: Resources
     path_uploads: PathUploads
+    part_uploads: PartUploads
     direct: DirectService  # only for gRPC, so that no script of a page gets a data key
     reconciler: PaymentReconciler
     payments: Payments
@@ -291,6 +294,7 @@ def build_components(
         warners=[clock.warnings, accounts.warnings],
     )
     sessions = UploadSessions(parts, downloads, config.drive)
+    path_uploads = PathUploads(database, uploads, groups, config.drive, config.data_folder)
     return GatewayComponents(
         limiter=PeerLimiter(config.limits.peer_calls_per_second),
         accounts=accounts,
@@ -316,7 +320,8 @@ def build_components(
         downloads=downloads,
         checksums=checksums,
         resources=Resources(database, config.drive),
-        path_uploads=PathUploads(database, uploads, groups, config.drive, config.data_folder),
+        path_uploads=path_uploads,
+        part_uploads=PartUploads(MultipartUploads(parts, sessions, downloads, config.drive), path_uploads),
         direct=DirectService(
             accounts,
             downloads,

@@ -161,7 +161,7 @@ def _page_listener(
     )
     dav = Methods(components.resources, components.path_uploads, files, components.checksums, config.web.public_url)
     keys = KeyCalls(calls, components.accounts)
-    app = AppsApp(app, app_routes(config, components, keys) if config.apps.enabled else [])
+    app = AppsApp(app, app_routes(config, components, keys, dav) if config.apps.enabled else [])
     app = DavApp(app, keys, dav, has_apps=config.apps.enabled)
     return HttpListener(app, config.web_host, config.web.port, "[web] port", tls=tls)
 

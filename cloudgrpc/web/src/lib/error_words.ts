@@ -72,6 +72,8 @@ export const frenchErrors: Record<string, string> = {
   too_many_entries: "Le quota permet {most} fichiers et dossiers, corbeille comprise.",
   too_many_versions: "Le quota permet {most} anciennes versions.",
   too_many_uploads: "Le quota permet {most} envois inachevés.",
+  too_many_parts: "Le quota permet {most} parties d’envois inachevés.",
+  parts_missing: "Les parties reçues ne forment pas {name} en entier.",
   too_many_shares: "Le quota permet {most} partages, et deux fois plus en un an.",
   peer_silent: "Le transfert a été arrêté : rien n’est arrivé pendant {seconds} secondes.",
   too_many_slow: "Trop d’envois lents sont en cours.",

@@ -1,0 +1,203 @@
+"""Uploads in parts of any size and order, for any protocol. Every step may go through another gateway.
+
+begin    open the upload under a name, and reserve its size if that is known       (transaction)
+put      reserve the part's size, store it on nodes, replace an earlier one        (transactions, see `intake`)
+finish   put together the chunks that are not ready, verify, commit                (transactions)
+cancel   abandon the upload; upkeep does so after days without progress            (transaction)
+
+If the parts came in order through this gateway, `finish` reads at most one chunk of them again.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import functools
+import itertools
+from typing import TYPE_CHECKING
+
+from cloudgrpc.actions.files.files import limits_of
+from cloudgrpc.actions.transfers.contents import Contents
+from cloudgrpc.actions.transfers.downloads import Chunks
+from cloudgrpc.actions.transfers.intake import EMPTY, ChunkRange, Intake
+from cloudgrpc.actions.transfers.recheck import rechecked
+from cloudgrpc.core.transfers.checksums import Checksums
+from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
+from cloudgrpc.core.transfers.content import Content
+from cloudgrpc.core.transfers.multipart import Cut
+from cloudgrpc.errors import ChecksumWrong, CloudError, DataLost, UploadEnded, UploadSizeWrong, UploadUnknown
+from cloudgrpc.meta.transfers import multipart, uploads
+
+if TYPE_CHECKING:
+    from collections.abc import AsyncIterator, Iterable, Sequence
+
+    from cloudgrpc.actions.transfers.downloads import Downloads
+    from cloudgrpc.actions.transfers.intake import Parts, Read
+    from cloudgrpc.actions.transfers.upload_sessions import UploadSessions
+    from cloudgrpc.config import Drive
+    from cloudgrpc.core.transfers.multipart import Part
+    from cloudgrpc.meta.files.files import Piece
+    from cloudgrpc.meta.files.tree import Person
+    from cloudgrpc.meta.transfers.multipart import Layout, Multipart
+    from cloudgrpc.meta.transfers.uploads import Answer, UploadRequest
+
+
+class MultipartUploads:
+    def __init__(self, parts: Parts, sessions: UploadSessions, downloads: Downloads, settings: Drive) -> None:
+        self._parts, self._db = parts, parts.db
+        self._sessions, self._downloads = sessions, downloads
+        self._limits = limits_of(settings)
+        self._contents = Contents()
+
+    async def begin(self, name: str, request: UploadRequest) -> None:
+        """Open an upload, unless it is open already. Raises: as `multipart.begin`.
+
+        The request says whose quota the parts use. Its size is 0 if it is unknown.
+        """
+        await self._db.run(multipart.begin, name, request, self._sessions.lease_us, self._limits)
+
+    async def find(self, person: Person, name: str) -> Multipart:
+        """Return an upload, also a finished one. Raises: UploadUnknown."""
+        return await self._db.read(multipart.find, person, name)
+
+    async def find_open(self, person: Person, name: str) -> Multipart:
+        """Return an unfinished upload. Raises: UploadUnknown."""
+        upload = await self.find(person, name)
+        if upload.answer:
+            raise UploadUnknown(upload_id=name)
+        return upload
+
+    async def put(
+        self, person: Person, upload: Multipart, number: int, name: str, size_bytes: int, *, read: Read
+    ) -> None:
+        """Store a part. After an error nothing of it is kept, and an earlier part of this number stays.
+
+        Raises: UploadSizeWrong, and what `multipart.begin_part` and `Intake.run` raise.
+        """
+        run, keep = self._db.run, self._limits.keep_versions
+        part, lead = await run(multipart.begin_part, person, upload, number, name, size_bytes, keep=keep)
+        try:
+            async with self._ending_if_lost(upload):
+                if lead:
+                    read = _chained(self._reader(upload, [(lead, Cut(0, 0, lead.length))]), read)
+                await self._store(
+                    person, upload, part, part.positions, read, content=self._content_before(upload, part)
+                )
+        except BaseException:
+            with contextlib.suppress(CloudError):
+                await run(multipart.end_part, person, upload.upload_id, part, is_whole=False, keep=keep)
+            raise
+        await run(multipart.end_part, person, upload.upload_id, part, is_whole=True, keep=keep)
+
+    async def assemble(self, upload: Multipart, parts: Sequence[Part], request: UploadRequest) -> Content:
+        """Prepare the file that consists of these parts for `finish`. A call that is cut off leaves less to do.
+
+        Raises: UploadBusy, UploadEnded, CopiesUnreachable, ChecksumWrong (nothing of the upload is kept).
+        """
+        layout = await self._db.run(multipart.lay_out, upload, parts, await self._sessions.quorum())
+        stated, content = request.stated_checksums or (), self._contents.furthest(upload.upload_id)
+        known_ids = (piece.chunk_id if piece else "" for piece in layout.ready[: content.position])
+        if not (content.is_of(known_ids) and content.expect(stated)):
+            content = Content(Checksums(stated))
+            self._contents.forget(upload.upload_id)
+        async with self._ending_if_lost(upload):
+            for is_ready, group in itertools.groupby(layout.ready[content.position :], key=bool):
+                positions = range(content.position, content.position + len(list(group)))
+                if is_ready:
+                    await self._read_back(upload, layout, positions.stop, content)
+                else:
+                    cuts = ((layout.pieces[cut.slot], cut) for position in positions for cut in layout.cuts[position])
+                    read = self._reader(upload, cuts)
+                    await self._store(request.person, upload, layout.joined, positions, read, content=content)
+        try:
+            content.check_stated(request.name)
+        except ChecksumWrong:
+            await self.cancel(upload)
+            raise
+        return content
+
+    async def finish(
+        self, upload: Multipart, parts: Sequence[Part], request: UploadRequest, content: Content
+    ) -> Answer:
+        """Commit what `assemble` has prepared. After an error the parts stay. Raises: as `multipart.finish`."""
+        answer = await self._db.run(
+            multipart.finish,
+            upload,
+            parts,
+            request,
+            content,
+            quorum=await self._sessions.quorum(),
+            lease_us=self._sessions.lease_us,
+            limits=self._limits,
+        )
+        self._contents.forget(upload.upload_id)
+        return answer
+
+    async def cancel(self, upload: Multipart) -> None:
+        await self._db.run(uploads.abandon, upload.upload_id)
+        self._contents.forget(upload.upload_id)
+
+    def _content_before(self, upload: Multipart, part: Part) -> Content | None:
+        """Return the digest that the part's chunks continue, if it is known."""
+        if not part.size_bytes:
+            return None
+        content = self._contents.take_up(upload.upload_id, part.positions.start)
+        if (part.start_bytes - part.lead_bytes) % CHUNK_BYTES:
+            return None
+        return content if part.positions.start else Content(Checksums())
+
+    async def _store(
+        self, person: Person, upload: Multipart, part: Part, positions: range, read: Read, *, content: Content | None
+    ) -> None:
+        shift = part.first_slot - part.positions.start
+        chunk_range = ChunkRange(
+            upload.upload_id,
+            person.account_id,
+            part.end_bytes,
+            positions,
+            self._sessions.lease_us,
+            is_kept=False,
+            wrong_size=UploadSizeWrong,
+            start_bytes=part.start_bytes - part.lead_bytes,
+            shift=shift,
+        )
+        read, planned = rechecked(self._db, person, upload.parent_id, read), chunk_range.plan()
+        note = functools.partial(self._contents.note, upload.upload_id)
+        await Intake(self._parts, chunk_range, planned, read, seal=upload.seal, content=content, note=note).run_alone()
+
+    async def _read_back(self, upload: Multipart, layout: Layout, stop: int, content: Content) -> None:
+        def page(after: int, limit: int) -> list[Piece]:
+            return [piece for piece in layout.ready[after + 1 : after + 1 + limit] if piece]
+
+        async with contextlib.aclosing(self._downloads.read(Chunks(upload.name, stop, page), content.position)) as read:
+            async for piece, chunk in read:
+                await asyncio.to_thread(content.add, piece.chunk_id, chunk)
+                self._contents.note(upload.upload_id, content)
+
+    def _reader(self, upload: Multipart, cuts: Iterable[tuple[Piece, Cut]]) -> Read:
+        """Return a `read` for these bytes of stored chunks. It fetches each only when `Intake` has memory for it."""
+        left = iter(cuts)
+
+        async def read() -> memoryview:
+            for piece, cut in left:
+                whole = await self._downloads.piece(upload.name, piece)
+                return memoryview(whole[cut.start : cut.stop])
+            return EMPTY
+
+        return read
+
+    @contextlib.asynccontextmanager
+    async def _ending_if_lost(self, upload: Multipart) -> AsyncIterator[None]:
+        """End an upload that has lost a chunk. Some clients would not notice a missing part, and append to the rest."""
+        try:
+            yield
+        except DataLost as error:
+            await self.cancel(upload)
+            raise UploadEnded from error
+
+
+def _chained(first: Read, then: Read) -> Read:
+    async def read() -> memoryview:
+        return await first() or await then()
+
+    return read

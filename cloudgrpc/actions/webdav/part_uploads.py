@@ -1,0 +1,53 @@
+"""Store a file at a path from the parts that a sync app sends."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from cloudgrpc.actions.webdav.path_uploads import upload_request
+from cloudgrpc.core.transfers.multipart import is_complete
+from cloudgrpc.core.webdav.conditions import NO_CONDITIONS
+from cloudgrpc.errors import PartsMissing, UploadUnknown
+from cloudgrpc.meta.transfers.uploads import UploadRequest
+
+if TYPE_CHECKING:
+    from cloudgrpc.actions.transfers.multipart import MultipartUploads
+    from cloudgrpc.actions.webdav.path_uploads import Incoming, PathUploads
+    from cloudgrpc.meta.transfers.uploads import Answer
+    from cloudgrpc.meta.webdav.places import DavRequest
+
+
+class PartUploads:
+    def __init__(self, parts: MultipartUploads, paths: PathUploads) -> None:
+        self.parts = parts
+        self._paths = paths
+
+    async def begin(self, name: str, request: DavRequest, size_bytes: int | None) -> None:
+        """Open an upload, unless it is open. Without a path it uses the caller's own quota until it is finished.
+
+        Raises: as `PathUploads.target` and `MultipartUploads.begin`.
+        """
+        parent_id = (await self._paths.target(request)).parent_id if request.names else ""
+        file_name = request.names[-1] if request.names else f"upload {name}"
+        await self.parts.begin(name, UploadRequest(request.person, parent_id, file_name, size_bytes or 0, "", ""))
+
+    async def finish(self, name: str, request: DavRequest, file: Incoming) -> tuple[Answer, bool]:
+        """Store all parts as the file at the request's path, and return whether it is new.
+
+        Raises: UploadUnknown, PartsMissing, and as `PathUploads.target` and `MultipartUploads`.
+        """
+        upload = await self.parts.find(request.person, name)
+        if upload.answer:  # the first reply was lost, and the conditions describe the file before it
+            target = await self._paths.target(replace(request, conditions=NO_CONDITIONS))
+            if target.parent_id != upload.answer.file_id:
+                raise UploadUnknown(upload_id=name)
+            return upload.answer, upload.answer.version == 1
+        size_bytes = (upload.announced_bytes or None) if file.size_bytes is None else file.size_bytes
+        if not is_complete(upload.parts, size_bytes):
+            raise PartsMissing(name=request.names[-1])
+        wanted = upload_request(request, await self._paths.target(request), file)
+        content = await self.parts.assemble(upload, upload.parts, wanted)
+        target = await self._paths.target(request)  # again, because assembling can take long
+        answer = await self.parts.finish(upload, upload.parts, upload_request(request, target, file), content)
+        return answer, target.is_new

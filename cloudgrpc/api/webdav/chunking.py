@@ -1,0 +1,106 @@
+"""Take large files from the sync apps in parts, below /remote.php/dav/uploads/USER.
+
+An app creates a folder there, puts numbered files into it, and moves the name `.file` to where the whole file belongs.
+"""
+
+from __future__ import annotations
+
+import re
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from starlette.responses import Response
+
+from cloudgrpc.api.http.request_body import RequestBody
+from cloudgrpc.api.webdav import headers, replies
+from cloudgrpc.api.webdav.methods import incoming
+from cloudgrpc.errors import InvalidField
+from cloudgrpc.meta.webdav.places import DavRequest
+
+if TYPE_CHECKING:
+    from starlette.requests import Request
+    from starlette.routing import Route
+
+    from cloudgrpc.actions.webdav.part_uploads import PartUploads
+    from cloudgrpc.api.webdav.key_calls import KeyCalls
+    from cloudgrpc.api.webdav.methods import Methods
+    from cloudgrpc.meta.accounts.accounts import Caller
+
+ROOT = "/remote.php/dav/uploads"
+_UPLOAD_NAME = re.compile(r"[\w.-]{1,100}", re.ASCII)
+_PART_NAME = re.compile(r"([0-9]{1,18})(?:-[0-9]{1,18})?")  # a number, or its first and last byte
+
+
+class Chunking:
+    """`public_url`: as in [web]."""
+
+    def __init__(self, uploads: PartUploads, methods: Methods, public_url: str) -> None:
+        self._uploads, self._parts = uploads, uploads.parts
+        self._methods = methods
+        self._public_url = public_url
+
+    def routes(self, keys: KeyCalls) -> list[Route]:
+        folder = f"{ROOT}/{{user}}/{{upload}}"
+        return [
+            keys.route("MKCOL", folder, self._begin, "UploadService/BeginUpload"),
+            keys.route("PROPFIND", folder, self._list, "UploadService/GetUpload"),
+            keys.route("DELETE", folder, self._cancel, "UploadService/CancelUpload"),
+            keys.route("MOVE", f"{folder}/.file", self._finish, "UploadService/FinishUpload"),
+            keys.route("PUT", f"{folder}/{{part}}", self._put, "UploadService/PutChunks"),
+        ]
+
+    async def _begin(self, request: Request, caller: Caller) -> Response:
+        """Succeed also for an open upload, because Android begins each try in this way."""
+        names = headers.destination_of(request, self._public_url).names if "destination" in request.headers else ()
+        await self._uploads.begin(_name(request), DavRequest(caller, names, is_by_app=True), _total(request))
+        return Response(status_code=201)
+
+    async def _list(self, request: Request, caller: Caller) -> Response:
+        name = _name(request)
+        upload, folder = await self._parts.find_open(caller, name), (caller.account_id, name)
+        found = [replies.response(ROOT, folder, {200: [_FOLDER]}, is_folder=True)]
+        for part in upload.parts if request.headers.get("depth") != "0" else ():
+            xml = f"<d:resourcetype/><d:getcontentlength>{part.size_bytes}</d:getcontentlength>"
+            found.append(replies.response(ROOT, (*folder, part.name), {200: [xml]}, is_folder=False))
+        return replies.multistatus("".join(found))
+
+    async def _put(self, request: Request, caller: Caller) -> Response:
+        name, size_bytes = _PART_NAME.fullmatch(request.path_params["part"]), headers.size_of(request)
+        if name is None:
+            raise InvalidField(field="path", reason="must end with the number of a part")
+        if size_bytes is None:
+            return replies.failure(InvalidField(field="Content-Length", reason="is required"), 411)
+        upload = await self._parts.find_open(caller, _name(request))
+        await self._parts.put(
+            caller, upload, int(name[1]), name[0], size_bytes, read=RequestBody(request).read_unbroken
+        )
+        return Response(status_code=201)
+
+    async def _finish(self, request: Request, caller: Caller) -> Response:
+        to = headers.destination_of(request, self._public_url)
+        if not to.names:
+            raise InvalidField(field="Destination", reason="must name a file")
+        conditions = headers.conditions_of(request, to.names)
+        if not to.may_replace:
+            conditions = replace(conditions, http=replace(conditions.http, none_match="*"))
+        dav = DavRequest(caller, to.names, conditions, is_by_app=True)
+        file = incoming(request, dav, _total(request))
+        return await self._methods.stored(dav, file, *await self._uploads.finish(_name(request), dav, file))
+
+    async def _cancel(self, request: Request, caller: Caller) -> Response:
+        await self._parts.cancel(await self._parts.find_open(caller, _name(request)))
+        return Response(status_code=204)
+
+
+_FOLDER = "<d:resourcetype><d:collection/></d:resourcetype>"
+
+
+def _name(request: Request) -> str:
+    name: str = request.path_params["upload"]
+    if not _UPLOAD_NAME.fullmatch(name):
+        raise InvalidField(field="path", reason="must name an upload with up to 100 letters, digits, dots and dashes")
+    return name
+
+
+def _total(request: Request) -> int | None:
+    return headers.size_in(request.headers.get("oc-total-length"))

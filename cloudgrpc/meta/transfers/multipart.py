@@ -1,0 +1,316 @@
+"""Record uploads whose parts have any size and order. `core.transfers.multipart` explains how they fit together.
+
+Such an upload is a resumable one whose reservation grows with its parts. Its target may be unknown until the end. So
+`finish` begins an ordinary upload to the final target, hands it the chunks, and commits that one.
+
+Clients choose the names of their uploads. Each access key has names of its own.
+"""
+
+from __future__ import annotations
+
+from dataclasses import asdict, dataclass, field, fields, replace
+from typing import TYPE_CHECKING, Any
+
+from peewee import JOIN, SQL, fn
+
+from cloudgrpc.core.accounts import items
+from cloudgrpc.core.transfers import multipart as rules
+from cloudgrpc.core.transfers.content import ids_digest
+from cloudgrpc.core.transfers.multipart import Part
+from cloudgrpc.errors import CloudError, TooManyParts, UploadBusy, UploadEnded, UploadUnknown
+from cloudgrpc.meta.accounts import quota
+from cloudgrpc.meta.db import locked, now
+from cloudgrpc.meta.encryption import sealing
+from cloudgrpc.meta.files import tree
+from cloudgrpc.meta.files.files import Holder, Piece
+from cloudgrpc.meta.models import Node, Receipt, Upload, UploadChunk, UploadPart, new_id
+from cloudgrpc.meta.prepared import Prepared, Records, blank
+from cloudgrpc.meta.replication import unused
+from cloudgrpc.meta.transfers import beginning, committing, uploads
+from cloudgrpc.meta.transfers.upload_targets import find_target
+from cloudgrpc.meta.transfers.uploads import UploadRequest, UploadRow, attempt, only
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from cloudgrpc.core.encryption.sealing import Seal
+    from cloudgrpc.core.transfers.content import Content
+    from cloudgrpc.core.transfers.multipart import Cut
+    from cloudgrpc.meta.files.tree import Limits, Person
+    from cloudgrpc.meta.transfers.uploads import Answer
+
+JOINED = -1  # the number of the part that takes the chunks which are put together from others
+
+
+@dataclass(frozen=True)
+class Multipart:
+    """An upload with its whole parts, in order."""
+
+    upload_id: str
+    parent_id: str
+    name: str  # of the file
+    announced_bytes: int  # 0 if its size is unknown
+    parts: Sequence[Part]
+    answer: Answer | None  # None if not finished yet
+    seal: Seal | None = field(repr=False, compare=False)
+
+
+@dataclass(frozen=True)
+class Layout:
+    """Where the chunks of the file are."""
+
+    joined: Part
+    ready: list[Piece | None]  # by position; None for a chunk that must be put together
+    cuts: list[list[Cut]]  # by position
+    pieces: dict[int, Piece]  # by slot
+
+
+def begin(name: str, request: UploadRequest, lease_us: int, limits: Limits) -> None:
+    """Open an upload, unless it is open already. `request.size_bytes` is 0 if the size is unknown.
+
+    Raises: as `beginning.begin`.
+    """
+    request = replace(request, request_id=_request_id(name))
+    named = _named(request.person, name)
+    earlier = _NAMED.one(**named)
+    tree.lock([tree.reach(request.person, request.parent_id).owner_id, *([earlier.account_id] if earlier else [])])
+    if earlier := _NAMED.one(**named):
+        if earlier.state == "open" and earlier.lease_until_at > now() and _has_target(request.person, earlier):
+            return
+        uploads.abandon(earlier.upload_id)
+        _update(earlier.upload_id, request_id=None)
+    upload_id = new_id()
+    only(beginning.begin_all([beginning.PlannedUpload(upload_id, request, is_resumable=True)], lease_us, limits))
+    _update(upload_id, next_slot=0, announced_bytes=request.size_bytes)
+
+
+def find(person: Person, name: str) -> Multipart:
+    """Return one of the person's uploads, finished or not. Raises: UploadUnknown, MasterKeyMissing, KeyDamaged."""
+    row = _NAMED.one(**_named(person, name))
+    if row is None or (row.state == "open" and row.lease_until_at <= now()):
+        raise UploadUnknown(upload_id=name)
+    whole = [part for part in _parts(row.upload_id) if part.is_whole]
+    seal = sealing.seal_of(row.owners_key, row.wrapped_key)
+    return Multipart(row.upload_id, row.parent_id, row.name, row.announced_bytes, whole, row.answer(), seal)
+
+
+def begin_part(
+    person: Person, upload: Multipart, number: int, name: str, size_bytes: int, *, keep: int
+) -> tuple[Part, Piece | None]:
+    """Reserve quota and slots for a part, and return it with its lead. This ends a running try to send the same part.
+
+    Raises: UploadEnded, Missing (the folder), ReadOnlyShare, QuotaExceeded, TooManyParts.
+    """
+    row = _lock(upload.upload_id)
+    parts = _parts(row.upload_id)
+    running = [part for part in parts if part.number == number and not part.is_whole]
+    _drop(row.upload_id, running)
+    others = [part for part in parts if part not in running]
+    if _PARTS_OF_DRIVE.column(owner_id=row.account_id)[0] >= (limit := quota.limit_of(row.account_id, items.PARTS)):
+        raise TooManyParts(most=limit)
+    start_bytes = rules.guess_start(number, size_bytes, others)
+    slot = rules.lead_slot(start_bytes, size_bytes, others)
+    lead = None if slot is None else _pieces(upload, range(slot, slot + 1)).get(slot)
+    part = Part(number, name, size_bytes, start_bytes, lead.chunk_id if lead else "", row.next_slot or 0)
+    _reserve(person, row, [*others, part], keep)
+    _add(row.upload_id, part)
+    return part, lead and replace(lead, position=part.positions.start)
+
+
+def end_part(person: Person, upload_id: str, part: Part, *, is_whole: bool, keep: int) -> None:
+    """Let a part replace the earlier one of its number, or drop it. Raises: UploadEnded, also after a newer try."""
+    row = _lock(upload_id)
+    parts = _parts(upload_id)
+    if part not in parts:
+        raise UploadEnded
+    dropped = [one for one in parts if one.number == part.number and one.is_whole] if is_whole else [part]
+    _drop(upload_id, dropped)
+    UploadPart.update(is_whole=True).where(_is_part(upload_id, part)).execute()
+    _reserve(person, row, [one for one in parts if one not in dropped], keep)
+
+
+def lay_out(upload: Multipart, parts: Sequence[Part], quorum: int) -> Layout:
+    """Find the chunks of the file that consists of these parts. What an earlier call has put together is used again.
+
+    Raises: UploadEnded, UploadBusy if one of the parts has been replaced.
+    """
+    row = _lock(upload.upload_id)
+    present, stored = _PARTS.all(upload_id=row.upload_id), _pieces(upload, range(unused.LAST_POSITION))
+    if not set(parts) <= set(present):
+        raise UploadBusy
+    pieces = {slot: piece for part in parts for slot, piece in _of_part(part, stored).items()}
+    name = ids_digest(piece.chunk_id for piece in pieces.values()).hex()
+    joined = next((part for part in present if (part.number, part.name) == (JOINED, name)), None)
+    if joined is None:
+        _drop(row.upload_id, [part for part in present if part.number == JOINED])
+        joined = Part(JOINED, name, sum(part.size_bytes for part in parts), 0, "", row.next_slot or 0)
+        _add(row.upload_id, joined)
+    pieces |= _of_part(joined, stored)
+    arranged = rules.arrange(parts, {slot: piece.chunk_id for slot, piece in pieces.items()})
+    safe: dict[int | None, Piece] = {slot: piece for slot, piece in pieces.items() if len(piece.holders) >= quorum}
+    ready = [safe.get(slot) or safe.get(chunk.ready_slot) for slot, chunk in zip(joined.slots, arranged, strict=True)]
+    return Layout(joined, ready, [chunk.cuts for chunk in arranged], pieces)
+
+
+def finish(
+    upload: Multipart,
+    parts: Sequence[Part],
+    request: UploadRequest,
+    content: Content,
+    *,
+    quorum: int,
+    lease_us: int,
+    limits: Limits,
+) -> Answer:
+    """Make the parts the newest version of the requested file, and drop all others.
+
+    Raises: as `lay_out`, `beginning.begin` and `committing.commit`. UploadBusy if `content` covers other chunks.
+    """
+    owner_id = tree.reach(request.person, request.parent_id).owner_id
+    tree.lock([owner_id, unused.owner_of(upload.upload_id).account_id])
+    row, layout = _lock(upload.upload_id), lay_out(upload, parts, quorum)
+    chunks = [piece for piece in layout.ready if piece]
+    if len(chunks) < len(layout.ready) or not content.is_of(piece.chunk_id for piece in chunks):
+        raise UploadBusy
+    quota.unreserve(row.account_id, row.size_bytes)
+    _update(row.upload_id, state="abandoned", request_id=None)
+    final_id = new_id()
+    beginning.begin(final_id, replace(request, size_bytes=layout.joined.size_bytes), [], lease_us, limits)
+    # The chunks are encrypted already, with a key that may be wrapped for another drive.
+    wrapped_key = row.wrapped_key and sealing.rewrapped(row.wrapped_key, row.owners_key, sealing.account_key(owner_id))
+    _update(final_id, wrapped_key=wrapped_key, request_id=row.request_id, next_slot=0, is_resumable=True)
+    for piece in chunks:
+        _HAND_OVER.run(chunk_id=piece.chunk_id, upload_id=final_id, position=piece.position)
+    unused.discard(row.upload_id)
+    Upload.delete().where(Upload.upload_id == row.upload_id).execute()
+    return committing.commit(final_id, [], content.digest, quorum, limits.keep_versions, checksums=content.checksums)
+
+
+def _has_target(person: Person, row: UploadRow) -> bool:
+    return not isinstance(attempt(find_target, person, row.parent_id, row.name), CloudError)
+
+
+def _request_id(name: str) -> str:
+    return f"\N{SECTION SIGN}parts {name}"
+
+
+def _named(person: Person, name: str) -> dict[str, str]:
+    request_id = UploadRequest(person, "", "", 0, "", _request_id(name)).stored_request_id
+    return {"actor_id": person.account_id, "request_id": request_id}
+
+
+def _lock(upload_id: str) -> UploadRow:
+    uploads.lock_drive(upload_id)
+    row = _OPEN.one(upload_id=upload_id, now=now())
+    if row is None:
+        raise UploadEnded
+    return row
+
+
+def _update(upload_id: str, **columns: object) -> None:
+    Upload.update(**columns).where(Upload.upload_id == upload_id).execute()
+
+
+def _reserve(person: Person, row: UploadRow, parts: Sequence[Part], keep: int) -> None:
+    """Make the upload's reservation fit these parts. Raises: QuotaExceeded, and as `find_target`."""
+    size_bytes = max(row.announced_bytes, rules.held_bytes(parts))
+    if size_bytes < row.size_bytes:
+        quota.unreserve(row.account_id, row.size_bytes - size_bytes)
+        _update(row.upload_id, size_bytes=size_bytes, credit_bytes=min(size_bytes, row.credit_bytes))
+    elif size_bytes > row.size_bytes:
+        quota.unreserve(row.account_id, row.size_bytes)
+        _update(row.upload_id, credit_bytes=0, entry_id=None)
+        target = find_target(person, row.parent_id, row.name)
+        if target.owner_id != row.account_id:
+            raise UploadEnded
+        request = UploadRequest(person, row.parent_id, row.name, size_bytes, "", "")
+        claim = only(quota.reserve([beginning.claim_for(request, target, keep)]))
+        credited_id = beginning.credited_id(target, claim)
+        _update(row.upload_id, size_bytes=size_bytes, credit_bytes=claim.credit_bytes, entry_id=credited_id)
+
+
+def _parts(upload_id: str) -> list[Part]:
+    return [part for part in _PARTS.all(upload_id=upload_id) if part.number != JOINED]
+
+
+def _add(upload_id: str, part: Part) -> None:
+    if part.slots.stop >= unused.LAST_POSITION or part.positions.stop >= unused.LAST_POSITION:
+        raise UploadEnded
+    UploadPart.insert(upload=upload_id, **asdict(part)).execute()
+    _update(upload_id, next_slot=part.slots.stop + 1)  # an empty part needs a slot of its own, too
+
+
+def _drop(upload_id: str, parts: Sequence[Part]) -> None:
+    for part in parts:
+        unused.discard(upload_id, part.first_slot, part.slots.stop - 1)
+        UploadPart.delete().where(_is_part(upload_id, part)).execute()
+
+
+def _is_part(upload_id: str, part: Part) -> Any:
+    return (UploadPart.upload == upload_id) & (UploadPart.first_slot == part.first_slot)
+
+
+def _pieces(upload: Multipart, slots: range) -> dict[int, Piece]:
+    """Return the stored chunks by slot. Their positions are their slots."""
+    found: dict[int, Piece] = {}
+    for slot, chunk_id, length, checksum, node_id in _STORED.all(
+        upload_id=upload.upload_id, first=slots.start, stop=slots.stop
+    ):
+        holders = found[slot].holders if slot in found else ()
+        holders += (Holder(node_id, is_good=True),) if node_id else ()
+        found[slot] = Piece(slot, chunk_id, length, checksum, holders, upload.seal)
+    return found
+
+
+def _of_part(part: Part, stored: dict[int, Piece]) -> dict[int, Piece]:
+    places = zip(part.slots, part.positions, strict=True)
+    return {slot: replace(stored[slot], position=position) for slot, position in places if slot in stored}
+
+
+_IN_PARTS = Upload.next_slot.is_null(False)
+_IS_OPEN = Upload.state == SQL("'open'")
+_NAMED = Records(
+    UploadRow,
+    lambda: uploads.select_rows().where(
+        Upload.actor_id == blank("actor_id"), Upload.request_id == blank("request_id"), _IN_PARTS
+    ),
+)
+_OPEN = Records(
+    UploadRow,
+    lambda: locked(
+        uploads.select_rows().where(
+            Upload.upload_id == blank("upload_id"), _IS_OPEN, Upload.lease_until_at > blank("now")
+        )
+    ),
+)
+_PARTS = Records(
+    Part,
+    lambda: (
+        UploadPart.select(*(getattr(UploadPart, one.name) for one in fields(Part)))
+        .where(UploadPart.upload == blank("upload_id"))
+        .order_by(UploadPart.number)
+    ),
+)
+_PARTS_OF_DRIVE = Prepared(
+    lambda: UploadPart.select(fn.COUNT(SQL("*"))).join(Upload).where(Upload.account == blank("owner_id"), _IS_OPEN)
+)
+_STORED = Prepared(
+    lambda: (
+        UploadChunk.select(
+            UploadChunk.position, UploadChunk.chunk_id, UploadChunk.length, UploadChunk.checksum, Node.node_id
+        )
+        .join(Receipt, JOIN.LEFT_OUTER)
+        .join(Node, JOIN.LEFT_OUTER, on=(Node.node_id == Receipt.node_id))
+        .where(
+            UploadChunk.upload == blank("upload_id"),
+            UploadChunk.position >= blank("first"),
+            UploadChunk.position < blank("stop"),
+            UploadChunk.length.is_null(False),
+        )
+    )
+)
+_HAND_OVER = Prepared(
+    lambda: UploadChunk.update(upload=blank("upload_id"), position=blank("position")).where(
+        UploadChunk.chunk_id == blank("chunk_id")
+    )
+)

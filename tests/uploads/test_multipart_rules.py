@@ -1,0 +1,61 @@
+"""Test how parts of any size and order become the chunks of a file."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+from hypothesis import given, settings
+from hypothesis import strategies as st
+
+from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, chunk_count
+from cloudgrpc.core.transfers.multipart import Arranged, Part, arrange, guess_start, lead_slot
+
+pytestmark = pytest.mark.quick
+
+UNIT = CHUNK_BYTES // 4
+Units = list[tuple[int, int]]  # a content: the try that sent each unit, and its place in that try
+
+
+def send(tries: list[tuple[int, int]]) -> tuple[list[Arranged], dict[int, tuple[int, Units]], Units]:
+    """Send parts by number and units. Return the file's chunks, what each slot holds, and the content."""
+    parts, slots, contents = dict[int, Part](), dict[int, tuple[int, Units]](), dict[int, Units]()
+    for count, (number, units) in enumerate(tries):
+        start = guess_start(number, units * UNIT, parts.values())
+        lead = lead_slot(start, units * UNIT, parts.values())
+        part = Part(number, "", units * UNIT, start, "" if lead is None else f"id{lead}", count * 100)
+        contents[number] = [(count, unit) for unit in range(units)]
+        sent = ([] if lead is None else slots[lead][1]) + contents[number]
+        first = (start - part.lead_bytes) // UNIT
+        for slot, position in zip(part.slots, part.positions, strict=True):
+            slots[slot] = position, sent[max(0, position * 4 - first) : position * 4 + 4 - first]
+        parts[number] = replace(part, is_whole=True)
+    chunks = arrange([parts[number] for number in sorted(parts)], {slot: f"id{slot}" for slot in slots})
+    return chunks, slots, [unit for number in sorted(contents) for unit in contents[number]]
+
+
+@settings(max_examples=500, derandomize=True, deadline=None)
+@given(st.lists(st.tuples(st.integers(0, 5), st.integers(0, 11)), max_size=10))
+def test_each_chunk_has_the_right_bytes_however_the_parts_came(tries: list[tuple[int, int]]) -> None:
+    chunks, slots, content = send(tries)
+    assert len(chunks) == chunk_count(len(content) * UNIT)
+    for position, chunk in enumerate(chunks):
+        wanted = content[position * 4 : position * 4 + 4]
+        assert [
+            unit for cut in chunk.cuts for unit in slots[cut.slot][1][cut.start // UNIT : cut.stop // UNIT]
+        ] == wanted
+        assert chunk.ready_slot is None or slots[chunk.ready_slot] == (position, wanted)
+
+
+@settings(derandomize=True, deadline=None)
+@given(st.lists(st.integers(4, 11), max_size=8), st.integers(0, 11), st.integers(0, 1))
+def test_parts_in_order_leave_all_chunks_ready_but_at_most_one(sizes: list[int], last: int, first: int) -> None:
+    chunks, _, _ = send(list(enumerate([*sizes, last], first)))
+    assert sum(chunk.ready_slot is None for chunk in chunks) <= 1
+
+
+@settings(derandomize=True, deadline=None)
+@given(st.permutations(range(1, 7)))
+def test_equal_parts_of_whole_chunks_are_ready_in_any_order(numbers: list[int]) -> None:
+    chunks, _, _ = send([(number, 8) for number in numbers])
+    assert all(chunk.ready_slot is not None for chunk in chunks)
