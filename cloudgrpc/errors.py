@@ -330,6 +330,12 @@ class AccessKeyUnknown(Missing):
     hint = "List the keys with: cloudgrpc shell keys"
 
 
+class DeviceLinkEnded(Missing):
+    code = "device_link_ended"
+    words = "This sign-in link no longer works."
+    hint = "Start signing in again in the app."
+
+
 class AdminKeyUnknown(Missing):
     code = "admin_key_unknown"
     words = "There is no admin key named {name}."

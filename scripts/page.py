@@ -27,6 +27,7 @@ STYLED_LAYERS = ("ui", "features", "app")  # later ones override earlier ones
 BUNDLES = {
     "admin.js": "src/admin/app/main.tsx",
     "markdown.js": "src/features/files/preview/markdown.ts",
+    "qr.js": "src/features/accounts/connect/qr.ts",
     "drop.js": "src/features/links/drop_form.ts",
 }
 BUNDLE = ("bundle", "--quiet", "--frozen", "--platform", "browser", "--minify")

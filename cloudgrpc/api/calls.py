@@ -32,6 +32,7 @@ REFUSED = frozenset(
     {
         *(f"AuthService/{name}" for name in ("Enroll", "ChangeName", "ChangeEmail", "CloseAccount", "ReopenAccount")),
         "AuthService/AddAccessKey",
+        "AuthService/AllowDevice",
         "StorageService/SetAutoFree",
         *(
             f"FileService/{name}"
@@ -55,6 +56,7 @@ OFFERED = frozenset(
             f"AuthService/{name}"
             for name in ("WhoAmI", "ListSessions", "ExportAccount", "ListAccessKeys", "EndAccessKey")
         ),
+        "AuthService/GetDeviceRequest",
         *(f"FileService/{name}" for name in ("DownloadFile", "ListFiles", "GetFileMetadata", "GetSharedFiles")),
         *(f"FileService/{name}" for name in ("ResolvePath", "SearchFiles", "DownloadFiles")),
         *(f"FileService/{name}" for name in ("ListPhotoMonths", "ListPhotos", "ListRecentFiles", "ListFavourites")),

@@ -18,6 +18,7 @@ class AccessKey(Table):
     folder_id = TextField()  # "" for the whole drive; the folder may have been deleted since
     is_read_only = BooleanField()
     is_for_backups = BooleanField(default=False)  # what it deletes or replaces is deleted permanently
+    is_for_device = BooleanField(default=False)  # of a sync app; its first use clears `until_at`
     is_by_operator = BooleanField()
     created_at = BigIntegerField()
     until_at = BigIntegerField(null=True)  # null if the key does not expire

@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: e53d457a3da4c64923922441b1c0d63281fbda9b05a28b4218979cb14ecaf34c
+# sha256 of the proto: dbe079222f4c992f6a6ac42e2c0119326d03a24f06ff0fcd63e4416f5fd58ae2

@@ -376,6 +376,7 @@ class AccessKeyOptions(_message.Message):
     READ_ONLY_FIELD_NUMBER: _builtins.int
     UNTIL_FIELD_NUMBER: _builtins.int
     FOR_BACKUPS_FIELD_NUMBER: _builtins.int
+    FOR_DEVICE_FIELD_NUMBER: _builtins.int
     name: _builtins.str
     folder: _builtins.str
     """a path that becomes the key's root, created if the key can write; "" for the whole drive"""
@@ -384,6 +385,10 @@ class AccessKeyOptions(_message.Message):
     """"" for no end"""
     for_backups: _builtins.bool
     """what the key deletes or replaces in its owner's drive is deleted permanently"""
+    for_device: _builtins.bool
+    """For a sync app: the key may also manage links, and ends unless it is used within 30 minutes. A name that is taken
+    gets a number. It excludes the other options.
+    """
     def __init__(
         self,
         *,
@@ -392,10 +397,11 @@ class AccessKeyOptions(_message.Message):
         read_only: _builtins.bool = ...,
         until: _builtins.str = ...,
         for_backups: _builtins.bool = ...,
+        for_device: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["folder", b"folder", "for_backups", b"for_backups", "name", b"name", "read_only", b"read_only", "until", b"until"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["folder", b"folder", "for_backups", b"for_backups", "for_device", b"for_device", "name", b"name", "read_only", b"read_only", "until", b"until"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -417,6 +423,7 @@ class AccessKeyInfo(_message.Message):
     CLIENT_FIELD_NUMBER: _builtins.int
     BY_OPERATOR_FIELD_NUMBER: _builtins.int
     FOR_BACKUPS_FIELD_NUMBER: _builtins.int
+    FOR_DEVICE_FIELD_NUMBER: _builtins.int
     key_id: _builtins.str
     """gives no access"""
     name: _builtins.str
@@ -435,6 +442,7 @@ class AccessKeyInfo(_message.Message):
     """and the program"""
     by_operator: _builtins.bool
     for_backups: _builtins.bool
+    for_device: _builtins.bool
     def __init__(
         self,
         *,
@@ -450,10 +458,11 @@ class AccessKeyInfo(_message.Message):
         client: _builtins.str = ...,
         by_operator: _builtins.bool = ...,
         for_backups: _builtins.bool = ...,
+        for_device: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["by_operator", b"by_operator", "client", b"client", "created_at", b"created_at", "folder", b"folder", "for_backups", b"for_backups", "key_id", b"key_id", "last_used_at", b"last_used_at", "name", b"name", "peer", b"peer", "read_only", b"read_only", "state", b"state", "until", b"until"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["by_operator", b"by_operator", "client", b"client", "created_at", b"created_at", "folder", b"folder", "for_backups", b"for_backups", "for_device", b"for_device", "key_id", b"key_id", "last_used_at", b"last_used_at", "name", b"name", "peer", b"peer", "read_only", b"read_only", "state", b"state", "until", b"until"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -592,6 +601,82 @@ class EndAccessKeyResponse(_message.Message):
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___EndAccessKeyResponse: _TypeAlias = EndAccessKeyResponse  # noqa: Y015
+
+@_typing.final
+class DeviceLink(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SESSION_TOKEN_FIELD_NUMBER: _builtins.int
+    TOKEN_FIELD_NUMBER: _builtins.int
+    session_token: _builtins.str
+    token: _builtins.str
+    """what follows /connect/ in the address that the app opened"""
+    def __init__(
+        self,
+        *,
+        session_token: _builtins.str = ...,
+        token: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["session_token", b"session_token", "token", b"token"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___DeviceLink: _TypeAlias = DeviceLink  # noqa: Y015
+
+@_typing.final
+class GetDeviceRequestResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    NAME_FIELD_NUMBER: _builtins.int
+    PEER_FIELD_NUMBER: _builtins.int
+    ASKED_AT_FIELD_NUMBER: _builtins.int
+    IS_SAME_PEER_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    name: _builtins.str
+    """as the app reports it"""
+    peer: _builtins.str
+    """the address from which it asked"""
+    asked_at: _builtins.str
+    is_same_peer: _builtins.bool
+    """this call comes from that address, too"""
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+        name: _builtins.str = ...,
+        peer: _builtins.str = ...,
+        asked_at: _builtins.str = ...,
+        is_same_peer: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["asked_at", b"asked_at", "is_same_peer", b"is_same_peer", "name", b"name", "peer", b"peer", "success", b"success"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___GetDeviceRequestResponse: _TypeAlias = GetDeviceRequestResponse  # noqa: Y015
+
+@_typing.final
+class AllowDeviceResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["success", b"success"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___AllowDeviceResponse: _TypeAlias = AllowDeviceResponse  # noqa: Y015
 
 @_typing.final
 class ListSessionsRequest(_message.Message):

@@ -114,6 +114,16 @@ class AuthServiceStub:
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.EndAccessKeyRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.EndAccessKeyResponse.FromString,
                 _registered_method=True)
+        self.GetDeviceRequest = channel.unary_unary(
+                '/cloudstorage.AuthService/GetDeviceRequest',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.DeviceLink.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetDeviceRequestResponse.FromString,
+                _registered_method=True)
+        self.AllowDevice = channel.unary_unary(
+                '/cloudstorage.AuthService/AllowDevice',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.DeviceLink.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.AllowDeviceResponse.FromString,
+                _registered_method=True)
 
 
 class AuthServiceServicer:
@@ -226,6 +236,20 @@ class AuthServiceServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def GetDeviceRequest(self, request, context):
+        """Added: describe the sync app that asks to be allowed by this link.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def AllowDevice(self, request, context):
+        """Added: give that app an access key for the whole drive.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
 
 def add_AuthServiceServicer_to_server(servicer, server):
     rpc_method_handlers = {
@@ -308,6 +332,16 @@ def add_AuthServiceServicer_to_server(servicer, server):
                     servicer.EndAccessKey,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.EndAccessKeyRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.EndAccessKeyResponse.SerializeToString,
+            ),
+            'GetDeviceRequest': grpc.unary_unary_rpc_method_handler(
+                    servicer.GetDeviceRequest,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.DeviceLink.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetDeviceRequestResponse.SerializeToString,
+            ),
+            'AllowDevice': grpc.unary_unary_rpc_method_handler(
+                    servicer.AllowDevice,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.DeviceLink.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.AllowDeviceResponse.SerializeToString,
             ),
     }
     generic_handler = grpc.method_handlers_generic_handler(
@@ -742,6 +776,60 @@ class AuthService:
             '/cloudstorage.AuthService/EndAccessKey',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.EndAccessKeyRequest.SerializeToString,
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.EndAccessKeyResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def GetDeviceRequest(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.AuthService/GetDeviceRequest',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.DeviceLink.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetDeviceRequestResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def AllowDevice(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.AuthService/AllowDevice',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.DeviceLink.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.AllowDeviceResponse.FromString,
             options,
             channel_credentials,
             insecure,

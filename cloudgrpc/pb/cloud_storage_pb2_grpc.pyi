@@ -67,6 +67,10 @@ class AuthServiceStub:
     """Added: list the caller's access keys, the newest first."""
     EndAccessKey: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.EndAccessKeyRequest, _cloud_storage_pb2.EndAccessKeyResponse]
     """Added: end an access key, and the transfers that use it."""
+    GetDeviceRequest: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.DeviceLink, _cloud_storage_pb2.GetDeviceRequestResponse]
+    """Added: describe the sync app that asks to be allowed by this link."""
+    AllowDevice: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.DeviceLink, _cloud_storage_pb2.AllowDeviceResponse]
+    """Added: give that app an access key for the whole drive."""
 
 @_typing.type_check_only
 class AuthServiceAsyncStub(AuthServiceStub):
@@ -98,6 +102,10 @@ class AuthServiceAsyncStub(AuthServiceStub):
     """Added: list the caller's access keys, the newest first."""
     EndAccessKey: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.EndAccessKeyRequest, _cloud_storage_pb2.EndAccessKeyResponse]  # type: ignore[assignment]
     """Added: end an access key, and the transfers that use it."""
+    GetDeviceRequest: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.DeviceLink, _cloud_storage_pb2.GetDeviceRequestResponse]  # type: ignore[assignment]
+    """Added: describe the sync app that asks to be allowed by this link."""
+    AllowDevice: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.DeviceLink, _cloud_storage_pb2.AllowDeviceResponse]  # type: ignore[assignment]
+    """Added: give that app an access key for the whole drive."""
 
 class AuthServiceServicer(metaclass=_abc_1.ABCMeta):
     @_abc_1.abstractmethod
@@ -222,6 +230,22 @@ class AuthServiceServicer(metaclass=_abc_1.ABCMeta):
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.EndAccessKeyResponse, _abc.Awaitable[_cloud_storage_pb2.EndAccessKeyResponse]]:
         """Added: end an access key, and the transfers that use it."""
+
+    @_abc_1.abstractmethod
+    def GetDeviceRequest(
+        self,
+        request: _cloud_storage_pb2.DeviceLink,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.GetDeviceRequestResponse, _abc.Awaitable[_cloud_storage_pb2.GetDeviceRequestResponse]]:
+        """Added: describe the sync app that asks to be allowed by this link."""
+
+    @_abc_1.abstractmethod
+    def AllowDevice(
+        self,
+        request: _cloud_storage_pb2.DeviceLink,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.AllowDeviceResponse, _abc.Awaitable[_cloud_storage_pb2.AllowDeviceResponse]]:
+        """Added: give that app an access key for the whole drive."""
 
 def add_AuthServiceServicer_to_server(servicer: AuthServiceServicer, server: _typing.Union[_grpc.Server, _aio.Server]) -> None: ...
 

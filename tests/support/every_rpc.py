@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING, Any
 import grpc
 
 from cloudgrpc.chunks.base import checksum_of
+from cloudgrpc.core.accounts.device_links import DeviceLinks, DeviceRequest
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.grpc_user import CALL_S, User, upload_messages
@@ -254,6 +255,12 @@ def _nodes(make: Callable[[Person], Message]) -> Rpc:
     return Rpc(Needs.SECRET_OF_NODE, lambda person: [make(person)])
 
 
+def _device_link(person: Person) -> pb.DeviceLink:
+    links = DeviceLinks((person.cluster.data / "secrets" / "digest.key").read_text().strip())
+    request = DeviceRequest(secrets.token_hex(32), "a laptop", "", time.time_ns() // 1000)
+    return pb.DeviceLink(session_token=person.token, token=links.token(request))
+
+
 RPCS: dict[str, Rpc] = {
     "AuthService/SendOTP": Rpc(Needs.NOTHING, lambda person: [pb.SendOTPRequest(email=person.email)]),
     "AuthService/VerifyOTP": Rpc(Needs.NOTHING, lambda p: [pb.VerifyOTPRequest(email=p.email, otp="000000")]),
@@ -286,6 +293,8 @@ RPCS: dict[str, Rpc] = {
     "AuthService/EndAccessKey": _ones_own(
         lambda p: pb.EndAccessKeyRequest(session_token=p.token, key_id=p.access_key_id)
     ),
+    "AuthService/GetDeviceRequest": _session(_device_link),
+    "AuthService/AllowDevice": _session(_device_link),
     "FileService/UploadFile": Rpc(
         Needs.SESSION,
         lambda p: list(upload_messages(p.token, "new", CONTENT, folder=p.folder_id, request_id="new")),

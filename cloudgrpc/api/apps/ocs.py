@@ -4,12 +4,15 @@ from __future__ import annotations
 
 from functools import partial
 from typing import TYPE_CHECKING
+from urllib.parse import parse_qsl
 from xml.etree.ElementTree import Element, SubElement, tostring
 
+import msgspec
 from starlette.responses import JSONResponse, Response
 
+from cloudgrpc.api.http.http_calls import body_of
 from cloudgrpc.api.webdav import replies
-from cloudgrpc.errors import CrossSite
+from cloudgrpc.errors import CrossSite, InvalidField
 
 if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Mapping
@@ -24,6 +27,7 @@ if TYPE_CHECKING:
     OcsEndpoint = Callable[[Request, Caller], Awaitable[object]]
 
 PREFIX = "/ocs/v{version:int}.php"
+FORM_BYTES, FORM_S = 8 << 10, 30.0
 HEADERS = {name: value for name, value in replies.HEADERS.items() if name != "Content-Type"}
 
 
@@ -35,6 +39,23 @@ def route(keys: KeyCalls, verb: str, path: str, endpoint: OcsEndpoint, rpc: str)
 def answer(request: Request, data: object) -> Response:
     meta = {"status": "ok", "statuscode": 100 if request.path_params["version"] == 1 else 200, "message": "OK"}
     return _envelope(request, meta, data)
+
+
+async def fields_of(request: Request) -> dict[str, str]:
+    """Return the parameters in the query and in the body, which is a form or JSON. Raises: InvalidField."""
+    body = await body_of(request, FORM_BYTES, FORM_S)
+    if "json" not in request.headers.get("content-type", "") or not body:
+        return {**request.query_params, **dict(parse_qsl(body.decode(errors="replace"), keep_blank_values=True))}
+    try:
+        fields = msgspec.json.decode(body, type=dict[str, str | int | bool | None])
+    except (msgspec.DecodeError, UnicodeError) as error:
+        raise InvalidField(field="body", reason="must be a JSON object of texts and numbers") from error
+    return {**request.query_params, **{name: str(value) for name, value in fields.items() if value is not None}}
+
+
+def origin_of(request: Request, public_url: str) -> str:
+    """Return the address by which the app reaches this drive."""
+    return public_url.rstrip("/") or f"{request.scope['scheme']}://{request.headers.get('host', '')}"
 
 
 async def _respond(endpoint: OcsEndpoint, request: Request, caller: Caller) -> Response:

@@ -58,6 +58,7 @@ def build_app(
     *,
     site: SiteAdmin,
     new_account_bytes: int,
+    app_color: str = "",
     public_url: str = "",
     has_tls: bool = False,
     routes: Sequence[BaseRoute] = (),
@@ -65,7 +66,7 @@ def build_app(
     """Build the app.
 
     `servicers`: the objects that serve gRPC, by service. `public_url`: as in [web]. `has_tls`: browsers reach this
-    gateway by HTTPS only. `routes`: further ones, made by `HttpCalls.route`.
+    gateway by HTTPS only. `routes`: further ones, made by `HttpCalls.route`. `app_color`: "" without apps.
     """
     files = StaticFiles()
 
@@ -83,6 +84,7 @@ def build_app(
             "isSignedIn": bool(calls.cookie.token_in(request)),
             "newAccountBytes": str(new_account_bytes),
             "version": __version__,
+            "appColor": app_color,
             "site": branding.public_facts(await site.for_pages()),
         }
         response = files.index(facts)

@@ -11,6 +11,7 @@ PREFIX = "cgk_"  # lets people and scanners for secrets recognize a key
 KEY_BYTES = 16  # written as hexadecimal digits, which are safe in URLs and can be typed on a phone
 SESSION_TOKEN_LETTERS = 43
 NAME_LETTERS = 60
+FIRST_USE_US = 30 * 60 * 1_000_000  # for a device to be allowed, and again for it to use its key
 
 
 class KeyScope(Struct, frozen=True):
@@ -21,6 +22,7 @@ class KeyScope(Struct, frozen=True):
     is_confined: bool
     is_read_only: bool
     is_for_backups: bool = False
+    is_for_device: bool = False
 
 
 class KeyTerms(Struct, frozen=True):
@@ -31,6 +33,7 @@ class KeyTerms(Struct, frozen=True):
     is_read_only: bool = False
     until_at: int | None = None
     is_for_backups: bool = False  # what it deletes or replaces goes neither to the trash nor into an older version
+    is_for_device: bool = False  # for a sync app: it may also manage links, and ends unless it is used soon
 
 
 def is_access_key(token: str) -> bool:

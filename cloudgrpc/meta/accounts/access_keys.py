@@ -2,11 +2,22 @@
 
 from __future__ import annotations
 
+import itertools
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
+from msgspec.structs import replace
+
+from cloudgrpc.core.accounts.access_keys import FIRST_USE_US
 from cloudgrpc.core.units import minute, rfc3339
-from cloudgrpc.errors import AccessKeyTaken, AccessKeyUnknown, InvalidField, NoServiceAccount, TooManyAccessKeys
+from cloudgrpc.errors import (
+    AccessKeyTaken,
+    AccessKeyUnknown,
+    DeviceLinkEnded,
+    InvalidField,
+    NoServiceAccount,
+    TooManyAccessKeys,
+)
 from cloudgrpc.meta.accounts import users
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.events import events
@@ -31,6 +42,7 @@ class ListedKey:
     folder: str  # its present path; "" if it was deleted
     is_read_only: bool
     is_for_backups: bool
+    is_for_device: bool
     is_by_operator: bool
     state: str
     created_at: int
@@ -52,7 +64,11 @@ def create(user: str, terms: KeyTerms, digest: str, limits: Limits, **cause: Any
         raise NoServiceAccount(email=account.email)
     if terms.until_at is not None and terms.until_at <= now():
         raise InvalidField(field="until", reason="must be in the future")
+    AccessKey.delete().where(AccessKey.account == account_id, _is_lapsed()).execute()
     names = [key.name for key in _of(account_id)]
+    if terms.is_for_device:  # two phones of one model report the same name
+        numbered = (f"{terms.name} ({number})" for number in itertools.count(2))
+        terms = replace(terms, name=next(one for one in itertools.chain([terms.name], numbered) if one not in names))
     if terms.name in names:
         raise AccessKeyTaken(name=terms.name)
     if len(names) >= MAX_KEYS:
@@ -65,9 +81,10 @@ def create(user: str, terms: KeyTerms, digest: str, limits: Limits, **cause: Any
         folder_id=_folder_id(account, terms, limits),
         is_read_only=terms.is_read_only,
         is_for_backups=terms.is_for_backups,
+        is_for_device=terms.is_for_device,
         is_by_operator=is_by_operator,
         created_at=now(),
-        until_at=terms.until_at,
+        until_at=now() + FIRST_USE_US if terms.is_for_device else terms.until_at,
     )
     listed = _view(account, key)
     allowed = "read" if terms.is_read_only else "read and write"
@@ -83,6 +100,22 @@ def create(user: str, terms: KeyTerms, digest: str, limits: Limits, **cause: Any
         **cause,
     )
     return listed
+
+
+def create_once(account_id: str, terms: KeyTerms, digest: str, limits: Limits, **cause: Any) -> None:
+    """Create a key unless the account has it. Raises: DeviceLinkEnded if another account has it, as `create`."""
+    tree.lock([account_id])
+    key = AccessKey.get_or_none(AccessKey.digest == digest)
+    if key is None:
+        create(account_id, terms, digest, limits, **cause)
+    elif key.account_id != account_id:
+        raise DeviceLinkEnded
+
+
+def waiting_owner(digest: str) -> str:
+    """Return the address of the account with this key if it waits for the first use by its device, or else ""."""
+    query = Account.select(Account.email).join(AccessKey).where(AccessKey.digest == digest)
+    return str(query.where(AccessKey.is_for_device, AccessKey.until_at > now()).scalar() or "")
 
 
 def list_all(user: str) -> list[ListedKey]:
@@ -118,7 +151,13 @@ def _end(key: AccessKey, cause: dict[str, Any]) -> None:
 
 
 def _of(account_id: str) -> list[AccessKey]:
-    return list(AccessKey.select().where(AccessKey.account == account_id).order_by(AccessKey.created_at.desc()))
+    query = AccessKey.select().where(AccessKey.account == account_id, ~_is_lapsed())
+    return list(query.order_by(AccessKey.created_at.desc()))
+
+
+def _is_lapsed() -> Any:
+    """Return the condition for keys that no device has used in time."""
+    return AccessKey.is_for_device & AccessKey.until_at.is_null(False) & (AccessKey.until_at <= now())
 
 
 def _folder_id(account: Account, terms: KeyTerms, limits: Limits) -> str:
@@ -142,6 +181,7 @@ def _view(account: Account, key: AccessKey) -> ListedKey:
         folder=tree.visible_path(folder_id) if has_folder else "",
         is_read_only=key.is_read_only,
         is_for_backups=key.is_for_backups,
+        is_for_device=key.is_for_device,
         is_by_operator=key.is_by_operator,
         state=_state(account, key, has_folder=has_folder),
         created_at=key.created_at,

@@ -57,6 +57,7 @@ def person(account_id: str) -> Row:
                 "folder": key.folder,
                 "read_only": key.is_read_only,
                 "for_backups": key.is_for_backups,
+                "for_device": key.is_for_device,
                 "created_at": rfc3339(key.created_at),
                 "until": rfc3339(key.until_at),
                 "last_used_at": rfc3339(key.last_used_at),

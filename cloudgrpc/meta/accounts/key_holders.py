@@ -5,6 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
+from peewee import Case
+
 from cloudgrpc.core.accounts.access_keys import KeyScope
 from cloudgrpc.core.units import day, minute
 from cloudgrpc.errors import AccessKeyExpired, AccessKeyFolderGone, AccessKeyWrong, AccountClosed
@@ -26,6 +28,7 @@ class _KeyRow(AccountRow):
     folder_id: str
     is_read_only: bool
     is_for_backups: bool
+    is_for_device: bool
     until_at: int | None
 
 
@@ -43,8 +46,9 @@ def find_by_id(key_id: str) -> Caller:
 
 
 def touch(digest: str, visitor: Visitor) -> None:
-    """Record that the key was used now."""
-    use = AccessKey.update(last_used_at=now(), peer=visitor.host, client=visitor.client)
+    """Record that the key was used now. That of a device then no longer expires."""
+    until_at = Case(None, [(~AccessKey.is_for_device, AccessKey.until_at)])
+    use = AccessKey.update(last_used_at=now(), until_at=until_at, peer=visitor.host, client=visitor.client)
     use.where(AccessKey.digest == digest).execute()
 
 
@@ -69,7 +73,14 @@ def _holder(row: _KeyRow | None) -> Caller:
         session_expires_at=row.until_at,
         closes_at=None,
         read_at=moment,
-        key=KeyScope(row.key_id, row.name, bool(row.folder_id), bool(row.is_read_only), bool(row.is_for_backups)),
+        key=KeyScope(
+            row.key_id,
+            row.name,
+            bool(row.folder_id),
+            bool(row.is_read_only),
+            bool(row.is_for_backups),
+            bool(row.is_for_device),
+        ),
     )
 
 
@@ -80,6 +91,7 @@ def _holders() -> Any:
         AccessKey.folder_id,
         AccessKey.is_read_only,
         AccessKey.is_for_backups,
+        AccessKey.is_for_device,
         AccessKey.until_at,
         *ACCOUNT_COLUMNS,
     ).join(Account)

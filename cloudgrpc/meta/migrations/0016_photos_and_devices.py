@@ -46,6 +46,7 @@ STATEMENTS: list[str] = [
         lead_id TEXT NOT NULL, is_whole BOOLEAN NOT NULL, PRIMARY KEY (upload_id, first_slot))""",
     #
     # Signing in a device.
+    "ALTER TABLE access_key ADD COLUMN is_for_device BOOLEAN NOT NULL DEFAULT FALSE",
     #
     # The way to a node.
     #

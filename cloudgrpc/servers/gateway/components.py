@@ -11,6 +11,7 @@ import grpc
 from cloudgrpc.actions.accounts.access_keys import AccessKeys
 from cloudgrpc.actions.accounts.accounts import Accounts
 from cloudgrpc.actions.accounts.admin_keys import AdminKeys
+from cloudgrpc.actions.accounts.device_sign_in import DeviceSignIn
 from cloudgrpc.actions.accounts.notices import Notices
 from cloudgrpc.actions.accounts.own_account import OwnAccount
 from cloudgrpc.actions.accounts.rate_limiter import PeerLimiter
@@ -95,6 +96,7 @@ from cloudgrpc.api.grpc.services.storage import StorageService
 from cloudgrpc.api.grpc.services.upload import UploadService, add_upload_service
 from cloudgrpc.chunks.remote import RemoteStore
 from cloudgrpc.config import MIB
+from cloudgrpc.core.accounts.device_links import DeviceLinks
 from cloudgrpc.core.accounts.site import configured
 from cloudgrpc.core.files.link_secrets import LinkKey
 from cloudgrpc.meta.accounts.mail_budget import MailBudget
@@ -152,6 +154,7 @@ class GatewayComponents:
     history: History
     sharing: Sharing
     access_keys: AccessKeys
+    device_sign_in: DeviceSignIn
     links: Links
     visits: Visits
     searching: Searching
@@ -306,6 +309,7 @@ def build_components(
         versions=versions,
         history=History(database),
         sharing=sharing,
+        device_sign_in=DeviceSignIn(database, DeviceLinks(digest_key), accounts.key_digest, limits_of(config.drive)),
         access_keys=AccessKeys(database, accounts.key_digest, limits_of(config.drive)),
         links=Links(database, config.links, link_key, passwords, page),
         visits=Visits(database, link_key, passwords, uploads, is_enabled=config.links.enabled),
@@ -398,7 +402,7 @@ def build_services(components: GatewayComponents, config: Config) -> dict[str, A
         settings=config.drive,
     )
     return {
-        "AuthService": AuthService(accounts, components.care, components.access_keys),
+        "AuthService": AuthService(accounts, components.care, components.access_keys, components.device_sign_in),
         "FileService": files,
         "UploadService": UploadService(accounts, components.sessions, config.drive),
         "HistoryService": HistoryService(accounts, components.trash, components.versions, components.history),

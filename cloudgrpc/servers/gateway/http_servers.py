@@ -145,6 +145,7 @@ def _page_listener(
         people,
         site=components.site,
         new_account_bytes=config.drive.new_account_mb * MIB,
+        app_color=config.apps.color if config.apps.enabled else "",
         public_url=config.web.public_url,
         has_tls=is_secure,
         routes=[

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.core.accounts.access_keys import KeyTerms, check_key_name
 from cloudgrpc.core.files import paths
+from cloudgrpc.core.nodes.peers import VISITOR
 from cloudgrpc.core.units import micros_of, rfc3339
 from cloudgrpc.errors import InvalidField
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -16,6 +17,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.actions.accounts.access_keys import AccessKeys
     from cloudgrpc.actions.accounts.accounts import Accounts
+    from cloudgrpc.actions.accounts.device_sign_in import DeviceSignIn
     from cloudgrpc.meta.accounts.access_keys import ListedKey
 
     Context = grpc.aio.ServicerContext[Any, Any]
@@ -24,6 +26,7 @@ if TYPE_CHECKING:
 class AccessKeyCalls(AuthServiceServicer):
     _accounts: Accounts
     _access_keys: AccessKeys
+    _devices: DeviceSignIn
 
     async def AddAccessKey(self, request: pb.AddAccessKeyRequest, _context: Context) -> pb.AddAccessKeyResponse:
         caller = await self._accounts.caller(request.session_token)
@@ -40,6 +43,22 @@ class AccessKeyCalls(AuthServiceServicer):
         await self._access_keys.end(caller.account_id, request.key_id)
         return pb.EndAccessKeyResponse(success=True)
 
+    async def GetDeviceRequest(self, request: pb.DeviceLink, _context: Context) -> pb.GetDeviceRequestResponse:
+        await self._accounts.caller(request.session_token)
+        asked = await self._devices.read(request.token)
+        return pb.GetDeviceRequestResponse(
+            success=True,
+            name=asked.name,
+            peer=asked.peer,
+            asked_at=rfc3339(asked.asked_at),
+            is_same_peer=asked.peer == VISITOR.get().host,
+        )
+
+    async def AllowDevice(self, request: pb.DeviceLink, _context: Context) -> pb.AllowDeviceResponse:
+        caller = await self._accounts.caller(request.session_token)
+        await self._devices.allow(caller, await self._devices.read(request.token))
+        return pb.AllowDeviceResponse(success=True)
+
 
 def key_terms(options: pb.AccessKeyOptions) -> KeyTerms:
     """Check the options of a new key. Raises: InvalidField."""
@@ -48,8 +67,12 @@ def key_terms(options: pb.AccessKeyOptions) -> KeyTerms:
         paths.check_name(name, "folder")
     if options.read_only and options.for_backups:
         raise InvalidField(field="for_backups", reason="needs a key that can write")
+    if options.for_device and (folder or options.read_only or options.for_backups or options.until):
+        raise InvalidField(field="for_device", reason="excludes the other options")
     until_at = micros_of(options.until, "until") if options.until else None
-    return KeyTerms(check_key_name(options.name), folder, options.read_only, until_at, options.for_backups)
+    return KeyTerms(
+        check_key_name(options.name), folder, options.read_only, until_at, options.for_backups, options.for_device
+    )
 
 
 def key_info(key: ListedKey) -> pb.AccessKeyInfo:
@@ -59,6 +82,7 @@ def key_info(key: ListedKey) -> pb.AccessKeyInfo:
         folder=key.folder,
         read_only=key.is_read_only,
         for_backups=key.is_for_backups,
+        for_device=key.is_for_device,
         until=rfc3339(key.until_at),
         state=key.state,
         created_at=rfc3339(key.created_at),

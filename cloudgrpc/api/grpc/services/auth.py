@@ -17,13 +17,17 @@ if TYPE_CHECKING:
 
     from cloudgrpc.actions.accounts.access_keys import AccessKeys
     from cloudgrpc.actions.accounts.accounts import Accounts
+    from cloudgrpc.actions.accounts.device_sign_in import DeviceSignIn
     from cloudgrpc.actions.accounts.own_account import OwnAccount
 
     Context = grpc.aio.ServicerContext[Any, Any]
 
 
 class AuthService(AccessKeyCalls):
-    def __init__(self, accounts: Accounts, own_account: OwnAccount, access_keys: AccessKeys) -> None:
+    def __init__(
+        self, accounts: Accounts, own_account: OwnAccount, access_keys: AccessKeys, devices: DeviceSignIn
+    ) -> None:
+        self._devices = devices
         self._access_keys = access_keys
         self._accounts = accounts
         self._own_account = own_account

@@ -26,6 +26,7 @@ export const ROUTES: Record<string, Route> = {
   trash: { title: ["Trash", "Corbeille"], view: later("TrashPage"), icon: "trash", isRailOnly: true },
   storage: { title: ["Storage", "Espace"], view: later("StoragePage"), icon: "storage" },
   account: { title: ["Account", "Compte"], view: later("AccountPage"), icon: "person" },
+  connect: { title: ["Connect a device", "Connecter un appareil"], view: later("ConnectPage") },
   search: { title: ["Results", "Résultats"], view: SearchPage },
   preview: { title: ["Details", "Détails"], view: PreviewPage, frame: "none" },
   buy: { title: ["Buy storage", "Acheter de l’espace"], view: later("BuyPage"), frame: "purchase" },

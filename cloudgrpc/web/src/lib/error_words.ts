@@ -16,6 +16,7 @@ export const frenchErrors: Record<string, string> = {
   payment_open: "{user} a un paiement en cours, de l’argent peut donc encore arriver.",
   access_key_taken: "Une clé nommée {name} existe déjà.",
   access_key_unknown: "Cette clé n’existe plus.",
+  device_link_ended: "Ce lien de connexion ne fonctionne plus.",
   too_many_access_keys: "Le compte a déjà {most} clés, ce qui est la limite.",
   no_service_account: "Une personne s’est connectée avec {email}. Elle seule peut créer ses clés.",
   email_taken: "Un compte existe déjà avec l’adresse {email}.",

@@ -152,6 +152,7 @@ export interface AccessKeyOptions {
   readOnly?: boolean;
   until?: string;
   forBackups?: boolean;
+  forDevice?: boolean;
 }
 
 export interface AddAccessKeyResponse {
@@ -173,6 +174,7 @@ export interface AccessKeyInfo {
   client?: string;
   byOperator?: boolean;
   forBackups?: boolean;
+  forDevice?: boolean;
 }
 
 export type ListAccessKeysRequest = object;
@@ -187,6 +189,22 @@ export interface EndAccessKeyRequest {
 }
 
 export interface EndAccessKeyResponse {
+  success?: boolean;
+}
+
+export interface DeviceLink {
+  token?: string;
+}
+
+export interface GetDeviceRequestResponse {
+  success?: boolean;
+  name?: string;
+  peer?: string;
+  askedAt?: string;
+  isSamePeer?: boolean;
+}
+
+export interface AllowDeviceResponse {
   success?: boolean;
 }
 
@@ -1791,6 +1809,8 @@ export interface Requests {
   "AuthService/AddAccessKey": AddAccessKeyRequest;
   "AuthService/ListAccessKeys": ListAccessKeysRequest;
   "AuthService/EndAccessKey": EndAccessKeyRequest;
+  "AuthService/GetDeviceRequest": DeviceLink;
+  "AuthService/AllowDevice": DeviceLink;
   "FileService/ListFiles": ListFilesRequest;
   "FileService/DeleteFile": DeleteFileRequest;
   "FileService/GetFileMetadata": FileMetadataRequest;
@@ -1858,6 +1878,8 @@ export interface Answers {
   "AuthService/AddAccessKey": AddAccessKeyResponse;
   "AuthService/ListAccessKeys": ListAccessKeysResponse;
   "AuthService/EndAccessKey": EndAccessKeyResponse;
+  "AuthService/GetDeviceRequest": GetDeviceRequestResponse;
+  "AuthService/AllowDevice": AllowDeviceResponse;
   "FileService/ListFiles": ListFilesResponse;
   "FileService/DeleteFile": DeleteFileResponse;
   "FileService/GetFileMetadata": FileMetadataResponse;

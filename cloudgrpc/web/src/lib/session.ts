@@ -14,6 +14,8 @@ interface Start {
   isSignedIn?: boolean;
   newAccountBytes?: string;
   version?: string;
+  /** The colour of the sync apps, or "" if they are turned off. */
+  appColor?: string;
   site?: { name: string; logo: string; text: string; termsUrl: string; join: string };
 }
 

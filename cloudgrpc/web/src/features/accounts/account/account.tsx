@@ -6,11 +6,14 @@ import { errorText } from "../../../lib/errors.ts";
 import { day, when } from "../../../lib/format.ts";
 import { choose, type Language, language } from "../../../lib/language.ts";
 import { useLoaded } from "../../../lib/loading.ts";
-import { account, refreshAccount, signOut } from "../../../lib/session.ts";
+import { withoutMarks } from "../../../lib/marks.ts";
+import type { AccessKeyInfo } from "../../../lib/rpc_types.ts";
+import { account, refreshAccount, signOut, start } from "../../../lib/session.ts";
 import { Shown } from "../../../ui/answers.tsx";
 import { Terms } from "../../../ui/brand.tsx";
 import { openDialog, toast } from "../../../ui/dialogs.tsx";
 import { submitted, useWork } from "../../../ui/forms.ts";
+import { Link } from "../../../ui/link.tsx";
 import { Icon } from "../../../ui/parts.tsx";
 import { follow } from "../../files/index.ts";
 import { ReopenButton } from "../closed.tsx";
@@ -33,7 +36,7 @@ export function AccountPage(): JSX.Element {
       <section>
         <div>
           <h2>{t("Devices")}</h2>
-          <p class="hint">{t("Signed out automatically after 30 days without use.")}</p>
+          <p class="hint">{t("Browsers are signed out automatically after 30 days without use.")}</p>
         </div>
         <Devices key={`${email} ${closesAt}`} />
       </section>
@@ -115,37 +118,58 @@ function Person(): JSX.Element {
   );
 }
 
-type Session = NonNullable<Answers["AuthService/ListSessions"]["sessions"]>[number];
+/** A session, or the key of a sync app. */
+type Connected = NonNullable<Answers["AuthService/ListSessions"]["sessions"]>[number] & AccessKeyInfo;
 
 function Devices(): JSX.Element {
-  const sessions = useLoaded(async () => (await call("AuthService/ListSessions", {})).sessions ?? []);
+  const isOpen = !account.value?.closesAt;
+  const devices = useLoaded(async (): Promise<Connected[]> => {
+    const [{ sessions = [] }, keys = []] = await Promise.all([
+      call("AuthService/ListSessions", {}),
+      isOpen ? call("AuthService/ListAccessKeys", {}).then(({ keys }) => keys) : [],
+    ]);
+    return [...sessions, ...keys.filter((key) => key.forDevice)];
+  });
   const work = useWork();
-  const end = (which: { sessionId: string } | { others: true }) =>
+  const end = (which: { sessionId: string } | { others: true } | undefined, apps: Connected[] = []) =>
     work.run(async () => {
-      const { ended = 0 } = await call("AuthService/EndSession", which);
-      await sessions.reload();
-      toast(t("{n} devices were signed out.", { n: ended }));
+      const { ended = 0 } = which ? await call("AuthService/EndSession", which) : {};
+      for (const { keyId } of apps) await call("AuthService/EndAccessKey", { keyId });
+      await devices.reload();
+      toast(t("{n} devices were signed out.", { n: ended + apps.length }));
     });
+  const endOne = (one: Connected) =>
+    one.isCurrent ? signOut() : one.keyId ? end(undefined, [one]) : end({ sessionId: one.sessionId ?? "" });
   return (
-    <Shown of={sessions}>
+    <Shown of={devices}>
       {(all) => (
         <>
-          <ul class="items">
-            {inOrder(all).map((session) => (
+          <ul class="items devices">
+            {inOrder(all).map((one) => (
               <Device
-                key={session.sessionId}
-                session={session}
-                end={() => session.isCurrent ? signOut() : end({ sessionId: session.sessionId ?? "" })}
+                key={one.sessionId ?? one.keyId}
+                device={one}
+                end={() => endOne(one)}
               />
             ))}
           </ul>
-          {all.length > 2 && (
-            <div class="buttons">
-              <button type="button" class="button" onClick={() => end({ others: true })}>
+          <div class="buttons">
+            {start.appColor && isOpen && (
+              <Link class="button" href="/connect">
+                <Icon name="plus" />
+                {t("Connect a device")}
+              </Link>
+            )}
+            {all.length > 2 && (
+              <button
+                type="button"
+                class="button"
+                onClick={() => end({ others: true }, all.filter((one) => one.keyId))}
+              >
                 {t("Sign out all other devices")}
               </button>
-            </div>
-          )}
+            )}
+          </div>
           {!!work.error && <p class="error" role="alert">{errorText(work.error)}</p>}
         </>
       )}
@@ -154,20 +178,22 @@ function Devices(): JSX.Element {
 }
 
 /** This device first, then by last use. */
-function inOrder(sessions: Session[]): Session[] {
-  const rank = (each: Session) => each.isCurrent ? Infinity : Date.parse(each.lastUsedAt ?? "");
-  return [...sessions].sort((a, b) => rank(b) - rank(a));
+function inOrder(devices: Connected[]): Connected[] {
+  const rank = (each: Connected) => each.isCurrent ? Infinity : Date.parse(each.lastUsedAt ?? each.createdAt ?? "");
+  return [...devices].sort((a, b) => rank(b) - rank(a));
 }
 
-function Device({ session, end }: { session: Session; end: () => void }): JSX.Element {
-  const name = deviceName(session.client);
+function Device({ device, end }: { device: Connected; end: () => void }): JSX.Element {
+  const name = device.keyId ? withoutMarks(device.name ?? "") : deviceName(device.client);
+  const use = device.lastUsedAt ? t("Last used {when}", { when: when(device.lastUsedAt) }) : t("Not connected yet");
   return (
     <li>
-      <Icon name={isPhone(session.client) ? "phone" : "laptop"} />
+      <Icon name={isPhone(device.client ?? name) ? "phone" : "laptop"} />
       <div>
         <b>{name}</b>
         <small>
-          {session.isCurrent ? t("This device") : t("Last used {when}", { when: when(session.lastUsedAt) })}
+          {device.keyId && `${t("App")} · `}
+          {device.isCurrent ? t("This device") : use}
         </small>
       </div>
       <button type="button" class="button plain" aria-label={`${t("Sign out")}: ${name}`} onClick={end}>

@@ -28,5 +28,5 @@ export function deviceName(client = ""): string {
 }
 
 export function isPhone(client = ""): boolean {
-  return /Android|iPhone|iPad|Mobile/.test(client);
+  return /Android|iOS|iPhone|iPad|Mobile/.test(client);
 }

@@ -6,7 +6,11 @@ export const t = translator(outer, {
   "This device": "Cet appareil",
   "Last used {when}": "Dernière utilisation : {when}",
   "Language": "Langue",
-  "Signed out automatically after 30 days without use.": "Déconnectés d’eux-mêmes après 30 jours sans utilisation.",
+  "Browsers are signed out automatically after 30 days without use.":
+    "Les navigateurs sont déconnectés après 30 jours sans utilisation.",
+  "Connect a device": "Connecter un appareil",
+  "App": "Application",
+  "Not connected yet": "Pas encore connecté",
   "Your data": "Vos données",
   "Close the account": "Fermer le compte",
   "Close the account?": "Fermer le compte ?",

@@ -20,7 +20,7 @@ export function Connecting(): JSX.Element {
   const address = `${location.origin}/dav/`;
   return (
     <details class="connecting">
-      <summary>{t("Connect a computer or phone")}</summary>
+      <summary>{t("Open the drive in a file manager")}</summary>
       <Option label={t("System")}>
         {(id) => (
           <select

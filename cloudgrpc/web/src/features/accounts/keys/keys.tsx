@@ -36,7 +36,9 @@ export function AccessKeys(): JSX.Element {
         <h2>{t("Access keys")}</h2>
         <p class="hint">{t("A key lets a file manager or a backup program use your files, but not your account.")}</p>
       </div>
-      <Shown of={listed}>{({ keys }) => <KeyList keys={keys} button={button} />}</Shown>
+      <Shown of={listed}>
+        {({ keys }) => <KeyList keys={keys?.filter((key) => !key.forDevice)} button={button} />}
+      </Shown>
       <div class="buttons">
         <button
           type="button"

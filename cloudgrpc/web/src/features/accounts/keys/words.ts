@@ -34,7 +34,7 @@ export const t = translator(outer, {
   "End the key {name}?": "Révoquer la clé {name} ?",
   "Programs that use it stop at once. The files stay.":
     "Les programmes qui l’utilisent s’arrêtent aussitôt. Les fichiers restent.",
-  "Connect a computer or phone": "Connecter un ordinateur ou un téléphone",
+  "Open the drive in a file manager": "Ouvrir vos fichiers dans un gestionnaire de fichiers",
   "System": "Système",
   "In File Explorer, right-click This PC and choose Map network drive.":
     "Dans l’Explorateur de fichiers, faites un clic droit sur Ce PC, puis Connecter un lecteur réseau.",

@@ -1,0 +1,61 @@
+"""Let an app get an access key without ever seeing a sign-in code.
+
+The app gets a secret and a link. The link carries the digest of a key that only the secret yields. Its owner allows the
+device in the page, which stores that digest as a key. Until then nothing is stored, so any gateway can take any step.
+"""
+
+from __future__ import annotations
+
+import secrets
+from typing import TYPE_CHECKING
+
+from cloudgrpc.core.accounts.access_keys import NAME_LETTERS, KeyTerms
+from cloudgrpc.core.accounts.device_links import DeviceLinks, DeviceRequest
+from cloudgrpc.core.nodes.peers import VISITOR
+from cloudgrpc.meta.accounts import access_keys
+from cloudgrpc.meta.db import now
+from cloudgrpc.text.letters import is_one_line
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.meta.db import Database
+    from cloudgrpc.meta.files.tree import Limits
+
+SECRET_BYTES = 32
+UNNAMED = "App"
+
+
+class DeviceSignIn:
+    """`digest`: the keyed digest under which access keys are stored."""
+
+    def __init__(self, database: Database, links: DeviceLinks, digest: Callable[[str], str], limits: Limits) -> None:
+        self._db = database
+        self._links = links
+        self._digest = digest
+        self._limits = limits
+
+    async def begin(self, name: str) -> tuple[str, str]:
+        """Return the app's secret, and the token for the link."""
+        secret, name = secrets.token_hex(SECRET_BYTES), "".join(filter(is_one_line, name))[:NAME_LETTERS].strip()
+        digest = self._digest(self._links.access_key(secret))
+        request = DeviceRequest(digest, name or UNNAMED, VISITOR.get().host, await self._db.look(now))
+        return secret, self._links.token(request)
+
+    async def read(self, token: str) -> DeviceRequest:
+        """Return what the token of a link asks for. Raises: DeviceLinkEnded."""
+        return self._links.read(token, await self._db.look(now))
+
+    async def allow(self, caller: Caller, request: DeviceRequest) -> None:
+        """Give the device its key. A repeated call changes nothing. Raises: DeviceLinkEnded, TooManyAccessKeys."""
+        terms, visitor = KeyTerms(request.name, is_for_device=True), VISITOR.get()
+        await self._db.run(
+            access_keys.create_once, caller.account_id, terms, request.key_digest, self._limits, visitor=visitor
+        )
+
+    async def collect(self, secret: str) -> tuple[str, str] | None:
+        """Return the account's address and the key, from when the device is allowed until it has used the key."""
+        key = self._links.access_key(secret)
+        email = await self._db.look(access_keys.waiting_owner, self._digest(key))
+        return (email, key) if email else None

@@ -1,0 +1,79 @@
+/** The QR code that signs a phone in. It holds a key, so it is only made on request. */
+import type { JSX } from "preact";
+import { useEffect, useState } from "preact/hooks";
+import { call } from "../../../lib/api.ts";
+import { account } from "../../../lib/session.ts";
+import { useWork } from "../../../ui/forms.ts";
+import { FieldError, Icon } from "../../../ui/parts.tsx";
+import { t } from "./words.ts";
+
+const LOOK_MS = 3000;
+const MARGIN = 4; // in squares, as the standard asks
+
+interface Code {
+  keyId: string;
+  path: string;
+  size: number;
+  /** Opens the app on this very phone. */
+  link: string;
+}
+
+async function newCode(name: string): Promise<Code> {
+  const { qrPath }: typeof import("./qr.ts") = await import(new URL("/static/qr.js", location.href).href);
+  const { key, info } = await call("AuthService/AddAccessKey", { options: { name, forDevice: true } });
+  // The app for iOS expects this order. That for Android would read the + of an e-mail address as a space.
+  const link = `nc://login/user:${account.value?.userId}&password:${key}&server:${location.origin}`;
+  return { keyId: info?.keyId ?? "", link, ...qrPath(link) };
+}
+
+/** `name`: of the device in the account's list. */
+export function PhoneCode({ name }: { name: string }): JSX.Element {
+  const [code, setCode] = useState<Code | undefined>(undefined);
+  const [isUsed, setUsed] = useState(false);
+  const work = useWork();
+  useEffect(() => {
+    if (!code) return;
+    const look = async () => {
+      const { keys } = await call("AuthService/ListAccessKeys", {});
+      const key = keys?.find(({ keyId }) => keyId === code.keyId);
+      if (key && !key.lastUsedAt) return;
+      setUsed(!!key);
+      setCode(undefined);
+    };
+    const timer = setInterval(() => document.hidden || look().catch(() => {}), LOOK_MS);
+    return () => clearInterval(timer);
+  }, [code]);
+  if (isUsed) {
+    return (
+      <div class="note" role="status">
+        <Icon name="check" />
+        <p>{t("The phone is connected.")}</p>
+      </div>
+    );
+  }
+  if (!code) {
+    return (
+      <div class="buttons">
+        <button
+          type="button"
+          class="button"
+          aria-disabled={work.isBusy}
+          onClick={() => work.run(async () => setCode(await newCode(name)))}
+        >
+          {t("Show a QR code")}
+        </button>
+        <FieldError id="qr-error" error={work.error} />
+      </div>
+    );
+  }
+  const side = code.size + 2 * MARGIN;
+  return (
+    <>
+      <svg class="qr" role="img" aria-label={t("QR code")} viewBox={`${-MARGIN} ${-MARGIN} ${side} ${side}`}>
+        <path d={code.path} />
+      </svg>
+      <p class="hint">{t("Whoever scans this code gets your files. Unused, it ends after 30 minutes.")}</p>
+      {navigator.userAgent.includes("Android") && <a href={code.link}>{t("Open the app on this phone")}</a>}
+    </>
+  );
+}

@@ -1,0 +1,53 @@
+"""Connecting a sync app in the page."""
+
+from __future__ import annotations
+
+import re
+
+import pytest
+from playwright.sync_api import expect
+
+from support.clients.app_client import App
+
+pytestmark = pytest.mark.slow
+
+
+def test_a_person_signs_in_allows_a_computer_and_signs_it_out_again(visit, user):
+    app = App(user)
+    app.key = ""
+    begun = app.send("POST", "/index.php/login/v2", 200, User_Agent="<b>laptop (Desktop Client - Linux)").json()
+    tab = visit(user.cluster, begun["login"], "desktop", "fr")
+    tab.field("E-mail address").fill(user.email)
+    tab.enter_code(user.email, lambda: tab.press("Send me a code"))
+    tab.sees("Did somebody send you this link? Then refuse: they would get your files.")
+    expect(tab.page.locator(".devices")).to_contain_text("<b>laptop")
+    tab.is_accessible()
+    app.send("POST", "/index.php/login/v2/poll", 404, begun["poll"])
+    tab.press("Allow")
+    tab.sees("The device is allowed")
+    app.key = app.send("POST", "/index.php/login/v2/poll", 200, begun["poll"]).json()["appPassword"]
+    app("PUT", "/a", 201, b"a")
+
+    tab.press("Devices", "link")
+    device = tab.page.locator(".devices li", has_text="<b>laptop")
+    expect(device).to_contain_text(tab.say("Last used {when}", when=""))
+    device.get_by_role("button").click()
+    expect(device).to_have_count(0)
+    app("GET", "/a", 401)
+
+    tab.page.goto(begun["login"] + "0")
+    tab.sees("Start signing in again in the app.")
+
+
+def test_a_phone_signs_in_by_the_qr_code(visit, user):
+    app = App(user)
+    tab = visit(user, "/account", "phone", user_agent="Mozilla/5.0 (Linux; Android 13) Chrome/120 Mobile")
+    tab.press("Connect a device", "link")
+    expect(tab.field("Address of the server")).to_have_value(app.origin)
+    tab.press("Show a QR code")
+    link = tab.page.get_by_role("link", name="Open the app on this phone").get_attribute("href")
+    tab.is_accessible()
+    (app.key,) = re.findall(f"^nc://login/user:{app.user_id}&password:(.*)&server:{app.origin}$", link)
+    app("PROPFIND", "/", 207, Depth="1")
+    tab.sees("The phone is connected.")
+    expect(tab.page.locator(".qr")).to_have_count(0)
