@@ -53,6 +53,7 @@ ABOUT = {
 }
 SERVERS = (("gateway",), ("node",), ("demo-cluster",), ("pay", "sandbox"))
 VIEWS = ("status", "users", "nodes", "payments", "events", "monitor")  # `admin status` means `admin --status`
+DECODER = "decode-previews"  # the gateway starts this role, and no help shows it
 SANDBOX = "cloudgrpc.servers.demo.campay_sandbox"
 # Subcommands of `admin` that open the database directly, without a gateway, and their modules.
 ON_DATABASE = {
@@ -82,6 +83,9 @@ def main(argv: Sequence[str] | None = None) -> NoReturn:
     gc.disable()
     try:
         executable.settle_in()
+        if sys.argv[1:] == [DECODER]:  # before any settings are read, because they hold secrets
+            _resume_collection()
+            sys.exit(importlib.import_module("cloudgrpc.decoder.worker").run())
         sys.exit(_run_with_streams(sys.argv[1:] if argv is None else argv))
     except KeyboardInterrupt:  # Ctrl-C before the role started
         sys.exit(Exit.INTERRUPTED)

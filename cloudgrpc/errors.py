@@ -1350,6 +1350,18 @@ class CopiesUnreachable(Unavailable):
     hint = "Try again when the nodes are back. No data is lost."
 
 
+class PreviewPending(Unavailable):
+    code = "preview_pending"
+    words = "The preview of {name} is not ready yet."
+    hint = "Try again in a moment."
+
+
+class DecoderUnavailable(Unavailable):
+    code = "decoder_unavailable"
+    words = "Previews cannot be made now: {reason}."
+    hint = "Try again later. Operators: cloudgrpc doctor"
+
+
 class MailFailed(Unavailable):
     code = "mail_failed"
     words = "The code could not be mailed to {email}."

@@ -248,6 +248,14 @@ class Apps(Struct, frozen=True, forbid_unknown_fields=True):
     version: Annotated[int, Meta(ge=20, le=99)] = 32
 
 
+class Previews(Struct, frozen=True, forbid_unknown_fields=True):
+    """Thumbnails and previews of pictures, videos and PDFs."""
+
+    enabled: bool = True
+    background_workers: Annotated[int, Meta(ge=0, le=32)] = 1
+    background_mib_s: MibPerSecond = 32
+
+
 class Links(Struct, frozen=True, forbid_unknown_fields=True):
     """Public links, and the mails about sharing."""
 
@@ -333,6 +341,7 @@ class Config(Struct, frozen=True, forbid_unknown_fields=True):
     http: Http = Http()
     web: Web = Web()
     apps: Apps = Apps()
+    previews: Previews = Previews()
     links: Links = Links()
     site: Site = Site()
     admin: Admin = Admin()

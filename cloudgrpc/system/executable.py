@@ -100,6 +100,23 @@ def loader_of(folder: Path) -> int | None:
     return int(found[1], 16) if found else None
 
 
+def own_command(*words: str) -> list[str]:
+    """Return the command line that starts this program with other arguments."""
+    if getattr(sys, "frozen", False):
+        return [sys.executable, *words]
+    return [sys.executable, "-m", "cloudgrpc", *words]
+
+
+def own_environment() -> dict[str, str]:
+    """Return the environment variables that `own_command` needs to find its code. None of them is a secret."""
+    names = ("_PYI_", UNPACKED_AT, "PYTHON", LIBRARIES, "TMPDIR")
+    kept = {name: value for name, value in os.environ.items() if name.startswith(names)}
+    if getattr(sys, "frozen", False):
+        return kept | library_path()
+    folders = [str(Path(__file__).parents[2]), os.environ.get("PYTHONPATH", "")]
+    return kept | {"PYTHONPATH": os.pathsep.join(filter(None, folders))}
+
+
 def library_path() -> dict[str, str]:
     """Return the environment variable that tells child processes of this program where the bundled libraries are.
 

@@ -2,28 +2,35 @@
 
 from __future__ import annotations
 
+import asyncio
+import itertools
 from typing import TYPE_CHECKING
 
-from cloudgrpc.errors import InvalidField, Missing
+from cloudgrpc.core.photos.media import SIGNATURE
+from cloudgrpc.errors import DataLost, InvalidField, Missing, PreviewPending
 from cloudgrpc.meta.photos import previews, thumbnails
 
 if TYPE_CHECKING:
+    from cloudgrpc.actions.photos.scheduling import Scheduler
     from cloudgrpc.actions.transfers.downloads import Downloads
     from cloudgrpc.core.photos.media import Size
     from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.files.files import File
+    from cloudgrpc.meta.files.files import File, Piece
     from cloudgrpc.meta.files.tree import Person
 
 MAX_SENT_BYTES = 32 << 10  # of a thumbnail that a client sends
-SIGNATURE = b"\xff\xd8\xff"
+PATIENCE_S = 25.0  # proxies give up after 30 s
+LOOK_S = 0.05
 
 
 class Previews:
-    """A thumbnail is a square of up to 256 pixels from the middle. A preview is the whole, in up to 1,440 pixels."""
+    """A thumbnail is a square of up to 256 pixels from the middle. A preview is the whole, in up to 1.5 megapixels."""
 
-    def __init__(self, database: Database, downloads: Downloads) -> None:
+    def __init__(self, database: Database, downloads: Downloads, scheduler: Scheduler) -> None:
         self._db = database
         self._downloads = downloads
+        self._scheduler = scheduler
+        self._examined_id = ""  # the chunk after which the search for lost pictures continues
 
     async def read(self, person: Person, file_id: str, version: int, size: Size) -> bytes:
         """Do as `of` for a version, also in the person's trash; 0 is the newest. Raises: also VersionUnknown."""
@@ -32,15 +39,38 @@ class Previews:
     async def of(self, file: File, size: Size) -> bytes:
         """Return a picture of a file whose access the caller has checked. One that is waiting is made now.
 
-        Raises: Missing if the file has none, CopiesUnreachable.
+        Raises: Missing if the file has none, PreviewPending, and why one cannot be read or made now.
         """
-        found = await self._db.read(previews.find, file.version_id, size)
-        if found is None:
-            raise Missing(what=f"A {size} of {file.name}")
-        return found if isinstance(found, bytes) else await self._downloads.piece(file.name, found)
+        try:
+            async with asyncio.timeout(PATIENCE_S):
+                for tries in itertools.count():
+                    found = await self._db.read(previews.find, file.version_id, size)
+                    if found.picture and (picture := await self._fetch(file, found.picture)):
+                        return picture
+                    if not (self._scheduler.is_enabled and (found.is_waiting or found.picture)):
+                        break
+                    await asyncio.sleep(min(tries * LOOK_S, 1))  # the backlog or another gateway is making it
+                    await self._scheduler.make_now(found.owner_id, file.version_id)
+        except TimeoutError:
+            raise PreviewPending(name=file.name) from None
+        raise Missing(what=f"A {size} of {file.name}")
+
+    async def replace_lost(self) -> None:
+        """Examine the next stored pictures, and have those made again that have no good copy."""
+        lost, self._examined_id = await self._db.read(previews.lost, self._examined_id)
+        for version_id in lost:
+            await self._db.run(previews.discard, version_id)
 
     async def store_thumbnail(self, person: Person, file_id: str, version: int, picture: bytes) -> None:
         """Store a client's thumbnail of a version; 0 is the newest. Raises: see `thumbnails.store`."""
         if not picture.startswith(SIGNATURE):
             raise InvalidField(field="body", reason="must be a JPEG picture")
         await self._db.run(thumbnails.store, person, file_id, version, picture)
+
+    async def _fetch(self, file: File, picture: Piece | bytes) -> bytes | None:
+        """Return the picture, or None if it is lost and now waits to be made again."""
+        try:
+            return picture if isinstance(picture, bytes) else await self._downloads.piece(file.name, picture)
+        except DataLost:
+            await self._db.run(previews.discard, file.version_id)
+            return None

@@ -5,12 +5,20 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Literal
 
+from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, chunk_count
+
 Size = Literal["thumbnail", "preview"]
 
 MIME_TYPE = "image/jpeg"  # of thumbnails and previews; browsers, apps and messengers all show it
+SIGNATURE = b"\xff\xd8\xff"
 # Thumbnail and preview are chunks of their version, at these positions before its content. So they are repaired,
 # copied, encrypted and collected with it.
 POSITIONS: dict[Size, int] = {"thumbnail": -1, "preview": -2}
+THUMBNAIL_BYTES = 9_000  # a phone's screen of 32 tiles stays under 300 kB
+PREVIEW_BYTES = 150_000
+MIN_BUDGET_BYTES = 4_096  # a block of a disk
+# How many chunks are read from the beginning and from the end of a file. A video's index is at one of them.
+CHUNKS_READ = {"picture": (15, 1), "pdf": (12, 4), "video": (2, 3)}
 
 ENDINGS = {
     **dict.fromkeys(("jpg", "jpeg", "png", "gif", "webp", "avif", "heic", "heif", "bmp", "tif", "tiff"), "picture"),
@@ -46,3 +54,19 @@ def kind_of(name: str, mime_type: str) -> str:
         return kind
     _, dot, ending = name.rpartition(".")
     return ENDINGS.get(ending.lower(), "") if dot else ""
+
+
+def budgets(size_bytes: int) -> tuple[int, int]:
+    """Return the bytes that thumbnail and preview may have. No quota counts them, so their file's size does."""
+    total = max(size_bytes, MIN_BUDGET_BYTES)
+    thumbnail = min(THUMBNAIL_BYTES, total // 2)
+    return thumbnail, min(PREVIEW_BYTES, total - thumbnail)
+
+
+def parts(kind: str, size_bytes: int) -> list[tuple[int, int]]:
+    """Return offset and length of the parts of a file that its decoder gets."""
+    first, last = CHUNKS_READ[kind]
+    tail = (chunk_count(size_bytes) - last) * CHUNK_BYTES
+    if tail <= first * CHUNK_BYTES:
+        return [(0, size_bytes)]
+    return [(0, first * CHUNK_BYTES), (tail, size_bytes - tail)]

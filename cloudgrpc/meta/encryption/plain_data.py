@@ -216,9 +216,9 @@ def chunks(after: str, limit: int) -> Page:
     )
 
 
-def plan(chunk_id: str, length: int) -> None:
+def plan(chunk_id: str, length: int, *, is_sealed: bool = True) -> None:
     """Record a new chunk before it is sent to nodes, so that garbage collection finds it after a crash."""
-    _PLAN.run(chunk_id=chunk_id, length=length, now=now())
+    _PLAN.run(chunk_id=chunk_id, length=length, now=now(), is_sealed=is_sealed)
 
 
 def swap(plain: Plain, sealed: Sealed, copies: Copies, grace_us: int) -> bool:
@@ -242,7 +242,7 @@ def swap(plain: Plain, sealed: Sealed, copies: Copies, grace_us: int) -> bool:
     was_sealed, unreferenced_at = locked_chunks.get(plain.chunk_id, (True, None))
     if planned_at is None:
         return False
-    stored = _note_stored(sealed)
+    stored = note_stored(sealed)
     if was_sealed or unreferenced_at is not None or now() - planned_at >= grace_us:
         return False
     (readable,) = _READABLE.one(chunk_id=plain.chunk_id)
@@ -311,7 +311,7 @@ def _holders(chunk_ids: Sequence[str]) -> dict[str, tuple[str, ...]]:
     return found
 
 
-def _note_stored(sealed: Sealed) -> int:
+def note_stored(sealed: Sealed) -> int:
     """Record the copies of a new chunk, and return how many there are.
 
     Copies on removed nodes, and copies that the node was told to delete, are left out.
@@ -398,7 +398,7 @@ _PLAN = Prepared(
         checksum="",
         created_at=blank("now"),
         unreferenced_at=blank("now"),
-        is_sealed=True,
+        is_sealed=blank("is_sealed"),
     )
 )
 _NAMED = Prepared(

@@ -11,7 +11,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.meta.db import locked, now
-from cloudgrpc.meta.models import Chunk, Entry, Extent, Version
+from cloudgrpc.meta.models import IS_CONTENT, Chunk, Entry, Extent, Version
 from cloudgrpc.meta.prepared import Prepared, blank, some, spread
 
 if TYPE_CHECKING:
@@ -41,6 +41,12 @@ def sweep_for_copy(owner_id: str, rows: int) -> None:
     """Delete about as many rows of a drive as a copy adds. Upkeep is slower than a loop that copies and deletes."""
     while rows > 0 and (handled := sweep(min(rows, MAX_ROWS), owner_id)):
         rows -= handled
+
+
+def release_previews(version_id: str) -> None:
+    """Delete the extents of a version that are not its content. The caller must have locked its drive."""
+    extents = list(_extents().where(Extent.version == version_id, ~IS_CONTENT).tuples())
+    _let_go(extents, partial(_delete_each, extents))
 
 
 def _first(query: Prepared, ids: Sequence[str], limit: int) -> list[Any]:
@@ -120,6 +126,10 @@ def _delete_empty(folders: Sequence[str]) -> int:
     return _run(_DELETE_ENTRIES, [folder_id for folder_id in folders if folder_id not in full])
 
 
+def _extents() -> Any:
+    return Extent.select(Extent.version, Extent.position, Extent.chunk, Entry.account).join(Version).join(Entry)
+
+
 def _one_extent() -> Any:
     return (Extent.version == blank("version_id")) & (Extent.position == blank("position"))
 
@@ -141,15 +151,7 @@ _HELD = Prepared(
 )
 _FULL = Prepared(lambda: Entry.select(Entry.parent).distinct().where(Entry.parent.in_(some("id"))))
 _TAKE_OUT = Prepared(lambda: Entry.update(parent=None, purged_at=blank("now")).where(Entry.entry_id.in_(some("id"))))
-_EXTENTS = Prepared(
-    lambda: (
-        Extent.select(Extent.version, Extent.position, Extent.chunk, Entry.account)
-        .join(Version)
-        .join(Entry)
-        .where(Version.entry.in_(some("id")))
-        .limit(blank("limit"))
-    )
-)
+_EXTENTS = Prepared(lambda: _extents().where(Version.entry.in_(some("id"))).limit(blank("limit")))
 _VERSIONS = Prepared(
     lambda: Version.select(Version.version_id).where(Version.entry.in_(some("id"))).limit(blank("limit"))
 )

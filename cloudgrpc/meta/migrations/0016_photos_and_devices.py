@@ -14,6 +14,7 @@ STATEMENTS: list[str] = [
     "CREATE INDEX media_taken ON media (account_id, taken_at, version_id, kind)",
     "CREATE INDEX media_waiting ON media (account_id, taken_at) WHERE state = 'waiting'",
     "CREATE INDEX media_unsupported ON media (needs) WHERE state = 'unsupported'",
+    "CREATE INDEX extent_preview ON extent (chunk_id, version_id) WHERE position < 0",
     #
     # Favourites.
     """CREATE TABLE favourite (

@@ -14,6 +14,7 @@ from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.files.ancestry import Ancestry
 from cloudgrpc.meta.models import (
+    IS_CONTENT,
     Account,
     Chunk,
     Cluster,
@@ -195,7 +196,8 @@ def _holds_any(node_id: str) -> bool:
 
 
 def _loss(node_id: str) -> Loss:
-    lost = rows(_last_copies(node_id).select(Copy.chunk))
+    is_preview = fn.EXISTS(Extent.select().where(Extent.chunk == Copy.chunk, ~IS_CONTENT))  # they are made again
+    lost = rows(_last_copies(node_id).select(Copy.chunk).where(~is_preview))
     files = [entry_id for (entry_id,) in rows(_files_of(node_id))] if lost else []
     files = _without_purged(files)
     return Loss(copies_left(node_id), len(lost), len(files), [_name(entry_id) for entry_id in files[:NAMED]])
@@ -218,7 +220,7 @@ def _last_copies(node_id: str) -> Any:
 
 
 def _files_of(node_id: str) -> Any:
-    extents = _last_copies(node_id).select(Version.entry).join(Extent, on=(Extent.chunk == Copy.chunk))
+    extents = _last_copies(node_id).select(Version.entry).join(Extent, on=(Extent.chunk == Copy.chunk) & IS_CONTENT)
     return extents.join(Version, on=(Version.version_id == Extent.version)).distinct().order_by(Version.entry)
 
 

@@ -1,18 +1,34 @@
-"""Find the stored thumbnails and previews of versions."""
+"""Find the stored thumbnails and previews of versions, and let go of lost ones."""
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any
+
+from peewee import SQL, fn
 
 from cloudgrpc.core.photos.media import POSITIONS
 from cloudgrpc.errors import Missing
-from cloudgrpc.meta.files import files
+from cloudgrpc.meta.database.restore_mode import is_restored
+from cloudgrpc.meta.files import files, purging, tree
+from cloudgrpc.meta.media_models import Media
+from cloudgrpc.meta.models import Copy, Extent
 from cloudgrpc.meta.photos import thumbnails
+from cloudgrpc.meta.prepared import Prepared, blank
 
 if TYPE_CHECKING:
     from cloudgrpc.core.photos.media import Size
     from cloudgrpc.meta.files.files import File, Piece
     from cloudgrpc.meta.files.tree import Person
+
+PAGE = 1_000  # pictures that one round examines
+
+
+@dataclass(frozen=True)
+class Found:
+    picture: Piece | bytes | None  # the chunk, or else the thumbnail that a client has sent
+    owner_id: str
+    is_waiting: bool
 
 
 def find_file(person: Person, file_id: str, version: int) -> File:
@@ -26,8 +42,38 @@ def find_file(person: Person, file_id: str, version: int) -> File:
         return file
 
 
-def find(version_id: str, size: Size) -> Piece | bytes | None:
-    """Return the chunk with the picture, or else the thumbnail that a client has sent. Raises: KeyDamaged."""
+def find(version_id: str, size: Size) -> Found:
+    """Raises: KeyDamaged."""
+    # The state first: if the pictures are stored in between, they are found.
+    owner_id, state = _STATE.one(version_id=version_id) or ("", "")
     for piece in files.pieces(version_id, POSITIONS[size] - 1, 1):
-        return piece
-    return thumbnails.read(version_id) if size == "thumbnail" else None
+        return Found(piece, owner_id, is_waiting=False)
+    return Found(thumbnails.read(version_id) if size == "thumbnail" else None, owner_id, state == "waiting")
+
+
+def lost(after: str) -> tuple[list[str], str]:
+    """Examine the pictures after a chunk ID. Return the versions of those without a good copy, and where to go on."""
+    page = _PAGE.all(after=after)
+    versions = {version_id for _, version_id, is_kept in page if not is_kept}
+    return sorted(versions), page[-1][0] if len(page) == PAGE else ""
+
+
+def discard(version_id: str) -> None:
+    """Let go of a version's pictures, so that they are made again."""
+    row = _STATE.one(version_id=version_id)
+    if row is None or is_restored():
+        return
+    tree.lock([row[0]])  # against a copy, which would refer to the chunks again
+    purging.release_previews(version_id)
+    Media.update(state="waiting").where(Media.version == version_id, Media.state == "ready").execute()
+
+
+def _page() -> Any:
+    good = Copy.select(Copy.chunk).where(Copy.chunk == Extent.chunk, Copy.state == "good")
+    query = Extent.select(Extent.chunk, Extent.version, fn.EXISTS(good))
+    # SQLite uses the partial index only if its condition has no parameter.
+    return query.where(SQL("position < 0"), Extent.chunk > blank("after")).order_by(Extent.chunk).limit(PAGE)
+
+
+_STATE = Prepared(lambda: Media.select(Media.account_id, Media.state).where(Media.version == blank("version_id")))
+_PAGE = Prepared(_page)

@@ -32,13 +32,6 @@ STEADY_S = 60.0  # a child that ran this long before it failed is restarted afte
 CHECKOUT = Path(cloudgrpc.__file__).parents[1]
 
 
-def own_command(*words: str) -> list[str]:
-    """Return the command line that starts this program with other arguments."""
-    if getattr(sys, "frozen", False):
-        return [sys.executable, *words]
-    return [sys.executable, "-m", "cloudgrpc", *words]
-
-
 def typed_command() -> str:
     """Return the command with which the user started this program, to print it in instructions."""
     script = CHECKOUT / "scripts" / "run.py"
@@ -68,12 +61,8 @@ class Child:
     ) -> None:
         self.name = name
         self.log = log
-        self._command = own_command(*words, "--exit-with-parent")
-        self._environment = {**os.environ, **executable.library_path(), **environment}
-        if not getattr(sys, "frozen", False):
-            self._environment["PYTHONPATH"] = os.pathsep.join(
-                filter(None, [str(CHECKOUT), os.environ.get("PYTHONPATH", "")])
-            )
+        self._command = executable.own_command(*words, "--exit-with-parent")
+        self._environment = {**os.environ, **executable.own_environment(), **environment}
         self._on_line = on_line
         self._process: subprocess.Popen[str] | None = None
         self._started_at = 0.0

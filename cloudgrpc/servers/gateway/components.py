@@ -50,7 +50,9 @@ from cloudgrpc.actions.payments.payment_admin import PaymentAdmin
 from cloudgrpc.actions.payments.payment_reconciliation import PaymentReconciler
 from cloudgrpc.actions.payments.payments import Payments
 from cloudgrpc.actions.payments.restored_payments import RestoredPayments
+from cloudgrpc.actions.photos.making import Making
 from cloudgrpc.actions.photos.previews import Previews
+from cloudgrpc.actions.photos.scheduling import Scheduler
 from cloudgrpc.actions.replication.chunk_copier import ChunkCopier, Throttle
 from cloudgrpc.actions.replication.consistency import ConsistencyCheck
 from cloudgrpc.actions.replication.garbage_collection import GarbageCollector
@@ -160,6 +162,7 @@ class GatewayComponents:
     searching: Searching
     archiving: Archiving
     previews: Previews
+    preview_scheduler: Scheduler
     uploads: Uploads
     small_uploads: SmallUploads
     small_downloads: SmallDownloads
@@ -202,6 +205,7 @@ class GatewayComponents:
         await self.readiness.close()
         await self.census.close()
         await self.checksums.close()
+        await self.preview_scheduler.close()
         await self.audit.close()
         await self.nodes.close()
 
@@ -267,11 +271,15 @@ def build_components(
     joining = build_joining(config, database, secret)
     certificate_expiry = CertificateExpiry(database, trust.endings if trust else None)
     harmless = [garbage_collector.take_inventories, feed.tidy, joining.tidy, certificate_expiry.tell]
+    making, pace = Making(parts, downloads, config.upkeep.grace_s), config.previews.background_mib_s
+    preview_scheduler = Scheduler(database, making, restore_mode, Throttle(pace, lambda: budget.busy), config.previews)
+    previews = Previews(database, downloads, preview_scheduler)
     chores = [
         garbage_collector.collect,
         reclaiming.relieve,
         scrub.round,
         checksums.round,
+        previews.replace_lost,
         own_account.tidy,
         trash.end_old,
         versions.end_old,
@@ -315,7 +323,8 @@ def build_components(
         visits=Visits(database, link_key, passwords, uploads, is_enabled=config.links.enabled),
         searching=Searching(database),
         archiving=Archiving(database),
-        previews=Previews(database, downloads),
+        previews=previews,
+        preview_scheduler=preview_scheduler,
         uploads=uploads,
         small_downloads=SmallDownloads(parts),
         small_uploads=SmallUploads(parts, config.drive, partial(audit.refused, UPLOAD_FILES)),

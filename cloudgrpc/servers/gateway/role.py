@@ -121,6 +121,7 @@ async def serve(config: Config, *, exit_with_parent: bool = False) -> None:
             components.clock.run(),
             probing,
             components.speeds.run(),
+            components.preview_scheduler.run(),
             components.health.run(),
             *(
                 [keep_renewed(trust.credentials, by_authority(authority_of(config), trust.credentials))]

@@ -1,0 +1,113 @@
+"""Make the previews of one version: read it from the nodes, have it decoded, and store the pictures."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import functools
+import logging
+import secrets
+from typing import TYPE_CHECKING
+
+from cloudgrpc.actions.transfers.downloads import Chunks
+from cloudgrpc.chunks.base import Chunk
+from cloudgrpc.chunks.sealed import closed
+from cloudgrpc.core.photos import media
+from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, chunk_count
+from cloudgrpc.decoder import programs
+from cloudgrpc.decoder.messages import Request
+from cloudgrpc.errors import DatabaseUnavailable, PreviewPending
+from cloudgrpc.meta.encryption.plain_data import Sealed
+from cloudgrpc.meta.files import checksums, files
+from cloudgrpc.meta.photos import backlog
+from cloudgrpc.meta.photos.backlog import Facts, Picture
+
+if TYPE_CHECKING:
+    from collections.abc import AsyncGenerator
+
+    from cloudgrpc.actions.transfers.downloads import Downloads
+    from cloudgrpc.actions.transfers.intake import Parts
+    from cloudgrpc.core.encryption.sealing import Seal
+    from cloudgrpc.decoder.messages import Result
+    from cloudgrpc.decoder.process import Decoder
+    from cloudgrpc.meta.photos.backlog import Claimed
+
+log = logging.getLogger(__name__)
+
+REST_US = 60_000_000  # of a version that could not be read or stored
+
+
+class Making:
+    def __init__(self, parts: Parts, downloads: Downloads, grace_s: float) -> None:
+        self._db, self._nodes, self._storing = parts.db, parts.nodes, parts.storing
+        self._downloads = downloads
+        self._grace_us = int(grace_s * 1_000_000)
+
+    async def attempt(self, version_id: str, decoder: Decoder) -> int:
+        """Try once, unless the version does not wait or another attempt is running. Return the bytes that were read.
+
+        Raises: the error of nodes, database or decoder. The version then waits on, and the attempt does not count.
+        """
+        claimed = await self._db.run(backlog.claim, version_id)
+        if claimed is None:
+            return 0
+        if claimed.kind == "video" and not programs.find("video"):
+            await self._db.run(backlog.give_up, version_id, "video")
+            return 0
+        request = Request(
+            claimed.size_bytes, media.parts(claimed.kind, claimed.size_bytes), *media.budgets(claimed.size_bytes)
+        )
+        try:
+            await self._make(claimed, request, decoder)
+        except (Exception, asyncio.CancelledError) as error:
+            rest_us = REST_US if isinstance(error, Exception) else 0
+            with contextlib.suppress(DatabaseUnavailable):
+                await self._db.run(functools.partial(backlog.release, is_counted=False), version_id, rest_us)
+            raise
+        return sum(length for _, length in request.parts)
+
+    async def _make(self, claimed: Claimed, request: Request, decoder: Decoder) -> None:
+        version_id = claimed.version_id
+        await self._nodes.place(request.preview_bytes)  # fail before the work if no node could take its result
+        seal = (await self._db.read(checksums.content, version_id)).seal
+        async with contextlib.aclosing(self._content(claimed, seal, request)) as content:
+            result = await decoder.decode(request, content)
+        if result is None:
+            log.warning("the decoder of version %s crashed or took too long", version_id)
+            await self._db.run(functools.partial(backlog.release, is_counted=True), version_id)
+        elif result.problem or result.needs:
+            log.debug("version %s gets no preview: %s", version_id, result.problem or f"no program for {result.needs}")
+            # A format that has its program would be resumed for ever.
+            is_missing = result.needs in programs.NEEDED and not programs.find(result.needs)
+            await self._db.run(backlog.give_up, version_id, result.needs if is_missing else "")
+        else:
+            await self._store(claimed, seal, result)
+
+    async def _content(self, claimed: Claimed, seal: Seal | None, request: Request) -> AsyncGenerator[memoryview]:
+        page = functools.partial(files.pieces, claimed.version_id, seal=seal)
+        for offset, length in request.parts:
+            chunks = Chunks(claimed.name, chunk_count(offset + length), page)
+            async with contextlib.aclosing(self._downloads.read(chunks, offset // CHUNK_BYTES)) as read:
+                async for _, chunk in read:
+                    for piece in chunk:
+                        yield piece
+
+    async def _store(self, claimed: Claimed, seal: Seal | None, result: Result) -> None:
+        made = {media.POSITIONS["thumbnail"]: result.thumbnail, media.POSITIONS["preview"]: result.preview}
+        chunks = {position: _chunk(seal, position, picture) for position, picture in made.items()}
+        planned = [(chunk.chunk_id, len(chunk.data)) for chunk in chunks.values()]
+        await self._db.run(functools.partial(backlog.plan, is_sealed=seal is not None), planned)
+        pictures = []
+        for position, chunk in chunks.items():
+            stored = await self._storing.store(chunk)
+            pictures.append(
+                Picture(position, len(made[position]), Sealed(chunk.chunk_id, chunk.checksum, stored.node_ids))
+            )
+        facts = Facts(result.width, result.height, result.duration_ms, result.taken)
+        if not await self._db.run(backlog.finish, claimed, facts, pictures, self._grace_us):
+            raise PreviewPending(name=claimed.name)
+
+
+def _chunk(seal: Seal | None, position: int, picture: bytes) -> Chunk:
+    chunk_id = secrets.token_hex(16)
+    return closed(seal, chunk_id, position, [picture]) if seal else Chunk.of_parts(chunk_id, [picture])

@@ -1,0 +1,131 @@
+"""Decide whose previews are made next. Every gateway takes part.
+
+What somebody asks for has its own decoders, so it never waits behind the backlog. In both, accounts take turns.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import time
+from collections import defaultdict
+from typing import TYPE_CHECKING
+from weakref import WeakValueDictionary
+
+from cloudgrpc.decoder import programs
+from cloudgrpc.decoder.process import Decoder
+from cloudgrpc.errors import CloudError
+from cloudgrpc.meta.photos import backlog
+from cloudgrpc.system.shielding import shielded
+
+if TYPE_CHECKING:
+    from cloudgrpc.actions.database.restore_mode import RestoreMode
+    from cloudgrpc.actions.photos.making import Making
+    from cloudgrpc.actions.replication.chunk_copier import Throttle
+    from cloudgrpc.config import Previews as Settings
+    from cloudgrpc.meta.db import Database
+
+log = logging.getLogger(__name__)
+
+LOOK_S = 2.0  # between two looks at an empty backlog
+PROGRAMS_S = 30.0  # between two looks for newly installed programs
+TURN_S = 1.0  # an account that takes longer skips turns, so slow files earn it no larger share
+ASKED_AT_ONCE = 2  # of one account, so that fetching and decoding overlap
+
+
+class Scheduler:
+    """`throttle`: paces the reading for the backlog."""
+
+    def __init__(
+        self, database: Database, making: Making, restore_mode: RestoreMode, throttle: Throttle, settings: Settings
+    ) -> None:
+        self._db = database
+        self._making = making
+        self._restore_mode = restore_mode
+        self._throttle = throttle
+        self._background = [Decoder() for _ in range(settings.background_workers if settings.enabled else 0)]
+        self._on_request = [Decoder() for _ in range(ASKED_AT_ONCE if settings.enabled else 0)]
+        self._free = list(self._on_request)
+        self._turns = asyncio.Semaphore(ASKED_AT_ONCE)
+        self._per_account: WeakValueDictionary[str, asyncio.Semaphore] = WeakValueDictionary()
+        self._asked: set[asyncio.Task[int]] = set()
+        self._account_id = ""  # whose turn it was last
+        self._owed_s: defaultdict[str, float] = defaultdict(float)  # by account: time taken beyond its turns
+        self._last_failure = ""
+        self.is_enabled = settings.enabled
+
+    async def make_now(self, account_id: str, version_id: str) -> None:
+        """Try once to make a version's previews. If the caller leaves, only an attempt that has begun goes on.
+
+        Raises: DriveRestored, and as `Making.attempt`.
+        """
+        await self._restore_mode.check()
+        async with self._per_account.setdefault(account_id, asyncio.Semaphore(ASKED_AT_ONCE)):
+            await self._turns.acquire()
+            decoder = self._free.pop()
+            task = asyncio.create_task(self._making.attempt(version_id, decoder))
+            self._asked.add(task)
+
+            def done(_: object) -> None:
+                self._asked.discard(task)
+                self._free.append(decoder)
+                self._turns.release()
+
+            task.add_done_callback(done)
+            await shielded(task)
+
+    async def run(self) -> None:
+        """Work off the backlog until cancelled."""
+        async with asyncio.TaskGroup() as tasks:
+            for decoder in self._background:
+                tasks.create_task(self._work(decoder))
+            while True:
+                await self._resume_supported()
+                await asyncio.sleep(PROGRAMS_S)
+
+    async def close(self) -> None:
+        for task in self._asked:
+            task.cancel()
+        await asyncio.gather(*self._asked, return_exceptions=True)
+        await asyncio.gather(*(decoder.close() for decoder in (*self._background, *self._on_request)))
+
+    async def _work(self, decoder: Decoder) -> None:
+        while True:
+            try:
+                if await self._take_turn(decoder):
+                    continue
+            except CloudError as error:
+                if error.code != self._last_failure:  # the same for each of thousands of files
+                    log.warning("previews are postponed: %s", error.code)
+                self._last_failure = error.code
+            except Exception:
+                log.exception("a preview failed and will be retried")
+            await asyncio.sleep(LOOK_S)
+
+    async def _take_turn(self, decoder: Decoder) -> bool:
+        """Work for the next account for about TURN_S. Return False if there is nothing to do."""
+        account_id = await self._db.read(backlog.next_account, self._account_id)
+        if account_id is None or await self._restore_mode.is_paused():
+            self._owed_s.clear()
+            return False
+        self._account_id = account_id
+        self._owed_s[account_id] -= TURN_S
+        while self._owed_s[account_id] < 0:
+            version_id = await self._db.read(backlog.newest_waiting, account_id)
+            if version_id is None:
+                self._owed_s[account_id] = 0
+                break
+            began = time.monotonic()
+            try:
+                await self._throttle.let(await self._making.attempt(version_id, decoder))
+            finally:
+                self._owed_s[account_id] += time.monotonic() - began
+        return True
+
+    async def _resume_supported(self) -> None:
+        try:
+            for needs in await self._db.read(backlog.unsupported, programs.formats() if self.is_enabled else []):
+                count = await self._db.run(backlog.resume, needs)
+                log.info("a program for %s is installed now, so %d files get their previews", needs, count)
+        except CloudError as error:
+            log.warning("previews: %s", error)

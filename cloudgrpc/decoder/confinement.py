@@ -1,0 +1,124 @@
+"""Take from this process, and from all that it starts, what decoding does not need.
+
+It runs as the gateway's user, so limits alone would leave it the key files and the database. On Linux, Landlock hides
+all files but programs and libraries, and a seccomp filter refuses sockets and any reach into other processes.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import ctypes
+import os
+import platform
+import resource
+import struct
+import sys
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+CPU_S = 20
+MEMORY_BYTES = 768 << 20
+NICENESS = 10
+READABLE = [
+    *(f"{root}/{name}" for root in ("", "/usr", "/usr/local") for name in ("bin", "lib", "lib64", "share")),
+    *("/etc/ld.so.cache", "/etc/fonts", "/nix/store", "/dev/urandom", "/sys/devices/system/cpu"),
+]
+
+# From linux/landlock.h and linux/prctl.h.
+_CREATE_RULESET, _ADD_RULE, _RESTRICT_SELF = 444, 445, 446
+_EXECUTE, _WRITE_FILE, _READ_FILE, _READ_DIR, _MAKE_FILE, _TRUNCATE = 1, 2, 4, 8, 1 << 8, 1 << 14
+_NO_NEW_PRIVILEGES, _SECCOMP, _FILTER = 38, 22, 2
+# The numbers of refused system calls on x86-64 and ARM64. Landlock does not cover those that change a file's mode.
+_MACHINES = {"x86_64": (0, 0xC000003E), "aarch64": (1, 0xC00000B7)}
+_REFUSED = {
+    "socket": (41, 198),
+    "socketpair": (53, 199),
+    "io_uring_setup": (425, 425),
+    "ptrace": (101, 117),
+    "process_vm_readv": (310, 270),
+    "process_vm_writev": (311, 271),
+    "pidfd_open": (434, 434),
+    "pidfd_send_signal": (424, 424),
+    "kill": (62, 129),
+    "tkill": (200, 130),
+    "tgkill": (234, 131),
+    "rt_sigqueueinfo": (129, 138),
+    "rt_tgsigqueueinfo": (297, 240),
+    "setsid": (112, 157),  # this and the next would escape the end of the child's process group
+    "setpgid": (109, 154),
+    "unshare": (272, 97),
+    "keyctl": (250, 219),
+    "truncate": (76, 45),
+    "chmod": (90, None),
+    "fchmodat": (268, 53),
+    "fchmodat2": (452, 452),
+}
+
+
+def hides_files() -> bool:
+    """Return whether this system can hide files from a process."""
+    return _landlock_version() > 0
+
+
+def confine(readable: Iterable[str], writable: str) -> None:
+    """Confine this process for the rest of its life. It may also read the folders `readable`. Raises: OSError."""
+    os.nice(NICENESS)
+    limits = {resource.RLIMIT_CPU: CPU_S, resource.RLIMIT_DATA: MEMORY_BYTES, resource.RLIMIT_CORE: 0}
+    for which, limit in limits.items():
+        with contextlib.suppress(ValueError):  # the limit is lower already, or macOS does not take it
+            resource.setrlimit(which, (limit, limit))
+    if sys.platform != "linux":
+        return
+    with contextlib.suppress(OSError):
+        Path("/proc/self/oom_score_adj").write_text("1000", encoding="ascii")  # memory is taken from this one first
+    _call("prctl", _NO_NEW_PRIVILEGES, 1, 0, 0, 0)
+    if hides_files():
+        _hide_files([*READABLE, *readable], writable)
+    if platform.machine() in _MACHINES and sys.maxsize > 1 << 32:
+        _refuse_calls(*_MACHINES[platform.machine()])
+
+
+def _landlock_version() -> int:
+    try:
+        return _call("syscall", _CREATE_RULESET, 0, 0, 1) if sys.platform == "linux" else 0
+    except OSError:
+        return 0
+
+
+def _hide_files(readable: Iterable[str], writable: str) -> None:
+    known = (1 << {1: 13, 2: 14}.get(_landlock_version(), 15)) - 1  # all rights that this kernel can withhold
+    ruleset = _call("syscall", _CREATE_RULESET, struct.pack("=Q", known), 8, 0)
+    rules = dict.fromkeys(readable, _EXECUTE | _READ_FILE | _READ_DIR)
+    rules[os.devnull] = _READ_FILE | _WRITE_FILE
+    rules[writable] = _READ_FILE | _READ_DIR | _WRITE_FILE | _MAKE_FILE | _TRUNCATE
+    for path, rights in rules.items():
+        with contextlib.suppress(FileNotFoundError, PermissionError, NotADirectoryError):
+            place = os.open(path, os.O_PATH)
+            allowed = rights & known & (known if Path(path).is_dir() else ~_READ_DIR)
+            _call("syscall", _ADD_RULE, ruleset, 1, struct.pack("=Qi", allowed, place), 0)
+            os.close(place)
+    _call("syscall", _RESTRICT_SELF, ruleset, 0)
+    os.close(ruleset)
+
+
+def _refuse_calls(column: int, architecture: int) -> None:
+    load, if_equal, if_at_least, answer = 0x20, 0x15, 0x35, 0x06  # instructions of classic BPF
+    refuse, allow = (answer, 0, 0, 0x50001), (answer, 0, 0, 0x7FFF0000)  # the first with EPERM
+    program = [(load, 0, 0, 4), (if_equal, 1, 0, architecture), refuse, (load, 0, 0, 0)]
+    program += [(if_at_least, 0, 1, 1 << 30), refuse]  # the same calls by their numbers for x32
+    for numbers in _REFUSED.values():
+        if (number := numbers[column]) is not None:
+            program += [(if_equal, 0, 1, number), refuse]
+    code = ctypes.create_string_buffer(b"".join(struct.pack("=HBBI", *line) for line in [*program, allow]))
+    _call("prctl", _SECCOMP, _FILTER, struct.pack("HP", len(program) + 1, ctypes.addressof(code)), 0, 0)
+
+
+def _call(function: str, *arguments: int | bytes) -> int:
+    passed = (ctypes.c_long(one) if isinstance(one, int) else one for one in arguments)
+    result = int(getattr(ctypes.CDLL(None, use_errno=True), function)(*passed))
+    if result < 0:
+        raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
+    return result

@@ -1,0 +1,65 @@
+"""Receive one file in a confined child, and answer with its pictures."""
+
+from __future__ import annotations
+
+import os
+import sys
+import sysconfig
+import tempfile
+from pathlib import Path
+from typing import TYPE_CHECKING, BinaryIO
+
+import msgspec
+
+from cloudgrpc.decoder import confinement, programs, rendering, sources
+from cloudgrpc.decoder.messages import STARTED, Request, Result
+
+if TYPE_CHECKING:
+    import socket
+
+
+def serve(connection: socket.socket, scratch: str) -> None:
+    os.chdir(scratch)
+    installed = {kind: programs.find(kind) for kind in programs.NEEDED}
+    confinement.confine(_code_folders([path for paths in installed.values() for path in paths]), scratch)
+    os.dup2(1, 2)  # nothing that a file says gets into the gateway's log
+    connection.sendall(STARTED)
+    with connection.makefile("rb") as stream, _empty_file(scratch) as file:
+        request = msgspec.json.decode(stream.readline(), type=Request)
+        _receive(stream, request, file)
+        connection.sendall(msgspec.json.encode(_result(file, request, installed)))
+
+
+def _code_folders(paths: list[str]) -> list[str]:
+    """Return where Python and these programs have their code. A whole prefix such as /opt may hold keys too."""
+    own = [sysconfig.get_path("stdlib"), sysconfig.get_path("platlib")]
+    beside = [Path(path).resolve().parent.parent / "lib" for path in paths]
+    return [*([sys._MEIPASS] if hasattr(sys, "_MEIPASS") else own), *paths, *map(str, beside)]  # noqa: SLF001 - PyInstaller's
+
+
+def _empty_file(scratch: str) -> BinaryIO:
+    if hasattr(os, "memfd_create"):  # so that no disk gets what is stored encrypted
+        return os.fdopen(os.memfd_create("content"), "w+b")
+    return tempfile.TemporaryFile(dir=scratch)
+
+
+def _receive(stream: BinaryIO, request: Request, file: BinaryIO) -> None:
+    file.truncate(request.size_bytes)
+    for offset, length in request.parts:
+        file.seek(offset)
+        while (left := offset + length - file.tell()) > 0:
+            if not file.write(stream.read(min(left, 1 << 20))):
+                raise EOFError
+    file.flush()
+    file.seek(0)
+
+
+def _result(file: BinaryIO, request: Request, installed: dict[str, list[str]]) -> Result:
+    try:
+        source = sources.read(file, installed)
+        thumbnail, preview = rendering.render(source, request.thumbnail_bytes, request.preview_bytes)
+    except sources.ProgramMissing as missing:
+        return Result(needs=str(missing))
+    except Exception as error:  # noqa: BLE001 - broken files raise errors of every kind
+        return Result(problem=type(error).__name__)
+    return Result(thumbnail, preview, *source.size, source.duration_ms, source.taken)

@@ -1,0 +1,41 @@
+"""Define what the gateway and a decoding child send each other on the socket of one file.
+
+child     STARTED, once it is confined
+gateway   a `Request` as a line of JSON, then the bytes of its parts
+child     a `Result` as JSON, and it closes the socket
+"""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+from msgspec import Meta, Struct
+
+COMMAND = "decode-previews"  # as in cli.py
+STARTED = b"+"
+MAX_RESULT_BYTES = 512 << 10
+
+Pixels = Annotated[int, Meta(ge=0, le=1 << 20)]
+Words = Annotated[str, Meta(max_length=200, pattern=r"\A[ -~]*\Z")]
+
+
+class Request(Struct):
+    """A file, of which only `parts` may follow. The bytes between them are zeros."""
+
+    size_bytes: int
+    parts: list[tuple[int, int]]  # offset and length
+    thumbnail_bytes: int  # at most, like the next
+    preview_bytes: int
+
+
+class Result(Struct):
+    """What a child reports. A file may have taken it over, so the gateway accepts nothing beyond these types."""
+
+    thumbnail: bytes = b""
+    preview: bytes = b""
+    width: Pixels = 0
+    height: Pixels = 0
+    duration_ms: Annotated[int, Meta(ge=0, le=1 << 40)] = 0
+    taken: Words = ""  # as the camera wrote it
+    problem: Words = ""  # why there are no pictures
+    needs: Words = ""  # the format for which a program is missing

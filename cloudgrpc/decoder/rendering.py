@@ -1,0 +1,92 @@
+"""Turn a decoded picture into a thumbnail and a preview: upright, in sRGB, without metadata, within their bytes."""
+
+from __future__ import annotations
+
+import contextlib
+import io
+import math
+from dataclasses import dataclass
+
+from PIL import Image, ImageCms, ImageOps
+
+THUMBNAIL_SIDE = 256
+PREVIEW_PIXELS = 1440 * 1080  # an upright photo fills the width of a phone; a panorama or screenshot stays legible
+LONGEST_SIDE = 4096
+QUALITIES = (72, 58, 45, 32)  # below these, fewer pixels look better
+TURNS = {  # by EXIF's Orientation
+    2: Image.Transpose.FLIP_LEFT_RIGHT,
+    3: Image.Transpose.ROTATE_180,
+    4: Image.Transpose.FLIP_TOP_BOTTOM,
+    5: Image.Transpose.TRANSPOSE,
+    6: Image.Transpose.ROTATE_270,
+    7: Image.Transpose.TRANSVERSE,
+    8: Image.Transpose.ROTATE_90,
+}
+
+
+@dataclass(frozen=True)
+class Source:
+    image: Image.Image  # perhaps smaller than the original, and not yet turned
+    size: tuple[int, int]  # of the original, as it is shown
+    taken: str = ""
+    orientation: int = 1
+    duration_ms: int = 0
+    is_page: bool = False
+
+
+def fitted(size: tuple[int, int]) -> tuple[int, int]:
+    """Return the size of the preview for a picture of this size."""
+    return _scaled(size, min(1, math.sqrt(PREVIEW_PIXELS / math.prod(size)), LONGEST_SIDE / max(size)))
+
+
+def render(source: Source, thumbnail_bytes: int, preview_bytes: int) -> tuple[bytes, bytes]:
+    whole = _smooth(source.image).resize(fitted(source.image.size), Image.Resampling.HAMMING, reducing_gap=2)
+    whole = _in_srgb(whole, source.image.info.get("icc_profile"))
+    if source.orientation in TURNS:
+        whole = whole.transpose(TURNS[source.orientation])
+    side = min(THUMBNAIL_SIDE, *whole.size)
+    centre = (0.5, 0 if source.is_page else 0.5)  # a page is known by its head
+    square = ImageOps.fit(whole, (side, side), Image.Resampling.BICUBIC, centering=centre)
+    return _jpeg(square, thumbnail_bytes), _jpeg(whole, preview_bytes)
+
+
+def _smooth(image: Image.Image) -> Image.Image:
+    """Return the picture in a mode that can be scaled with a filter."""
+    if image.mode.startswith("I"):  # 16 bits of grey, which `convert` would clip
+        return image.convert("I").point(lambda value: value / 256).convert("L")
+    if image.has_transparency_data:
+        return image if image.mode == "RGBA" else image.convert("RGBA")
+    return image if image.mode in {"RGB", "L", "CMYK"} else image.convert("RGB")
+
+
+def _in_srgb(image: Image.Image, profile: bytes | None) -> Image.Image:
+    if image.mode == "RGBA":  # JPEG would make transparent parts black
+        image = Image.alpha_composite(Image.new("RGBA", image.size, "white"), image).convert("RGB")
+    if profile and b"sRGB" not in profile:
+        with contextlib.suppress(ImageCms.PyCMSError):
+            srgb = ImageCms.createProfile("sRGB")
+            image = ImageCms.profileToProfile(image, io.BytesIO(profile), srgb, outputMode="RGB") or image
+    return image if image.mode == "RGB" else image.convert("RGB")
+
+
+def _jpeg(image: Image.Image, max_bytes: int) -> bytes:
+    """Encode as well as fits. The search uses plain JPEG, which is fast and a little larger than the result."""
+    while True:
+        for quality in QUALITIES:
+            length = len(_encoded(image, quality))
+            if length <= max_bytes * 1.1 and len(result := _encoded(image, quality, is_final=True)) <= max_bytes:
+                return result
+        if image.size == (1, 1):
+            raise OverflowError
+        image = image.resize(_scaled(image.size, min(0.8, math.sqrt(max_bytes / length))), Image.Resampling.BICUBIC)
+
+
+def _encoded(image: Image.Image, quality: int, *, is_final: bool = False) -> bytes:
+    file = io.BytesIO()
+    image.info = {}  # Pillow would copy a comment, which may name the place
+    image.save(file, "JPEG", quality=quality, optimize=is_final, progressive=is_final and image.width > THUMBNAIL_SIDE)
+    return file.getvalue()
+
+
+def _scaled(size: tuple[int, int], factor: float) -> tuple[int, int]:
+    return max(1, int(size[0] * factor + 0.01)), max(1, int(size[1] * factor + 0.01))

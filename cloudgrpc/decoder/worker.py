@@ -1,0 +1,58 @@
+"""Run the worker: start a child for each socket that the gateway passes on standard input, one at a time.
+
+A child that a file has taken over ends with that file, so it never sees another customer's.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import select
+import signal
+import socket
+import tempfile
+import traceback
+from pathlib import Path
+
+from cloudgrpc.decoder import job
+
+LONGEST_S = 180.0  # in case the gateway hangs; it has shorter limits
+IN_MEMORY = Path("/dev/shm")  # noqa: S108 - only the parent of a private folder
+
+
+def run() -> int:
+    """Serve until the gateway closes standard input, or ends."""
+    control = socket.socket(fileno=0)
+    while sockets := socket.recv_fds(control, 1, 1)[1]:
+        parent = IN_MEMORY if os.access(IN_MEMORY, os.W_OK) else None
+        with tempfile.TemporaryDirectory(prefix="cloudgrpc-preview-", dir=parent) as scratch:
+            _supervise(control, sockets[0], scratch)
+    return 0
+
+
+def _supervise(control: socket.socket, connection: int, scratch: str) -> None:
+    """Run a child until it ends, its time is up, or the gateway has moved on."""
+    ended, alive = os.pipe()
+    child = os.fork()
+    if not child:
+        _be_child(connection, scratch)
+    with contextlib.suppress(OSError):  # the child does it too, and may be first
+        os.setpgid(child, child)
+    os.close(connection)
+    os.close(alive)
+    select.select([ended, control.fileno()], [], [], LONGEST_S)
+    with contextlib.suppress(ProcessLookupError, PermissionError):  # the latter on macOS, if all have ended
+        os.killpg(child, signal.SIGKILL)
+    os.waitpid(child, 0)
+    os.close(ended)
+
+
+def _be_child(connection: int, scratch: str) -> None:
+    try:
+        os.setpgid(0, 0)
+        os.dup2(1, 0)  # /dev/null in place of the way to the next files
+        job.serve(socket.socket(fileno=connection), scratch)
+    except Exception:  # noqa: BLE001 - nothing may return into the worker's loop
+        traceback.print_exc()
+    finally:
+        os._exit(0)
