@@ -11,6 +11,7 @@ import pytest
 from playwright.sync_api import expect
 
 from support.clients.grpc_user import small_file
+from support.installed import installed
 
 pytestmark = pytest.mark.slow
 
@@ -47,7 +48,8 @@ def store(user, name, data):
 
 
 def test_pictures_and_videos_get_thumbnails_and_are_shown(visit, user, tmp_path):
-    tab = visit(user, "/", "phone")  # a phone makes thumbnails only of what it has anyway
+    installed("ffmpeg")
+    tab = visit(user, "/", "phone")
     (tmp_path / "a.png").write_bytes(record(tab, "image/png"))
     (tmp_path / "b.webm").write_bytes(record(tab, "video/webm"))
     (tmp_path / "0 broken.png").write_bytes(bytes(200_000))
@@ -55,7 +57,7 @@ def test_pictures_and_videos_get_thumbnails_and_are_shown(visit, user, tmp_path)
     tab.sees("3 files uploaded")
     tab.press("As pictures")
     for name in ("a.png", "b.webm"):
-        expect(tab.row(name).locator("img")).to_have_js_property("naturalWidth", 480)
+        expect(tab.row(name).locator("img")).to_have_js_property("naturalWidth", 256)
     tab.link("0 broken.png").tap()
     tab.sees("This kind of file has no preview.")
     tab.press("Next")
@@ -64,9 +66,10 @@ def test_pictures_and_videos_get_thumbnails_and_are_shown(visit, user, tmp_path)
     expect(tab.page.locator("video")).to_have_js_property("videoWidth", 640)
 
     user.upload("by the shell.png", (tmp_path / "a.png").read_bytes())
-    desktop = visit(user)
-    desktop.press("As pictures")
-    expect(desktop.row("by the shell.png").locator("img")).to_have_js_property("naturalWidth", 480)
+    store(user, "letter.pdf", PDF)
+    tab.page.goto("/files")
+    for name in ("by the shell.png", "letter.pdf"):
+        expect(tab.row(name).locator("img")).to_have_js_property("naturalWidth", 256)
 
 
 def test_sound_pdf_and_old_text_are_shown_and_deleting_goes_to_the_neighbour(visit, user):

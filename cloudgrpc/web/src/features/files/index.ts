@@ -10,4 +10,3 @@ export { askAboutEachName, type NameChoices } from "./dialogs/names.tsx";
 export { type Drive, drive, type Existing } from "./drive.ts";
 export { type Entry, namesIn } from "./entries.ts";
 export { PreviewPage } from "./preview/preview.tsx";
-export { makeOfUpload } from "./thumbnails.ts";

@@ -2,7 +2,7 @@
 import { ApiError, isOnline } from "../../lib/api.ts";
 import { refreshStorage } from "../../lib/session.ts";
 import { toast } from "../../ui/dialogs.tsx";
-import { drive, listing, makeOfUpload, refresh } from "../files/index.ts";
+import { drive, listing, refresh } from "../files/index.ts";
 import { failureText, FileChanged, isReadable } from "./failures.ts";
 import { Folders } from "./folders.ts";
 import { list, listed, said, speed, touch, unlist } from "./list.ts";
@@ -110,7 +110,6 @@ function finish(upload: Upload, stored: Stored): void {
   upload.state = "done";
   upload.stored = stored;
   refreshIfShown(upload.batch);
-  makeOfUpload(upload.file, stored.fileId, stored.version);
 }
 
 /** Decide how an upload goes on after an error. */

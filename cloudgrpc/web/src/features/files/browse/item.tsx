@@ -11,7 +11,7 @@ import { FileName, Icon, IconButton, KindIcon } from "../../../ui/parts.tsx";
 import { rename } from "../actions/changes.ts";
 import { selectStem } from "../dialogs/name.tsx";
 import { addressOf, type Entry, isChangeable } from "../entries.ts";
-import { made, makeMissing, thumbnailUrl } from "../thumbnails.ts";
+import { thumbnailUrl } from "../thumbnails.ts";
 import { t } from "../words.ts";
 import { listing, nameOf } from "./listing.ts";
 import { renaming } from "./selection.ts";
@@ -102,12 +102,11 @@ export function Item({ entry, number, isTile, isPicked, isCurrent, isRenamed }: 
 function Look({ entry }: { entry: Entry }): JSX.Element {
   const [isWanted, setWanted] = useState(false);
   const [failed, setFailed] = useState("");
-  const url = thumbnailUrl(entry, made.value);
+  const url = thumbnailUrl(entry);
   useEffect(() => {
     const timer = setTimeout(() => setWanted(true), LINGER_MS);
     return () => clearTimeout(timer);
   }, []);
-  useEffect(() => failed ? makeMissing(entry) : undefined, [failed]);
   return (
     <span class="look">
       <KindIcon kind={entry.kind} />

@@ -8,7 +8,6 @@ import { Failed, Shown } from "../../../ui/answers.tsx";
 import { Icon, KindIcon } from "../../../ui/parts.tsx";
 import { download } from "../actions/download.ts";
 import { contentUrl, type Entry } from "../entries.ts";
-import { makeOfShown } from "../thumbnails.ts";
 import { Formatted, readMarkdown } from "./formatted.tsx";
 import { Picture } from "./picture.tsx";
 import { decode } from "./text.ts";
@@ -22,12 +21,11 @@ export function Content({ entry, step }: { entry: Entry; step: (by: number) => v
   const [view, src] = [viewOf(entry), contentUrl(entry)];
   // An element does not say why it failed. If the file can be read, the browser does not know its format.
   const onError = () => firstBytes(entry, 1).then(() => setFailure({}), (error) => setFailure({ error }));
-  const loaded = () => makeOfShown(entry);
   if (failure?.error) return <Failed error={failure.error} retry={() => setFailure(undefined)} />;
   if (failure || view === "none") return <NoPreview entry={entry} />;
-  if (view === "picture") return <Picture src={src} name={entry.name} step={step} onLoad={loaded} onError={onError} />;
+  if (view === "picture") return <Picture src={src} name={entry.name} step={step} onError={onError} />;
   const player = { src, controls: true, preload: "metadata", "aria-label": entry.name, onError } as const;
-  if (view === "video") return <video {...player} playsInline onPlay={loaded} />;
+  if (view === "video") return <video {...player} playsInline />;
   if (view === "audio") {
     return (
       <WithIcon entry={entry}>

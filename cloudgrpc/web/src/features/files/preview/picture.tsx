@@ -7,13 +7,12 @@ interface Props {
   src: string;
   name: string;
   step: (by: number) => void;
-  onLoad: () => void;
   onError: () => void;
 }
 
 const SWIPE_PX = 60;
 
-export function Picture({ src, name, step, onLoad, onError }: Props): JSX.Element {
+export function Picture({ src, name, step, onError }: Props): JSX.Element {
   const [stage, image] = [useRef<HTMLDivElement>(null), useRef<HTMLImageElement>(null)];
   const [zoom, setZoom] = useState(FIT);
   const fingers = useRef(new Map<number, Point>()).current;
@@ -68,7 +67,6 @@ export function Picture({ src, name, step, onLoad, onError }: Props): JSX.Elemen
         src={src}
         alt={name}
         draggable={false}
-        onLoad={onLoad}
         onError={onError}
         style={{ transform: `translate(${zoom.x}px, ${zoom.y}px) scale(${zoom.scale})` }}
       />
