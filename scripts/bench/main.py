@@ -10,6 +10,7 @@
     --only dav      measure only WebDAV, by default in one round; needs rclone
     --only scale    measure only one gateway against two, and the metadata of --rows 100000 generated files
     --only direct   measure whole commands through the gateway and straight to the nodes, by default in one round
+    --only photos   measure only what photos cost in CPU time and on a phone's line
 
 It reads /proc, so it runs on Linux only. In scripts/bench, ops.py and start.py explain what is measured and how, and
 roofline.py explains the comparison with bare gRPC.
@@ -80,7 +81,7 @@ def arguments(words: list[str]) -> argparse.Namespace:
     parser.add_argument("--files", type=positive, default=1000, help="how many small files (1000)")
     parser.add_argument("--rounds", type=positive, help="in turns with the roofline (3; for dav and direct 1)")
     parser.add_argument("--disk", type=Path, default=default_disk(), help="where the nodes' chunks lie (%(default)s)")
-    parser.add_argument("--only", choices=["start", "web", "dav", "scale", "direct"], help="only this part")
+    parser.add_argument("--only", choices=["start", "web", "dav", "scale", "direct", "photos"], help="only this part")
     parser.add_argument("--rows", type=positive, default=100_000, help="generated files of --only scale (100000)")
     parser.add_argument("--json", action="store_true", help="print the figures as JSON")
     options = parser.parse_args(words)
@@ -117,6 +118,8 @@ def transfers(options: argparse.Namespace) -> int:
     needed *= {"web": 3, "dav": 2}.get(options.only, 1)  # they upload in several ways
     if options.only == "direct":  # each round deletes its clusters
         needed = options.size * 14 + options.files * 65_536
+    if options.only == "photos":
+        needed = 1 << 30
     in_memory = MEMORY.is_dir() and shutil.disk_usage(MEMORY).free > options.size * 2
     needed += 0 if in_memory else options.size * 2
     if shutil.disk_usage(options.disk).free < needed * 1.2:
@@ -157,10 +160,12 @@ def start_up(rounds: int, *, is_json: bool) -> int:
 
 
 def measure_http(options: argparse.Namespace, disk: Path, files: Path) -> int:
-    from bench import dav, web
+    from bench import dav, photos, web
 
     if options.only == "dav":
         figures = dav.measure(disk, files, options.size, options.files, options.rounds)
+    elif options.only == "photos":
+        figures = photos.measure(disk, files, options.rounds)
     else:
         figures = web.measure(disk, files, options.size, options.rounds)
     print(json.dumps({"figures": [asdict(one) for one in figures]}) if options.json else "\n".join(map(str, figures)))
