@@ -104,7 +104,8 @@ def _names(requirements: Iterable[str]) -> list[str]:
 
 
 def _package_licence(package: metadata.Distribution) -> Licence:
-    texts = [file for file in package.files or [] if IS_TEXT.search(file.name) and ".dist-info" in file.parts[0]]
+    # By the whole path, because the folder `licenses` also has the texts of bundled libraries under their names.
+    texts = [file for file in package.files or [] if IS_TEXT.search(str(file)) and ".dist-info" in file.parts[0]]
     return Licence(
         package.name,
         package.version,

@@ -23,7 +23,9 @@ from cloudgrpc.client.session import Gateway, Session
 from cloudgrpc.client.transfers.folder_upload import TreeUpload
 from cloudgrpc.client.transfers.local_tree import plan
 from cloudgrpc.client.transfers.transfer import Transfers
+from cloudgrpc.core.photos.media import kind_of
 from cloudgrpc.core.units import format_size
+from cloudgrpc.decoder.samples import SAMPLES
 from cloudgrpc.errors import Exit, SelfTestFailed
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -41,6 +43,7 @@ BLOCK_BYTES = 4 << 20
 COPIES = 2
 CODE_S = 10.0
 REPAIR_S = 120.0
+PREVIEWS_S = 60.0
 LOOK_S = 0.5
 
 
@@ -114,6 +117,7 @@ class _SelfTest:
         source, big = self._make_files()
         self._upload_folder(source)
         self._upload_big(big)
+        self._wait_for_previews(source)
         self._compare("compared every byte", source, big)
         lost = self._kill_a_node()
         self._compare(f"compared every byte again, without {lost}", source, big)
@@ -137,6 +141,8 @@ class _SelfTest:
         # them.
         own = getattr(sys, "_MEIPASS", Path(cloudgrpc.__file__).parent)
         shutil.copytree(own, source, ignore=_unwanted)
+        for name, sample in SAMPLES.items():
+            (source / name).write_bytes(sample)
         with big.open("wb") as file:
             for _ in range(BIG_BYTES // BLOCK_BYTES):
                 file.write(os.urandom(BLOCK_BYTES))
@@ -159,6 +165,21 @@ class _SelfTest:
             Transfers(self._session).upload_file(big)
             figures.append(f"uploaded {format_size(BIG_BYTES)}: {_speed(BIG_BYTES, started)}")
 
+    def _wait_for_previews(self, source: Path) -> None:
+        with self._report_step() as figures:
+            deadline = time.monotonic() + PREVIEWS_S
+            pictures = [path for path in source.rglob("*") if kind_of(path.name, "")]
+            for path in pictures:
+                while (state := self._stored(path).media.state) == "waiting" and time.monotonic() < deadline:
+                    time.sleep(LOOK_S)
+                if state != "ready":
+                    raise SelfTestFailed(reason=f"{path.name} got no preview")
+            figures.append(f"made previews of {len(pictures)} pictures and PDFs")
+
+    def _stored(self, path: Path) -> pb.FileEntry:
+        request = pb.ResolvePathRequest(session_token=self._session.token, path=f"/{path.relative_to(self._scratch)}")
+        return self._session.call(self._gateway.files.ResolvePath, request).file
+
     def _compare(self, words: str, source: Path, big: Path) -> None:
         with self._report_step() as figures:
             started, total, count = time.monotonic(), 0, 0
@@ -169,14 +190,10 @@ class _SelfTest:
             figures.append(f"downloaded and {words}: {count} files, {_speed(total, started)}")
 
     def _compare_one(self, path: Path) -> None:
-        remote = f"/{path.relative_to(self._scratch)}"
-        found = self._session.call(
-            self._gateway.files.ResolvePath, pb.ResolvePathRequest(session_token=self._session.token, path=remote)
-        )
         back = self._scratch / "back"
-        Transfers(self._session).download_file(found.file.file_id, back)
+        Transfers(self._session).download_file(self._stored(path).file_id, back)
         if not filecmp.cmp(path, back, shallow=False):
-            raise SelfTestFailed(reason=f"{remote} came back with different content")
+            raise SelfTestFailed(reason=f"/{path.relative_to(self._scratch)} came back with different content")
         back.unlink()
 
     def _kill_a_node(self) -> str:

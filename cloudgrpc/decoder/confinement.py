@@ -23,7 +23,7 @@ CPU_S = 20
 MEMORY_BYTES = 768 << 20
 NICENESS = 10
 READABLE = [
-    *(f"{root}/{name}" for root in ("", "/usr", "/usr/local") for name in ("bin", "lib", "lib64", "share")),
+    *(f"{root}/{name}" for root in ("", "/usr", "/usr/local") for name in ("bin", "lib", "lib64", "share/fonts")),
     *("/etc/ld.so.cache", "/etc/fonts", "/nix/store", "/dev/urandom", "/sys/devices/system/cpu"),
 ]
 

@@ -32,9 +32,10 @@ def serve(connection: socket.socket, scratch: str) -> None:
 
 def _code_folders(paths: list[str]) -> list[str]:
     """Return where Python and these programs have their code. A whole prefix such as /opt may hold keys too."""
-    own = [sysconfig.get_path("stdlib"), sysconfig.get_path("platlib")]
-    beside = [Path(path).resolve().parent.parent / "lib" for path in paths]
-    return [*([sys._MEIPASS] if hasattr(sys, "_MEIPASS") else own), *paths, *map(str, beside)]  # noqa: SLF001 - PyInstaller's
+    bundle = getattr(sys, "_MEIPASS", "")
+    own = [bundle, sys.executable] if bundle else [sysconfig.get_path("stdlib"), sysconfig.get_path("platlib")]
+    folders = {Path(path).resolve().parent for path in paths}
+    return [*own, *paths, *(str(folder.with_name("lib")) for folder in folders if folder.name == "bin")]
 
 
 def _empty_file(scratch: str) -> BinaryIO:

@@ -13,7 +13,8 @@ def add_doctor(roles: argparse._SubParsersAction[argparse.ArgumentParser], commo
         help="check this machine for problems",
         description="""Check this machine for problems that affect a gateway or a storage node:
 settings, data folder, disk, database, secrets, certificates, ports, mail,
-Campay, clock and limits. Each line is ok, note or wrong, with what to do.
+Campay, previews, clock and limits. Each line is ok, note or wrong, with what
+to do.
 
 The checks change nothing and can run beside a running gateway. They sign in to
 the mail server and to Campay, but send no mail and buy nothing.

@@ -88,6 +88,13 @@ def test_where_nothing_is_set_up_nothing_is_wrong_and_nothing_is_made(ask: Docto
     assert list(folder.parent.iterdir()) == []
 
 
+def test_it_tries_previews_and_names_the_programs_that_they_lack(ask: Doctor, tmp_path: Path) -> None:
+    told = ask(PATH=tmp_path)
+    assert told.of("previews", "ok").strip() == "are made of pictures, PDFs"
+    assert "apt install ffmpeg" in told.of("previews", "note")
+    assert "apt install libheif-examples" in told.of("previews", "note")
+
+
 def test_people_read_a_line_a_finding_and_a_sum(ask: Doctor, folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert cli.run(["doctor", "--data-dir", str(folder)]) == 0
     *lines, empty, last = capsys.readouterr().out.splitlines()

@@ -1,0 +1,61 @@
+"""Check that previews can be made, of which formats, and how well their decoder is confined."""
+
+from __future__ import annotations
+
+import asyncio
+from typing import TYPE_CHECKING
+
+from cloudgrpc.core.photos import media
+from cloudgrpc.decoder import confinement, programs
+from cloudgrpc.decoder.messages import Request
+from cloudgrpc.decoder.process import Decoder
+from cloudgrpc.decoder.samples import SAMPLES
+from cloudgrpc.doctor.findings import Finding, note, ok, wrong
+
+if TYPE_CHECKING:
+    from collections.abc import AsyncIterator, Iterator
+
+    from cloudgrpc.config import Config
+
+FORMATS = {
+    "video": ("videos", "ffmpeg", "ffmpeg"),
+    "heic": ("iPhones' HEIC photos", "heif-convert", "libheif-examples"),
+}
+
+
+def look(config: Config) -> Iterator[Finding]:
+    if not config.previews.enabled:
+        yield note("previews", "this gateway makes none", "Set [previews] enabled = true.")
+        return
+    if failed := asyncio.run(_failing_samples()):
+        yield wrong("previews", f"the sample {failed[0]} could not be decoded", "Install CloudGrpc again.")
+        return
+    installed = programs.formats()
+    yield ok("previews", f"are made of {', '.join(['pictures', 'PDFs', *(FORMATS[one][0] for one in installed)])}")
+    for kind, (files, program, package) in FORMATS.items():
+        if kind not in installed:
+            advice = f"Install it on each gateway (Debian: apt install {package}). Stored files then get theirs."
+            yield note("previews", f"{files} get none, because {program} is not installed", advice)
+    if not confinement.hides_files():
+        words = "this system cannot hide the key files from the process that decodes pictures"
+        yield note("previews", words, "For customers, use Linux 5.13 or newer with Landlock turned on.")
+    elif any(config.data_folder.resolve().is_relative_to(folder) for folder in confinement.READABLE):
+        words = "the data folder lies among the system's programs, which the process that decodes pictures can read"
+        yield note("previews", words, "Move it, for example to /var/lib/cloudgrpc.")
+
+
+async def _failing_samples() -> list[str]:
+    decoder = Decoder()
+    try:
+        return [name for name, sample in SAMPLES.items() if not await _decodes(decoder, sample)]
+    finally:
+        await decoder.close()
+
+
+async def _decodes(decoder: Decoder, sample: bytes) -> bool:
+    async def content() -> AsyncIterator[bytes]:
+        yield sample
+
+    request = Request(len(sample), [(0, len(sample))], media.THUMBNAIL_BYTES, media.PREVIEW_BYTES)
+    result = await decoder.decode(request, content())
+    return bool(result and result.preview)

@@ -1,0 +1,133 @@
+"""Which version gets its previews next, what a crash leaves, and how their chunks live and end, on both engines."""
+
+from __future__ import annotations
+
+from functools import partial
+
+from cloudgrpc.core.encryption.sealing import TAG_BYTES
+from cloudgrpc.meta import schema
+from cloudgrpc.meta.encryption.plain_data import Sealed
+from cloudgrpc.meta.files import changes, files, versions
+from cloudgrpc.meta.models import new_id
+from cloudgrpc.meta.nodes import node_admin
+from cloudgrpc.meta.photos import backlog, previews
+from cloudgrpc.meta.photos.backlog import Facts, Picture
+from cloudgrpc.meta.replication import consistency
+from support.metadata.meta_database import HOUR, KEEP
+
+FACTS = Facts(640, 480, 0, "2024:03:15 18:30:12")
+
+
+def photo(database, person, name="a.jpg"):
+    file_id = database.put(person, name, 100)
+    return database.read(files.find_file, person, file_id)
+
+
+def sent(database, on="pool"):
+    pictures = [Picture(position, 10, Sealed(new_id(), "00", (on,))) for position in (-1, -2)]
+    database.run(partial(backlog.plan, is_sealed=True), [(one.chunk.chunk_id, 10 + TAG_BYTES) for one in pictures])
+    return pictures
+
+
+def make(database, file, on="pool"):
+    pictures = sent(database, on)
+    assert database.run(backlog.finish, database.run(backlog.claim, file.version_id), FACTS, pictures, HOUR)
+    return [one.chunk.chunk_id for one in pictures]
+
+
+def states(database):
+    return [state for (state,) in database.rows("SELECT state FROM media")]
+
+
+def test_accounts_follow_each_other_in_a_circle_with_their_newest_photo_first(database, alice, bob):
+    years = {year: photo(database, alice, f"IMG_{year}0315.jpg").version_id for year in (2021, 2023, 2022)}
+    photo(database, bob)
+    first, second = sorted([alice.account_id, bob.account_id])
+    assert [database.read(backlog.next_account, after) for after in ("", first, second)] == [first, second, first]
+    for year in (2023, 2022, 2021):
+        assert database.read(backlog.newest_waiting, alice.account_id) == years[year]
+        database.run(backlog.claim, years[year])
+    assert database.read(backlog.next_account, bob.account_id) == bob.account_id
+
+
+def test_only_one_of_several_gateways_gets_a_version(database, alice):
+    claim = partial(backlog.claim, photo(database, alice).version_id)
+    assert sum(one is not None for one in database.race([claim] * 4)) == 1
+
+
+def test_a_file_whose_gateway_dies_each_time_is_given_up(database, alice):
+    version_id = photo(database, alice).version_id
+    for _ in range(backlog.MAX_ATTEMPTS):
+        assert database.run(backlog.claim, version_id)
+        database.age("media", "due_at", backlog.LEASE_US)
+    assert not database.run(backlog.claim, version_id)
+    assert states(database) == ["failed"]
+
+
+def test_trouble_with_nodes_never_gives_a_file_up(database, alice):
+    version_id = photo(database, alice).version_id
+    for _ in range(2 * backlog.MAX_ATTEMPTS):
+        assert database.run(backlog.claim, version_id)
+        database.run(partial(backlog.release, is_counted=False), version_id, 60_000_000)
+        assert database.read(backlog.next_account, "") is None
+
+
+def test_a_lease_from_a_clock_that_was_ahead_holds_nothing_back(database, alice):
+    version_id = photo(database, alice).version_id
+    database.run(backlog.claim, version_id)
+    database.age("media", "due_at", -HOUR)
+    assert database.read(backlog.newest_waiting, alice.account_id) == version_id
+    assert database.run(backlog.claim, version_id)
+
+
+def test_pictures_that_come_too_late_are_left_to_garbage_collection(database, alice):
+    purged, made = photo(database, alice, "purged.jpg"), photo(database, alice)
+    claims = [database.run(backlog.claim, file.version_id) for file in (purged, made)]
+    database.run(changes.purge, alice, purged.file_id)
+    assert database.run(backlog.finish, claims[1], FACTS, sent(database), HOUR)
+    for claimed in claims:
+        late = sent(database)
+        assert not database.run(backlog.finish, claimed, FACTS, late, HOUR)
+        assert all(database.unreferenced_at(one.chunk.chunk_id) for one in late)
+    database.check_books(alice)
+
+
+def test_previews_pass_the_check_follow_a_restored_version_and_end_with_their_file(database, alice):
+    file = photo(database, alice)
+    chunk_ids = make(database, file)
+    database.put(alice, "a.jpg", 200)
+    database.run(versions.restore, alice, file.file_id, 1, None, KEEP)
+    restored = database.read(files.find_file, alice, file.file_id)
+    assert (restored.media.state, restored.chunk_count) == ("ready", 1)
+    assert database.read(previews.find, restored.version_id, "thumbnail").picture.chunk_id == chunk_ids[0]
+    assert not database.read(consistency.versions, "").faults
+    assert not database.read(consistency.chunks, "").faults
+    database.run(changes.purge, alice, file.file_id)
+    database.check_books(alice)
+    assert all(map(database.unreferenced_at, chunk_ids))
+    assert states(database) == []
+
+
+def test_a_lost_preview_is_no_lost_file_and_waits_again(database, alice):
+    database.add_node("other")
+    file = photo(database, alice)
+    chunk_ids = make(database, file, on="other")
+    loss = database.read(node_admin._loss, "other")
+    assert (loss.chunks, loss.files) == (0, 0)
+    assert database.read(previews.lost, "") == ([], "")
+    database.lose(chunk_ids[0], "other")
+    assert database.read(consistency.lost, 10).files == 0
+    assert database.read(previews.lost, "") == ([file.version_id], "")
+    database.run(previews.discard, file.version_id)
+    assert states(database) == ["waiting"]
+    database.check_books(alice)
+    make(database, file)
+
+
+def test_photos_of_an_earlier_release_join_the_backlog(database, alice):
+    file = photo(database, alice, "IMG-20230704-WA0007.jpg")
+    database.put(alice, "notes.txt", 100)
+    database.sql("DELETE FROM media")
+    database.run(schema.fill_derived)
+    assert states(database) == ["waiting"]
+    assert database.read(files.find_file, alice, file.file_id).media == file.media

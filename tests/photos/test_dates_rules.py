@@ -1,0 +1,79 @@
+"""The best date of a picture or video, and which files count as one."""
+
+from __future__ import annotations
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from cloudgrpc.core.photos import dates, media
+from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
+
+pytestmark = pytest.mark.quick
+
+STORED_AT, STORED = 1_750_000_000 * 10**6, "2025-06-15T15:06:40"
+CHANGED_NS, CHANGED = 1_710_490_000 * 10**9, "2024-03-15T08:06:40"
+
+
+@pytest.mark.parametrize(
+    ("name", "modified_ns", "expected"),
+    [
+        ("IMG-20230704-WA0007.jpg", CHANGED_NS, "2023-07-04T12:00:00"),
+        ("VID-20240315-WA0001.mp4", CHANGED_NS, CHANGED),
+        ("WhatsApp Image 2023-07-04 at 18.30.12.jpeg", None, "2023-07-04T18:30:12"),
+        ("WhatsApp Image 2023-07-04 à 18.30.12_5f2b.jpg", None, "2023-07-04T18:30:12"),
+        ("PXL_20230704_183012345.jpg", None, "2023-07-04T18:30:12"),
+        ("IMG20230704183012.jpg", None, "2023-07-04T18:30:12"),
+        ("Screenshot_2023-07-04-18-30-12-345_com.whatsapp.jpg", None, "2023-07-04T18:30:12"),
+        ("IMG_20991231_000000.jpg", CHANGED_NS, CHANGED),
+        ("IMG_20230231.jpg", CHANGED_NS, CHANGED),
+        ("9f20230704ab77.jpg", None, STORED),
+        ("FB_IMG_1620230704123.jpg", None, STORED),
+        ("a.jpg", 0, STORED),
+        ("a.jpg", (1 << 63) - 1, STORED),
+    ],
+)
+def test_a_name_dates_a_file_before_its_time_of_change(name, modified_ns, expected):
+    assert dates.text(dates.by_name(name, modified_ns, STORED_AT)) == expected
+
+
+@pytest.mark.parametrize(
+    ("written", "name", "expected"),
+    [
+        ("2024:03:15 18:30:12", "IMG_20240315_100000.jpg", "2024-03-15T18:30:12"),
+        ("1962:03:15 18:30:12", "scan.jpg", "1962-03-15T18:30:12"),
+        ("2024-03-15T18:30:12+0100", "IMG_1.mov", "2024-03-15T18:30:12"),
+        ("2024-03-15T23:30:40.000000Z", "VID_20240316_003012.mp4", "2024-03-16T00:30:12"),
+        ("2024-03-15T23:30:40.000000Z", "VID_20240601_003012.mp4", "2024-03-15T23:30:40"),
+        *(
+            (wrong, "a.jpg", None)
+            for wrong in ("", "0000:00:00 00:00:00", "2099:01:01 00:00:00", "1904-01-01T00:00:00Z")
+        ),
+    ],
+)
+def test_the_date_in_a_file_counts_if_it_can_be_right(written, name, expected):
+    found = dates.by_content(written, name, STORED_AT)
+    assert (found and dates.text(found)) == expected
+
+
+@pytest.mark.parametrize(
+    ("name", "mime_type", "kind"),
+    [
+        ("A.JPG", "application/octet-stream", "picture"),
+        ("photo", "Image/JPEG; x=1", "picture"),
+        ("jpg", "", ""),
+        ("._A.JPG", "image/jpeg", ""),
+        ("main.ts", "video/mp2t", ""),
+        ("logo.svg", "image/svg+xml", ""),
+    ],
+)
+def test_type_or_name_make_a_file_a_picture(name, mime_type, kind):
+    assert media.kind_of(name, mime_type) == kind
+
+
+@given(st.sampled_from(list(media.CHUNKS_READ)), st.integers(1, 40 * CHUNK_BYTES))
+def test_a_decoder_gets_both_ends_of_a_file_and_never_much(kind, size):
+    parts = media.parts(kind, size)
+    assert (parts[0][0], sum(parts[-1])) == (0, size)
+    assert sum(length for _, length in parts) <= min(size, 64 << 20)
+    assert all(offset % CHUNK_BYTES == 0 and length > 0 for offset, length in parts)
