@@ -13,6 +13,7 @@ from cloudgrpc.meta.nodes import node_admin
 from cloudgrpc.meta.photos import backlog, previews
 from cloudgrpc.meta.photos.backlog import Facts, Picture
 from cloudgrpc.meta.replication import consistency
+from cloudgrpc.meta.transfers import committing
 from support.metadata.meta_database import HOUR, KEEP
 
 FACTS = Facts(640, 480, 0, "2024:03:15 18:30:12")
@@ -95,7 +96,7 @@ def test_pictures_that_come_too_late_are_left_to_garbage_collection(database, al
 def test_previews_pass_the_check_follow_a_restored_version_and_end_with_their_file(database, alice):
     file = photo(database, alice)
     chunk_ids = make(database, file)
-    database.put(alice, "a.jpg", 200)
+    database.run(committing.commit, database.begin(alice, "a.jpg", 0), [], "blake3:01", 1, KEEP)
     database.run(versions.restore, alice, file.file_id, 1, None, KEEP)
     restored = database.read(files.find_file, alice, file.file_id)
     assert (restored.media.state, restored.chunk_count) == ("ready", 1)
