@@ -1118,6 +1118,12 @@ class VersionMoved(Conflict):
     hint = "Look at the newer content first: cloudgrpc shell versions PATH"
 
 
+class FolderBusy(Conflict):
+    code = "folder_busy"
+    words = "{name} kept changing while it was listed."
+    hint = "Try again when the other program has finished."
+
+
 class PathLocked(Conflict):
     code = "path_locked"
     words = "{path} is locked by another WebDAV client."

@@ -21,6 +21,7 @@ from cloudgrpc.client.address import (
     matcher,
 )
 from cloudgrpc.client.shared_with_me import Share, Shares, shared_with_me
+from cloudgrpc.core.files.paged_lists import Passes
 from cloudgrpc.core.files.paths import check_name, loose_key, name_key
 from cloudgrpc.errors import InvalidField, Missing, UsageWrong
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -165,12 +166,13 @@ class Places:
         with_checksums: bool = True,
         ahead: bool = False,
         briefly: bool = False,
+        with_stamps: bool = False,
     ) -> Iterator[list[RemotePlace]]:
-        """Yield what a folder contains in lists of at most `size` entries.
+        """Yield what a folder contains in lists of at most `size` entries. Those renamed meanwhile may come last.
 
         `prefix`: only entries whose names begin with it. `with_trash`: include deleted entries.
         `ahead`: request the next page while the caller works on this one.
-        `briefly`: files need only ID, name, size, time of change and link target. Raises: Missing.
+        `briefly`: files need only ID, name, size, time of change and link target. Raises: Missing, FolderBusy.
         """
         if folder.is_shared_list:
             yield [place for place in self._shared_children(folder) if _begins(place.name, prefix)]
@@ -183,17 +185,26 @@ class Places:
             name_prefix="" if prefix in NO_NAMES else prefix,
             without_checksums=not with_checksums,
             is_brief=briefly,
+            with_stamp=with_stamps,
         )
+        passes = Passes(folder.path)
+        while True:
+            renames = []
+            for page in self._replies(request, ahead=ahead):
+                renames.append(page.rename_count)
+                # Filter here, too: an older gateway ignores the prefix and sends all entries.
+                found = members_of(folder, page)
+                yield [place for place in found if _begins(place.name, prefix) and passes.is_new(place.entry_id)]
+            if passes.is_complete(renames[0], renames[-1]):
+                return
+
+    def _replies(self, request: pb.ListFilesRequest, *, ahead: bool) -> Iterator[pb.ListFilesResponse]:
         method = self.session.gateway.files.ListFiles
         page = self.session.call(method, request)
         while True:
             request.page_token = page.next_page_token
             following = self.session.gateway.begin(method, request) if ahead and page.next_page_token else None
-            # Filter here, too: an older gateway ignores the prefix and sends all entries.
-            yield [
-                *(_inner_folder(folder, entry) for entry in page.folders if _begins(entry.folder_name, prefix)),
-                *(_inner_file(folder, entry) for entry in page.files if _begins(entry.filename, prefix)),
-            ]
+            yield page
             if not page.next_page_token:
                 return
             page = following() if following else self.session.call(method, request)
@@ -325,6 +336,10 @@ class Places:
         return self._shares
 
 
+def members_of(folder: RemotePlace, page: pb.ListFilesResponse) -> list[RemotePlace]:
+    return [*(_inner_folder(folder, one) for one in page.folders), *(_inner_file(folder, one) for one in page.files)]
+
+
 def check_word(word: str) -> None:
     """Refuse an empty word: a script's unset variable must not mean the current folder. Raises: InvalidField."""
     if not word:
@@ -383,6 +398,7 @@ def _shared_place(address: Address, share: Share) -> RemotePlace:
     entry, path = share.entry, str(address)
     if entry.is_folder:
         folder = pb.FolderEntry(folder_id=entry.file_id, folder_name=entry.filename, file_count=UNTOLD, is_shared=True)
+        folder.total_bytes = entry.total_bytes
         return RemotePlace(entry.file_id, share.name, path, folder=folder, permission=entry.permission)
     file = pb.FileEntry(file_id=entry.file_id, filename=entry.filename, file_size=entry.file_size, is_shared=True)
     return RemotePlace(entry.file_id, share.name, path, file, permission=entry.permission)

@@ -33,6 +33,7 @@ class Entry:
     mode: int | None
     link_target: str  # "" unless it is a symbolic link
     permission: str  # "own", "write" or "read"
+    total_bytes: int = 0  # the size of a file, or that of all files in and below a folder
 
 
 @dataclass(frozen=True)
@@ -159,6 +160,7 @@ def entry_of(place: RemotePlace) -> Entry:
         mode=attributes.mode if attributes.HasField("mode") else None,
         link_target=attributes.link_target,
         permission=place.permission,
+        total_bytes=place.folder.total_bytes if place.folder else file.file_size,
     )
 
 

@@ -226,10 +226,11 @@ class Entry(Table):
     modified_ns = BigIntegerField(null=True)  # this and mode are as in Version, but set only for folders
     mode = IntegerField(null=True)
     is_foreign = BooleanField(default=False)  # as in Version
-    # Triggers keep the next three columns, see `files.stamps`.
+    # Triggers keep the next four columns, see `files.stamps`.
     entry_number = BigIntegerField(null=True, unique=True)  # for apps whose IDs are numbers; above 1, and never reused
     stamp = BigIntegerField(default=0)  # rises with each change of the entry, its shares, or anything below it
     total_bytes = BigIntegerField(default=0)  # of the newest versions of all files below a folder; 0 for a file
+    rename_count = BigIntegerField(default=0)  # of the entries directly in a folder, see `core.files.paged_lists`
 
     class Meta:
         table_name = "entry"

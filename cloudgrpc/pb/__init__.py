@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: dbe079222f4c992f6a6ac42e2c0119326d03a24f06ff0fcd63e4416f5fd58ae2
+# sha256 of the proto: 14a715f0e6dff95de1a90f242b43b67fe2a068c672312d690247df9766bc4740

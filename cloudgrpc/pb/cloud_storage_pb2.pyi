@@ -1584,6 +1584,7 @@ class ListFilesRequest(_message.Message):
     PAGE_TOKEN_FIELD_NUMBER: _builtins.int
     NAME_PREFIX_FIELD_NUMBER: _builtins.int
     WITH_STAMP_FIELD_NUMBER: _builtins.int
+    KNOWN_STAMP_FIELD_NUMBER: _builtins.int
     WITHOUT_CHECKSUMS_FIELD_NUMBER: _builtins.int
     IS_BRIEF_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
@@ -1596,7 +1597,9 @@ class ListFilesRequest(_message.Message):
     name_prefix: _builtins.str
     """only names that begin with this, in any Unicode normalization; "" for all"""
     with_stamp: _builtins.bool
-    """also return the stamp; this reads the whole folder, however small the page is"""
+    """also return the stamp, and unless is_brief those of the listed folders"""
+    known_stamp: _builtins.str
+    """if this is still the stamp, the reply has nothing else; it implies with_stamp"""
     without_checksums: _builtins.bool
     """leave the checksums of files empty, which is several times as fast"""
     is_brief: _builtins.bool
@@ -1613,12 +1616,13 @@ class ListFilesRequest(_message.Message):
         page_token: _builtins.str = ...,
         name_prefix: _builtins.str = ...,
         with_stamp: _builtins.bool = ...,
+        known_stamp: _builtins.str = ...,
         without_checksums: _builtins.bool = ...,
         is_brief: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["folder_id", b"folder_id", "include_deleted", b"include_deleted", "is_brief", b"is_brief", "name_prefix", b"name_prefix", "page_size", b"page_size", "page_token", b"page_token", "session_token", b"session_token", "with_stamp", b"with_stamp", "without_checksums", b"without_checksums"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["folder_id", b"folder_id", "include_deleted", b"include_deleted", "is_brief", b"is_brief", "known_stamp", b"known_stamp", "name_prefix", b"name_prefix", "page_size", b"page_size", "page_token", b"page_token", "session_token", b"session_token", "with_stamp", b"with_stamp", "without_checksums", b"without_checksums"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -1633,11 +1637,14 @@ class ListFilesResponse(_message.Message):
     FOLDERS_FIELD_NUMBER: _builtins.int
     NEXT_PAGE_TOKEN_FIELD_NUMBER: _builtins.int
     STAMP_FIELD_NUMBER: _builtins.int
+    RENAME_COUNT_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     next_page_token: _builtins.str
     """empty on the last page"""
     stamp: _builtins.str
-    """Changes with the folder's path, the caller's permission, and the names, versions and times in the folder."""
+    """Changes with the folder's path, the caller's permission, and anything in or below the folder."""
+    rename_count: _builtins.int
+    """If it differs between the first and the last page, an entry that was renamed meanwhile may be missing: list again."""
     @_builtins.property
     def files(self) -> _containers.RepeatedCompositeFieldContainer[Global___FileEntry]: ...
     @_builtins.property
@@ -1650,10 +1657,11 @@ class ListFilesResponse(_message.Message):
         folders: _abc.Iterable[Global___FolderEntry] | None = ...,
         next_page_token: _builtins.str = ...,
         stamp: _builtins.str = ...,
+        rename_count: _builtins.int = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["files", b"files", "folders", b"folders", "next_page_token", b"next_page_token", "stamp", b"stamp", "success", b"success"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["files", b"files", "folders", b"folders", "next_page_token", b"next_page_token", "rename_count", b"rename_count", "stamp", b"stamp", "success", b"success"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -1788,6 +1796,8 @@ class FolderEntry(_message.Message):
     PARENT_FOLDER_ID_FIELD_NUMBER: _builtins.int
     ATTRIBUTES_FIELD_NUMBER: _builtins.int
     FOLDER_COUNT_FIELD_NUMBER: _builtins.int
+    TOTAL_BYTES_FIELD_NUMBER: _builtins.int
+    STAMP_FIELD_NUMBER: _builtins.int
     folder_id: _builtins.str
     folder_name: _builtins.str
     created_at: _builtins.str
@@ -1803,6 +1813,10 @@ class FolderEntry(_message.Message):
     """"" for the root folder, or if the caller has no access to the parent"""
     folder_count: _builtins.int
     """like file_count, only what lies directly in the folder"""
+    total_bytes: _builtins.int
+    """of the newest versions of all files in and below the folder, without the trash"""
+    stamp: _builtins.str
+    """changes with anything in or below the folder; only from ResolvePath, and with_stamp"""
     @_builtins.property
     def attributes(self) -> Global___FileAttributes: ...
     def __init__(
@@ -1819,12 +1833,16 @@ class FolderEntry(_message.Message):
         parent_folder_id: _builtins.str = ...,
         attributes: Global___FileAttributes | None = ...,
         folder_count: _builtins.int = ...,
+        total_bytes: _builtins.int | None = ...,
+        stamp: _builtins.str = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["attributes", b"attributes"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_total_bytes", b"_total_bytes", "attributes", b"attributes", "total_bytes", b"total_bytes"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["attributes", b"attributes", "created_at", b"created_at", "file_count", b"file_count", "folder_count", b"folder_count", "folder_id", b"folder_id", "folder_name", b"folder_name", "is_deleted", b"is_deleted", "is_favourite", b"is_favourite", "is_shared", b"is_shared", "modified_at", b"modified_at", "parent_folder_id", b"parent_folder_id"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_total_bytes", b"_total_bytes", "attributes", b"attributes", "created_at", b"created_at", "file_count", b"file_count", "folder_count", b"folder_count", "folder_id", b"folder_id", "folder_name", b"folder_name", "is_deleted", b"is_deleted", "is_favourite", b"is_favourite", "is_shared", b"is_shared", "modified_at", b"modified_at", "parent_folder_id", b"parent_folder_id", "stamp", b"stamp", "total_bytes", b"total_bytes"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
-    def WhichOneof(self, oneof_group: _Never) -> None: ...
+    _WhichOneofReturnType__total_bytes: _TypeAlias = _typing.Literal["total_bytes"]  # noqa: Y015
+    _WhichOneofArgType__total_bytes: _TypeAlias = _typing.Literal["_total_bytes", b"_total_bytes"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__total_bytes) -> _WhichOneofReturnType__total_bytes | None: ...
 
 Global___FolderEntry: _TypeAlias = FolderEntry  # noqa: Y015
 
@@ -2201,6 +2219,7 @@ class SharedFileEntry(_message.Message):
     SHARE_TOKEN_FIELD_NUMBER: _builtins.int
     FILE_SIZE_FIELD_NUMBER: _builtins.int
     SHARE_NAME_FIELD_NUMBER: _builtins.int
+    TOTAL_BYTES_FIELD_NUMBER: _builtins.int
     file_id: _builtins.str
     filename: _builtins.str
     shared_by_email: _builtins.str
@@ -2213,6 +2232,8 @@ class SharedFileEntry(_message.Message):
     file_size: _builtins.int
     share_name: _builtins.str
     """for paths: unlike filename, it is unique for the owner and never changes"""
+    total_bytes: _builtins.int
+    """as in FolderEntry; for a file its size"""
     def __init__(
         self,
         *,
@@ -2226,10 +2247,11 @@ class SharedFileEntry(_message.Message):
         share_token: _builtins.str = ...,
         file_size: _builtins.int = ...,
         share_name: _builtins.str = ...,
+        total_bytes: _builtins.int = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["file_id", b"file_id", "file_size", b"file_size", "filename", b"filename", "is_folder", b"is_folder", "permission", b"permission", "share_name", b"share_name", "share_token", b"share_token", "shared_at", b"shared_at", "shared_by_email", b"shared_by_email", "until", b"until"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["file_id", b"file_id", "file_size", b"file_size", "filename", b"filename", "is_folder", b"is_folder", "permission", b"permission", "share_name", b"share_name", "share_token", b"share_token", "shared_at", b"shared_at", "shared_by_email", b"shared_by_email", "total_bytes", b"total_bytes", "until", b"until"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

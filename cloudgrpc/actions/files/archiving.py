@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.files.archive_names import FolderNames
+from cloudgrpc.core.files.paged_lists import Passes
 from cloudgrpc.errors import ArchiveTooLarge, Missing
 from cloudgrpc.meta.files import files, tree
 from cloudgrpc.meta.files.files import File, Folder
@@ -76,14 +77,21 @@ class Archiving:
         if entry.name:  # the root folder has none, and its contents are at the top of the archive
             path, names = f"{path}{names.add(entry.name)}/", FolderNames()
             yield Member(path, entry, folder_id)
-        after, is_last = None, False
-        while not is_last:
-            page = await self._db.read(files.page, person, entry.folder_id, with_trash=False, after=after, limit=PAGE)
+        async for child in self._children(person, entry):
+            async for member in self._with_contents(person, child, entry.folder_id, path, names):
+                yield member
+
+    async def _children(self, person: Person, folder: Folder) -> AsyncIterator[File | Folder]:
+        passes, after, renames = Passes(folder.name or "/"), None, 0
+        while True:
+            page = await self._db.read(files.page, person, folder.folder_id, with_trash=False, after=after, limit=PAGE)
             children: list[File | Folder] = [*page.folders, *page.files]
             for child in children:
-                async for member in self._with_contents(person, child, entry.folder_id, path, names):
-                    yield member
-            after, is_last = page.last, page.last is None
+                if passes.is_new(child.file_id if isinstance(child, File) else child.folder_id):
+                    yield child
+            renames, after = renames if after else page.rename_count, page.last
+            if after is None and passes.is_complete(renames, page.rename_count):
+                return
 
 
 def _find(person: Person, entry_ids: Sequence[str]) -> list[File | Folder]:

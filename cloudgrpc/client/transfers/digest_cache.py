@@ -8,14 +8,12 @@ from __future__ import annotations
 
 import os
 import time
-from contextlib import suppress
-from pathlib import Path
+from typing import TYPE_CHECKING
 
-import msgspec
-from blake3 import blake3
+from cloudgrpc.client.transfers.cache_file import CacheFile
 
-from cloudgrpc.client.transfers.partial_file import aside
-from cloudgrpc.errors import LocalFile
+if TYPE_CHECKING:
+    from pathlib import Path
 
 # A second write within one tick of the file system's clock leaves no trace, so a file that young is not remembered.
 TICK_NS = 20_000_000
@@ -38,16 +36,12 @@ class DigestCache:
     """The digests of one local folder's files by their stamps. Safe to use from several threads."""
 
     def __init__(self, folder: Path) -> None:
-        self._path: Path | None = None
-        self._earlier: dict[str, str] = {}
+        self._file = CacheFile("digests", os.fsencode(os.path.realpath(folder)), str)
         self._current: dict[str, str] = {}
-        with suppress(OSError, RuntimeError, ValueError, msgspec.DecodeError):  # RuntimeError: a user without a home
-            self._path = _cache_folder() / f"{blake3(os.fsencode(folder.resolve())).hexdigest(16)}.json"
-            self._earlier = msgspec.json.decode(self._path.read_bytes(), type=dict[str, str])
 
     def get(self, stamp: str) -> str:
         """Return the digest of the file with this stamp, or "" if it is not known."""
-        checksum = self._current.get(stamp) or self._earlier.get(stamp, "")
+        checksum = self._current.get(stamp) or self._file.content.get(stamp, "")
         self.put(stamp, checksum)
         return checksum
 
@@ -57,14 +51,4 @@ class DigestCache:
 
     def save(self) -> None:
         """Write the digests that were used or added, and forget the others."""
-        if self._path is None or self._current == self._earlier:
-            return
-        with suppress(OSError, LocalFile):
-            self._path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
-            with aside(self._path) as file:
-                file.write(msgspec.json.encode(self._current.copy()))
-
-
-def _cache_folder() -> Path:
-    configured = os.environ.get("XDG_CACHE_HOME", "")
-    return (Path(configured) if configured.startswith("/") else Path.home() / ".cache") / "cloudgrpc" / "digests"
+        self._file.save(self._current.copy())

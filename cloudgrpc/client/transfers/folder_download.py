@@ -42,6 +42,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.client.places import Places, RemotePlace
     from cloudgrpc.client.progress import Meter
+    from cloudgrpc.client.transfers.list_cache import ListCache
     from cloudgrpc.client.transfers.parallel import Outcome
     from cloudgrpc.client.transfers.transfer import Transfers
     from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -114,6 +115,7 @@ def walk(
     excludes: Excludes = NOTHING,
     *,
     is_new: bool = False,
+    lists: ListCache | None = None,
 ) -> None:
     """Add `top` and everything below it to `found`. Raises: what the gateway reports.
 
@@ -124,7 +126,7 @@ def walk(
         folder = waiting.pop()
         found.folders.append(folder)
         inner: list[RemoteEntry] = []
-        for entry in _list_folder(places, folder, found):
+        for entry in _list_folder(places, folder, found, lists):
             is_excluded = excludes.matches(entry.path, path, is_folder=entry.place.is_folder)
             (found.excluded if is_excluded else inner).append(entry)
         found.files += [entry for entry in inner if not entry.place.is_folder]
@@ -264,11 +266,11 @@ def _make_folder(path: Path, mode: int | None, is_chosen: bool) -> bool:
     return True
 
 
-def _list_folder(places: Places, folder: RemoteEntry, found: RemoteTree) -> list[RemoteEntry]:
+def _list_folder(places: Places, folder: RemoteEntry, found: RemoteTree, lists: ListCache | None) -> list[RemoteEntry]:
     by_name: dict[str, RemoteEntry] = {}
     is_new = folder.is_different
     try:
-        for place in places.children(folder.place, briefly=is_new):
+        for place in lists.children(folder.place) if lists else places.children(folder.place, briefly=is_new):
             try:
                 path = folder.path / check_name(place.name, "name")
             except InvalidField as error:

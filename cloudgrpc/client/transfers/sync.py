@@ -20,7 +20,7 @@ from cloudgrpc.client.transfers.retries import HOPELESS
 from cloudgrpc.client.transfers.reuse import Reuse
 from cloudgrpc.core.files.attributes import Attributes
 from cloudgrpc.core.files.sync import Action, Item, Kind, Step, compare, doubtful, maybe_renamed, reusing, sparing_links
-from cloudgrpc.errors import CloudError
+from cloudgrpc.errors import CloudError, FolderBusy
 from cloudgrpc.network.rpc import SMALL_FILE_BYTES
 
 if TYPE_CHECKING:
@@ -217,6 +217,8 @@ def carry_out(
     with metered(way.doing, sum(file.size for file in files), len(files)) as meter:
         outcome, reused = way.apply(comparison.steps, meter)
     failures = [*way.source.failures, *way.target.failures, *cleared.failures, *outcome.failures]
+    if way.drive.is_busy and any(step.action is Action.DELETE for step in comparison.steps):
+        failures.append(FolderBusy(name=way.drive.path))
     if failures:
         return Done(outcome, reused, cleared.done, failures)
     deleted = delete(way, comparison, Action.DELETE)

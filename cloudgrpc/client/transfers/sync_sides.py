@@ -13,8 +13,10 @@ from cloudgrpc.client.transfers.digest_cache import DigestCache, stamp_of
 from cloudgrpc.client.transfers.excludes import NOTHING, Excludes
 from cloudgrpc.client.transfers.folder_download import RemoteTree
 from cloudgrpc.client.transfers.folder_download import walk as walk_drive
+from cloudgrpc.client.transfers.list_cache import ListCache
 from cloudgrpc.client.transfers.local_files import checksum_of, local_fault
 from cloudgrpc.client.transfers.local_tree import LocalFolder, LocalTree, left_out_words, walk
+from cloudgrpc.core.files.paged_lists import MAX_PASSES
 from cloudgrpc.core.files.sync import Item, Kind, key_of
 from cloudgrpc.errors import LocalFile, Missing, UsageWrong
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -147,6 +149,7 @@ class DriveSide:
         self.parent: RemotePlace | None = None  # set only if the folder must still be created
         self.places: dict[Key, RemotePlace] = {}
         self.has_purged = False  # a key for backups deletes permanently
+        self.is_busy = False  # it kept changing, so something that was moved may be missing from `items`
         self._is_target = is_target
         self._session = places.session
         self._tree = RemoteTree()
@@ -159,7 +162,7 @@ class DriveSide:
             self.path = f"{self.parent.path.rstrip('/')}/{self.name}"
         else:
             self.path, self.name = top.path, top.name
-            walk_drive(places, top, Path(), self._tree, excludes)
+            self._list(places, top, excludes)
         self.listed = self._tree.index().listed  # by their paths within the folder
         self.items = list(self._items())  # each folder before its contents; empty if the folder does not exist
 
@@ -191,6 +194,17 @@ class DriveSide:
             method = self._session.gateway.files.DeleteFile
             if self._session.call(method, request, TREE_TIMEOUT_S, is_repeatable=True).permanent:
                 self.has_purged = True
+
+    def _list(self, places: Places, top: RemotePlace, excludes: Excludes) -> None:
+        """List a source until it is of one moment. A move to a folder that was already listed hides an entry."""
+        lists = ListCache(places, top)
+        for _ in range(MAX_PASSES):
+            self._tree = RemoteTree()
+            walk_drive(places, top, Path(), self._tree, excludes, lists=lists)
+            self.is_busy = not self._is_target and lists.is_outdated()
+            if not self.is_busy:
+                break
+        lists.save()
 
     def _items(self) -> Iterator[Item]:
         for folder in self._tree.folders:

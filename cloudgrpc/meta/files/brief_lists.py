@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.files.paths import name_key
@@ -39,11 +39,19 @@ _FILES = Prepared(
 class BriefPage:
     folders: list[Folder]
     files: list[BriefFile]
-    last: tuple[str, str, str] | None  # as in `files.Page`
+    last: tuple[str, str, str] | None  # this and the next are as in `files.Page`
+    rename_count: int = 0
 
 
 def page(person: Person, folder_id: str, after: tuple[str, str, str] | None, limit: int) -> BriefPage:
     """Do as `files.page` without the trash. Raises: Missing."""
+    found = _page(person, folder_id, after, limit)
+    return (
+        replace(found, rename_count=files.rename_count(folder_id or person.root_id)) if after or found.last else found
+    )
+
+
+def _page(person: Person, folder_id: str, after: tuple[str, str, str] | None, limit: int) -> BriefPage:
     first = files.page(person, folder_id, with_trash=False, after=after, limit=limit, kinds=("folder",))
     if first.last:
         return BriefPage(first.folders, [], first.last)

@@ -15,7 +15,7 @@ from cloudgrpc.core.transfers import chunking
 from cloudgrpc.errors import InvalidField, Missing, VersionUnknown
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meta.files import digests, favourites, past, tree
+from cloudgrpc.meta.files import digests, favourites, past, stamps, tree
 from cloudgrpc.meta.link_models import Link
 from cloudgrpc.meta.media_models import Media
 from cloudgrpc.meta.models import IS_CONTENT, Account, Chunk, Copy, Entry, Extent, Share, Version
@@ -76,7 +76,7 @@ class Folder:
     attributes: Attributes = NO_ATTRIBUTES
     entry_number: int = 0
     size_bytes: int = 0  # of the newest versions of all files below it
-    stamp: int = 0  # clients get it only through `stamps.digest`
+    stamp: str = ""  # changes with anything in or below it
 
 
 @dataclass(frozen=True)
@@ -92,6 +92,7 @@ class Page:
     folders: list[Folder]
     files: list[File]
     last: tuple[str, str, str] | None  # kind, name key and ID of the last entry; None if no page follows
+    rename_count: int = 0  # of the folder; 0 if the list has only one page
 
 
 @dataclass(frozen=True)
@@ -242,7 +243,12 @@ def page(
     return Page(
         *views(found, person, is_own=folder.is_own),
         last=(found[-1]["kind"], found[-1]["name_key"], found[-1]["entry_id"]) if more else None,
+        rename_count=rename_count(folder.entry_id) if more or after else 0,
     )
+
+
+def rename_count(folder_id: str) -> int:
+    return int(_RENAME_COUNT.one(entry_id=folder_id)[0])
 
 
 def views(found: Sequence[dict[str, Any]], person: Person | None, *, is_own: bool) -> tuple[list[Folder], list[File]]:
@@ -333,6 +339,7 @@ def usage(person: Person) -> Usage:
 _IS_NEWEST = Entry.version_id == Version.version_id
 _IS_NUMBERED = (Version.entry == Entry.entry_id) & (Version.number == blank("number"))
 _NEWEST = Prepared(lambda: listed().where(Entry.entry_id == blank("entry_id")))
+_RENAME_COUNT = Prepared(lambda: Entry.select(Entry.rename_count).where(Entry.entry_id == blank("entry_id")))
 _NUMBERED = Prepared(lambda: _files(_IS_NUMBERED).where(Entry.entry_id == blank("entry_id")))
 _CHUNK_COUNT = Prepared(
     lambda: Extent.select(fn.COUNT(Extent.position)).where(Extent.version == blank("version_id"), IS_CONTENT)
@@ -439,6 +446,7 @@ def _files(version: peewee.Expression, join: str = JOIN.INNER, *, with_digests: 
             Entry.trashed_at,
             Entry.entry_number,
             Entry.stamp,
+            Case(Entry.kind, [("folder", stamps.FINGERPRINT)]).alias("fingerprint"),
             Entry.total_bytes,
             Version.version_id,
             Version.number,
@@ -520,7 +528,7 @@ def _folder(
         attributes=_attributes(row, person),
         entry_number=row["entry_number"],
         size_bytes=row["total_bytes"],
-        stamp=row["stamp"],
+        stamp=stamps.digest(row["fingerprint"], row["entry_id"], row["stamp"], person and person.account_id),
         file_count=counts.get((row["entry_id"], "file"), 0),
         folder_count=counts.get((row["entry_id"], "folder"), 0),
         is_trashed=row["trashed_at"] is not None,

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from peewee import JOIN
+from peewee import JOIN, fn
 
 from cloudgrpc.core.accounts import items
 from cloudgrpc.core.accounts.notices import SHARED
@@ -49,7 +49,7 @@ class WithMe:
     entry_id: str
     name: str
     is_folder: bool
-    size_bytes: int  # 0 for a folder
+    size_bytes: int  # of a folder: of all files below it
     owner_email: str
     terms: Terms
     created_at: int
@@ -234,7 +234,7 @@ def _shares() -> Any:
             Share.entry,
             Entry.name,
             Entry.kind,
-            Version.size_bytes,
+            fn.COALESCE(Version.size_bytes, Entry.total_bytes).alias("size_bytes"),
             Share.account,
             Account.email.alias("owner_email"),
             Account.root_id,

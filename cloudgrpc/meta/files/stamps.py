@@ -21,6 +21,7 @@ from cloudgrpc.meta.prepared import Prepared, Records, blank
 if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import Person
 
+FINGERPRINT = Cluster.select(Cluster.fingerprint)
 SHARED_NUMBER = 1  # of the virtual folder with all shares; no entry has it
 
 
@@ -43,15 +44,15 @@ def fingerprint() -> str:
     return "".join(_FINGERPRINT.column())
 
 
-def digest(fingerprint: str, *state: object) -> str:
-    """Return a stamp for clients. Counters repeat after a restore, so the fingerprint is a part of it."""
-    return hashlib.blake2s(repr((fingerprint, state)).encode(), digest_size=16).hexdigest()
+def digest(*state: object) -> str:
+    """Return a stamp for clients. `state` must include the fingerprint, because counters repeat after a restore."""
+    return hashlib.blake2s(repr(state).encode(), digest_size=16).hexdigest()
 
 
 def of_folder(person: Person, folder_id: str) -> str:
     """Return a stamp of a folder's path, permission and everything below it. Raises: Missing."""
     folder = tree.reach_folder(person, folder_id)
-    return digest(fingerprint(), folder.entry_id, _STAMP.one(id=folder.entry_id), folder.path, folder.permission)
+    return digest(folder.entry_id, _STAMP.one(id=folder.entry_id), folder.path, folder.permission)
 
 
 def received(person: Person) -> list[Received]:
@@ -93,6 +94,6 @@ def _received() -> Any:
     )
 
 
-_FINGERPRINT = Prepared(lambda: Cluster.select(Cluster.fingerprint))
-_STAMP = Prepared(lambda: Entry.select(Entry.stamp).where(Entry.entry_id == blank("id")))
+_FINGERPRINT = Prepared(lambda: FINGERPRINT)
+_STAMP = Prepared(lambda: Entry.select(Entry.stamp, FINGERPRINT).where(Entry.entry_id == blank("id")))
 _RECEIVED = Records(Received, _received)

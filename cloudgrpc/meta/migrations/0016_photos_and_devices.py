@@ -32,6 +32,7 @@ STATEMENTS: list[str] = [
     "ALTER TABLE entry ADD COLUMN entry_number BIGINT",
     "ALTER TABLE entry ADD COLUMN stamp BIGINT NOT NULL DEFAULT 0",
     "ALTER TABLE entry ADD COLUMN total_bytes BIGINT NOT NULL DEFAULT 0",
+    "ALTER TABLE entry ADD COLUMN rename_count BIGINT NOT NULL DEFAULT 0",
     """UPDATE entry SET entry_number = numbered.place + 1
         FROM (SELECT entry_id, ROW_NUMBER() OVER (ORDER BY created_at, entry_id) AS place FROM entry) numbered
         WHERE numbered.entry_id = entry.entry_id""",
@@ -99,6 +100,8 @@ APPLY = """
     WHERE entry.entry_id = above.entry_id;
     DELETE FROM entry_change WHERE {0};"""
 OWN_NOTES = "change_id >= NEW.change_id"  # those of other transactions are invisible
+COUNT_RENAME = "UPDATE entry SET rename_count = rename_count + 1 WHERE entry_id = NEW.parent_id;"
+ON_RENAME = "AFTER UPDATE OF name_key ON entry FOR EACH ROW WHEN (OLD.name_key <> NEW.name_key)"
 SQLITE_STAMPS = [
     "CREATE TABLE entry_change (change_id INTEGER PRIMARY KEY, entry_id TEXT, added_bytes BIGINT NOT NULL)",
     # SQLite has no deferred triggers, so `meta.db` inserts this row before each commit.
@@ -107,6 +110,7 @@ SQLITE_STAMPS = [
     """CREATE TRIGGER number_entry AFTER INSERT ON entry WHEN NEW.entry_number IS NULL BEGIN
         UPDATE cluster SET last_entry_number = last_entry_number + 1;
         UPDATE entry SET entry_number = (SELECT last_entry_number FROM cluster) WHERE rowid = NEW.rowid; END""",
+    f"CREATE TRIGGER count_rename {ON_RENAME} BEGIN {COUNT_RENAME} END",
 ]
 POSTGRES_STAMPS = [
     "CREATE UNLOGGED TABLE entry_change (change_id BIGSERIAL PRIMARY KEY, entry_id TEXT, added_bytes BIGINT NOT NULL)",
@@ -121,6 +125,9 @@ POSTGRES_STAMPS = [
         END IF; RETURN NULL; END $$""",  # noqa: S608 - constants
     """CREATE CONSTRAINT TRIGGER apply_entry_changes AFTER INSERT ON entry_change INITIALLY DEFERRED
         FOR EACH ROW EXECUTE FUNCTION apply_entry_changes()""",
+    f"""CREATE OR REPLACE FUNCTION count_rename() RETURNS trigger LANGUAGE plpgsql
+        AS $$ BEGIN {COUNT_RENAME} RETURN NULL; END $$""",
+    f"CREATE TRIGGER count_rename {ON_RENAME} EXECUTE FUNCTION count_rename()",
     # A counter in a row would make all drives wait for each other.
     "CREATE SEQUENCE entry_number OWNED BY cluster.last_entry_number",
     "SELECT setval('entry_number', 1 + COUNT(*)) FROM entry",

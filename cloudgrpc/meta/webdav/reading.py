@@ -153,7 +153,7 @@ def _entry_id(place: Place) -> str:
 def _pages(
     person: Caller, place: Place, folder: Reached, usage: StorageUsage | None, *, with_digests: bool
 ) -> Iterator[list[Resource]]:
-    near, path, fingerprint = locks.near(place), place.lock_path, stamps.fingerprint()
+    near, path = locks.near(place), place.lock_path
     inherited = [shown(lock, place) for lock in near if lock.terms.is_deep and lock.covers(path)]
     by_path: dict[str, list[Lock]] = {}
     for lock in near:
@@ -166,7 +166,7 @@ def _pages(
         names = (*place.names, places.own_alias(person, virtual) if entry.name == virtual else entry.name)
         own = [ShownLock(lock, names) for lock in by_path.get(f"{path}{name_key(entry.name)}/", ())] if near else []
         resource = Resource(names, entry, dead.get(entry_id, {}), inherited + own, its_usage)
-        return _marked(resource, entry, "write" if entry_id in writable_ids else folder.permission, fingerprint)
+        return _marked(resource, entry, "write" if entry_id in writable_ids else folder.permission)
 
     after = None
     while True:
@@ -177,16 +177,16 @@ def _pages(
         found = [member(one.folder_id, one, usage) for one in page.folders]
         found += [member(one.file_id, one, None) for one in page.files]
         if virtual and after is None and (shares := stamps.received(person)):
-            found.append(_virtual((virtual,), shares, fingerprint))
+            found.append(_virtual((virtual,), shares, stamps.fingerprint()))
         yield found
         if (after := page.last) is None:
             return
 
 
-def _marked(resource: Resource, entry: File | Folder, permission: str, fingerprint: str) -> Resource:
+def _marked(resource: Resource, entry: File | Folder, permission: str) -> Resource:
     resource.permission, resource.number, resource.size_bytes = permission, entry.entry_number, entry.size_bytes
     if isinstance(entry, Folder):
-        resource.stamp = stamps.digest(fingerprint, entry.folder_id, entry.stamp, permission)
+        resource.stamp = stamps.digest(entry.stamp, permission)
     return resource
 
 
@@ -197,13 +197,13 @@ def _resource(person: Caller, place: Place) -> Resource:
             shares = [one for one in shares if share_names.owner_folder(one.owner_email) == name_key(place.name)]
         return _virtual(place.names, shares, stamps.fingerprint())
     covering = [shown(lock, place) for lock in locks.near(place, below=False) if lock.covers(place.lock_path)]
-    entry, fingerprint = files.describe(place.entry, person), stamps.fingerprint() if place.entry.is_folder else ""
+    entry = files.describe(place.entry, person)
     resource = Resource(place.names, entry, properties.of(place.entry.entry_id), covering)
-    _marked(resource, entry, place.entry.permission, fingerprint)
+    _marked(resource, entry, place.entry.permission)
     if not place.names:
         virtual = places.shared_name(person)
         resource.stamp = stamps.digest(resource.stamp, virtual, stamps.received(person) if virtual else [])
-        resource.fingerprint = fingerprint
+        resource.fingerprint = stamps.fingerprint()
     return resource
 
 
@@ -213,7 +213,7 @@ def _virtual(names: Names, shares: Sequence[stamps.Received], fingerprint: str) 
         names,
         number=shares[0].owner_number if shares and len(names) > 1 else stamps.SHARED_NUMBER,
         size_bytes=sum(one.size_bytes for one in shares),
-        stamp=stamps.digest(fingerprint, shares),
+        stamp=stamps.digest(fingerprint, len(names), shares),
     )
 
 

@@ -60,6 +60,8 @@ class Details:
             yield from _of_file(place.file)
         elif place.folder:
             yield "Kind", "folder"
+            if place.folder.HasField("total_bytes"):
+                yield "Size", f"{format_size(place.folder.total_bytes)}, with subfolders"
             yield "Holds", f"{render.count(place.folder.file_count, 'file')}, not counting subfolders"
             yield "ID", place.folder.folder_id
         else:

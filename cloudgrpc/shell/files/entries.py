@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import stat
+import sys
 import time
 from typing import TYPE_CHECKING
 
@@ -22,6 +23,7 @@ def facts(place: RemotePlace) -> dict[str, object]:
     kind        "file" or "folder"
     id          null for the root folder, and for the folders that list what other users share
     size        bytes of the newest version; null for a folder
+    total_bytes the size of a file, or that of all files in and below a folder; null if unknown
     files       number of files directly in a folder; null for a file, or if unknown
     type        such as "image/png"; null for a folder
     version     number of the newest version; null for a folder
@@ -42,6 +44,7 @@ def facts(place: RemotePlace) -> dict[str, object]:
         "kind": "folder" if place.is_folder else "file",
         "id": place.entry_id or None if entry else None,
         "size": file.file_size if file else None,
+        "total_bytes": file.file_size if file else total_bytes(place),
         "files": file_count(place),
         "type": file.mime_type or None if file else None,
         "version": file.version or None if file else None,
@@ -58,9 +61,19 @@ def facts(place: RemotePlace) -> dict[str, object]:
 
 
 def size_cell(place: RemotePlace) -> str:
-    """Return the size of a file, or the number of files and folders directly in a folder."""
+    """Return the size of a file, or what a folder holds. Scripts count the words, so they get no folder's size."""
     if place.file:
         return format_size(place.file.file_size)
+    size = total_bytes(place) if sys.stdout.isatty() else None
+    return ", ".join(filter(None, [_counts(place), format_size(size) if size else ""]))
+
+
+def total_bytes(place: RemotePlace) -> int | None:
+    """Return the size of all files in and below a folder, or None if it is unknown."""
+    return place.folder.total_bytes if place.folder and place.folder.HasField("total_bytes") else None
+
+
+def _counts(place: RemotePlace) -> str:
     files = file_count(place)
     if place.folder and place.folder.folder_count:
         folders = render.count(place.folder.folder_count, "folder")

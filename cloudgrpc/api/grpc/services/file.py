@@ -102,7 +102,9 @@ class FileService(FileServiceServicer):
         caller = await self._accounts.reader(request.session_token)
         folder_id = serializers.folder_id(request.folder_id)
         # The stamp is read first. After a change in between, the next stamp then differs.
-        stamp = await self._files.stamp(caller, folder_id) if request.with_stamp else ""
+        stamp = await self._files.stamp(caller, folder_id) if request.with_stamp or request.known_stamp else ""
+        if stamp and stamp == request.known_stamp:
+            return pb.ListFilesResponse(success=True, stamp=stamp)
         if request.is_brief and request.page_size and not (request.include_deleted or request.name_prefix):
             brief, token = await self._files.list_briefly(caller, folder_id, request.page_size, request.page_token)
             return _check_size(serializers.brief_list(brief, token, stamp))
@@ -118,9 +120,10 @@ class FileService(FileServiceServicer):
         response = pb.ListFilesResponse(
             success=True,
             files=[serializers.file_entry(file) for file in page.files],
-            folders=[serializers.folder_entry(folder) for folder in page.folders],
+            folders=[serializers.folder_entry(folder, with_stamp=bool(stamp)) for folder in page.folders],
             next_page_token=token,
             stamp=stamp,
+            rename_count=page.rename_count,
         )
         return _check_size(response)
 
@@ -204,7 +207,7 @@ class FileService(FileServiceServicer):
             owner_email=found.reached.owner_email,
             permission=found.reached.permission,
             share_token=found.reached.share_id,
-            **serializers.entry(found.entry),
+            **serializers.entry(found.entry, with_stamp=True),
         )
 
     async def SearchFiles(self, request: pb.SearchFilesRequest, _context: Context) -> pb.SearchFilesResponse:

@@ -99,13 +99,16 @@ def media_info(media: MediaInfo) -> pb.MediaInfo:
     )
 
 
-def folder_entry(folder: Folder) -> pb.FolderEntry:
+def folder_entry(folder: Folder, *, with_stamp: bool = False) -> pb.FolderEntry:
+    """Leave out the stamp unless it is wanted: a full page of long names would not fit into a reply."""
     return pb.FolderEntry(
         folder_id=folder.folder_id,
         folder_name=folder.name,
         created_at=rfc3339(folder.created_at),
         file_count=folder.file_count,
         folder_count=folder.folder_count,
+        total_bytes=folder.size_bytes,
+        stamp=folder.stamp if with_stamp else "",
         is_deleted=folder.is_trashed,
         modified_at=rfc3339(folder.modified_at),
         is_shared=folder.is_shared,
@@ -117,7 +120,9 @@ def folder_entry(folder: Folder) -> pb.FolderEntry:
 
 def brief_list(page: BriefPage, next_token: str, stamp: str) -> pb.ListFilesResponse:
     folders = map(folder_entry, page.folders)
-    response = pb.ListFilesResponse(success=True, folders=folders, next_page_token=next_token, stamp=stamp)
+    response = pb.ListFilesResponse(
+        success=True, folders=folders, next_page_token=next_token, stamp=stamp, rename_count=page.rename_count
+    )
     add = response.files.add
     for entry_id, name, size_bytes, modified_at, modified_ns, link_target, is_foreign in page.files:
         file = add(file_id=entry_id, filename=name, file_size=size_bytes)
@@ -131,9 +136,11 @@ def brief_list(page: BriefPage, next_token: str, stamp: str) -> pb.ListFilesResp
     return response
 
 
-def entry(view: File | Folder) -> dict[str, Any]:
+def entry(view: File | Folder, *, with_stamp: bool = False) -> dict[str, Any]:
     """Return the entry as an argument for a message, which has one field for files and one for folders."""
-    return {"file": file_entry(view)} if isinstance(view, File) else {"folder": folder_entry(view)}
+    return (
+        {"file": file_entry(view)} if isinstance(view, File) else {"folder": folder_entry(view, with_stamp=with_stamp)}
+    )
 
 
 def info(file: File, offset: int, length: int) -> pb.FileInfo:
@@ -166,6 +173,7 @@ def shared_file(share: WithMe) -> pb.SharedFileEntry:
         is_folder=share.is_folder,
         until=rfc3339(share.terms.until_at),
         share_token=share.share_id,
-        file_size=share.size_bytes,
+        file_size=0 if share.is_folder else share.size_bytes,
+        total_bytes=share.size_bytes,
         share_name=share.share_name,
     )

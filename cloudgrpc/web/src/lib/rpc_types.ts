@@ -215,6 +215,7 @@ export interface ListFilesRequest {
   pageToken?: string;
   namePrefix?: string;
   withStamp?: boolean;
+  knownStamp?: string;
   withoutChecksums?: boolean;
   isBrief?: boolean;
 }
@@ -225,6 +226,7 @@ export interface ListFilesResponse {
   folders?: FolderEntry[];
   nextPageToken?: string;
   stamp?: string;
+  renameCount?: string;
 }
 
 export interface FileEntry {
@@ -272,6 +274,8 @@ export interface FolderEntry {
   parentFolderId?: string;
   attributes?: FileAttributes;
   folderCount?: number;
+  totalBytes?: string;
+  stamp?: string;
 }
 
 export interface DeleteFileRequest {
@@ -345,6 +349,7 @@ export interface SharedFileEntry {
   shareToken?: string;
   fileSize?: string;
   shareName?: string;
+  totalBytes?: string;
 }
 
 export interface ResolvePathRequest {

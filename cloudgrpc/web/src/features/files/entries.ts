@@ -44,7 +44,7 @@ export function entryOf(found: FileEntry & FolderEntry, parent: Parent): Entry {
     id: found.fileId ?? found.folderId ?? "",
     name,
     isFolder,
-    size: Number(found.fileSize ?? 0),
+    size: Number(found.fileSize ?? found.totalBytes ?? 0),
     kind: isFolder ? "folder" : kindOf(name, found.mimeType),
     mime: found.mimeType ?? "",
     modifiedAt: new Date(modifiedNs ? Number(BigInt(modifiedNs) / 1_000_000n) : found.modifiedAt ?? 0),

@@ -111,7 +111,7 @@ export function SelectionBar(): JSX.Element | null {
         <span class="only-small" aria-hidden="true">{entries.length}</span>
       </button>
       <span class="count" role="status">
-        {t("{n} selected", { n: entries.length })} {!entries[0].isFolder && <span class="quiet">{size(bytes)}</span>}
+        {t("{n} selected", { n: entries.length })} <span class="quiet">{size(bytes)}</span>
       </span>
       {offeredFor(entries).flat().filter(({ bar }) => bar).map(({ icon, text, run, bar }) => (
         <button key={text} type="button" class={`button plain ${bar === "wide" ? "later" : ""}`} onClick={run}>

@@ -68,7 +68,7 @@ export function Item({ entry, number, isTile, isPicked, isCurrent, isRenamed }: 
       </div>
     );
   }
-  const [changed, bytes] = [when(entry.modifiedAt), isFolder ? "" : size(entry.size)];
+  const [changed, bytes] = [when(entry.modifiedAt), isFolder && !entry.size ? "" : size(entry.size)];
   const where = address.peek().place === "search" && nameOf(entry.parent);
   return (
     <div class="row" role="row" {...row}>

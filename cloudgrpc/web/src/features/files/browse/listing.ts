@@ -67,9 +67,11 @@ export function watchListing(): void {
   let touchedAt = Date.now();
   for (const kind of ["pointermove", "pointerdown", "keydown"]) addEventListener(kind, () => touchedAt = Date.now());
   const again = async () => {
+    const before = reads;
     await look();
-    // The server reads the whole folder for a stamp, so a large one is asked less often.
-    setTimeout(again, (Date.now() - touchedAt > IDLE_MS ? IDLE_LOOK_MS : LOOK_MS) + listing.value.entries.length / 2);
+    // A large list that keeps changing is read less often.
+    const pauseMs = reads === before ? 0 : listing.value.entries.length / 2;
+    setTimeout(again, (Date.now() - touchedAt > IDLE_MS ? IDLE_LOOK_MS : LOOK_MS) + pauseMs);
   };
   setTimeout(again, LOOK_MS);
   document.addEventListener("visibilitychange", look);
@@ -149,7 +151,7 @@ async function look(): Promise<void> {
   if (error instanceof ApiError && error.isOffline) return refresh();
   if (!stamp) return;
   try {
-    const now = await call("FileService/ListFiles", { folderId: id, pageSize: 1, withStamp: true });
+    const now = await call("FileService/ListFiles", { folderId: id, pageSize: 1, knownStamp: stamp });
     if (now.stamp === stamp) confirmed.set(path, new Date());
     else await Promise.all([refresh(), refreshStorage()]);
   } catch (error) {

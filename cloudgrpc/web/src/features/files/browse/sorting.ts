@@ -56,8 +56,7 @@ export function ordered(byName: Entry[], { column, isDown }: Order): Entry[] {
   const begin = byName.findIndex((entry) => !entry.isFolder);
   const files = begin < 0 ? [] : byName.slice(begin);
   const folders = begin < 0 ? byName : byName.slice(0, begin);
-  // Folders have no size.
-  return [...sorted(folders, column === "size" ? BY_NAME : { column, isDown }), ...sorted(files, { column, isDown })];
+  return [...sorted(folders, { column, isDown }), ...sorted(files, { column, isDown })];
 }
 
 function sorted(byName: Entry[], { column, isDown }: Order): Entry[] {

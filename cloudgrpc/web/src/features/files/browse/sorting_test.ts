@@ -29,7 +29,7 @@ Deno.test("sorting again gives the same as sorting", () => {
   assertEquals(names(merged(first, all.slice(200).sort(compare), compare)), names(all.toSorted(compare)));
 });
 
-Deno.test("sizes sort files only, and equal ones stay in the order of names", () => {
+Deno.test("sizes sort files apart from folders, and equal ones stay in the order of names", () => {
   const all = [
     entry("y", { isFolder: true }),
     entry("a", { size: 1 }),

@@ -1,0 +1,38 @@
+"""Keep a dictionary in the user's cache folder. A file that cannot be read or written counts as empty."""
+
+from __future__ import annotations
+
+import os
+from contextlib import suppress
+from pathlib import Path
+from typing import Generic, TypeVar
+
+import msgspec
+from blake3 import blake3
+
+from cloudgrpc.client.transfers.partial_file import aside
+from cloudgrpc.errors import LocalFile
+
+Value = TypeVar("Value")
+
+
+class CacheFile(Generic[Value]):
+    def __init__(self, topic: str, key: bytes, kind: type[Value]) -> None:
+        self.content: dict[str, Value] = {}
+        self._path: Path | None = None
+        with suppress(OSError, RuntimeError, ValueError, msgspec.DecodeError):  # RuntimeError: a user without a home
+            self._path = _cache_folder() / topic / f"{blake3(key).hexdigest(16)}.json"
+            self.content = msgspec.json.decode(self._path.read_bytes(), type=dict[str, kind])  # type: ignore[valid-type]
+
+    def save(self, content: dict[str, Value]) -> None:
+        if self._path is None or content == self.content:
+            return
+        with suppress(OSError, LocalFile):
+            self._path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+            with aside(self._path) as file:
+                file.write(msgspec.json.encode(content))
+
+
+def _cache_folder() -> Path:
+    configured = os.environ.get("XDG_CACHE_HOME", "")
+    return (Path(configured) if configured.startswith("/") else Path.home() / ".cache") / "cloudgrpc"
