@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 14a715f0e6dff95de1a90f242b43b67fe2a068c672312d690247df9766bc4740
+# sha256 of the proto: 5d53a2c6592b938d459227c9739d9d19a667662d8c0b7b704d4ace57febe77c2

@@ -2671,7 +2671,10 @@ class ListPhotoMonthsResponse(_message.Message):
 
     SUCCESS_FIELD_NUMBER: _builtins.int
     MONTHS_FIELD_NUMBER: _builtins.int
+    STAMP_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
+    stamp: _builtins.str
+    """of the folder, as in ListFilesResponse"""
     @_builtins.property
     def months(self) -> _containers.RepeatedCompositeFieldContainer[Global___PhotoMonth]:
         """the newest first; only those with photos"""
@@ -2681,10 +2684,11 @@ class ListPhotoMonthsResponse(_message.Message):
         *,
         success: _builtins.bool = ...,
         months: _abc.Iterable[Global___PhotoMonth] | None = ...,
+        stamp: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["months", b"months", "success", b"success"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["months", b"months", "stamp", b"stamp", "success", b"success"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -2729,7 +2733,7 @@ class ListPhotosRequest(_message.Message):
     """"" is the root folder"""
     only_favourites: _builtins.bool
     since: _builtins.str
-    """only what was taken at this time or later"""
+    """only what was taken at this time or later; the camera's clock counts as UTC"""
     before: _builtins.str
     """only what was taken before this time"""
     page_size: _builtins.int

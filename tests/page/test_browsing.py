@@ -153,7 +153,9 @@ def test_what_others_share_is_found_and_offers_only_what_is_allowed(visit, user)
     tab.menu("dues.txt", "Open its folder")
     expect(tab.page.locator(".crumbs li")).to_have_text(["Shared", "Club", "2026"])
     tab.press("More for dues.txt")
-    expect(tab.page.get_by_role("menuitem")).to_have_text(["Download", "Copy", "Details and versions", "Select all"])
+    expect(tab.page.get_by_role("menuitem")).to_have_text(
+        ["Download", "Add to favourites", "Copy", "Details and versions", "Select all"]
+    )
     tab.press("Copy", "menuitem")
     tab.press("Copy here")
     tab.sees("1 item copied to “Files”.")

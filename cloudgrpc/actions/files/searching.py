@@ -11,14 +11,15 @@ from cloudgrpc.core import units
 from cloudgrpc.core.files.name_patterns import name_matcher
 from cloudgrpc.core.paging import check_page_size
 from cloudgrpc.errors import InvalidField
-from cloudgrpc.meta.files import favourites, photos, searching
+from cloudgrpc.meta.files import favourites, searching
 from cloudgrpc.meta.files.searching import SearchFilter
+from cloudgrpc.meta.photos import timeline
 
 if TYPE_CHECKING:
     from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.files.photos import PhotoFilter
     from cloudgrpc.meta.files.searching import Found
     from cloudgrpc.meta.files.tree import Person
+    from cloudgrpc.meta.photos.timeline import PhotoFilter
 
 MAX_PAGE_SIZE = 1000
 PAGE_USUAL = 100
@@ -55,14 +56,14 @@ class Searching:
 
     async def photo_months(self, person: Person, wanted: PhotoFilter) -> list[tuple[str, int]]:
         """Return the months that have photos with their numbers, the newest first. Raises: Missing."""
-        return await self._db.read(photos.months, person, wanted)
+        return await self._db.read(timeline.months, person, wanted)
 
     async def photos(
         self, person: Person, wanted: PhotoFilter, page_size: int, page_token: str
     ) -> tuple[list[Found], str]:
         """Return a page of pictures and videos as `search` does, the newest first."""
         limit = check_page_size(page_size, MAX_PAGE_SIZE, PAGE_USUAL)
-        found, last = await self._db.read(photos.page, person, wanted, _place_of(page_token), limit)
+        found, last = await self._db.read(timeline.page, person, wanted, _place_of(page_token), limit)
         return found, _token_of(last)
 
     async def recent(self, person: Person, page_size: int, page_token: str) -> tuple[list[Found], str]:

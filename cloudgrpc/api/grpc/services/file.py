@@ -12,7 +12,7 @@ from cloudgrpc.core.units import micros_of
 from cloudgrpc.errors import ListTooLong
 from cloudgrpc.meta.files.changes import Move, Removal
 from cloudgrpc.meta.files.copying import CopyTo
-from cloudgrpc.meta.files.photos import PhotoFilter
+from cloudgrpc.meta.photos.timeline import PhotoFilter
 from cloudgrpc.network import rpc
 from cloudgrpc.network.wire import pack_data
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -223,9 +223,10 @@ class FileService(FileServiceServicer):
     ) -> pb.ListPhotoMonthsResponse:
         caller = await self._accounts.reader(request.session_token)
         wanted = PhotoFilter(serializers.folder_id(request.folder_id), request.only_favourites)
+        stamp = await self._files.stamp(caller, wanted.folder_id)  # first, as in ListFiles
         months = await self._searching.photo_months(caller, wanted)
         return pb.ListPhotoMonthsResponse(
-            success=True, months=[pb.PhotoMonth(month=month, count=count) for month, count in months]
+            success=True, stamp=stamp, months=[pb.PhotoMonth(month=month, count=count) for month, count in months]
         )
 
     async def ListPhotos(self, request: pb.ListPhotosRequest, _context: Context) -> pb.FoundPage:

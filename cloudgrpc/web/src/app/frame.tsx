@@ -173,7 +173,7 @@ function Used(): JSX.Element | null {
 }
 
 function Notes(): JSX.Element {
-  const at = address.value.place !== "search" && confirmedAt();
+  const at = ["files", "shared"].includes(address.value.place) && confirmedAt();
   return (
     <div role="status">
       {!isOnline.value && (

@@ -4,3 +4,4 @@ export * from "../features/accounts/later.ts";
 export * from "../features/files/later.ts";
 export * from "../features/links/later.ts";
 export * from "../features/payments/later.ts";
+export * from "../features/photos/later.ts";

@@ -3,7 +3,8 @@ import type { JSX } from "preact";
 import type { Bilingual } from "../lib/language.ts";
 import { address } from "../lib/router.ts";
 import { lazyView } from "../ui/lazy.tsx";
-import { FolderPage, PreviewPage, SearchPage } from "../features/files/index.ts";
+import { FavouritesPage, FolderPage, PreviewPage, RecentPage, SearchPage } from "../features/files/index.ts";
+import { FoundPhotos } from "../features/photos/index.ts";
 import { chooseFiles } from "../features/transfers/index.ts";
 
 interface Route {
@@ -22,12 +23,15 @@ const SharedPage = later("SharedPage");
 
 export const ROUTES: Record<string, Route> = {
   files: { title: ["Files", "Fichiers"], view: Folder, icon: "folder" },
+  photos: { title: ["Photos", "Photos"], view: later("PhotosPage"), icon: "photos" },
+  recent: { title: ["Recent", "Récents"], view: RecentPage, icon: "clock", isRailOnly: true },
+  favourites: { title: ["Favourites", "Favoris"], view: FavouritesPage, icon: "star", isRailOnly: true },
   shared: { title: ["Shared", "Partagés"], view: Shared, icon: "people" },
   trash: { title: ["Trash", "Corbeille"], view: later("TrashPage"), icon: "trash", isRailOnly: true },
   storage: { title: ["Storage", "Espace"], view: later("StoragePage"), icon: "storage" },
   account: { title: ["Account", "Compte"], view: later("AccountPage"), icon: "person" },
   connect: { title: ["Connect a device", "Connecter un appareil"], view: later("ConnectPage") },
-  search: { title: ["Results", "Résultats"], view: SearchPage },
+  search: { title: ["Results", "Résultats"], view: Search },
   preview: { title: ["Details", "Détails"], view: PreviewPage, frame: "none" },
   buy: { title: ["Buy storage", "Acheter de l’espace"], view: later("BuyPage"), frame: "purchase" },
   payment: { title: ["Payment", "Paiement"], view: later("PaymentPage"), frame: "purchase" },
@@ -39,6 +43,14 @@ export function currentRoute(): Route {
 
 function Folder(): JSX.Element {
   return <FolderPage addFiles={() => chooseFiles("files")} />;
+}
+
+function Search(): JSX.Element {
+  return (
+    <SearchPage>
+      <FoundPhotos words={address.value.query.get("q") ?? ""} />
+    </SearchPage>
+  );
 }
 
 function Shared(): JSX.Element {

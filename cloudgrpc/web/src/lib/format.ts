@@ -50,7 +50,8 @@ export function time(date: Date): string {
   return written(date, { hour: "2-digit", minute: "2-digit" });
 }
 
-function written(date: Date, options: Intl.DateTimeFormatOptions): string {
+/** Write a date in the person's language. */
+export function written(date: Date, options: Intl.DateTimeFormatOptions): string {
   return once(options, () => new Intl.DateTimeFormat(language.value === "fr" ? "fr" : "en-GB", options)).format(date);
 }
 

@@ -452,6 +452,7 @@ export interface ListPhotoMonthsRequest {
 export interface ListPhotoMonthsResponse {
   success?: boolean;
   months?: PhotoMonth[];
+  stamp?: string;
 }
 
 export interface PhotoMonth {

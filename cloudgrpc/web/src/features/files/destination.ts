@@ -1,6 +1,5 @@
 /** The folder that new files and folders go to. */
-import { parse } from "../../lib/router.ts";
-import { listing, nameOf } from "./browse/listing.ts";
+import { isFolderList, listing, nameOf } from "./browse/listing.ts";
 import { t } from "./words.ts";
 
 export interface Destination {
@@ -16,7 +15,7 @@ export interface Destination {
 /** Where files go that are given now: into the folder that is shown, or else into one's own. */
 export function currentDestination(): Destination {
   const { id, path, permission, error } = listing.value;
-  if (!path || parse(path).place === "search") return { folderId: "", path: "/", name: t("Files"), refusal: "" };
+  if (!isFolderList(path)) return { folderId: "", path: "/", name: t("Files"), refusal: "" };
   const unknown = id === undefined && t(error ? "This folder did not open" : "The folder is opening");
   const refusal = unknown || (permission === "read" ? t("You can read this folder, but not change it.") : "");
   return { folderId: id ?? "", path, name: nameOf(listing.value), refusal };

@@ -1,7 +1,7 @@
 /** Files and folders as the page knows them, and their addresses. */
 import { type Kind, kindOf } from "../../lib/kinds.ts";
 import { pathTo } from "../../lib/router.ts";
-import type { FileEntry, FolderEntry } from "../../lib/rpc_types.ts";
+import type { FileEntry, FolderEntry, FoundEntry, MediaInfo } from "../../lib/rpc_types.ts";
 
 export type Permission = "own" | "write" | "read";
 
@@ -14,6 +14,20 @@ export interface Parent {
   /** The name of the shared folder at `base`; "" in one's own drive. */
   top: string;
   permission: Permission;
+}
+
+/** What the server knows about a picture, video or PDF. */
+export interface Media {
+  /** As the camera's clock showed it, without a zone: "2024-03-15T18:30:12". */
+  takenAt: string;
+  /** 0 if unknown, like the next two. */
+  width: number;
+  height: number;
+  durationS: number;
+  /** Whether it has a thumbnail and a preview, or gets them when they are requested. */
+  hasPreview: boolean;
+  /** The server has not read it yet, so its date may change. */
+  isUnread: boolean;
 }
 
 export interface Entry {
@@ -29,6 +43,8 @@ export interface Entry {
   linkTarget: string;
   version: number;
   isShared: boolean;
+  isFavourite: boolean;
+  media?: Media | undefined;
   /** "" for a shared file or folder itself. */
   parentId: string;
   parent: Parent;
@@ -51,9 +67,24 @@ export function entryOf(found: FileEntry & FolderEntry, parent: Parent): Entry {
     linkTarget,
     version: found.version ?? 0,
     isShared: found.isShared ?? false,
+    isFavourite: found.isFavourite ?? false,
+    media: found.media && mediaOf(found.media),
     parentId: found.parentFolderId ?? "",
     parent,
   };
+}
+
+function mediaOf({ takenAt = "", width = 0, height = 0, durationMs, state }: MediaInfo): Media {
+  const isUnread = state === "waiting";
+  const hasPreview = isUnread || state === "ready";
+  return { takenAt, width, height, durationS: Number(durationMs ?? 0) / 1000, hasPreview, isUnread };
+}
+
+/** Return the entry of a list that comes from several folders. */
+export function foundEntry({ file, folder, path = "", permission = "own" }: FoundEntry): Entry {
+  if (permission === "own") return entryOf({ ...file, ...folder }, { ...OWN, names: namesIn(path).slice(0, -1) });
+  const parent = { ...OWN, base: "/shared", permission: permission as Permission };
+  return entryOf({ ...file, ...folder, ...folder && { parentFolderId: "" } }, parent);
 }
 
 export function namesIn(path = ""): string[] {
@@ -69,6 +100,11 @@ export function addressOf({ id, name, isFolder, parentId, parent }: Entry, list:
 /** Return the address of a file's bytes. */
 export function contentUrl({ id, name, version }: Entry): string {
   return `/files/${id}/${encodeURIComponent(name)}?version=${version}`;
+}
+
+/** Return the address of a small square picture of a file, or of one for the whole screen. */
+export function pictureUrl({ id, version }: Pick<Entry, "id" | "version">, size: "thumbnail" | "preview"): string {
+  return `/${size}s/${id}?version=${version}`;
 }
 
 /** Whether to offer renaming, moving and deleting. The server decides. */

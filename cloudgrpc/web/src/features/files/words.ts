@@ -4,6 +4,16 @@ import { t as outer } from "../../lib/words.ts";
 
 export const t = translator(outer, {
   "shared": "partagé",
+  "favourite": "favori",
+  "Add to favourites": "Ajouter aux favoris",
+  "Remove from favourites": "Retirer des favoris",
+  "No favourites yet": "Pas encore de favoris",
+  "Choose “Add to favourites” for any file or folder to find it here.":
+    "Choisissez « Ajouter aux favoris » sur un fichier ou un dossier pour le retrouver ici.",
+  "No files yet": "Pas encore de fichiers",
+  "The files that you added or changed last appear here.":
+    "Les derniers fichiers ajoutés ou modifiés apparaissent ici.",
+  "Select the whole day": "Sélectionner toute la journée",
   "Select {name}": "Sélectionner {name}",
   "More for {name}": "Plus pour {name}",
   "Move": "Déplacer",

@@ -1,8 +1,8 @@
-/** Create a folder, rename, and delete. */
+/** Create a folder, rename, mark as a favourite, and delete. */
 import { call } from "../../../lib/api.ts";
 import { go } from "../../../lib/router.ts";
 import { toast } from "../../../ui/dialogs.tsx";
-import { hide, refresh } from "../browse/listing.ts";
+import { hide, refresh, rewrite } from "../browse/listing.ts";
 import { NOTHING, selection } from "../browse/selection.ts";
 import { currentDestination } from "../destination.ts";
 import { askForName } from "../dialogs/name.tsx";
@@ -32,6 +32,18 @@ export async function rename(entry: Entry, name: string): Promise<void> {
   const renameTo = (newName: string) => call("FileService/RenameFile", { fileId: entry.id, newName });
   await renameTo(name);
   await report({ done: [entry], failed: [] }, t("Renamed to “{name}”.", { name }), () => renameTo(entry.name));
+}
+
+export async function markFavourites(entries: Entry[], isFavourite: boolean): Promise<void> {
+  const mark = (marked: Entry[], isFavourite: boolean) => {
+    const ids = new Set(marked.map(({ id }) => id));
+    rewrite((known) => known.map((entry) => ids.has(entry.id) ? { ...entry, isFavourite } : entry));
+  };
+  const changed = entries.filter((entry) => entry.isFavourite !== isFavourite);
+  mark(changed, isFavourite);
+  const outcome = await forEach(changed, ({ id }) => call("FileService/SetFavourite", { fileId: id, isFavourite }));
+  mark(outcome.failed.map(({ entry }) => entry), !isFavourite);
+  await report(outcome, "");
 }
 
 /** Move to the trash. Only the owner can restore from there. */

@@ -7,18 +7,18 @@ import { refresh } from "../browse/listing.ts";
 import type { Entry } from "../entries.ts";
 import { t } from "../words.ts";
 
-export interface Outcome {
-  done: Entry[];
-  failed: { entry: Entry; error: unknown }[];
+export interface Outcome<T = Entry> {
+  done: T[];
+  failed: { entry: T; error: unknown }[];
 }
-export type Work = (entry: Entry) => Promise<unknown>;
+export type Work<T> = (entry: T) => Promise<unknown>;
 
 const AT_ONCE = 4;
 const PROGRESS_MS = 1000;
 
 /** A refusal of one entry stops no other. Without a connection or a session, the rest is not tried. */
-export async function forEach(entries: Entry[], work: Work): Promise<Outcome> {
-  const outcome: Outcome = { done: [], failed: [] };
+export async function forEach<T>(entries: T[], work: Work<T>, atOnce = AT_ONCE): Promise<Outcome<T>> {
+  const outcome: Outcome<T> = { done: [], failed: [] };
   const left = entries.values();
   const progress = () => toast(t("{done} of {all}", { done: outcome.done.length, all: entries.length }));
   const timer = entries.length > 1 ? setInterval(progress, PROGRESS_MS) : 0;
@@ -33,13 +33,13 @@ export async function forEach(entries: Entry[], work: Work): Promise<Outcome> {
       }
     }
   };
-  await Promise.all(Array.from({ length: AT_ONCE }, worker));
+  await Promise.all(Array.from({ length: atOnce }, worker));
   clearInterval(timer);
   return outcome;
 }
 
 /** Say what was done and why the rest was not, then read the list again. `undo` reverses one entry. */
-export async function report({ done, failed }: Outcome, success: string, undo?: Work): Promise<void> {
+export async function report<T>({ done, failed }: Outcome<T>, success: string, undo?: Work<T>): Promise<void> {
   const words = [
     done.length && success,
     failed.length && done.length + failed.length > 1 && t("{n} failed:", { n: failed.length }),

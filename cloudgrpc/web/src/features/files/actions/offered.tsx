@@ -2,12 +2,13 @@
 import { address, go, pathTo } from "../../../lib/router.ts";
 import { type MenuItem, openMenu, type Point } from "../../../ui/menu.tsx";
 import { FileName, KindIcon } from "../../../ui/parts.tsx";
-import { listing, shownIds } from "../browse/listing.ts";
-import { all, renaming, selection } from "../browse/selection.ts";
+import { isFolderList, listing } from "../browse/listing.ts";
+import { renaming, selection } from "../browse/selection.ts";
+import { selectAll, selectDays } from "../browse/timeline_reading.ts";
 import { askForName } from "../dialogs/name.tsx";
 import { addressOf, type Entry, isChangeable } from "../entries.ts";
 import { t } from "../words.ts";
-import { remove, rename } from "./changes.ts";
+import { markFavourites, remove, rename } from "./changes.ts";
 import { download } from "./download.ts";
 import { copy, move } from "./placing.ts";
 
@@ -23,16 +24,27 @@ export function offerSharing(actions: typeof sharingActions): void {
   sharingActions = actions;
 }
 
+/** Return the ways to share entries, the usual one first. */
+export function sharingOf(entries: Entry[]): Action[] {
+  return entries.length === 1 && entries[0].parent.permission === "own" ? sharingActions(entries[0]) : [];
+}
+
+export function favouriteOf(entries: Entry[]): Action {
+  const isFavourite = entries.every((entry) => entry.isFavourite);
+  const text = t(isFavourite ? "Remove from favourites" : "Add to favourites");
+  return { icon: "star", text, run: () => markFavourites(entries, !isFavourite) };
+}
+
 export function offeredFor(entries: Entry[]): Action[][] {
   const { place } = address.value;
   const one = entries.length === 1 && entries[0];
   const [mayChange, isInList] = [entries.every(isChangeable), place !== "preview"];
-  const own = one && one.parent.permission === "own" && one;
   const groups: (Action | false)[][] = [
     [
       { icon: "download", text: t("Download"), bar: "all", run: () => download(entries) },
-      ...own ? sharingActions(own) : [],
-      one && place === "search" &&
+      ...sharingOf(entries),
+      favouriteOf(entries),
+      one && isInList && !isFolderList(listing.value.path) &&
       { icon: "folder", text: t("Open its folder"), run: () => go(pathTo(one.parent.names, one.parent.base)) },
     ],
     [
@@ -45,8 +57,8 @@ export function offeredFor(entries: Entry[]): Action[][] {
         text: t("Details and versions"),
         run: () => go(`${addressOf(one, listing.value.path)}&details=1`),
       },
-      isInList &&
-      { icon: "check", text: t("Select all"), run: () => selection.value = all(selection.value, shownIds.value) },
+      place === "photos" && { icon: "check", text: t("Select the whole day"), run: () => selectDays(entries) },
+      isInList && { icon: "check", text: t("Select all"), run: selectAll },
     ],
     [mayChange && { icon: "trash", text: t("Delete"), key: t("Del"), bar: "all", run: () => remove(entries) }],
   ];
@@ -67,7 +79,7 @@ export function openActions(place: Element | Point, entries: Entry[]): void {
 
 /** Edit the name in its row, or in a dialog where there is no row. */
 export function beginRenaming(entry: Entry): void {
-  if (address.value.place === "preview") {
+  if (["preview", "photos"].includes(address.value.place)) {
     askForName({ title: t("Rename"), button: t("Rename"), name: entry.name, use: (name) => rename(entry, name) });
     return;
   }

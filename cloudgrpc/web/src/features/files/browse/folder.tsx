@@ -15,6 +15,12 @@ import { List } from "./list.tsx";
 import { listing, nameOf, refresh } from "./listing.ts";
 
 const MAX_CRUMBS = 5;
+/** The places for which a phone has no tab. */
+const NEARBY = [["/recent", "clock", "Recent"], ["/favourites", "star", "Favourites"], [
+  "/trash",
+  "trash",
+  "Trash",
+]] as const;
 
 /** `addFiles`: what the button of an empty folder does. */
 export function FolderPage({ addFiles }: { addFiles: () => void }): JSX.Element {
@@ -27,14 +33,19 @@ export function FolderPage({ addFiles }: { addFiles: () => void }): JSX.Element 
           {permission !== "read" && !error && (
             <IconButton icon="folder-new" class="only-wide" name={t("New folder")} onClick={newFolder} />
           )}
-          {path === "/" && (
-            <Link class="button plain tab-only" href="/trash" aria-label={t("Trash")}>
-              <Icon name="trash" />
-            </Link>
-          )}
           <LayoutButtons />
         </div>
       </div>
+      {path === "/" && (
+        <div class="chips tab-only">
+          {NEARBY.map(([href, icon, name]) => (
+            <Link key={href} class="button" href={href}>
+              <Icon name={icon} class="s" />
+              {t(name)}
+            </Link>
+          ))}
+        </div>
+      )}
       {error
         ? <NotOpened error={error} />
         : <List name={t("Files in this folder")} empty={<EmptyFolder addFiles={addFiles} />} />}

@@ -6,7 +6,7 @@ import { Icon, IconButton } from "../../../ui/parts.tsx";
 import { offeredFor, openActions } from "../actions/offered.tsx";
 import { type Sentence, t } from "../words.ts";
 import { isGrid, order } from "./layout.ts";
-import { picked, shownIds } from "./listing.ts";
+import { isByDate, listing, picked, shownIds } from "./listing.ts";
 import { all, none, selection } from "./selection.ts";
 import { clicked, type Column } from "./sorting.ts";
 
@@ -23,12 +23,14 @@ const ORDERS: [Column, isDown: boolean, Sentence][] = [
 export function LayoutButtons(): JSX.Element {
   return (
     <>
-      <IconButton
-        icon="sort"
-        name={t("Sort")}
-        aria-haspopup="menu"
-        onClick={(event) => openOrders(event.currentTarget)}
-      />
+      {!isByDate(listing.value.path) && (
+        <IconButton
+          icon="sort"
+          name={t("Sort")}
+          aria-haspopup="menu"
+          onClick={(event) => openOrders(event.currentTarget)}
+        />
+      )}
       <div class="pair" role="group" aria-label={t("Layout")}>
         {[false, true].map((grid) => (
           <button
@@ -59,6 +61,7 @@ function openOrders(beside: Element): void {
 export function ColumnHeads(): JSX.Element {
   const tabIndex = picked.value.length ? -1 : 0; // the selection's bar covers them
   const isAll = picked.value.length === shownIds.value.length;
+  const isSortable = !isByDate(listing.value.path);
   const direction = order.value.isDown ? "descending" : "ascending";
   return (
     <div class="row heads" role="row" aria-rowindex={1}>
@@ -80,12 +83,16 @@ export function ColumnHeads(): JSX.Element {
           key={column}
           class={column === "size" ? "num" : ""}
           role="columnheader"
-          aria-sort={order.value.column === column ? direction : undefined}
+          aria-sort={isSortable && order.value.column === column ? direction : undefined}
         >
-          <button type="button" tabIndex={tabIndex} onClick={() => order.value = clicked(order.value, column)}>
-            {t(name)}
-            {order.value.column === column && <Icon name="down" class="s" />}
-          </button>
+          {!isSortable
+            ? t(name)
+            : (
+              <button type="button" tabIndex={tabIndex} onClick={() => order.value = clicked(order.value, column)}>
+                {t(name)}
+                {order.value.column === column && <Icon name="down" class="s" />}
+              </button>
+            )}
         </div>
       ))}
       <div role="columnheader">

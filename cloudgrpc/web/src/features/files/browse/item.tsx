@@ -2,9 +2,8 @@
 import type { JSX } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { errorText } from "../../../lib/errors.ts";
-import { size, when } from "../../../lib/format.ts";
+import { countdown, size, when } from "../../../lib/format.ts";
 import { withoutMarks } from "../../../lib/marks.ts";
-import { address } from "../../../lib/router.ts";
 import { toast } from "../../../ui/dialogs.tsx";
 import { Link } from "../../../ui/link.tsx";
 import { FileName, Icon, IconButton, KindIcon } from "../../../ui/parts.tsx";
@@ -13,7 +12,7 @@ import { selectStem } from "../dialogs/name.tsx";
 import { addressOf, type Entry, isChangeable } from "../entries.ts";
 import { thumbnailUrl } from "../thumbnails.ts";
 import { t } from "../words.ts";
-import { listing, nameOf } from "./listing.ts";
+import { isFolderList, listing, nameOf } from "./listing.ts";
 import { renaming } from "./selection.ts";
 
 interface Props {
@@ -28,6 +27,8 @@ interface Props {
 
 const HAS_MOUSE = matchMedia("(pointer: fine)").matches; // a finger's long press selects, so it cannot drag
 const LINGER_MS = 120; // pictures that only fly by while scrolling are not loaded
+
+const seen = new Set<string>();
 
 export function Item({ entry, number, isTile, isPicked, isCurrent, isRenamed }: Props): JSX.Element {
   const { id, name, kind, isFolder } = entry;
@@ -69,7 +70,7 @@ export function Item({ entry, number, isTile, isPicked, isCurrent, isRenamed }: 
     );
   }
   const [changed, bytes] = [when(entry.modifiedAt), isFolder && !entry.size ? "" : size(entry.size)];
-  const where = address.peek().place === "search" && nameOf(entry.parent);
+  const where = !isFolderList(listing.peek().path) && nameOf(entry.parent);
   return (
     <div class="row" role="row" {...row}>
       {pick}
@@ -78,6 +79,7 @@ export function Item({ entry, number, isTile, isPicked, isCurrent, isRenamed }: 
           <>
             <Link {...link}>
               {label}
+              {entry.isFavourite && <Star />}
               {entry.isShared && (
                 <>
                   <Icon name="people" class="s" />
@@ -99,10 +101,20 @@ export function Item({ entry, number, isTile, isPicked, isCurrent, isRenamed }: 
   );
 }
 
-function Look({ entry }: { entry: Entry }): JSX.Element {
-  const [isWanted, setWanted] = useState(false);
-  const [failed, setFailed] = useState("");
+function Star(): JSX.Element {
+  return (
+    <>
+      <Icon name="star" class="s filled star" />
+      <span class="sr">{t("favourite")}</span>
+    </>
+  );
+}
+
+/** The thumbnail of a file, or else its icon. */
+export function Look({ entry }: { entry: Entry }): JSX.Element {
   const url = thumbnailUrl(entry);
+  const [isWanted, setWanted] = useState(seen.has(url));
+  const [failed, setFailed] = useState("");
   useEffect(() => {
     const timer = setTimeout(() => setWanted(true), LINGER_MS);
     return () => clearTimeout(timer);
@@ -116,11 +128,14 @@ function Look({ entry }: { entry: Entry }): JSX.Element {
           alt=""
           loading="lazy"
           draggable={false}
+          onLoad={() => seen.add(url)}
           onError={() => setFailed(url)}
         />
       )}
+      {entry.isFavourite && <Star />}
       {entry.kind === "video" && (
         <span class="length">
+          {!!entry.media?.durationS && countdown(Math.max(1, Math.round(entry.media.durationS)))}
           <Icon name="play" class="s" />
         </span>
       )}

@@ -1,10 +1,11 @@
 /** What keys do in a list, which is one tab stop. */
 import { remove } from "../actions/changes.ts";
-import { openActions } from "../actions/offered.tsx";
+import { beginRenaming, openActions } from "../actions/offered.tsx";
 import { isChangeable } from "../entries.ts";
 import { picked, shown, shownIds } from "./listing.ts";
 import { entryAt, meantBy, open } from "./pointing.ts";
-import { all, moved, none, renaming, selection, toggled, typed } from "./selection.ts";
+import { moved, none, selection, toggled, typed } from "./selection.ts";
+import { selectAll } from "./timeline_reading.ts";
 
 const WORD_MS = 800; // letters that follow each other this quickly are the beginning of one name
 
@@ -27,9 +28,9 @@ export function pressed(event: KeyboardEvent, columns: number, rows: number): vo
   if (key in steps) selection.value = moved(now, shownIds.value, steps[key], shiftKey);
   else if (key === " ") selection.value = toggled(now, entry.id);
   else if (key === "Escape") selection.value = none(now);
-  else if (key.toLowerCase() === "a" && hasControl) selection.value = all(now, shownIds.value);
+  else if (key.toLowerCase() === "a" && hasControl) selectAll();
   else if (key === "Enter" && !(event.target as Element).closest("button")) open(entry);
-  else if (key === "F2" && isChangeable(entry)) renaming.value = entry.id;
+  else if (key === "F2" && isChangeable(entry)) beginRenaming(entry);
   else if (key === "Delete" || (key === "Backspace" && event.metaKey)) event.repeat || remove(chosen);
   else if (key === "ContextMenu" || (key === "F10" && shiftKey)) openActions(event.target as Element, meantBy(entry));
   else if (key.length === 1 && !hasControl) {

@@ -1,4 +1,4 @@
-/** The folder or the search that is shown, kept up to date. A preview steps through the same list. */
+/** The folder, the search or the other list that is shown, kept up to date. A preview steps through the same list. */
 import { batch, computed, effect, signal, untracked } from "@preact/signals";
 import { ApiError, call, isError, isOnline } from "../../../lib/api.ts";
 import { language } from "../../../lib/language.ts";
@@ -7,9 +7,10 @@ import { isSignedIn, refreshStorage } from "../../../lib/session.ts";
 import { type Entry, namesIn, type Parent } from "../entries.ts";
 import { t } from "../words.ts";
 import { order } from "./layout.ts";
-import { folderAt, readFolder, readResults } from "./reading.ts";
+import { folderAt, readList } from "./reading.ts";
 import { NOTHING, selection, without } from "./selection.ts";
 import { comparing, ordered, sortedAgain } from "./sorting.ts";
+import { type Month, ofMonths, recounted, rewritten } from "./timeline.ts";
 
 export interface Listing extends Parent {
   /** Its address; "" while no list is shown. */
@@ -17,22 +18,30 @@ export interface Listing extends Parent {
   /** Of the folder; "" for one's own top folder, undefined while it is unknown and for a search. */
   id?: string;
   stamp?: string;
-  /** Sorted by name. */
+  /** Sorted by name, but photos and recent files by date. */
   entries: Entry[];
+  /** Only for the photos, of which `entries` has just those that were needed. */
+  months?: Month[];
   isComplete: boolean;
   error?: unknown;
 }
 
 const REMEMBERED = 12; // lists that back and forward show at once, also without a connection
 const LOOK_MS = 3000;
+const PHOTOS_PAUSE_MS = 10_000;
 const IDLE_MS = 120_000;
 const IDLE_LOOK_MS = 15_000; // saves mobile data while nobody touches the page
 
 export const listing = signal<Listing>(unread(""));
 /** The entries in the order that the person chose. */
-export const shown = computed(() => ordered(listing.value.entries, order.value));
+export const shown = computed(() => {
+  const { path, entries } = listing.value;
+  return isByDate(path) ? entries : ordered(entries, order.value);
+});
 export const shownIds = computed(() => shown.value.map(({ id }) => id));
 export const picked = computed(() => shown.value.filter(({ id }) => selection.value.picked.has(id)));
+/** Counts how often a list was read again, which every change causes. */
+export const reads = signal(0);
 
 const remembered = new Map<string, Listing>();
 const confirmed = new Map<string, Date>();
@@ -41,12 +50,23 @@ const wanted = computed(() => {
   const list = parse(place === "preview" ? query.get("in") ?? "/shared" : path);
   if (!isSignedIn.value) return "";
   if (list.place === "search") return `/search?${list.query}`;
-  if (list.place !== "files" && !(list.place === "shared" && list.parts.length)) return "";
+  if (list.place === "photos") return list.parts[0] === "favourites" ? "/photos/favourites" : "/photos";
+  if (list.place === "recent" || list.place === "favourites") return `/${list.place}`;
+  if (!isFolderList(list.path)) return "";
   const { names, base } = folderAt(list);
   return pathTo(names, base);
 });
-let reads = 0;
 let isReading = false;
+
+/** Whether the address is that of a folder, and not of a list from several. */
+export function isFolderList(path: string): boolean {
+  const { place, parts } = parse(path);
+  return !!path && (place === "files" || (place === "shared" && parts.length > 0));
+}
+
+export function isByDate(path: string): boolean {
+  return /^\/(photos|recent)/.test(path);
+}
 
 /** Return the name of a folder as people read it. */
 export function nameOf({ names, top, base }: Parent): string {
@@ -67,10 +87,11 @@ export function watchListing(): void {
   let touchedAt = Date.now();
   for (const kind of ["pointermove", "pointerdown", "keydown"]) addEventListener(kind, () => touchedAt = Date.now());
   const again = async () => {
-    const before = reads;
+    const before = reads.value;
     await look();
     // A large list that keeps changing is read less often.
-    const pauseMs = reads === before ? 0 : listing.value.entries.length / 2;
+    const { entries, months } = listing.value;
+    const pauseMs = reads.value === before ? 0 : months ? PHOTOS_PAUSE_MS : entries.length / 2;
     setTimeout(again, (Date.now() - touchedAt > IDLE_MS ? IDLE_LOOK_MS : LOOK_MS) + pauseMs);
   };
   setTimeout(again, LOOK_MS);
@@ -79,32 +100,38 @@ export function watchListing(): void {
 
 /** Read the list again. What is known stays until the new one is complete. */
 export async function refresh(): Promise<void> {
-  const read = ++reads;
+  const read = reads.value = reads.peek() + 1;
   const { path, isComplete } = listing.value;
   isReading = !!path;
   if (!path) return;
-  const at = parse(path);
   let fresh: Partial<Listing> & Pick<Listing, "entries"> = { entries: [], error: undefined };
   try {
-    for await (const part of at.place === "search" ? readResults(at.query.get("q") ?? "") : readFolder(at)) {
-      if (read !== reads) return;
+    for await (const part of readList(parse(path))) {
+      if (read !== reads.peek()) return;
       fresh = { ...fresh, ...part.about, entries: fresh.entries.concat(part.entries) };
-      if (!isComplete) show(fresh);
+      if (!isComplete && !fresh.months) show(fresh);
     }
-    if (read !== reads) return;
+    if (read !== reads.peek()) return;
     confirmed.set(path, new Date());
-    show({ ...fresh, isComplete: true });
+    const months = fresh.months && recounted(listing.value.months ?? [], fresh.months);
+    show({ ...fresh, ...months && ofMonths(months), isComplete: true });
   } catch (error) {
-    if (read === reads) await fail(error);
+    if (read === reads.peek()) await fail(error);
   } finally {
-    if (read === reads) isReading = false;
+    if (read === reads.peek()) isReading = false;
   }
 }
 
 /** Take entries off the list at once, because reading a large folder again takes seconds. */
 export function hide(entries: Entry[]): void {
   const gone = new Set(entries.map(({ id }) => id));
-  show({ entries: listing.value.entries.filter(({ id }) => !gone.has(id)) });
+  rewrite((known) => known.filter(({ id }) => !gone.has(id)));
+}
+
+/** Show a change of the entries before the list is read again. */
+export function rewrite(change: (entries: Entry[]) => Entry[]): void {
+  const { entries, months } = listing.value;
+  show(months ? ofMonths(rewritten(months, change)) : { entries: change(entries) });
 }
 
 function unread(path: string): Listing {
@@ -123,8 +150,9 @@ function open(path: string): void {
   refresh();
 }
 
-function show(fresh: Partial<Listing> & Pick<Listing, "entries">): void {
-  const entries = sortedAgain(listing.value.entries, fresh.entries, comparing(language.value));
+export function show(fresh: Partial<Listing> & Pick<Listing, "entries">): void {
+  const { path, entries: known } = listing.value;
+  const entries = isByDate(path) ? fresh.entries : sortedAgain(known, fresh.entries, comparing(language.value));
   const gone = new Set(shownIds.value);
   for (const { id } of entries) gone.delete(id);
   batch(() => {
@@ -146,10 +174,14 @@ async function fail(error: unknown): Promise<void> {
 }
 
 async function look(): Promise<void> {
-  const { id, path, stamp, error } = listing.value;
+  const { id, path, stamp, error, months } = listing.value;
   if (document.hidden || isReading || !isOnline.value) return;
   if (error instanceof ApiError && error.isOffline) return refresh();
   if (!stamp) return;
+  // A photo gets its date when the server reads it, which changes no stamp.
+  if (months?.some(({ entries, fresh }) => entries.slice(0, fresh).some(({ media }) => media?.isUnread))) {
+    return refresh();
+  }
   try {
     const now = await call("FileService/ListFiles", { folderId: id, pageSize: 1, knownStamp: stamp });
     if (now.stamp === stamp) confirmed.set(path, new Date());

@@ -2,14 +2,16 @@
 import { go } from "../../../lib/router.ts";
 import { openActions } from "../actions/offered.tsx";
 import { addressOf, type Entry } from "../entries.ts";
-import { listing, picked, shown, shownIds } from "./listing.ts";
-import { extended, only, selection, toggled } from "./selection.ts";
+import { listing, picked, shown } from "./listing.ts";
+import { only, selection, toggled } from "./selection.ts";
+import { sweep } from "./sweeping.ts";
+import { extendTo } from "./timeline_reading.ts";
 
 const LONG_PRESS_MS = 450;
 
 let timer = 0;
 let isFinger = false;
-let wasLong = false;
+let wasLong = false; // or the mouse has selected by dragging: the click that follows means nothing
 
 /** Return the entry at which an event happened, unless its name is being edited there. */
 export function entryAt({ target }: Event): Entry | undefined {
@@ -35,9 +37,9 @@ function clicked(event: MouseEvent): void {
     return event.preventDefault();
   }
   const [button, link] = [target.closest("button"), target.closest("a")];
-  if (button) return openActions(button, meantBy(entry));
+  if (button) return button.ariaHasPopup ? openActions(button, meantBy(entry)) : undefined;
   const toggles = event.ctrlKey || event.metaKey || target.closest(".pick") || (isFinger && now.picked.size);
-  if (event.shiftKey) selection.value = extended(now, shownIds.value, entry.id);
+  if (event.shiftKey) extendTo(entry);
   else if (toggles) selection.value = toggled(now, entry.id);
   else if (link) return;
   else selection.value = only(entry.id);
@@ -64,12 +66,18 @@ export const pointing = {
     isFinger = event.pointerType === "touch";
     wasLong = false;
     clearTimeout(timer);
-    if (!entry || !isFinger) return;
-    timer = setTimeout(() => {
-      wasLong = true;
-      selection.value = toggled(selection.value, entry.id);
-    }, LONG_PRESS_MS);
+    if (!entry || event.button) return;
+    if (isFinger) {
+      timer = setTimeout(() => {
+        wasLong = true;
+        selection.value = toggled(selection.value, entry.id);
+        sweep(event, entry);
+      }, LONG_PRESS_MS);
+    } else if (!(event.target as Element).closest("[draggable=true], button")) {
+      sweep(event, entry, () => wasLong = true);
+    }
   },
+  onTouchMove(): void {}, // only where a listener exists when the finger comes down can `sweep` stop the scrolling
   onPointerUp: () => clearTimeout(timer),
   onPointerCancel: () => clearTimeout(timer), // the finger scrolls
 };

@@ -1,16 +1,18 @@
-/** Read a folder or the results of a search from the server, page by page. */
+/** Read a folder, the results of a search, or another list from the server, page by page. */
 import { call, pages } from "../../../lib/api.ts";
 import type { Address } from "../../../lib/router.ts";
-import { type Entry, entryOf, namesIn, OWN, type Parent, type Permission } from "../entries.ts";
+import { type Entry, entryOf, foundEntry, namesIn, OWN, type Parent, type Permission } from "../entries.ts";
+import { type Month, unreadMonth } from "./timeline.ts";
 
 export interface Part {
   entries: Entry[];
-  /** With the first page of a folder. */
-  about?: Parent & { id: string; stamp: string };
+  /** With the first page of a folder, and with the photos. */
+  about?: Partial<Parent & { id: string; stamp: string; months: Month[] }>;
 }
 
 const FIRST_PAGE = 200; // fills a screen at once
 const PAGE = 2000;
+const RECENT = 100;
 
 /** Return what an address alone says about its folder. */
 export function folderAt({ place, parts }: Address): Parent {
@@ -18,7 +20,14 @@ export function folderAt({ place, parts }: Address): Parent {
   return { base: `/shared/${parts[0]}`, names: parts.slice(1), top: "…", permission: "read" };
 }
 
-export async function* readFolder(address: Address): AsyncGenerator<Part> {
+export function readList(address: Address): AsyncGenerator<Part> {
+  const { place, query } = address;
+  if (place === "search") return readResults(query.get("q") ?? "");
+  if (place === "photos") return readMonths(address.parts[0] === "favourites");
+  return place === "recent" ? readRecent() : place === "favourites" ? readFavourites() : readFolder(address);
+}
+
+async function* readFolder(address: Address): AsyncGenerator<Part> {
   const parent = folderAt(address);
   let folderId = "";
   if (address.parts.length) {
@@ -42,8 +51,28 @@ export async function* readFolder(address: Address): AsyncGenerator<Part> {
   }
 }
 
+/** The photos themselves are read when they come into view, see timeline_reading.ts. */
+async function* readMonths(onlyFavourites: boolean): AsyncGenerator<Part> {
+  const { months = [], stamp = "" } = await call("FileService/ListPhotoMonths", { onlyFavourites });
+  yield { entries: [], about: { stamp, months: months.map(({ month = "", count = 0 }) => unreadMonth(month, count)) } };
+}
+
+async function* readRecent(): AsyncGenerator<Part> {
+  let left = RECENT;
+  const listed = pages((pageToken) => call("FileService/ListRecentFiles", { pageToken, pageSize: RECENT }));
+  for await (const { found = [] } of listed) {
+    yield { entries: found.slice(0, left).map(foundEntry) };
+    if ((left -= found.length) <= 0) return;
+  }
+}
+
+async function* readFavourites(): AsyncGenerator<Part> {
+  const listed = pages((pageToken) => call("FileService/ListFavourites", { pageToken, pageSize: FIRST_PAGE }));
+  for await (const { found = [] } of listed) yield { entries: found.map(foundEntry) };
+}
+
 /** Search one's own drive, then what others share. */
-export async function* readResults(words: string): AsyncGenerator<Part> {
+async function* readResults(words: string): AsyncGenerator<Part> {
   yield* searchBelow("", words, OWN, 0);
   const shares = pages((pageToken) => call("FileService/GetSharedFiles", { pageToken, pageSize: 1000 }));
   for await (const { sharedFiles = [] } of shares) {

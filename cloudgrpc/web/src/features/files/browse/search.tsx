@@ -1,5 +1,5 @@
-/** The page of found files. */
-import type { JSX } from "preact";
+/** The pages of files from several folders: found ones, recent ones and favourites. */
+import type { ComponentChildren, JSX } from "preact";
 import { address } from "../../../lib/router.ts";
 import { Empty, Failed } from "../../../ui/answers.tsx";
 import { Link } from "../../../ui/link.tsx";
@@ -9,8 +9,8 @@ import { LayoutButtons } from "./heads.tsx";
 import { List } from "./list.tsx";
 import { listing, refresh } from "./listing.ts";
 
-export function SearchPage(): JSX.Element {
-  const { error } = listing.value;
+/** `children`: what else was found. */
+export function SearchPage({ children }: { children?: ComponentChildren }): JSX.Element {
   const nothing = (
     <Empty icon="search">
       <h2>{t("Nothing found for “{words}”", { words: address.value.query.get("q") ?? "" })}</h2>
@@ -21,15 +21,43 @@ export function SearchPage(): JSX.Element {
       </Link>
     </Empty>
   );
+  return <Found name={t("Results")} empty={nothing}>{children}</Found>;
+}
+
+export function RecentPage(): JSX.Element {
+  const nothing = (
+    <Empty icon="clock">
+      <h2>{t("No files yet")}</h2>
+      <p>{t("The files that you added or changed last appear here.")}</p>
+    </Empty>
+  );
+  return <Found name={t("Recent")} empty={nothing} />;
+}
+
+export function FavouritesPage(): JSX.Element {
+  const nothing = (
+    <Empty icon="star">
+      <h2>{t("No favourites yet")}</h2>
+      <p>{t("Choose “Add to favourites” for any file or folder to find it here.")}</p>
+    </Empty>
+  );
+  return <Found name={t("Favourites")} empty={nothing} />;
+}
+
+function Found(
+  { name, empty, children }: { name: string; empty: JSX.Element; children?: ComponentChildren },
+): JSX.Element {
+  const { error } = listing.value;
   return (
     <>
       <div class="head">
-        <h1 class="title">{t("Results")}</h1>
+        <h1 class="title">{name}</h1>
         <div class="buttons">
           <LayoutButtons />
         </div>
       </div>
-      {error ? <Failed error={error} retry={refresh} /> : <List name={t("Results")} empty={nothing} />}
+      {children}
+      {error ? <Failed error={error} retry={refresh} /> : <List name={name} empty={empty} />}
     </>
   );
 }

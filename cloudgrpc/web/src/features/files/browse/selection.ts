@@ -43,6 +43,14 @@ export function all(selection: Selection, order: readonly string[]): Selection {
   return { ...selection, picked: new Set(order), before: NOBODY };
 }
 
+/** Select these too. `toggles`: if all of them are selected already, unselect them. */
+export function withAll(selection: Selection, ids: readonly string[], toggles: boolean): Selection {
+  const picked = new Set(selection.picked);
+  const removes = toggles && ids.every((id) => picked.has(id));
+  for (const id of ids) picked[removes ? "delete" : "add"](id);
+  return { ...selection, picked, before: picked };
+}
+
 /** Select nothing, and stay where the keyboard is. */
 export function none({ current }: Selection): Selection {
   return { ...NOTHING, current, anchor: current };

@@ -7,7 +7,7 @@ import { useLoaded } from "../../../lib/loading.ts";
 import { Failed, Shown } from "../../../ui/answers.tsx";
 import { Icon, KindIcon } from "../../../ui/parts.tsx";
 import { download } from "../actions/download.ts";
-import { contentUrl, type Entry } from "../entries.ts";
+import { contentUrl, type Entry, pictureUrl } from "../entries.ts";
 import { Formatted, readMarkdown } from "./formatted.tsx";
 import { Picture } from "./picture.tsx";
 import { decode } from "./text.ts";
@@ -16,16 +16,46 @@ import { t } from "./words.ts";
 
 const TEXT_BYTES = 256 << 10;
 
-export function Content({ entry, step }: { entry: Entry; step: (by: number) => void }): JSX.Element {
+export function Content({ entry }: { entry: Entry }): JSX.Element {
   const [failure, setFailure] = useState<{ error?: unknown } | undefined>(undefined);
   const [view, src] = [viewOf(entry), contentUrl(entry)];
+  const preview = entry.media?.hasPreview ? pictureUrl(entry, "preview") : undefined;
   // An element does not say why it failed. If the file can be read, the browser does not know its format.
   const onError = () => firstBytes(entry, 1).then(() => setFailure({}), (error) => setFailure({ error }));
   if (failure?.error) return <Failed error={failure.error} retry={() => setFailure(undefined)} />;
+  if (failure && view === "video") {
+    return (
+      <NoPreview
+        entry={entry}
+        words={t("This browser cannot play this video. Download it, and open it in a video app.")}
+      />
+    );
+  }
   if (failure || view === "none") return <NoPreview entry={entry} />;
-  if (view === "picture") return <Picture src={src} name={entry.name} step={step} onError={onError} />;
+  if (view === "picture") {
+    const unasked = (ask: () => void) => (
+      <WithIcon entry={entry}>
+        <p>{t("This picture has no preview.")}</p>
+        <button type="button" class="button main" onClick={ask}>
+          {t("Original, {size}", { size: size(entry.size) })}
+        </button>
+      </WithIcon>
+    );
+    return <Picture entry={entry} unasked={unasked} onError={onError} />;
+  }
   const player = { src, controls: true, preload: "metadata", "aria-label": entry.name, onError } as const;
-  if (view === "video") return <video {...player} playsInline />;
+  if (view === "video") {
+    return (
+      <video
+        {...player}
+        playsInline
+        poster={preview}
+        preload={preview ? "none" : "metadata"}
+        // A browser that lacks the codec of the picture would play the sound alone.
+        onLoadedMetadata={({ currentTarget }) => entry.media?.width && !currentTarget.videoWidth && setFailure({})}
+      />
+    );
+  }
   if (view === "audio") {
     return (
       <WithIcon entry={entry}>
@@ -46,18 +76,21 @@ export function Content({ entry, step }: { entry: Entry; step: (by: number) => v
 }
 
 function WithIcon({ entry, children }: { entry: Entry; children: ComponentChildren }): JSX.Element {
+  const [hasPreview, setPreview] = useState(entry.media?.hasPreview && entry.kind !== "picture");
   return (
     <div class="empty">
-      <KindIcon kind={entry.kind} />
+      {hasPreview
+        ? <img src={pictureUrl(entry, "preview")} alt="" onError={() => setPreview(false)} />
+        : <KindIcon kind={entry.kind} />}
       {children}
     </div>
   );
 }
 
-function NoPreview({ entry }: { entry: Entry }): JSX.Element {
+function NoPreview({ entry, words }: { entry: Entry; words?: string }): JSX.Element {
   return (
     <WithIcon entry={entry}>
-      <p>{t("This kind of file has no preview. Download it.")}</p>
+      <p>{words ?? t("This kind of file has no preview. Download it.")}</p>
       <button type="button" class="button main" onClick={() => download([entry])}>
         <Icon name="download" />
         {t("Download")}

@@ -1,9 +1,9 @@
 /** Facts about a file, and its versions: view, restore, delete. */
-import type { JSX } from "preact";
+import type { ComponentChildren, JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import { call } from "../../../lib/api.ts";
 import { errorText } from "../../../lib/errors.ts";
-import { moment, size } from "../../../lib/format.ts";
+import { countdown, moment, size, written } from "../../../lib/format.ts";
 import { useLoaded } from "../../../lib/loading.ts";
 import { withoutMarks } from "../../../lib/marks.ts";
 import { address, go, pathTo } from "../../../lib/router.ts";
@@ -14,7 +14,7 @@ import { useWork } from "../../../ui/forms.ts";
 import { Link } from "../../../ui/link.tsx";
 import { IconButton } from "../../../ui/parts.tsx";
 import { nameOf, refresh } from "../browse/listing.ts";
-import { addressOf, type Entry } from "../entries.ts";
+import { addressOf, type Entry, type Media } from "../entries.ts";
 import { t } from "./words.ts";
 
 interface Props {
@@ -26,36 +26,47 @@ interface Props {
 }
 
 export function Details(props: Props): JSX.Element {
-  const { size: bytes, modifiedAt, linkTarget, parent } = props.entry;
+  const { size: bytes, modifiedAt, linkTarget, parent, media, kind } = props.entry;
   const aside = useRef<HTMLElement>(null);
   useEffect(() => void (address.value.query.has("details") && aside.current?.scrollIntoView()), []);
   return (
     <aside ref={aside} aria-label={t("Details")}>
       <h2>{t("Details")}</h2>
       <dl class="facts">
-        <dt>{t("Size")}</dt>
-        <dd>{size(bytes)}</dd>
-        <dt>{t("Changed")}</dt>
-        <dd>{moment(modifiedAt)}</dd>
+        {media && kind !== "pdf" && <Fact name={t("Date")}>{takenAt(media)}</Fact>}
+        {!!media?.width && kind !== "pdf" && <Fact name={t("Pixels")}>{media.width} × {media.height}</Fact>}
+        {!!media?.durationS && <Fact name={t("Length")}>{countdown(Math.round(media.durationS))}</Fact>}
+        <Fact name={t("Size")}>{size(bytes)}</Fact>
+        <Fact name={t("Changed")}>{moment(modifiedAt)}</Fact>
         {linkTarget && (
-          <>
-            <dt>{t("Link to")}</dt>
-            <dd>
-              <bdi>{withoutMarks(linkTarget)}</bdi>
-            </dd>
-          </>
+          <Fact name={t("Link to")}>
+            <bdi>{withoutMarks(linkTarget)}</bdi>
+          </Fact>
         )}
-        <dt>{t("Folder")}</dt>
-        <dd>
+        <Fact name={t("Folder")}>
           <Link href={pathTo(parent.names, parent.base)}>
             <bdi>{withoutMarks(nameOf(parent))}</bdi>
           </Link>
-        </dd>
+        </Fact>
       </dl>
       <h3>{t("Versions")}</h3>
       <Versions {...props} />
     </aside>
   );
+}
+
+function Fact({ name, children }: { name: string; children: ComponentChildren }): JSX.Element {
+  return (
+    <>
+      <dt>{name}</dt>
+      <dd>{children}</dd>
+    </>
+  );
+}
+
+/** "15 March 2024 at 18:30", as the camera's clock showed it. */
+export function takenAt(media: Media): string {
+  return written(new Date(`${media.takenAt}Z`), { dateStyle: "long", timeStyle: "short", timeZone: "UTC" });
 }
 
 function Versions({ entry, viewed, back, changed }: Props): JSX.Element {

@@ -1,38 +1,76 @@
-/** A picture that wheel, double click and two fingers enlarge. A swipe goes to its neighbour. */
+/** A picture that wheel, double click and two fingers enlarge: its thumbnail at once, then its preview. */
 import type { JSX } from "preact";
-import { useRef, useState } from "preact/hooks";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { isOnline } from "../../../lib/api.ts";
+import { size } from "../../../lib/format.ts";
+import { contentUrl, type Entry, pictureUrl } from "../entries.ts";
+import { isShownByBrowsers, isSmall } from "./views.ts";
+import { t } from "./words.ts";
 import { FIT, maxScaleOf, moved, type Point, type Sizes, zoomed } from "./zoom.ts";
 
 interface Props {
-  src: string;
-  name: string;
-  step: (by: number) => void;
+  entry: Entry;
+  /** What to show while the original is neither small nor asked for, if there is no preview. */
+  unasked: (ask: () => void) => JSX.Element;
   onError: () => void;
 }
+type Source = "thumbnail" | "preview" | "original";
 
-const SWIPE_PX = 60;
+const SHARP_UP_TO = 1.5; // a larger scale fetches the original
 
-export function Picture({ src, name, step, onError }: Props): JSX.Element {
-  const [stage, image] = [useRef<HTMLDivElement>(null), useRef<HTMLImageElement>(null)];
+export function Picture({ entry, unasked, onError }: Props): JSX.Element {
+  const [stage, frame] = [useRef<HTMLDivElement>(null), useRef<HTMLDivElement>(null)];
   const [zoom, setZoom] = useState(FIT);
+  const [isAsked, setAsked] = useState(false);
+  const [loaded, setLoaded] = useState<Partial<Record<Source, boolean>>>({});
+  const [natural, setNatural] = useState({ width: 0, height: 0 });
   const fingers = useRef(new Map<number, Point>()).current;
-  const swipeFrom = useRef<number | undefined>(undefined);
+  // What failed while the line was lost gets another try.
+  useLayoutEffect(() => setLoaded((last) => Object.fromEntries(Object.entries(last).filter(([, is]) => is))), [
+    isOnline.value,
+  ]);
 
+  const { media } = entry;
+  const { width, height } = media?.width ? media : natural;
+  const hasPreview = !!media?.hasPreview && loaded.preview !== false;
+  const isEnough = isSmall(entry) && (isShownByBrowsers(entry) || !hasPreview);
+  const wantsOriginal = (isAsked || isEnough) && loaded.original !== false;
+  const sources = [
+    media?.hasPreview && !loaded.preview && !loaded.original && loaded.thumbnail !== false && "thumbnail",
+    hasPreview && !(isEnough && wantsOriginal) && !loaded.original && "preview",
+    wantsOriginal && "original",
+  ].filter(Boolean) as Source[];
+  if (!sources.length) return unasked(() => setAsked(true));
+
+  const ended = (source: Source, { naturalWidth: width, naturalHeight: height }: HTMLImageElement) => {
+    setLoaded((last) => ({ ...last, [source]: width > 0 }));
+    if (width && source !== "thumbnail") setNatural({ width, height });
+    if (!width && source === "original" && !hasPreview) onError();
+    if (!width && source === "preview" && loaded.original === false) onError();
+  };
   const sizes = (): Sizes => {
-    const { width, height, naturalWidth } = image.current!;
+    const { clientWidth, clientHeight } = frame.current!;
     const { clientWidth: stageWidth, clientHeight: stageHeight } = stage.current!;
-    return { width, height, stageWidth, stageHeight, maxScale: maxScaleOf(naturalWidth, width) };
+    return {
+      width: clientWidth,
+      height: clientHeight,
+      stageWidth,
+      stageHeight,
+      maxScale: maxScaleOf(width, clientWidth),
+    };
   };
   const pointOf = ({ clientX, clientY }: MouseEvent): Point => {
     const { left, top, width, height } = stage.current!.getBoundingClientRect();
     return { x: clientX - left - width / 2, y: clientY - top - height / 2 };
   };
-  const enlarge = (factor: number, at: Point) => setZoom((last) => zoomed(last, factor, at, sizes()));
+  const enlarge = (factor: number, at: Point) => {
+    if (zoom.scale * factor > SHARP_UP_TO && isShownByBrowsers(entry)) setAsked(true);
+    setZoom((last) => zoomed(last, factor, at, sizes()));
+  };
   const down = (event: PointerEvent) => {
     if (event.button) return;
     stage.current!.setPointerCapture(event.pointerId);
     fingers.set(event.pointerId, pointOf(event));
-    swipeFrom.current = fingers.size === 1 && zoom.scale === 1 ? event.clientX : undefined;
   };
   const move = (event: PointerEvent) => {
     const [from, to] = [fingers.get(event.pointerId), pointOf(event)];
@@ -42,35 +80,59 @@ export function Picture({ src, name, step, onError }: Props): JSX.Element {
     if (other) enlarge(distance(to, other) / distance(from, other), other);
     else setZoom((last) => moved(last, to.x - from.x, to.y - from.y, sizes()));
   };
-  const up = (event: PointerEvent) => {
-    const way = (swipeFrom.current ?? event.clientX) - event.clientX;
-    if (fingers.delete(event.pointerId) && Math.abs(way) > SWIPE_PX) step(Math.sign(way));
-  };
+  const up = (event: PointerEvent) => fingers.delete(event.pointerId);
   const wheel = (event: WheelEvent) => {
     event.preventDefault();
     enlarge(2 ** (-event.deltaY / 300), pointOf(event));
   };
 
+  const main = sources.findLast((source) => loaded[source]) ?? sources.at(-1);
+  const thumbnail = sources.includes("thumbnail") ? `url("${pictureUrl(entry, "thumbnail")}")` : "none";
   return (
-    <div
-      ref={stage}
-      class={`zoom ${zoom.scale > 1 ? "enlarged" : ""}`}
-      onPointerDown={down}
-      onPointerMove={move}
-      onPointerUp={up}
-      onPointerCancel={(event) => fingers.delete(event.pointerId)}
-      onWheel={wheel}
-      onDblClick={(event) => zoom.scale > 1 ? setZoom(FIT) : enlarge(2.5, pointOf(event))}
-    >
-      <img
-        ref={image}
-        src={src}
-        alt={name}
-        draggable={false}
-        onError={onError}
-        style={{ transform: `translate(${zoom.x}px, ${zoom.y}px) scale(${zoom.scale})` }}
-      />
-    </div>
+    <>
+      <div
+        ref={stage}
+        class={`zoom ${zoom.scale > 1 ? "enlarged" : ""}`}
+        onPointerDown={down}
+        onPointerMove={move}
+        onPointerUp={up}
+        onPointerCancel={up}
+        onWheel={wheel}
+        onDblClick={(event) => zoom.scale > 1 ? setZoom(FIT) : enlarge(2.5, pointOf(event))}
+      >
+        <div
+          ref={frame}
+          class="frame"
+          style={{
+            "--ratio": width ? width / height : 1,
+            "--width": width ? `${width}px` : "100%",
+            "--thumbnail": thumbnail,
+            transform: `translate(${zoom.x}px, ${zoom.y}px) scale(${zoom.scale})`,
+          }}
+        >
+          {sources.map((source) => (
+            <img
+              key={source}
+              src={source === "original" ? contentUrl(entry) : pictureUrl(entry, source)}
+              alt={source === main ? entry.name : ""}
+              draggable={false}
+              onLoad={(event) => ended(source, event.currentTarget)}
+              onError={(event) => ended(source, event.currentTarget)}
+            />
+          ))}
+        </div>
+      </div>
+      {loaded.original === undefined && !isEnough && isShownByBrowsers(entry) && (
+        <button
+          type="button"
+          class="button original"
+          aria-disabled={isAsked}
+          onClick={() => setAsked(true)}
+        >
+          {t(isAsked ? "Loading the original, {size}" : "Original, {size}", { size: size(entry.size) })}
+        </button>
+      )}
+    </>
   );
 }
 

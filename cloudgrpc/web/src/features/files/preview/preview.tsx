@@ -1,7 +1,7 @@
 /** The page that shows one file, with the way to the previous and the next one. */
 import type { JSX } from "preact";
-import { useEffect, useLayoutEffect, useRef } from "preact/hooks";
-import { call } from "../../../lib/api.ts";
+import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { call, isError } from "../../../lib/api.ts";
 import { useLoaded } from "../../../lib/loading.ts";
 import { withoutMarks } from "../../../lib/marks.ts";
 import { address, go, pathTo } from "../../../lib/router.ts";
@@ -11,24 +11,41 @@ import { Link } from "../../../ui/link.tsx";
 import { FileName, Icon, IconButton } from "../../../ui/parts.tsx";
 import { remove } from "../actions/changes.ts";
 import { download } from "../actions/download.ts";
-import { beginRenaming, openActions } from "../actions/offered.tsx";
-import { listing, shown } from "../browse/listing.ts";
+import { beginRenaming, favouriteOf, openActions, sharingOf } from "../actions/offered.tsx";
+import { listing, reads, shown } from "../browse/listing.ts";
 import { selection } from "../browse/selection.ts";
-import { addressOf, type Entry, entryOf, isChangeable, namesIn, OWN, type Permission } from "../entries.ts";
+import { monthOf, placeOf } from "../browse/timeline.ts";
+import { want } from "../browse/timeline_reading.ts";
+import { addressOf, type Entry, foundEntry, isChangeable, pictureUrl } from "../entries.ts";
 import { Content } from "./content.tsx";
-import { Details } from "./details.tsx";
+import { Details, takenAt } from "./details.tsx";
+import { useSwiping } from "./swiping.ts";
+import { isSmall } from "./views.ts";
 import { t } from "./words.ts";
+
+const AROUND = 20; // photos that are listed before and after the one that is shown
 
 export function PreviewPage(): JSX.Element {
   const { parts: [id = ""], query } = address.value;
+  const { months, path } = listing.value;
   const files = shown.value.filter(({ isFolder }) => !isFolder);
   const at = files.findIndex((file) => file.id === id);
   const loaded = useLoaded(() => at < 0 ? read(id) : Promise.resolve(undefined), `${id} ${at < 0}`);
   const entry = at < 0 ? loaded.data : files[at];
-  const back = listing.value.path || (entry ? pathTo(entry.parent.names, entry.parent.base) : "/");
-  const show = (file?: Entry) => file && go(addressOf(file, back), { replace: true });
-  const step = (by: number) => at >= 0 && show(files[at + by]);
+  const back = path || (entry ? pathTo(entry.parent.names, entry.parent.base) : "/");
   const viewed = entry && { ...entry, version: Number(query.get("version")) || entry.version };
+  const numberOf = (index: number) => months ? placeOf(months, files[index]) : index;
+  /** Of the photos only some are listed, so the next one in the list may be far away. */
+  const neighbour = (by: number) =>
+    at >= 0 && files[at + by] && numberOf(at + by) === numberOf(at) + by ? files[at + by] : undefined;
+  const show = (file?: Entry) => file && go(addressOf(file, back), { replace: true });
+  const [direction, setDirection] = useState(0);
+  const step = (by: number) => {
+    setDirection(by);
+    show(neighbour(by));
+  };
+  const [isBare, setBare] = useState(false);
+  const { pulled, handlers } = useSwiping(step, () => setBare(!isBare));
 
   const last = useRef({ id, at });
   useLayoutEffect(() => {
@@ -40,6 +57,16 @@ export function PreviewPage(): JSX.Element {
     last.current = { id, at };
     if (at >= 0) selection.value = { ...selection.value, current: id };
   }, [id, at]);
+  useEffect(() => void (loaded.data && loaded.reload()), [reads.value]);
+  useEffect(() => void (loaded.data && isError(loaded.error, "not_found") && go(back, { replace: true })), [
+    loaded.error,
+  ]);
+  useEffect(() => {
+    const month = entry && months?.find(({ key }) => key === monthOf(entry));
+    if (!month) return;
+    const skip = month.entries.findIndex((one) => one.id === id);
+    want({ month: month.key, from: skip - AROUND, to: (skip < 0 ? month.count : skip) + AROUND });
+  }, [entry?.id, months]);
   useEffect(() => void (entry && (document.title = `${withoutMarks(entry.name)} – ${siteName}`)));
   useKeys({
     ArrowLeft: () => step(-1),
@@ -48,18 +75,21 @@ export function PreviewPage(): JSX.Element {
     ...entry && isChangeable(entry) && { F2: () => beginRenaming(entry), Delete: () => remove([entry]) },
   });
 
+  const all = months?.reduce((sum, { count }) => sum + count, 0) ?? files.length;
   return (
-    <div class="preview">
+    <div class={`preview ${isBare && entry?.kind === "picture" ? "bare" : ""}`}>
       <header>
-        <Link class="button plain" href={back} aria-label={t("Back to the folder")}>
+        <Link class="button plain" href={back} aria-label={t(months ? "Back to the photos" : "Back to the folder")}>
           <Icon name="back" class="turns" />
         </Link>
         <h1 title={entry?.name} aria-live="polite">
+          {months && entry?.media && <span>{takenAt(entry.media)}</span>}
           <FileName name={entry?.name ?? t("Details")} />
         </h1>
-        {at >= 0 && <span class="quiet small only-big">{t("{n} of {all}", { n: at + 1, all: files.length })}</span>}
+        {at >= 0 && <span class="quiet small only-big">{t("{n} of {all}", { n: numberOf(at) + 1, all })}</span>}
         {viewed && (
           <>
+            <Tools entry={viewed} />
             <IconButton icon="download" name={t("Download")} onClick={() => download([viewed])} />
             <IconButton
               icon="more"
@@ -70,19 +100,15 @@ export function PreviewPage(): JSX.Element {
           </>
         )}
       </header>
-      <main class="stage" id="main">
-        <Shown of={{ ...loaded, data: viewed }}>
-          {(file) => file && <Content key={`${id} ${file.version}`} entry={file} step={step} />}
-        </Shown>
-        {at > 0 && <IconButton icon="back" class="turn prev" name={t("Previous")} onClick={() => step(-1)} />}
-        {at >= 0 && at < files.length - 1 && (
-          <IconButton
-            icon="next"
-            class="turn after"
-            name={t("Next")}
-            onClick={() => step(1)}
-          />
-        )}
+      <main class="stage" id="main" {...handlers}>
+        <div key={id} class="slide" style={{ "--from": direction, translate: `${pulled}px` }}>
+          <Shown of={{ ...loaded, data: viewed }}>
+            {(file) => file && <Content key={file.version} entry={file} />}
+          </Shown>
+        </div>
+        {neighbour(-1) && <IconButton icon="back" class="turn prev" name={t("Previous")} onClick={() => step(-1)} />}
+        {neighbour(1) && <IconButton icon="next" class="turn after" name={t("Next")} onClick={() => step(1)} />}
+        {direction !== 0 && <Ahead entry={neighbour(direction)} />}
       </main>
       {entry && viewed && (
         <Details
@@ -97,11 +123,47 @@ export function PreviewPage(): JSX.Element {
   );
 }
 
+/** What people do most with the file that they look at. A phone has it at the lower edge. */
+function Tools({ entry }: { entry: Entry }): JSX.Element {
+  const [share] = sharingOf([entry]);
+  const showDetails = () =>
+    scrollY ? scrollTo(0, 0) : document.querySelector("aside")?.scrollIntoView({ block: "end" });
+  const tools = [
+    share,
+    { ...favouriteOf([entry]), text: t("Favourite") },
+    { icon: "info", text: t("Details"), run: showDetails },
+    isChangeable(entry) && { icon: "trash", text: t("Delete"), run: () => remove([entry]) },
+  ];
+  return (
+    <div class="tools">
+      {tools.filter((tool) => !!tool).map(({ icon, text, run }) => (
+        <button
+          key={icon}
+          type="button"
+          class={`button plain ${icon === "info" ? "tab-only" : ""}`}
+          title={text}
+          aria-pressed={icon === "star" ? entry.isFavourite : undefined}
+          onClick={run}
+        >
+          <Icon name={icon} class={icon === "star" && entry.isFavourite ? "filled" : ""} />
+          <span>{text}</span>
+        </button>
+      ))}
+    </div>
+  );
+}
+
+/** Fetch the preview that a person who steps through pictures sees next, unless they save data. */
+function Ahead({ entry }: { entry: Entry | undefined }): JSX.Element | null {
+  const savesData = (navigator as { connection?: { saveData: boolean } }).connection?.saveData;
+  if (savesData || !entry?.media?.hasPreview || isSmall(entry)) return null;
+  return <img key={entry.id} hidden alt="" fetchPriority="low" src={pictureUrl(entry, "preview")} />;
+}
+
 /** Read a file that no list has: it is shared by itself, or its address was opened directly. */
 async function read(id: string): Promise<Entry> {
-  const { file, folder, path, permission } = await call("FileService/ResolvePath", { folderId: id });
-  const place = permission === "own" ? { names: namesIn(path).slice(0, -1) } : { base: "/shared" };
-  return entryOf({ ...file, ...folder }, { ...OWN, ...place, permission: permission as Permission });
+  const found = await call("FileService/ResolvePath", { folderId: id });
+  return foundEntry(found);
 }
 
 function useKeys(keys: Record<string, () => unknown>): void {

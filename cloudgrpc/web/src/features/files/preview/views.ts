@@ -3,6 +3,7 @@ import type { Entry } from "../entries.ts";
 
 export type View = "picture" | "video" | "audio" | "pdf" | "markdown" | "text" | "none";
 
+const SMALL_BYTES = 150_000;
 /** Their scripts never run: both are shown as text. */
 const ACTIVE = /\.(svgz?|x?html?|xht)$|image\/svg|text\/html|xhtml/i;
 const MARKDOWN = /\.(md|markdown|mdown|mkd)$/i;
@@ -16,4 +17,14 @@ export function viewOf({ name, mime, kind }: Pick<Entry, "name" | "mime" | "kind
   if (kind === "picture" || kind === "video" || kind === "audio" || kind === "pdf") return kind;
   if (MARKDOWN.test(name) || mime === "text/markdown") return "markdown";
   return kind === "archive" || BINARY.test(name) ? "none" : "text";
+}
+
+/** Whether the original of a picture costs little more data than its preview. */
+export function isSmall({ size }: Pick<Entry, "size">): boolean {
+  return size <= SMALL_BYTES;
+}
+
+/** Whether the original of a picture is worth fetching. Few browsers show these formats. */
+export function isShownByBrowsers({ name, mime }: Pick<Entry, "name" | "mime">): boolean {
+  return !/[./](hei[cf]|tiff?)$/i.test(name) && !/hei[cf]|tiff/.test(mime);
 }

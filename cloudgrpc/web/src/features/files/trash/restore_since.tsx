@@ -1,4 +1,4 @@
-/** Restore everything that was deleted since a moment. */
+/** Restore everything, or what was deleted since a moment. */
 import type { JSX } from "preact";
 import { call } from "../../../lib/api.ts";
 import { localInput } from "../../../lib/format.ts";
@@ -12,12 +12,13 @@ export function RestoreSince(
 ): JSX.Element {
   const open = async () => {
     const since = await askSince(new Date(lastAt).setHours(0, 0, 0, 0));
-    if (since) change(() => restore(since));
+    if (since) change(() => restoreSince(since));
   };
-  return <button type="button" class="button" onClick={open}>{t("Restore all since…")}</button>;
+  return <button type="button" class="button plain" onClick={open}>{t("Restore all since…")}</button>;
 }
 
-async function restore(since: string): Promise<void> {
+/** Without a moment, restore everything. */
+export async function restoreSince(since = new Date(0).toISOString()): Promise<void> {
   const { restored = 0, displaced, failed } = await call("HistoryService/RestoreSince", { since });
   const sentences = [
     restored || failed ? t("Restored: {n}.", { n: restored }) : t("Nothing was deleted since then."),

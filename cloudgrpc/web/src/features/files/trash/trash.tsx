@@ -1,5 +1,6 @@
 /** Deleted files: bring them back, or delete them permanently. */
 import type { JSX } from "preact";
+import { useState } from "preact/hooks";
 import { type Answers, call } from "../../../lib/api.ts";
 import { errorText } from "../../../lib/errors.ts";
 import { daysBetween, daysLeft, size } from "../../../lib/format.ts";
@@ -9,8 +10,11 @@ import { refreshStorage, serverNow } from "../../../lib/session.ts";
 import { Empty, Shown } from "../../../ui/answers.tsx";
 import { ask, toast } from "../../../ui/dialogs.tsx";
 import { useWork } from "../../../ui/forms.ts";
-import { FileName, Icon, KindIcon } from "../../../ui/parts.tsx";
-import { RestoreSince } from "./restore_since.tsx";
+import { FileName, Icon, IconButton, KindIcon } from "../../../ui/parts.tsx";
+import { forEach, report } from "../actions/each.ts";
+import { extended, NOTHING, toggled, withAll } from "../browse/selection.ts";
+import { pictureUrl } from "../entries.ts";
+import { RestoreSince, restoreSince } from "./restore_since.tsx";
 import { t } from "./words.ts";
 
 type Trashed = NonNullable<Answers["HistoryService/ListTrash"]["entries"]>[number];
@@ -65,7 +69,7 @@ export function TrashPage(): JSX.Element {
         <h1 class="title">{t("Trash")}</h1>
         {entries.length > 0 && (
           <div class="buttons">
-            <RestoreSince lastAt={entries[0].deletedAt ?? ""} change={change} />
+            <button type="button" class="button" onClick={() => change(restoreSince)}>{t("Restore all")}</button>
             <button type="button" class="button bad" onClick={empty}>{t("Empty the trash")}</button>
           </div>
         )}
@@ -81,7 +85,7 @@ export function TrashPage(): JSX.Element {
                     size: size(bytes),
                   })}
                 </p>
-                <Table entries={entries} change={change} />
+                <Rows entries={entries} change={change} />
                 {next && <button type="button" class="button" onClick={more}>{t("Show more")}</button>}
               </>
             )
@@ -97,64 +101,127 @@ export function TrashPage(): JSX.Element {
 
 type Change = (action: () => Promise<unknown>) => void;
 
-function Table({ entries, change }: { entries: Trashed[]; change: Change }): JSX.Element {
+function Rows({ entries, change }: { entries: Trashed[]; change: Change }): JSX.Element {
+  const [selection, select] = useState(NOTHING);
+  const ids = entries.map(({ fileId = "" }) => fileId);
+  const picked = entries.filter(({ fileId = "" }) => selection.picked.has(fileId));
+  const pick = (id: string, { shiftKey }: MouseEvent) =>
+    select(shiftKey ? extended(selection, ids, id) : toggled(selection, id));
   return (
-    <table role="table" class="table names">
-      <thead role="rowgroup">
-        <tr role="row">
-          <th role="columnheader" scope="col">{t("Name")}</th>
-          <th role="columnheader" scope="col">{t("Deleted permanently")}</th>
-          <th role="columnheader" scope="col" class="num">{t("Size")}</th>
-          <th role="columnheader" scope="col">
-            <span class="sr">{t("Restore")}</span>
-          </th>
-        </tr>
-      </thead>
-      <tbody role="rowgroup">
-        {entries.map((entry) => <Row key={entry.fileId} entry={entry} change={change} />)}
-      </tbody>
-    </table>
+    <div class="trash">
+      <div class="between">
+        <label class="check">
+          <input
+            type="checkbox"
+            checked={picked.length === ids.length}
+            onChange={() => select(withAll(selection, ids, true))}
+          />
+          {t("Select all")}
+        </label>
+        <RestoreSince lastAt={entries[0].deletedAt ?? ""} change={change} />
+      </div>
+      {picked.length > 0 && (
+        <div class="picked" role="toolbar" aria-label={t("Selection")}>
+          <button
+            type="button"
+            class="button plain end"
+            aria-label={t("End the selection")}
+            onClick={() => select(NOTHING)}
+          >
+            <Icon name="close" />
+            <span class="only-small" aria-hidden="true">{picked.length}</span>
+          </button>
+          <span class="count" role="status">{t("{n} selected", { n: picked.length })}</span>
+          <button type="button" class="button plain" onClick={() => change(() => restore(picked))}>
+            <Icon name="restore" />
+            <span>{t("Restore")}</span>
+          </button>
+          <button type="button" class="button plain" onClick={() => remove(picked, change)}>
+            <Icon name="trash" />
+            <span>{t("Delete permanently")}</span>
+          </button>
+        </div>
+      )}
+      <ul class="items">
+        {entries.map((entry, at) => (
+          <Row
+            key={ids[at]}
+            entry={entry}
+            change={change}
+            isPicked={selection.picked.has(ids[at])}
+            pick={(event) => pick(ids[at], event)}
+          />
+        ))}
+      </ul>
+    </div>
   );
 }
 
-function Row({ entry, change }: { entry: Trashed; change: Change }): JSX.Element {
-  const { fileId, name = "", isFolder = false, path = "", endsAt, fileSize } = entry;
+interface RowProps {
+  entry: Trashed;
+  change: Change;
+  isPicked: boolean;
+  pick: (event: MouseEvent) => void;
+}
+
+function Row({ entry, change, isPicked, pick }: RowProps): JSX.Element {
+  const { fileId: id = "", name = "", isFolder = false, path = "", endsAt, fileSize } = entry;
   const days = Math.min(daysLeft(endsAt, serverNow()), daysLeft(endsAt, Date.parse(entry.deletedAt ?? "")));
-  const restore = () =>
-    change(async () => {
-      const { path: place = "" } = await call("HistoryService/RestoreFile", { fileId, makeRoom: true });
-      toast(t("Restored to “{folder}”.", { folder: place.split("/").slice(0, -1).pop() || t("Files") }));
-    });
-  const remove = async () => {
-    const title = t("Delete “{name}” permanently?", { name });
-    const isSure = await ask({ title, text: t("This cannot be undone."), button: t("Delete permanently") });
-    if (isSure) change(() => call("FileService/DeleteFile", { fileId, permanent: true }));
-  };
+  const kind = isFolder ? "folder" : kindOf(name);
+  const [hasThumbnail, setThumbnail] = useState(["picture", "video", "pdf"].includes(kind));
   return (
-    <tr role="row">
-      <th role="rowheader" scope="row">
-        <span class="named" title={path}>
-          <KindIcon kind={isFolder ? "folder" : kindOf(name)} />
-          <FileName name={name} isFolder={isFolder} />
+    <li>
+      <label title={path}>
+        <input type="checkbox" aria-label={t("Select {name}", { name })} checked={isPicked} onClick={pick} />
+        <span class="look">
+          <KindIcon kind={kind} />
+          {hasThumbnail && (
+            <img
+              src={pictureUrl({ id, version: 0 }, "thumbnail")}
+              alt=""
+              loading="lazy"
+              onError={() => setThumbnail(false)}
+            />
+          )}
         </span>
-      </th>
-      <td role="cell">{t("{n} days left", { n: days })}</td>
-      <td role="cell" class="num">{isFolder ? "" : size(fileSize)}</td>
-      <td role="cell" class="num">
-        <button type="button" class="button plain" onClick={restore}>
-          <Icon name="restore" />
-          {t("Restore")}
-        </button>
-        <button
-          type="button"
-          class="button plain"
-          aria-label={t("Delete “{name}” permanently?", { name })}
-          title={t("Delete permanently")}
-          onClick={remove}
-        >
-          <Icon name="trash" />
-        </button>
-      </td>
-    </tr>
+        <span>
+          <span class="label-row">
+            <FileName name={name} isFolder={isFolder} />
+          </span>
+          <small>{t("{n} days left", { n: days })}{!isFolder && ` · ${size(fileSize)}`}</small>
+        </span>
+      </label>
+      <IconButton icon="restore" name={t("Restore")} onClick={() => change(() => restore([entry]))} />
+      <IconButton
+        icon="trash"
+        class="only-wide"
+        name={t("Delete “{name}” permanently?", { name })}
+        title={t("Delete permanently")}
+        onClick={() => remove([entry], change)}
+      />
+    </li>
   );
+}
+
+/** The last deletion is undone first, so that a folder is back before the files that were deleted from it. */
+async function restore(entries: Trashed[]): Promise<void> {
+  let folder = "";
+  const one = async ({ fileId }: Trashed) => {
+    const { path = "" } = await call("HistoryService/RestoreFile", { fileId, makeRoom: true });
+    folder = path.split("/").at(-2) || t("Files");
+  };
+  const outcome = await forEach(entries, one, entries.some(({ isFolder }) => isFolder) ? 1 : undefined);
+  const n = outcome.done.length;
+  await report(outcome, n === 1 ? t("Restored to “{folder}”.", { folder }) : t("Restored: {n}.", { n }));
+}
+
+async function remove(entries: Trashed[], change: Change): Promise<void> {
+  const title = entries.length === 1
+    ? t("Delete “{name}” permanently?", { name: entries[0].name ?? "" })
+    : t("Delete {n} items permanently?", { n: entries.length });
+  if (!await ask({ title, text: t("This cannot be undone."), button: t("Delete permanently") })) return;
+  change(async () => {
+    const outcome = await forEach(entries, ({ fileId }) => call("FileService/DeleteFile", { fileId, permanent: true }));
+    await report(outcome, t("Deleted permanently: {n}.", { n: outcome.done.length }));
+  });
 }

@@ -1,0 +1,48 @@
+/** Select by dragging a finger or the mouse over a list. Near the screen's edges the list scrolls on. */
+import type { Entry } from "../entries.ts";
+import { shown } from "./listing.ts";
+import { selection, toggled } from "./selection.ts";
+import { extendTo } from "./timeline_reading.ts";
+
+const EDGE_PX = 110; // includes the bars above and below the list
+const PX_PER_FRAME = .25; // for each pixel within the edge
+
+/** Select from `first` to what is under the pointer until that is lifted. `began`: called when it has left `first`. */
+export function sweep(down: PointerEvent, first: Entry, began = () => {}): void {
+  const stop = new AbortController();
+  const options = { signal: stop.signal, passive: false };
+  let [{ clientX: x, clientY: y }, lastId, hasBegun] = [down, first.id, false];
+  const follow = () => {
+    const under = document.elementsFromPoint(x, y).map((element) => element.closest<HTMLElement>("[data-id]"));
+    const id = under.find(Boolean)?.dataset.id ?? lastId;
+    const entry = id !== lastId && shown.value.find((one) => one.id === id);
+    if (!entry) return;
+    if (!hasBegun) {
+      const picked = new Set(selection.value.picked);
+      picked.delete(first.id);
+      selection.value = toggled({ ...selection.value, picked }, first.id);
+      began();
+    }
+    [lastId, hasBegun] = [id, true];
+    extendTo(entry);
+  };
+  const frame = () => {
+    if (stop.signal.aborted) return;
+    if (hasBegun) scrollBy(0, (Math.min(0, y - EDGE_PX) + Math.max(0, y - innerHeight + EDGE_PX)) * PX_PER_FRAME);
+    follow();
+    requestAnimationFrame(frame);
+  };
+  const move = (event: Event) => {
+    if (event.cancelable) event.preventDefault();
+    ({ clientX: x, clientY: y } = (event as TouchEvent).touches?.[0] ?? event as MouseEvent);
+    follow();
+  };
+  // A touch reports to its first element even after that has scrolled out of the list.
+  const isFinger = down.pointerType === "touch";
+  const source = isFinger ? down.target! : window;
+  source.addEventListener(isFinger ? "touchmove" : "pointermove", move, options);
+  for (const end of isFinger ? ["touchend", "touchcancel"] : ["pointerup", "pointercancel"]) {
+    source.addEventListener(end, () => stop.abort(), options);
+  }
+  frame();
+}

@@ -1,0 +1,84 @@
+/** Read the photos that are in view, and those that a selection takes. Other lists are always read whole. */
+import { call } from "../../../lib/api.ts";
+import { errorText } from "../../../lib/errors.ts";
+import { toast } from "../../../ui/dialogs.tsx";
+import { type Entry, foundEntry } from "../entries.ts";
+import { listing, reads, show, shown, shownIds } from "./listing.ts";
+import { all, extended, selection, withAll } from "./selection.ts";
+import { dayOf, monthOf, nextRead, ofMonths, placeOf, type Range, spanOf, withPage } from "./timeline.ts";
+
+let last: Promise<unknown> = Promise.resolve();
+let inView: Range | undefined;
+
+/** Read what is in view now, instead of what was in view before. */
+export function want(range: Range): void {
+  inView = range;
+  load(() => inView === range && range).catch(() => {}); // the next scroll, or the return of the line, tries again
+}
+
+export function selectAll(): Promise<void> {
+  return select(() => ({ month: "9999", from: 0, to: Infinity }), () => all(selection.value, shownIds.value));
+}
+
+/** Select all photos of a month, or none of them if all are selected. */
+export function selectMonth(key: string): Promise<void> {
+  return selectWhere([key], (entry) => monthOf(entry) === key, true);
+}
+
+/** Select all photos of the days of these. `toggles`: none of them if all are selected. */
+export function selectDays(entries: Entry[], toggles = false): Promise<void> {
+  const days = new Set(entries.map(dayOf));
+  return selectWhere([...new Set(entries.map(monthOf))], (entry) => days.has(dayOf(entry)), toggles);
+}
+
+/** Select from the anchor to this entry, also what lies unread between them. */
+export function extendTo(entry: Entry): void {
+  const { months, entries } = listing.value;
+  const anchor = entries.find(({ id }) => id === selection.value.anchor);
+  const extend = () => extended(selection.value, shownIds.value, entry.id);
+  selection.value = extend();
+  if (!months || !anchor) return;
+  const [from, to] = [placeOf(months, anchor), placeOf(months, entry)].sort((one, other) => one - other);
+  const isWanted = () => selection.value.current === entry.id && selection.value.picked.size > 0;
+  select(() => isWanted() && { month: "9999", from, to }, () => isWanted() ? extend() : selection.value);
+}
+
+function selectWhere(keys: string[], isMeant: (entry: Entry) => boolean, toggles: boolean): Promise<void> {
+  const unread = () => {
+    const month = listing.value.months?.find(({ key, count, fresh }) => keys.includes(key) && fresh < count);
+    return !!month && { month: month.key, from: 0, to: month.count };
+  };
+  return select(unread, () => withAll(selection.value, shown.value.filter(isMeant).map(({ id }) => id), toggles));
+}
+
+async function select(needed: () => Range | false, selected: () => typeof selection.value): Promise<void> {
+  const { path, months } = listing.value;
+  try {
+    if (months) await load(() => listing.value.path === path && needed());
+    if (listing.value.path === path) selection.value = selected();
+  } catch (error) {
+    toast(errorText(error));
+  }
+}
+
+/** Read until the range that `needed` returns is fresh. Requests follow each other, so none is made twice. */
+function load(needed: () => Range | false): Promise<void> {
+  const loading = last.then(async () => {
+    while (true) {
+      const [{ months, path }, range, counted] = [listing.value, needed(), reads.value];
+      const read = months && range && nextRead(months, range);
+      if (!read) return;
+      const { found = [], nextPageToken = "" } = await call("FileService/ListPhotos", {
+        ...spanOf(read.newest, read.oldest),
+        onlyFavourites: path !== "/photos",
+        pageToken: read.pageToken,
+        pageSize: read.pageSize,
+      });
+      // After a change, the answer may be older than what is shown.
+      if (counted !== reads.value || months !== listing.value.months) continue;
+      show(ofMonths(withPage(months, read, found.map(foundEntry), nextPageToken)));
+    }
+  });
+  last = loading.catch(() => {});
+  return loading;
+}

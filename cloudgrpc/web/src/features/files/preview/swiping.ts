@@ -1,0 +1,38 @@
+/** A swipe over the viewer goes to the next or the previous file, and the content follows the finger meanwhile. */
+import { useRef, useState } from "preact/hooks";
+
+const SWIPE_PX = 60;
+const TAP_PX = 8;
+const CONTROLS_PX = 80; // at a video's lower edge, where a finger seeks
+
+/** Return how far the content is pulled aside, and the handlers. `tapped`: called for a tap on a picture. */
+export function useSwiping(step: (by: number) => void, tapped: () => void) {
+  const [pulled, setPulled] = useState(0);
+  const from = useRef<PointerEvent | undefined>(undefined);
+  const end = () => {
+    from.current = undefined;
+    setPulled(0);
+  };
+  const handlers = {
+    onPointerDown(event: PointerEvent): void {
+      const target = event.target as Element;
+      const isSeeking = target.matches("video") && event.clientY > target.getBoundingClientRect().bottom - CONTROLS_PX;
+      const isTaken = isSeeking || target.closest(".enlarged, audio, .reading, button, a");
+      const isMeant = event.pointerType === "touch" || target.closest(".zoom");
+      end(); // a second finger pinches
+      if (event.isPrimary && !event.button && isMeant && !isTaken) from.current = event;
+    },
+    onPointerMove(event: PointerEvent): void {
+      if (from.current) setPulled(event.clientX - from.current.clientX);
+    },
+    onPointerUp({ clientX, clientY, pointerType, target }: PointerEvent): void {
+      if (!from.current) return;
+      const [x, y] = [from.current.clientX - clientX, from.current.clientY - clientY];
+      end();
+      if (Math.abs(x) > SWIPE_PX) step(Math.sign(x));
+      else if (Math.hypot(x, y) < TAP_PX && pointerType === "touch" && (target as Element).closest(".zoom")) tapped();
+    },
+    onPointerCancel: end,
+  };
+  return { pulled, handlers };
+}

@@ -1,0 +1,43 @@
+/** Write the dates of photos, and understand those that people search for. */
+import { written } from "../../lib/format.ts";
+
+const MONTHS = [
+  "january janvier",
+  "february fevrier",
+  "march mars",
+  "april avril",
+  "may mai",
+  "june juin",
+  "july juillet",
+  "august aout",
+  "september septembre",
+  "october octobre",
+  "november novembre",
+  "december decembre",
+].map((names) => names.split(" "));
+
+/** "March 2024" for "2024-03" */
+export function monthName(key: string): string {
+  return written(new Date(`${key}-15T00:00:00Z`), { month: "long", year: "numeric", timeZone: "UTC" });
+}
+
+/** "Fri 15" for "2024-03-15" */
+export function dayName(day: string): string {
+  return written(new Date(`${day}T00:00:00Z`), { weekday: "short", day: "numeric", timeZone: "UTC" });
+}
+
+/**
+ * Return how the keys of the months begin and end that words mean, in either language: "mars 2024" and "03/2024" give
+ * "2024" and "03". One of the two may be "". Return undefined if the words are no date.
+ */
+export function dateIn(words: string): { year: string; month: string } | undefined {
+  const parts = words.normalize("NFD").replace(/\p{M}/gu, "").toLowerCase().match(/\p{L}+|\d+/gu) ?? [];
+  const year = parts.find((part) => /^(19|20)\d\d$/.test(part)) ?? "";
+  const [name, ...rest] = parts.filter((part) => part !== year);
+  if (!name) return year ? { year, month: "" } : undefined;
+  const meant = MONTHS.map((names, at) =>
+    name.length >= 3 && names.some((one) => one.startsWith(name)) || (!!year && Number(name) === at + 1)
+  );
+  if (rest.length || meant.filter(Boolean).length !== 1) return undefined;
+  return { year, month: String(meant.indexOf(true) + 1).padStart(2, "0") };
+}

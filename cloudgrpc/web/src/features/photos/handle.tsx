@@ -1,0 +1,88 @@
+/** The handle at the edge of the timeline, which jumps to any month. */
+import type { JSX } from "preact";
+import { useRef, useState } from "preact/hooks";
+import { Icon } from "../../ui/parts.tsx";
+import { monthName } from "./dates.ts";
+import { fromTrack, type Layout, onTrack, placeAt, trackOf } from "./layout.ts";
+import type { Scrolling } from "./scrolling.ts";
+import { t } from "./words.ts";
+
+const YEAR_GAP = .05; // of the track, so that the years do not overlap
+const STEPS: Record<string, number> = {
+  ArrowDown: 1,
+  ArrowUp: -1,
+  PageDown: 12,
+  PageUp: -12,
+  End: Infinity,
+  Home: -Infinity,
+};
+
+export function Handle({ layout, y, screen, jump }: Scrolling): JSX.Element {
+  const track = useRef<HTMLDivElement>(null);
+  const [held, setHeld] = useState<number | undefined>(undefined);
+  const grip = useRef(0);
+  const { sections } = layout;
+  const { month } = placeAt(layout, held === undefined ? y : fromTrack(layout, held, screen));
+  const at = sections.findIndex(({ key }) => key === month);
+  const position = held ?? onTrack(layout, y);
+
+  const positionOf = ({ clientY }: PointerEvent) => {
+    const { top, height } = track.current!.getBoundingClientRect();
+    return (clientY - top) / height;
+  };
+  const drag = (event: PointerEvent) => {
+    const next = Math.max(0, Math.min(1, positionOf(event) - grip.current));
+    setHeld(next);
+    jump(next ? fromTrack(layout, next, screen) : -screen);
+  };
+  const down = (event: PointerEvent) => {
+    track.current!.setPointerCapture(event.pointerId);
+    grip.current = (event.target as Element).closest("[role=slider]") ? positionOf(event) - position : 0;
+    if (grip.current) setHeld(position);
+    else drag(event);
+  };
+  const pressed = (event: KeyboardEvent) => {
+    if (!(event.key in STEPS)) return;
+    event.preventDefault();
+    jump(sections[Math.max(0, Math.min(sections.length - 1, at + STEPS[event.key]))].top);
+  };
+  return (
+    <div
+      ref={track}
+      class={`track ${held === undefined ? "" : "held"}`}
+      onPointerDown={down}
+      onPointerMove={(event) => held !== undefined && drag(event)}
+      onLostPointerCapture={() => setHeld(undefined)}
+    >
+      {yearsOf(layout).map(([year, begin]) => (
+        <span key={year} class="year" aria-hidden="true" style={{ top: `${begin * 100}%` }}>{year}</span>
+      ))}
+      <div
+        class="handle"
+        role="slider"
+        tabIndex={0}
+        aria-label={t("Go to a month")}
+        aria-orientation="vertical"
+        aria-valuemin={1}
+        aria-valuemax={sections.length}
+        aria-valuenow={sections.length - at}
+        aria-valuetext={monthName(month)}
+        style={{ top: `${position * 100}%` }}
+        onKeyDown={pressed}
+      >
+        <b>{monthName(month)}</b>
+        <Icon name="up-down" class="s" />
+      </div>
+    </div>
+  );
+}
+
+/** Return the years that fit beside the track, each with the position where it begins. */
+function yearsOf(layout: Layout): [string, number][] {
+  const [track, years] = [trackOf(layout), [] as [string, number][]];
+  for (const [at, { key }] of layout.sections.entries()) {
+    const isNew = key.slice(0, 4) !== layout.sections[at - 1]?.key.slice(0, 4);
+    if (isNew && track[at] >= (years.at(-1)?.[1] ?? -1) + YEAR_GAP) years.push([key.slice(0, 4), track[at]]);
+  }
+  return years;
+}

@@ -1,0 +1,58 @@
+/** The page of all pictures and videos. */
+import type { JSX } from "preact";
+import { go } from "../../lib/router.ts";
+import { Empty, Failed, Waiting } from "../../ui/answers.tsx";
+import { Icon } from "../../ui/parts.tsx";
+import { listing, refresh, selection, SelectionBar } from "../files/index.ts";
+import { Timeline } from "./timeline.tsx";
+import { t } from "./words.ts";
+
+export function PhotosPage(): JSX.Element {
+  const { path, months, error } = listing.value;
+  const onlyFavourites = path === "/photos/favourites";
+  const count = months?.reduce((sum, month) => sum + month.count, 0);
+  return (
+    <>
+      <div class="head">
+        <h1 class="title">{t("Photos")}</h1>
+        <div class="buttons">
+          <button
+            type="button"
+            class="button plain"
+            aria-pressed={onlyFavourites}
+            onClick={() => go(onlyFavourites ? "/photos" : "/photos/favourites")}
+          >
+            <Icon name="star" class={onlyFavourites ? "filled" : ""} />
+            {t("Favourites")}
+          </button>
+        </div>
+      </div>
+      {error
+        ? <Failed error={error} retry={refresh} />
+        : !months
+        ? <Waiting />
+        : !count
+        ? <NoPhotos onlyFavourites={onlyFavourites} />
+        : (
+          <div class={`files photos ${selection.value.picked.size ? "picking" : ""}`}>
+            <SelectionBar />
+            <p class="photo-count quiet small">{t("{n} photos and videos", { n: count })}</p>
+            <Timeline key={path} months={months} path={path} />
+          </div>
+        )}
+    </>
+  );
+}
+
+function NoPhotos({ onlyFavourites }: { onlyFavourites: boolean }): JSX.Element {
+  return (
+    <Empty icon={onlyFavourites ? "star" : "photos"}>
+      <h2>{t(onlyFavourites ? "No favourite photos yet" : "No photos yet")}</h2>
+      <p>
+        {onlyFavourites
+          ? t("Open a photo and press its star.")
+          : t("The pictures and videos of all your folders appear here, by the day they were taken.")}
+      </p>
+    </Empty>
+  );
+}

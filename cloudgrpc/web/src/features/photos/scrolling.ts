@@ -1,0 +1,80 @@
+/** Follow the scrolling of the timeline, and keep its place through reloads, new photos and another width. */
+import type { RefObject } from "preact";
+import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
+import { address, go } from "../../lib/router.ts";
+import { type Month, selection } from "../files/index.ts";
+import { heightOf, type Layout, layoutOf, type Place, placeAt } from "./layout.ts";
+
+export interface Scrolling {
+  layout: Layout;
+  /** The height in the layout at which headings stick. */
+  y: number;
+  /** How much of the screen lies below that. */
+  screen: number;
+  jump: (y: number) => void;
+}
+
+const HEADING_REM = 3;
+const REST_MS = 300; // browsers refuse an address that changes at every frame
+
+/** Where the timeline was when a photo was opened. undefined is the top of the page. */
+let left: Place | undefined;
+
+export function useScrolling(body: RefObject<HTMLElement | null>, months: Month[], path: string): Scrolling {
+  const [{ width, heading, y, screen }, setView] = useState({ width: 0, heading: 0, y: 0, screen: 0 });
+  const layout = useMemo(() => layoutOf(months, width, heading), [months, width, heading]);
+  const isBack = months.some(({ entries }) => entries.some(({ id }) => id === selection.peek().current));
+  const place = useRef(isBack ? left : undefined);
+  const written = useRef(isBack ? path : "");
+  const timer = useRef(0);
+
+  const covered = () => parseFloat(getComputedStyle(body.current!).scrollMarginTop);
+  const now = () => covered() - body.current!.getBoundingClientRect().top;
+  const measure = () => {
+    const heading = HEADING_REM * parseFloat(getComputedStyle(document.documentElement).fontSize);
+    setView({ width: body.current!.clientWidth, heading, y: now(), screen: innerHeight - covered() });
+  };
+  const jump = (to: number) => scrollBy(0, Math.round(to - now()));
+
+  useLayoutEffect(() => {
+    measure();
+    const observer = new ResizeObserver(measure);
+    observer.observe(body.current!);
+    addEventListener("resize", measure);
+    return () => {
+      clearTimeout(timer.current);
+      observer.disconnect();
+      removeEventListener("resize", measure);
+    };
+  }, []);
+  const { path: asked, query } = address.value;
+  useLayoutEffect(() => {
+    if (!width) return;
+    if (asked !== written.current) {
+      const month = query.get("month");
+      place.current = month ? { month, skip: Math.max(0, Number(query.get("skip")) || 0) } : undefined;
+      if (!month) scrollTo(0, 0);
+    }
+    written.current = asked;
+    left = place.current;
+    if (place.current) jump(heightOf(layout, place.current));
+    measure();
+  }, [asked, width, layout.height, layout.sections.length]);
+  useLayoutEffect(() => {
+    const scrolled = () => {
+      if (!width || address.peek().place !== "photos") return;
+      left = place.current = now() > 0 ? placeAt(layout, now()) : undefined;
+      measure();
+      clearTimeout(timer.current);
+      timer.current = setTimeout(write, REST_MS);
+    };
+    const write = () => {
+      const { month, skip } = place.current ?? { skip: 0 };
+      written.current = month ? `${path}?month=${month}&skip=${+skip.toFixed(2)}` : path;
+      go(written.current, { replace: true });
+    };
+    addEventListener("scroll", scrolled);
+    return () => removeEventListener("scroll", scrolled);
+  }, [layout]);
+  return { layout, y, screen, jump };
+}
