@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import asyncio
 import math
-import time
 from typing import TYPE_CHECKING, Any
 
 import grpc
 
 from cloudgrpc.chunks.base import Chunk, check_after, check_chunk, check_id, checksum_of
+from cloudgrpc.chunks.line import Line, Load
 from cloudgrpc.chunks.put_batches import PutBatcher
 from cloudgrpc.core.replication.scrub import Verified
 from cloudgrpc.core.transfers.tickets import DirectAccess
@@ -39,7 +39,7 @@ SLOWEST_READ = 4 << 20  # bytes per second; a node whose disk reads chunks more 
 # small calls automatically. Larger ones are repeated here, which is safe for every call to a node.
 AGED = "max_age"
 TRIES = 5  # tries of such a call; limited, because the node controls the error text
-COPY_TIMEOUTS = 4  # timeouts that a copy may take: it is read, sent and flushed, and may have to wait on both nodes
+LAST_ID = "f" * 32  # to list what follows it, a node reads only one folder
 
 
 class _Calls:
@@ -63,7 +63,7 @@ class RemoteStore:
     """The chunk store of the node at `host:port`. Create it within a running event loop.
 
     `node_id`: "" accepts any node at this address.
-    `timeout_s`: the limit for a call. Copying and verifying may take several times as long.
+    `timeout_s`: for how long a call may make no progress. Verifying may take several times as long.
     `current_tls`: returns our key and certificate and the trusted authorities. None means plaintext.
     `expected`: the name in the node's certificate.
     `watch`: is called after each call, with None or with the node's failure.
@@ -87,6 +87,7 @@ class RemoteStore:
         self._secret = secret
         self._node_id = node_id
         self._channel = ClusterChannel(host, port, _Calls, current_tls=current_tls, expected=expected)
+        self.line = Line(host, port, self._answers)
         self._closed = False
         self._batcher = PutBatcher(self._put_batch)
 
@@ -97,7 +98,7 @@ class RemoteStore:
             # of 175.
             chunk.wire, chunk.data = pack_store_request(chunk.chunk_id, [chunk.data], chunk.checksum)
         if len(chunk.wire) > SMALL_BYTES:
-            await self._call(lambda calls: calls.store, chunk.wire)
+            await self._send(lambda calls: calls.store, chunk.wire)
         else:
             await self._batcher.put(chunk.wire)
         return (self.name,)
@@ -147,7 +148,9 @@ class RemoteStore:
         still_here: list[str] = []
         for start in range(0, len(chunk_ids), IDS_PER_DELETE):
             batch = pb.DeleteChunksRequest(chunk_ids=chunk_ids[start : start + IDS_PER_DELETE])
-            still_here += (await self._call(lambda calls: calls.stub.DeleteChunks, batch)).failed_chunk_ids
+            still_here += (
+                await self._call(lambda calls: calls.stub.DeleteChunks, batch, load=Load.OUTWARD)
+            ).failed_chunk_ids
         return still_here
 
     async def page(self, after: str, limit: int) -> list[str]:
@@ -178,7 +181,7 @@ class RemoteStore:
         await self._call(
             lambda calls: calls.stub.CopyChunk,
             request,
-            timeouts=COPY_TIMEOUTS,
+            load=Load.ELSEWHERE,
             watch=lambda failure: self._watch(failure if failure and failure.facts else None),
         )
 
@@ -211,7 +214,7 @@ class RemoteStore:
 
         Raises: NodeUnavailable if no outcome is known.
         """
-        response = await self._call(
+        response = await self._send(
             lambda calls: calls.store_many,
             pack_store_requests(packed),
             watch=lambda failure: failure and self._watch(failure),
@@ -225,9 +228,29 @@ class RemoteStore:
         """Close the connection. Running calls fail as if the node were gone."""
         self._closed = True
         await self._channel.close()
+        await self.line.close()
+
+    async def _answers(self) -> bool:
+        try:
+            await self.page(LAST_ID, 1)
+        except CloudError:
+            return False
+        return True
+
+    async def _send(self, method: Callable[[_Calls], Any], message: bytes, watch: Watch | None = None) -> Any:
+        """Do as `_call` with a message that holds chunks, when it is its turn."""
+        return await self.line.outward.run(
+            len(message), lambda: self._call(method, message, 1, watch, load=Load.OUTWARD)
+        )
 
     async def _call(
-        self, method: Callable[[_Calls], Any], request: object, timeouts: int = 1, watch: Watch | None = None
+        self,
+        method: Callable[[_Calls], Any],
+        request: object,
+        timeouts: int = 1,
+        watch: Watch | None = None,
+        *,
+        load: Load = Load.INWARD,
     ) -> Any:
         """Call the node and return its reply. Raises: the node's error; NodeUnavailable.
 
@@ -238,8 +261,9 @@ class RemoteStore:
             raise self._unavailable("the connection was closed")
         watch = watch or self._watch
         try:
-            answer = await self._call_with_retries(method, request, self._timeout_s * timeouts)
-        except grpc.aio.AioRpcError as failure:
+            async with self.line.limit(load, self._timeout_s * timeouts):
+                answer = await self._call_with_retries(method, request)
+        except (grpc.aio.AioRpcError, TimeoutError) as failure:
             error = await self._error(failure, self._timeout_s * timeouts)
             if not self._closed:
                 watch(error)
@@ -253,26 +277,25 @@ class RemoteStore:
         watch(None)
         return answer
 
-    async def _call_with_retries(self, method: Callable[[_Calls], Any], request: object, timeout_s: float) -> Any:
+    async def _call_with_retries(self, method: Callable[[_Calls], Any], request: object) -> Any:
         metadata = ((rpc.SECRET_KEY, self._secret.current), (NODE_KEY, self._node_id))
-        ends_at = time.monotonic() + timeout_s
         for tries_left in reversed(range(TRIES)):
             try:
-                return await method(self._channel.calls)(request, timeout=ends_at - time.monotonic(), metadata=metadata)
+                return await method(self._channel.calls)(request, metadata=metadata)
             except grpc.aio.AioRpcError as failure:
                 if self._closed or not tries_left or AGED not in (failure.details() or ""):
                     raise
         raise AssertionError("the last try returns or raises")
 
-    async def _error(self, failure: grpc.aio.AioRpcError, timeout_s: float) -> CloudError:
+    async def _error(self, failure: grpc.aio.AioRpcError | TimeoutError, timeout_s: float) -> CloudError:
         """Convert a failed call to an error.
 
         If the failure has no CloudGrpc error code, it did not come from the node itself.
         """
+        if isinstance(failure, TimeoutError):
+            return self._unavailable(f"no answer within {timeout_s:g} s")
         if any(key == rpc.ERROR_KEY for key, _ in failure.trailing_metadata() or ()):
             return rpc.error_of(failure, self.name)
-        if failure.code() is grpc.StatusCode.DEADLINE_EXCEEDED:
-            return self._unavailable(f"no answer within {timeout_s:g} s")
         if why := await self._channel.why(failure):
             return self._unavailable(str(why))
         return self._unavailable(f"{failure.code().name}: {failure.details() or 'no reason given'}")

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import collections
 from typing import TYPE_CHECKING
 
 from cloudgrpc.chunks.base import Chunk, check_after, check_chunk, check_id
@@ -17,7 +18,7 @@ from cloudgrpc.errors import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable, Coroutine, Iterable, Iterator, Sequence
+    from collections.abc import Awaitable, Callable, Collection, Coroutine, Iterable, Iterator, Sequence
     from typing import Any, TypeVar
 
     from cloudgrpc.chunks.base import ChunkStore
@@ -25,6 +26,8 @@ if TYPE_CHECKING:
     Answer = TypeVar("Answer")
     Store = TypeVar("Store", bound=ChunkStore)
     OnTrouble = Callable[[str, str, CloudError], None]  # store name, chunk id, error
+
+LOOK_S = 0.5  # between two checks whether a read lags
 
 
 class ReplicatedStore:
@@ -113,17 +116,35 @@ class ReplicatedStore:
 
 
 async def first_whole(
-    stores: Iterable[Store], chunk_id: str, get: Callable[[Store], Awaitable[Answer]], on_trouble: OnTrouble
+    stores: Iterable[Store],
+    chunk_id: str,
+    get: Callable[[Store], Awaitable[Answer]],
+    on_trouble: OnTrouble,
+    lags: Callable[[Store, Store], bool] = lambda _asked, _next: False,
 ) -> Answer:
-    """Return what `get` returns for the first store where it succeeds. Raises: as `ReplicatedStore.get`."""
+    """Return what `get` returns for the first store where it succeeds. Raises: as `ReplicatedStore.get`.
+
+    `lags(asked, next)` says whether to ask the next store already, while the one that was asked last goes on.
+    """
     check_id(chunk_id)
     failures: list[CloudError] = []
-    for store in stores:
-        try:
-            return await get(store)
-        except CloudError as error:
-            on_trouble(store.name, chunk_id, error)
-            failures.append(_as_unavailable(store.name, error))
+    untried = collections.deque(stores)
+    asked: dict[asyncio.Future[Answer], Store] = {}
+    try:
+        while asked or untried:
+            if untried and (not asked or lags(next(reversed(asked.values())), untried[0])):
+                store = untried.popleft()
+                asked[asyncio.ensure_future(get(store))] = store
+            done, _ = await asyncio.wait(asked, timeout=LOOK_S, return_when=asyncio.FIRST_COMPLETED)
+            for answer in done:
+                store = asked.pop(answer)
+                try:
+                    return answer.result()
+                except CloudError as error:
+                    on_trouble(store.name, chunk_id, error)
+                    failures.append(_as_unavailable(store.name, error))
+    finally:
+        await _cancel(asked)
     raise min(failures, key=_rank, default=ChunkMissing(chunk_id=chunk_id))
 
 
@@ -150,7 +171,11 @@ async def _gather(work: Iterable[Coroutine[Any, Any, Answer]]) -> list[Answer]:
     try:
         return await asyncio.gather(*tasks)
     finally:
-        if left := [task for task in tasks if not task.done()]:
-            for task in left:
-                task.cancel()
-            await asyncio.gather(*left, return_exceptions=True)
+        await _cancel([task for task in tasks if not task.done()])
+
+
+async def _cancel(tasks: Collection[asyncio.Future[Answer]]) -> None:
+    for task in tasks:
+        task.cancel()
+    if tasks:
+        await asyncio.gather(*tasks, return_exceptions=True)

@@ -37,12 +37,14 @@ class NodeView:
     """A node as operators see it.
 
     `copies_left`: copies that a draining node still has to hand over; `drain_seconds_left`: below 0 if unknown.
+    `speeds`: as `Nodes.speeds`.
     """
 
     record: NodeRecord
     health: Health
     copies_left: int
     drain_seconds_left: float
+    speeds: tuple[float, float]
 
     @property
     def status(self) -> str:
@@ -185,10 +187,16 @@ class Overviews:
         left = record.copies_left
         if record.state.draining_at is None:
             self._drains.pop(record.state.node_id, None)
-            return NodeView(record, self._nodes.health(record.state), 0, 0.0)
+            return NodeView(record, self._nodes.health(record.state), 0, 0.0, self._nodes.speeds(record.state))
         samples = trends.recent(self._drains.get(record.state.node_id, []), Sample(time.monotonic(), left))
         self._drains[record.state.node_id] = samples
-        return NodeView(record, self._nodes.health(record.state), left, trends.seconds_left(samples))
+        return NodeView(
+            record,
+            self._nodes.health(record.state),
+            left,
+            trends.seconds_left(samples),
+            self._nodes.speeds(record.state),
+        )
 
 
 def _facts(node: NodeView) -> NodeFacts:

@@ -37,6 +37,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
 
     from cloudgrpc.actions.nodes.node_watch import NodeWatch
+    from cloudgrpc.chunks.line import Line
     from cloudgrpc.config import Cluster
     from cloudgrpc.core.nodes.health import Health
     from cloudgrpc.core.nodes.node_registration import NodeRegistration
@@ -54,6 +55,9 @@ SUSPECT_S = 30.0  # for how long after a failure a node is tried last
 
 class NodeStore(Fetching, Protocol):
     """A chunk store on a node. It can also fetch chunks from other nodes, and verify its own without sending them."""
+
+    @property
+    def line(self) -> Line: ...
 
     async def copy_from(self, chunk_id: str, checksum: str, host: str, port: int, source_id: str = "") -> None: ...
 
@@ -177,7 +181,22 @@ class Nodes:
         return self._stores[key]
 
     def candidate(self, node: NodeState) -> Candidate:
-        return Candidate(node.node_id, self._free_bytes(node), self.is_suspect(node.node_id), node.zone)
+        is_crowded = self.store(node).line.outward.is_crowded
+        return Candidate(node.node_id, self._free_bytes(node), self.is_suspect(node.node_id), node.zone, is_crowded)
+
+    def are_lines_crowded(self) -> bool:
+        """Return whether a new chunk would have to wait for a slow line."""
+        crowded = {key[0] for key, store in self._stores.items() if store.line.outward.is_crowded}
+        free = sum(node.is_online and not node.barred for node in self._view.values() if node.node_id not in crowded)
+        return bool(crowded) and free < self._copies_of(self._view)[0]
+
+    def round_trip_s(self, node_id: str) -> float:
+        return self._watch.latency_s(node_id) or 0.0
+
+    def speeds(self, node: NodeState) -> tuple[float, float]:
+        """Return the bytes per second that were last measured from the node and towards it, 0 if none were."""
+        line = self.store(node).line
+        return line.inward.bytes_s, line.outward.bytes_s
 
     async def takers(self) -> dict[str, Candidate]:
         """Return the nodes that take new chunks now, by ID. Every new copy goes to one of these.

@@ -11,7 +11,7 @@ from cloudgrpc.actions.transfers.spool import MIN_RESERVE_BYTES, spooled
 from cloudgrpc.errors import BodyTooLarge, TooManySlow
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator
+    from collections.abc import AsyncIterator, Callable
     from pathlib import Path
 
     from cloudgrpc.actions.transfers.budget import Budget
@@ -19,9 +19,15 @@ if TYPE_CHECKING:
 
 
 class ArrivingChunk:
-    """One chunk for an account. `guest`: as for `Budget.slow`. `folder`: where it waits if it is slow."""
+    """One chunk for an account. `guest`: as for `Budget.slow`. `folder`: where it waits if it is slow.
 
-    def __init__(self, budget: Budget, account_id: str, guest: str | None, folder: Path) -> None:
+    `is_lagging` returns whether it would have to wait for a slow node.
+    """
+
+    def __init__(
+        self, budget: Budget, account_id: str, guest: str | None, folder: Path, is_lagging: Callable[[], bool]
+    ) -> None:
+        self._is_lagging = is_lagging
         self._budget, self._account_id, self._guest, self._folder = budget, account_id, guest, folder
         self._slot = Slot()
         self._parts: list[memoryview] = []
@@ -32,12 +38,12 @@ class ArrivingChunk:
         try:
             with ExitStack() as held:
                 if self._guest is None:
-                    self._slot = await self._budget.take_to_receive(self._account_id)
+                    self._slot = await self._budget.take_to_receive(self._account_id, is_lagging=self._is_lagging())
                 else:  # hundreds of guests would each hold a slot for `slow_s`
                     self._make_way(held)
                 await self._collect(arriving, slow_s, held)
                 if self._spool:
-                    self._slot = await self._budget.take_to_receive(self._account_id)
+                    self._slot = await self._budget.take_to_receive(self._account_id, is_lagging=self._is_lagging())
                     while part := await self._spool.read():
                         self._parts.append(part)
         except BaseException as error:

@@ -135,10 +135,9 @@ class DirectUploads:
                 break
             source, target = holders[0], view[candidate.node_id]
             try:
-                async with asyncio.timeout(self._nodes.settings.node_timeout_s):
-                    store = self._nodes.store(target)
-                    await store.copy_from(chunk.chunk_id, chunk.checksum, source.host, source.port, source.node_id)
-            except (CloudError, TimeoutError) as error:
+                store = self._nodes.store(target)
+                await store.copy_from(chunk.chunk_id, chunk.checksum, source.host, source.port, source.node_id)
+            except CloudError as error:
                 log.warning(
                     "%s did not get chunk %s from %s: %r", target.node_id, chunk.chunk_id, source.node_id, error
                 )

@@ -6,14 +6,17 @@ import asyncio
 import collections
 import contextlib
 import functools
-import random
+import time
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from cloudgrpc.actions.transfers.budget import waiting_for_nodes
+from cloudgrpc.actions.transfers.holders import LAG_S, Reading, rank
 from cloudgrpc.actions.transfers.read_ahead import ReadAhead
 from cloudgrpc.actions.transfers.recheck import Recheck
 from cloudgrpc.actions.transfers.small_downloads import SmallDownloads
 from cloudgrpc.chunks.base import checksum_of, expected
+from cloudgrpc.chunks.lanes import MEASURED_BYTES
 from cloudgrpc.chunks.replicated import first_whole
 from cloudgrpc.chunks.sealed import decrypted
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, DIRECT_BYTES, chunk_count
@@ -35,6 +38,7 @@ from cloudgrpc.network.rpc import PIECE_BYTES
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, Awaitable, Callable, Iterable, Sequence
 
+    from cloudgrpc.actions.nodes.nodes import NodeStore
     from cloudgrpc.actions.transfers.budget import Slot
     from cloudgrpc.actions.transfers.intake import Parts
     from cloudgrpc.chunks.base import Fetching
@@ -50,6 +54,7 @@ PIECES_PER_QUERY = 256  # chunks that one query finds: 1 GiB of a file
 CHUNKS_AT_ONCE = 5  # chunks that one download fetches at once, if the memory budget has slots for them
 SLOW_PIECE_BYTES = 64 << 10
 PATIENCE_S = 0.5  # a client that takes nothing between two checks this far apart gives its slots to others
+LAGGING_PATIENCE_S = 5.0  # the same for chunks from slow nodes, which cost much to fetch again, if others wait
 
 
 @dataclass(frozen=True)
@@ -105,8 +110,10 @@ class _ReadPosition:
     def is_at_end(self) -> bool:
         return self.position * CHUNK_BYTES + self.offset >= self.end
 
-    def hold(self, chunk: Bytes) -> None:
+    def hold(self, chunk: Bytes, *, is_lagging: bool) -> None:
         """Set the chunk at this position, of which only the requested part is sent."""
+        if is_lagging:
+            self._piece_bytes = SLOW_PIECE_BYTES  # so that a slow client is seen to take them
         self.chunk = chunk
         self._wanted = min(sum(map(len, chunk)), self.end - self.position * CHUNK_BYTES)
 
@@ -202,7 +209,8 @@ class Downloads:
         """Return one chunk of the file `name`. Raises: DataLost, CopiesUnreachable."""
         slot = await self._budget.take_to_send()
         try:
-            return b"".join(await self._fetch(name, piece))
+            with waiting_for_nodes(slot):
+                return b"".join(await self._fetch(name, piece))
         finally:
             slot.release()
 
@@ -210,15 +218,26 @@ class Downloads:
         self, chunks: Chunks, place: _ReadPosition, write: Write
     ) -> asyncio.Task[None] | None:
         """Send chunks until the client stalls. Return the unfinished write then, or None once everything was sent."""
-        async with contextlib.aclosing(self.read(chunks, place.position)) as chunks_read:
+        fetches: collections.deque[_Fetch] = collections.deque()
+        async with contextlib.aclosing(self._read(chunks, place.position, fetches)) as chunks_read:
             async for _, chunk in chunks_read:
-                place.hold(chunk)
-                writing = asyncio.create_task(place.write_chunk(write))
+                place.hold(chunk, is_lagging=fetches[0].slot.is_lagging)
+                writing, moved_at = asyncio.create_task(place.write_chunk(write)), time.monotonic()
                 while not await _done_within(writing, PATIENCE_S):
-                    if place.is_stalled():
+                    if not place.is_stalled():
+                        moved_at = time.monotonic()
+                    elif not self._may_keep([one.slot for one in fetches], time.monotonic() - moved_at):
                         place.chunk = None
                         return writing
         return None
+
+    def _may_keep(self, slots: Sequence[Slot], stalled_s: float) -> bool:
+        """Return whether a stalled client keeps its chunks, because some are from slow nodes."""
+        if not any(slot.is_lagging for slot in slots):
+            return False
+        for slot in slots:
+            slot.make_way()
+        return stalled_s < (self._silence_s if self._budget.has_lagging_slots else LAGGING_PATIENCE_S)
 
     async def _wait_for_reader(self, writing: asyncio.Task[None], delivered_bytes: Callable[[], int]) -> None:
         before = delivered_bytes()
@@ -228,24 +247,32 @@ class Downloads:
                 raise PeerSilent(seconds=self._silence_s)
             before = delivered
 
-    async def read(self, chunks: Chunks, position: int) -> AsyncGenerator[tuple[Piece, Bytes]]:
+    def read(self, chunks: Chunks, position: int) -> AsyncGenerator[tuple[Piece, Bytes]]:
         """Yield the chunks from `position` on, in order. The caller must close the generator.
 
         A chunk loses its slot when the next one is requested.
         Raises: DataLost, CopiesUnreachable, Missing, and what `chunks.page` raises.
         """
+        return self._read(chunks, position, collections.deque())
+
+    async def _read(
+        self, chunks: Chunks, position: int, fetches: collections.deque[_Fetch]
+    ) -> AsyncGenerator[tuple[Piece, Bytes]]:
+        """Do as `read`, and keep the chunks that have a slot in `fetches`."""
         pieces = self._pieces(chunks, position)
         upcoming = await anext(pieces, None)
-        fetches: collections.deque[_Fetch] = collections.deque()
         try:
             while upcoming or fetches:
                 while upcoming and len(fetches) < CHUNKS_AT_ONCE:
-                    slot = await (self._budget.take_ahead() if fetches else self._budget.take_to_send())
+                    slot = await self._slot_for(upcoming, len(fetches))
                     if slot is None:
                         break
                     fetches.append(_Fetch(upcoming, asyncio.create_task(self._fetch(chunks.name, upcoming)), slot))
-                    upcoming = await anext(pieces, None)
-                yield fetches[0].piece, await fetches[0].task
+                    if upcoming := await anext(pieces, None):
+                        await asyncio.sleep(0)  # the fetch chooses its node, so that the next one finds it busy
+                with waiting_for_nodes(*(one.slot for one in fetches)):
+                    await asyncio.wait({fetches[0].task})
+                yield fetches[0].piece, fetches[0].task.result()
                 fetches.popleft().slot.release()
         finally:
             for one in fetches:
@@ -253,6 +280,17 @@ class Downloads:
                 one.slot.release()
             await asyncio.gather(*(one.task for one in fetches), return_exceptions=True)
             await pieces.aclose()
+
+    async def _slot_for(self, piece: Piece, earlier: int) -> Slot | None:
+        """Return a slot for a chunk that follows so many `earlier` ones, or None if it is not to be fetched yet."""
+        stores = await self._ranked(piece.holders, piece.length)
+        lane = stores[0].line.inward if stores else None
+        is_lagging = lane is not None and lane.is_slow and piece.length >= MEASURED_BYTES
+        if not earlier:
+            return await self._budget.take_to_send(is_lagging=is_lagging)
+        if earlier > 1 and lane is not None and lane.expected_s() >= LAG_S:
+            return None  # other downloads would wait behind it
+        return await self._budget.take_ahead(is_lagging=is_lagging)
 
     async def _pieces(self, chunks: Chunks, position: int) -> AsyncGenerator[Piece]:
         while position < chunks.count:
@@ -288,26 +326,33 @@ class Downloads:
             raise error from None
 
     async def _fetch_from(self, holders: Iterable[Holder], piece: Piece) -> Bytes:
-        """Fetch the chunk from the first of these nodes that has an intact copy.
-
-        Good copies on healthy nodes come first. An offline node may still answer, and a bad copy may be readable again,
-        so they are tried last.
-        """
-        view = await self._nodes.view()
-
-        def rank(holder: Holder) -> tuple[bool, bool, bool, float]:
-            suspect = self._nodes.is_suspect(holder.node_id)
-            return not holder.is_good, not view[holder.node_id].is_online, suspect, random.random()  # noqa: S311 - no secret
-
-        known = sorted((holder for holder in holders if holder.node_id in view), key=rank)
-        stores = [self._nodes.store(view[holder.node_id]) for holder in known]
+        """Fetch the chunk from the first of these nodes that delivers an intact copy."""
         blameless: set[str] = set()
+        readings: dict[str, Reading] = {}
+
+        def get(store: NodeStore) -> asyncio.Task[Bytes]:
+            task = store.line.inward.start(piece.length, lambda: _decrypted(piece, blameless, store))
+            readings[store.name] = Reading(store.line.inward, piece.length)
+            return task
 
         def report(node_id: str, chunk_id: str, error: CloudError) -> None:
             if node_id not in blameless:
                 self._nodes.report(node_id, chunk_id, error)
 
-        return await first_whole(stores, piece.chunk_id, functools.partial(_decrypted, piece, blameless), report)
+        def lags(asked: NodeStore, other: NodeStore) -> bool:
+            return readings[asked.name].lags_behind(other.line.inward)
+
+        return await first_whole(await self._ranked(holders, piece.length), piece.chunk_id, get, report, lags)
+
+    async def _ranked(self, holders: Iterable[Holder], length: int) -> list[NodeStore]:
+        """Return the holders in the order in which to ask them.
+
+        An offline node may still answer, and a bad copy may be readable again, so they come last.
+        """
+        view = await self._nodes.view()
+        known = [holder for holder in holders if holder.node_id in view]
+        known.sort(key=lambda holder: (not holder.is_good, rank(self._nodes, view[holder.node_id], length)))
+        return [self._nodes.store(view[holder.node_id]) for holder in known]
 
 
 async def _decrypted(piece: Piece, blameless: set[str], store: Fetching) -> Bytes:

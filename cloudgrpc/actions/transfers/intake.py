@@ -15,7 +15,9 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.actions.transfers.arriving_chunk import ArrivingChunk
+from cloudgrpc.actions.transfers.budget import waiting_for_nodes
 from cloudgrpc.chunks.base import Chunk
+from cloudgrpc.chunks.lanes import MEASURED_BYTES
 from cloudgrpc.chunks.sealed import INLINE_BYTES, closed
 from cloudgrpc.core.encryption.sealing import TAG_BYTES
 from cloudgrpc.core.nodes.peers import VISITOR
@@ -118,6 +120,7 @@ class ByteReader:
         self._wrong_size = wrong_size
         self._received = 0
         self._left = EMPTY
+        self.is_waiting = False  # for the client
 
     async def take(self, length: int) -> list[memoryview]:
         """Return exactly `length` bytes, in the parts in which they arrived. Raises: `wrong_size`, PeerSilent."""
@@ -142,11 +145,13 @@ class ByteReader:
             raise self._wrong_size(announced=self._announced, received=f"more than {self._announced}")
 
     async def _next(self) -> memoryview:
+        self.is_waiting = True
         try:
             async with asyncio.timeout(self._silence_s):
                 data = await self._read()
         except TimeoutError as error:
             raise PeerSilent(seconds=self._silence_s) from error
+        self.is_waiting = False
         self._received += len(data)
         self._count(len(data))
         return data
@@ -172,6 +177,7 @@ class Intake:
         note: Callable[[Content], None] = lambda _: None,
     ) -> None:
         self._db, self._storing, self._budget = parts.db, parts.storing, parts.budget
+        self._are_lines_crowded = parts.nodes.are_lines_crowded
         self._range = chunk_range
         self._slow_s, self._spool_folder = parts.slow_s, parts.spool_folder
         self._reader = ByteReader(
@@ -193,6 +199,7 @@ class Intake:
         # When receipts may be written next, by the event loop's clock. If the range has only one chunk, the caller
         # writes its receipt.
         self._write_after = 0.0 if len(chunk_range.positions) > 1 else math.inf
+        self._at_nodes = 0  # chunks that are being stored
         self._is_write_waiting = False
         self._has_all = False  # once all chunks have arrived, the caller writes the remaining receipts
         self._write_now = asyncio.Event()
@@ -203,6 +210,7 @@ class Intake:
 
         Raises: `wrong_size` of the range, PeerSilent, TooManySlow, UploadEnded, and what `Storing` raises.
         """
+        renewing = asyncio.create_task(self._keep_lease())
         try:
             async with asyncio.TaskGroup() as sending:
                 try:
@@ -215,6 +223,16 @@ class Intake:
                     raise
         except BaseExceptionGroup as group:
             raise _first_error(group) from group
+        finally:
+            renewing.cancel()
+
+    async def _keep_lease(self) -> None:
+        """Renew the lease while the upload waits for nodes, which may take longer than a lease lasts."""
+        while True:
+            await asyncio.sleep(self._range.lease_us / 3_000_000)
+            if self._at_nodes or (self._are_lines_crowded() and not self._reader.is_waiting):
+                with suppress(CloudError):  # the next receipt meets it, too
+                    await self._db.run(uploads.receive, self._range.upload_id, [], [], self._range.lease_us)
 
     async def run_alone(self) -> None:
         """Do the same as `run`, but also record the first IDs and the last receipts, even after an error."""
@@ -251,7 +269,13 @@ class Intake:
     async def _receive(self, planned: Planned, length: int) -> tuple[list[memoryview], Slot]:
         """Return the bytes of the next chunk and its slot. Raises: as `run`."""
         guest = VISITOR.get().device if self._range.is_guest else None
-        chunk = ArrivingChunk(self._budget, self._range.account_id, guest, self._spool_folder)
+        chunk = ArrivingChunk(
+            self._budget,
+            self._range.account_id,
+            guest,
+            self._spool_folder,
+            lambda: length >= MEASURED_BYTES and self._are_lines_crowded(),
+        )
         return await chunk.receive(self._admitted(planned, length), self._slow_s)
 
     async def _admitted(self, planned: Planned, length: int) -> AsyncIterator[memoryview]:
@@ -281,7 +305,8 @@ class Intake:
     async def _send(self, chunk: Chunk, slot: Slot) -> None:
         storing = self._store(chunk)
         try:
-            await (_run_to_end(storing) if self._range.is_kept else storing)
+            with waiting_for_nodes(slot):
+                await (_run_to_end(storing) if self._range.is_kept else storing)
         finally:
             del chunk, storing  # free the memory before another chunk gets the slot
             slot.release()
@@ -313,7 +338,11 @@ class Intake:
         return not self._has_all
 
     async def _store(self, chunk: Chunk) -> None:
-        copies = await self._storing.store(chunk)
+        self._at_nodes += 1
+        try:
+            copies = await self._storing.store(chunk)
+        finally:
+            self._at_nodes -= 1
         self.quorum = min(self.quorum, copies.quorum)
         length = len(chunk.data) - (TAG_BYTES if self._seal else 0)
         self.unwritten.append(Stored(chunk.chunk_id, length, chunk.checksum, copies.node_ids))

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import asyncio
-import random
 from collections import defaultdict
 from typing import TYPE_CHECKING
 
+from cloudgrpc.actions.transfers import holders
+from cloudgrpc.actions.transfers.budget import waiting_for_nodes
 from cloudgrpc.chunks.base import checksum_of, expected
 from cloudgrpc.core.encryption.sealing import TAG_BYTES
 from cloudgrpc.errors import ChunkCorrupt, CloudError
@@ -14,7 +15,7 @@ from cloudgrpc.meta.transfers import small_downloads
 from cloudgrpc.network.rpc import BATCH_BYTES, SMALL_FILE_BYTES
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Sequence
+    from collections.abc import Collection, Iterable, Iterator, Sequence
 
     from cloudgrpc.actions.nodes.nodes import NodeStore
     from cloudgrpc.actions.transfers.intake import Parts
@@ -44,16 +45,18 @@ class SmallDownloads:
         """Return the stored bytes of a batch of chunks by their IDs. Those without a good copy in reach are missing."""
         slot = await self._budget.take_to_send()
         try:
-            return await self._fetch({piece.chunk_id: piece for piece in pieces}.values())
+            with waiting_for_nodes(slot):
+                return await self._fetch({piece.chunk_id: piece for piece in pieces}.values())
         finally:
             slot.release()
 
-    async def _fetch(self, pieces: Iterable[Piece]) -> dict[str, bytes]:
+    async def _fetch(self, pieces: Collection[Piece]) -> dict[str, bytes]:
         """Ask in each round the next holder for the chunks that are still missing."""
         view = await self._nodes.view()
         # One order for the whole batch keeps the number of calls low, and its randomness spreads the batches.
         online = [node_id for node_id, node in view.items() if node.is_online]
-        order = sorted(random.sample(online, len(online)), key=self._nodes.is_suspect)
+        length = sum(piece.length for piece in pieces)
+        order = sorted(online, key=lambda node_id: holders.rank(self._nodes, view[node_id], length))
         waiting = [(piece, {holder.node_id for holder in piece.holders if holder.is_good}) for piece in pieces]
         contents: dict[str, bytes] = {}
         while waiting:
@@ -73,7 +76,8 @@ class SmallDownloads:
 
     async def _fetch_from(self, store: NodeStore, pieces: Sequence[Piece]) -> dict[str, bytes]:
         try:
-            outcomes = await store.fetch_each([piece.chunk_id for piece in pieces])
+            length, chunk_ids = sum(piece.length for piece in pieces), [piece.chunk_id for piece in pieces]
+            outcomes = await store.line.inward.run(length, lambda: store.fetch_each(chunk_ids))
         except CloudError as error:
             self._nodes.report(store.name, "", error)
             return {}

@@ -17,6 +17,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.files.files import limits_of
+from cloudgrpc.actions.transfers.budget import waiting_for_nodes
 from cloudgrpc.chunks.base import Chunk
 from cloudgrpc.chunks.sealed import INLINE_BYTES, closed
 from cloudgrpc.core.transfers.checksums import for_upload
@@ -156,7 +157,8 @@ class SmallUploads:
             # Take the slot only now, because `_begin` may wait long for a locked drive and must not block others then.
             slot = await self._parts.budget.take_to_receive(account_id)
             try:
-                await self._send_all([upload for upload in uploads if upload.outcome is None])
+                with waiting_for_nodes(slot):
+                    await self._send_all([upload for upload in uploads if upload.outcome is None])
             finally:
                 slot.release()
             await self._commit([upload for upload in uploads if upload.outcome is None])

@@ -16,6 +16,7 @@ if TYPE_CHECKING:
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 RED, YELLOW = "31", "33"  # ANSI styles
+SPEEDS = ["Read", "Write"]
 
 
 def wanted(args: argparse.Namespace) -> bool:
@@ -31,7 +32,12 @@ def show(client: AdminClient, is_json: bool) -> None:
     if not nodes:
         print("No node has joined yet. Start one with: cloudgrpc node node1 9001 2")
         return
-    head, *lines = charts.aligned(node_text.titles(nodes), node_text.rows(nodes), node_text.RIGHT)
+    titles, rows = node_text.titles(nodes), node_text.rows(nodes)
+    if any(node.read_bytes_s or node.write_bytes_s for node in nodes):
+        titles += SPEEDS
+        for node, row in zip(nodes, rows, strict=True):
+            row.extend(charts.speed(one) if one else "-" for one in (node.read_bytes_s, node.write_bytes_s))
+    head, *lines = charts.aligned(titles, rows, [*node_text.RIGHT, *SPEEDS])
     print(styled(head, BOLD))
     now = datetime.now(UTC)
     for node, line in zip(nodes, lines, strict=True):
@@ -47,6 +53,7 @@ def facts(node: pb.NodeInfo) -> dict[str, object]:
     reason: why the node accepts no new chunks, or null if it accepts them.
     unreachable: it sends heartbeats, but this gateway cannot read from it. If it is offline, no gateway can.
     latency_ms: duration of a small call, or null if it has not been measured.
+    read_bytes_s, write_bytes_s: the speed from and to the node, or null before the first large transfer.
     copies_left, drain_seconds_left: what is left to do if the node is being drained.
     copies_stuck: the part of copies_left that is damaged and has no good copy on any node.
     scrub_progress: of the current scrub, 0 to 1.
@@ -64,6 +71,8 @@ def facts(node: pb.NodeInfo) -> dict[str, object]:
         "used_bytes": node.storage_used,
         "chunks": node.chunk_count,
         "latency_ms": node.latency_ms if node.latency_ms >= 0 else None,
+        "read_bytes_s": node.read_bytes_s or None,
+        "write_bytes_s": node.write_bytes_s or None,
         "error_rate": node.error_rate,
         "last_heartbeat": node.last_heartbeat or None,
         "heartbeat_age_s": node.heartbeat_age_s,

@@ -41,7 +41,8 @@ if TYPE_CHECKING:
     from cloudgrpc.client.transfers.file_source import Source
     from cloudgrpc.client.transfers.sending import Sender
 
-FINISH_TIMEOUT_S = 600.0  # long, because the gateway may have to read the whole content back from its nodes
+FINISH_TIMEOUT_S = 600.0
+READ_BACK_BYTES_S = 16 << 10  # the gateway may have to read the whole content back, also from slow nodes
 MIN_SHARE = 0.5  # of nodes to reach for a direct upload; with fewer, these would get too many of the chunks
 DIRECT_TRIES = 2
 ASK_TIMEOUT_S = 5.0  # for calls after Ctrl-C, when a person waits
@@ -215,7 +216,8 @@ class ResumableUpload:
             attributes=metadata.attributes,
             expected_version=metadata.expected_version if metadata.HasField("expected_version") else None,
         )
-        future = self._uploads.FinishUpload.future(request, timeout=FINISH_TIMEOUT_S)
+        timeout_s = FINISH_TIMEOUT_S + self._source.size / READ_BACK_BYTES_S
+        future = self._uploads.FinishUpload.future(request, timeout=timeout_s)
         with self._sender.calls.under_way(future):
             try:
                 reply = future.result()

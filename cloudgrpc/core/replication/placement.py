@@ -19,6 +19,7 @@ class Candidate:
     free_bytes: int
     is_suspect: bool = False  # it failed a moment ago, and is used only if there are too few others
     zone: str = ""
+    is_crowded: bool = False  # its line is slow and in use, so it comes last as far as the zones allow
 
     @property
     def zone_key(self) -> str:
@@ -65,9 +66,9 @@ def order(
     """
     suitable = [(node, draw) for node, draw in zip(candidates, draws, strict=True) if node.free_bytes >= max(length, 1)]
 
-    def rank(pair: tuple[Candidate, float]) -> tuple[bool, float]:
+    def rank(pair: tuple[Candidate, float]) -> tuple[bool, bool, float]:
         node, draw = pair
-        return node.is_suspect, -math.log(draw) / node.free_bytes
+        return node.is_suspect, node.is_crowded, -math.log(draw) / node.free_bytes
 
     copies_by_zone = Counter(taken)
     rounds = []

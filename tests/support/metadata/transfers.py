@@ -23,6 +23,7 @@ from cloudgrpc.actions.transfers.small_uploads import SmallUploads
 from cloudgrpc.actions.transfers.storing import Storing
 from cloudgrpc.actions.transfers.upload_sessions import UploadSessions
 from cloudgrpc.actions.transfers.uploads import Uploads
+from cloudgrpc.chunks.line import Line
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.errors import (
     ChunkMissing,
@@ -54,6 +55,7 @@ class FakeNode(MemoryStore):
 
     def __init__(self, name: str) -> None:
         super().__init__(name)
+        self.line = Line("", 0, lambda: asyncio.sleep(0, result=True))
         self.reads: list[str] = []
         self.is_away = False
         self.puts_begun = 0

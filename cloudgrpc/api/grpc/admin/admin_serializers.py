@@ -96,6 +96,8 @@ def node_info(node: NodeView) -> pb.NodeInfo:
         inventory_at=rfc3339(row.inventory_at),
         instance_id=row.instance_id,
         unreachable=health.is_unreachable,
+        read_bytes_s=node.speeds[0],
+        write_bytes_s=node.speeds[1],
     )
 
 

@@ -8,14 +8,12 @@ from typing import TYPE_CHECKING, Any
 import grpc
 
 from cloudgrpc.core.transfers.tickets import PAGE_CHUNKS
-from cloudgrpc.errors import CallTooSlow
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
     from cloudgrpc.client.session import Session
 
 EVERY_S = 0.3  # chunks whose receipts a killed client has not brought are sent again
-TIMEOUT_S = 30.0  # nodes may have to copy all chunks of a batch
 
 
 class Receipts:
@@ -58,7 +56,8 @@ class Receipts:
                 chunks=self._waiting,
                 avoided_node_ids=self._session.gateway.node_reach.avoided,
             )
-            self._call = self._session.gateway.direct.RecordReceipts.future(request, timeout=TIMEOUT_S)
+            # No deadline, because nodes may copy the chunks over slow lines. Pings notice a dead gateway.
+            self._call = self._session.gateway.direct.RecordReceipts.future(request)
             self._waiting, self._due_at = [], time.monotonic() + EVERY_S
 
     def _wait(self) -> None:
@@ -67,8 +66,5 @@ class Receipts:
         try:
             self.has_failed |= bool(self._call.result().failed_chunk_ids)
         except grpc.RpcError as failure:
-            error = self._session.gateway.error_of(failure)
-            if not isinstance(error, CallTooSlow):
-                raise error from failure
-            self.has_failed = True
+            raise self._session.gateway.error_of(failure) from failure
         self._call = None

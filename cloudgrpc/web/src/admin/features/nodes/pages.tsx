@@ -1,6 +1,7 @@
 /** The list of nodes, and one node. */
 import type { JSX } from "preact";
 import { duration } from "../../../lib/format.ts";
+import { language } from "../../../lib/language.ts";
 import type { NodeInfo } from "../../../lib/rpc_types.ts";
 import { Link } from "../../../ui/link.tsx";
 import { call, num } from "../../lib/api.ts";
@@ -41,6 +42,12 @@ function latency({ latencyMs = 0, status }: NodeInfo): string {
   return latencyMs < 0 || status === "offline" ? "–" : `${count(Math.ceil(latencyMs))}\u00a0ms`;
 }
 
+/** Lines are sold in bits. */
+function speed(bytesS = 0): string {
+  const mbitS = (bytesS * 8 / 1e6).toLocaleString(language.value, { maximumSignificantDigits: 2 });
+  return bytesS ? `${mbitS}\u00a0Mbit/s` : "–";
+}
+
 function NodeActions({ node, class: style }: { node: NodeInfo; class?: string }): JSX.Element {
   return (
     <span class="buttons end">
@@ -62,7 +69,8 @@ export function NodeTable({ hasActions }: { hasActions?: boolean }): JSX.Element
         [t("State"), (node) => <NodeState node={node} />],
         [t("Full"), (node) => <Bar name={node.nodeId} part={node.storageUsed} all={node.storageCapacity} />, "fill"],
         [t("Used"), (node) => sizeOf(node.storageUsed, node.storageCapacity), "num"],
-        [t("Latency"), latency, "num"],
+        [t("Round trip"), latency, "num"],
+        [t("Reading"), (node) => speed(node.readBytesS), "num"],
         [t("Why"), (node) => why(node) || null, "quiet full"],
         ["", (node) => hasActions && <NodeActions node={node} class="plain" />],
       ]}
@@ -122,7 +130,9 @@ export function NodePage({ id }: { id: string }): JSX.Element {
           [t("Used"), sizeOf(node.storageUsed, node.storageCapacity)],
           [t("Chunks"), count(node.chunkCount)],
           [t("Health"), percent(node.healthScore)],
-          [t("Latency"), latency(node)],
+          [t("Round trip"), latency(node)],
+          [t("Reading"), speed(node.readBytesS)],
+          [t("Writing"), speed(node.writeBytesS)],
           [t("Failed calls"), percent(node.errorRate)],
           [t("Last scrub"), dated(node.scrubbedAt)],
           [t("Running scrub"), node.scrubProgress && percent(node.scrubProgress)],

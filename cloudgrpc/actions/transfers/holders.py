@@ -1,0 +1,40 @@
+"""Choose the node to read a chunk from: the quickest first, and the next one too if that lags."""
+
+from __future__ import annotations
+
+import random
+import time
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from cloudgrpc.actions.nodes.nodes import Nodes
+    from cloudgrpc.chunks.lanes import Lane
+    from cloudgrpc.meta.nodes.nodes import NodeState
+
+ALIKE_S = 0.25  # nodes that deliver within this time share the reads evenly
+LAG_S = 1.0
+
+
+def rank(nodes: Nodes, node: NodeState, length: int) -> tuple[bool, bool, bool, float, float]:
+    """Return the key by which the holders of so many bytes are sorted, the best first."""
+    lane = nodes.store(node).line.inward
+    expected_s = max(ALIKE_S, lane.expected_s(length) + nodes.round_trip_s(node.node_id))
+    return not node.is_online, nodes.is_suspect(node.node_id), lane.has_lagged, expected_s, random.random()  # noqa: S311 - no secret
+
+
+class Reading:
+    """The read of `length` bytes that has just been started on `lane`."""
+
+    def __init__(self, lane: Lane, length: int) -> None:
+        self._lane, self._length = lane, length
+        self._began_at = time.monotonic()
+        self._longest_s = lane.expected_s()
+
+    def lags_behind(self, other: Lane) -> bool:
+        """Return whether it is worth asking another node as well. Among equally slow ones it is not."""
+        expected_s = self._lane.expected_s()
+        self._longest_s = max(self._longest_s, expected_s)
+        if time.monotonic() - self._began_at > 2 * self._longest_s + LAG_S:
+            self._lane.note_lag()
+            return True
+        return expected_s > 2 * max(other.expected_s(self._length), LAG_S)

@@ -1,0 +1,77 @@
+"""Ask Linux how many bytes this process's TCP connections to one address have moved.
+
+gRPC reports a message only when it is complete, so the system is the only one to know whether a long one advances.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import socket
+import struct
+import sys
+import time
+
+# tcpi_bytes_acked and tcpi_bytes_received in `struct tcp_info`, since Linux 4.1. See tcp(7).
+TCP_INFO = struct.Struct("=120xQQ")
+SEARCH_S = 1.0  # between two searches among all open files
+RESOLVE_S = 60.0
+
+
+class TcpCounters:
+    def __init__(self, host: str, port: int) -> None:
+        self._host, self._port = host.strip("[]"), port
+        self._addresses: set[str] = set()
+        self._counts: dict[tuple[int, int], tuple[int, int]] = {}  # by file descriptor and own port
+        self._searched_at = self._resolved_at = -RESOLVE_S
+        self._was_still = True
+
+    def moved(self) -> tuple[int, int] | None:
+        """Return the bytes that arrived, and those that the peer acknowledged, since the last call.
+
+        Return None if the system does not tell, or there is no connection. This may block, so call it in a thread.
+        """
+        if sys.platform != "linux":
+            return None
+        descriptors = [descriptor for descriptor, _ in self._counts]
+        if self._was_still and time.monotonic() - self._searched_at >= SEARCH_S:
+            descriptors = self._search()
+        before, self._counts = self._counts, dict(filter(None, map(self._read, descriptors)))
+        both = [(before[key], counts) for key, counts in self._counts.items() if key in before]
+        received, acknowledged = (sum(max(0, new[way] - old[way]) for old, new in both) for way in (0, 1))
+        self._was_still = not received + acknowledged
+        return (received, acknowledged) if self._counts else None
+
+    def restart(self) -> None:
+        """Let the next call of `moved` only begin to count."""
+        self._counts, self._was_still, self._searched_at = {}, True, -RESOLVE_S
+
+    def _search(self) -> list[int]:
+        self._searched_at = time.monotonic()
+        with contextlib.suppress(OSError):
+            if self._searched_at - self._resolved_at >= RESOLVE_S:
+                self._resolved_at = self._searched_at
+                self._addresses |= {str(found[4][0]) for found in socket.getaddrinfo(self._host, self._port)}
+        try:
+            return [int(name) for name in os.listdir("/proc/self/fd")]  # noqa: PTH208 - faster without Path objects
+        except OSError:
+            return []
+
+    def _read(self, descriptor: int) -> tuple[tuple[int, int], tuple[int, int]] | None:
+        # The descriptor is only borrowed. Closing a duplicate of the wrong one would release SQLite's locks.
+        try:
+            borrowed = socket.socket(fileno=descriptor)
+        except OSError:
+            return None
+        try:
+            peer = borrowed.getpeername() if borrowed.family in {socket.AF_INET, socket.AF_INET6} else ("", 0)
+            if peer[1] != self._port or peer[0].removeprefix("::ffff:") not in self._addresses:
+                return None
+            acknowledged, received = TCP_INFO.unpack(
+                borrowed.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, TCP_INFO.size)
+            )
+            return (descriptor, borrowed.getsockname()[1]), (received, acknowledged)
+        except (OSError, struct.error):
+            return None
+        finally:
+            borrowed.detach()

@@ -1,0 +1,82 @@
+"""Test nodes on lines of 2 Mbit/s, on which one chunk takes several timeouts."""
+
+from __future__ import annotations
+
+import json
+import random
+import time
+from typing import TYPE_CHECKING
+
+import pytest
+
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+from support.clients.admin_cli import admin_key
+from support.faults.namespaces import Internet
+from support.home_cluster import HomeCluster
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from pathlib import Path
+
+pytestmark = pytest.mark.slow
+
+LINE_BYTES_S = 2_000_000 / 8
+PHOTO = random.Random(1).randbytes(3_000_000)
+SETTINGS = {
+    "cluster_node_timeout_s": 5,
+    "cluster_heartbeat_s": 1,
+    "cluster_offline_after_s": 8,
+    "upkeep_round_s": 1,
+    "upkeep_inventory_s": 3600,
+    "upkeep_rebalance_percent": 100,
+    "drive_upload_lease_s": 6,
+}
+
+
+@pytest.fixture
+def internet() -> Iterator[Internet]:
+    with Internet() as made:
+        yield made
+
+
+@pytest.fixture
+def cluster(tmp_path: Path, internet: Internet) -> Iterator[HomeCluster]:
+    made = HomeCluster(tmp_path, internet, **SETTINGS)
+    try:
+        made.start()
+        yield made
+    finally:
+        made.close()
+
+
+def test_a_photo_goes_up_and_comes_down_at_the_speed_of_a_line(cluster: HomeCluster, internet: Internet) -> None:
+    for node_id in ("node1", "node2"):
+        cluster.add_node(node_id, internet.host(mbit_s=2))
+    user = cluster.enroll("anna@example.org")
+    file_id = user.upload("photo.jpg", PHOTO).file_id
+    began = time.monotonic()
+    assert user.download(file_id) == PHOTO
+    assert len(PHOTO) / (time.monotonic() - began) >= 0.8 * LINE_BYTES_S
+    assert "failed at chunk" not in cluster.gateway.err.read_text()
+
+    listed = cluster.run("admin", "--gateway", cluster.address, "--data-dir", str(cluster.data), "--nodes", "--json")
+    nodes = json.loads(listed.stdout)
+    assert [node["write_bytes_s"] for node in nodes] == pytest.approx([LINE_BYTES_S] * 2, rel=0.4)
+    assert max(node["read_bytes_s"] or 0 for node in nodes) == pytest.approx(LINE_BYTES_S, rel=0.4)
+
+
+def test_reads_turn_from_a_node_that_became_slow_and_then_avoid_it(cluster: HomeCluster, internet: Internet) -> None:
+    for node_id in ("node1", "node2"):
+        cluster.add_node(node_id, internet.host())
+    user = cluster.enroll("anna@example.org")
+    file_id = user.upload("photo.jpg", PHOTO).file_id
+    cluster.hosts["node1"].limit(0.5)
+    took_s = []
+    for _ in range(16):
+        began = time.monotonic()
+        assert user.download(file_id) == PHOTO
+        took_s.append(time.monotonic() - began)
+    assert max(took_s) < 15  # node1 needs 48 s
+    assert sum(one > 1.4 for one in took_s) <= 3
+    request = pb.ListNodesRequest(admin_key=admin_key(cluster))
+    assert [node.status for node in cluster.admin.ListAllNodes(request).nodes] == ["online", "online"]
