@@ -3,16 +3,18 @@
 from __future__ import annotations
 
 import contextlib
+import socket
 from pathlib import Path
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
 from cloudgrpc.client.trusted_gateways import connect
 from cloudgrpc.config import Web
-from cloudgrpc.doctor.findings import Finding, failed, note, ok, wrong
+from cloudgrpc.doctor.findings import Finding, failed, has_only_nodes, note, ok, wrong
 from cloudgrpc.errors import CallTooSlow, CloudError, GatewayUnreachable, PortInUse
-from cloudgrpc.network import rpc
-from cloudgrpc.trust.credentials import FOLDER
+from cloudgrpc.network import rpc, tls_diagnosis
+from cloudgrpc.trust.credentials import FOLDER, Credentials
+from cloudgrpc.trust.identity import THE_GATEWAY, node_identity
 from cloudgrpc.trust.join_record import read_joined
 
 if TYPE_CHECKING:
@@ -20,6 +22,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.client.session import Gateway
     from cloudgrpc.config import Config
+    from cloudgrpc.trust.join_record import JoinRecord
 
 GATEWAY, PORTS = "gateway", "ports"
 WEB_FLAG = "[web] port"
@@ -32,17 +35,15 @@ LISTENING = "0A"  # the state of a listening socket in /proc/net/tcp
 def look(config: Config) -> Iterator[Finding]:
     host, port = config.gateway.host, config.gateway.port
     try:
-        joined = read_joined(config.data_folder / FOLDER)
-        if joined and not (config.data_folder / FOLDER / "gateway.crt").exists():
-            # This machine has only nodes. Their gateway runs on another machine.
-            yield _call_gateway(config, rpc.address(joined.host, joined.port), is_needed=True)
+        if has_only_nodes(config) and (joined := read_joined(config.data_folder / FOLDER)):
+            yield _call_as_node(config, joined)
             return
     except CloudError as error:
         yield failed(GATEWAY, error)
         return
     is_free = _check_port(host, port, "--port")
     if is_free is None:
-        found = _call_gateway(config, rpc.address(ANYWHERE.get(host, host), port), is_needed=False)
+        found = _call_gateway(config, rpc.address(ANYWHERE.get(host, host), port))
         yield found
         is_ours = found.check == GATEWAY
     else:
@@ -118,14 +119,29 @@ def _check_port(host: str, port: int, flag: str) -> Finding | None:
     return ok(PORTS, f"{rpc.address(host, port)} is free")
 
 
-def _call_gateway(config: Config, address: str, *, is_needed: bool) -> Finding:
-    """Call the health service of a gateway. `is_needed`: nodes on this machine depend on this gateway."""
+def _call_as_node(config: Config, joined: JoinRecord) -> Finding:
+    """Connect to a gateway's port for nodes, with the certificate of a node of this machine."""
+    folder, faults = config.data_folder / FOLDER, []
+    credentials = next(filter(None, (Credentials.open(folder, node_identity(one)) for one in joined.uses)), None)
+    for host, port in rpc.places(config.node.gateways or rpc.address(joined.cluster_host, joined.cluster_port)):
+        address = rpc.address(host, port)
+        try:
+            socket.create_connection((host.strip("[]"), port), CALL_S).close()
+        except OSError as error:
+            faults.append(f"The gateway at {address} does not answer: {error.strerror or error}.")
+            continue
+        if credentials and (problem := tls_diagnosis.diagnose(host, port, credentials.tls, THE_GATEWAY.host)):
+            return failed(GATEWAY, problem)
+        return ok(GATEWAY, f"answers nodes on {address}")
+    return wrong(GATEWAY, " ".join(faults), "Start it there, and check that this machine can reach it.")
+
+
+def _call_gateway(config: Config, address: str) -> Finding:
+    """Call the health service of the gateway on this machine."""
     try:
-        with connect(config, address, remembers=False) if is_needed else own_gateway(config) as gateway:
+        with own_gateway(config) as gateway:
             is_serving = gateway.is_serving(CALL_S)
-    except (GatewayUnreachable, CallTooSlow) as error:
-        if is_needed:
-            return wrong(GATEWAY, str(error), "Start it there, and check that this machine can reach it.")
+    except (GatewayUnreachable, CallTooSlow):
         host, _, port = address.rpartition(":")
         return _port_in_use(host, int(port), "--port")
     except CloudError as error:

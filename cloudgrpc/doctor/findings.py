@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import os
 from dataclasses import dataclass
 from enum import StrEnum
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
+    from cloudgrpc.config import Config
     from cloudgrpc.errors import CloudError
 
 
@@ -40,3 +42,9 @@ def wrong(check: str, words: str, to_do: str) -> Finding:
 
 def failed(check: str, error: CloudError) -> Finding:
     return Finding(check, CheckStatus.WRONG, str(error), error.advice)
+
+
+def has_only_nodes(config: Config) -> bool:
+    """Return whether nodes of this machine have joined a gateway on another one."""
+    folder = config.data_folder / "certs"
+    return os.path.exists(folder / "joined.json") and not os.path.exists(folder / "gateway.crt")  # noqa: PTH110 - never raises

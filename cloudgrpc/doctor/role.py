@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc import __version__
-from cloudgrpc.doctor.findings import CheckStatus, Finding, note, ok, wrong
+from cloudgrpc.doctor.findings import CheckStatus, Finding, has_only_nodes, note, ok, wrong
 from cloudgrpc.errors import CloudError, Exit, UsageWrong
 from cloudgrpc.terminal import render
 from cloudgrpc.terminal.stream_table import terminal_width
@@ -51,6 +51,7 @@ PRODUCTION_CHECKS: dict[str, tuple[str, str]] = {
     "cluster": ("cloudgrpc.doctor.checks_recovery", "look_at_cluster"),
     "restore": ("cloudgrpc.doctor.restore_trial", "look"),
 }
+OF_NODES = ("machine", "data folder", "secrets", "certificates", "gateway")
 MARGIN = 21  # column in which the descriptions begin
 SIGNS = {CheckStatus.OK: "32", CheckStatus.NOTE: "33", CheckStatus.WRONG: "1;31"}  # ANSI styles
 
@@ -93,6 +94,8 @@ def _start_checks(config: Config, args: argparse.Namespace) -> list[RunningCheck
     if args.try_restore and not args.production:
         return []
     chosen = CHECKS | (PRODUCTION_CHECKS if args.production else {})
+    if has_only_nodes(config):
+        chosen = {name: CHECKS[name] for name in OF_NODES}
     return [
         RunningCheck(name, module, function, (config, args.webhook) if name == "webhook" else (config,))
         for name, (module, function) in chosen.items()
