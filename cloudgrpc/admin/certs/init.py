@@ -8,7 +8,7 @@ import time
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from cloudgrpc.errors import CloudError, UsageWrong
+from cloudgrpc.errors import CloudError, LocalFile, UsageWrong
 from cloudgrpc.network import rpc
 from cloudgrpc.terminal import render, terminal
 from cloudgrpc.trust import secrets_backup
@@ -37,6 +37,11 @@ def init(config: Config, args: argparse.Namespace, _role_args: argparse.Namespac
         )
     for name in args.names:
         general_name(name)  # report an invalid name before creating anything
+    if args.backup and not _make_secrets(config):
+        reason = "the gateway creates the secrets at its first start; leave out --backup, and run afterwards"
+        raise LocalFile(
+            path=args.backup, reason=f"cannot be written yet, because {reason}: cloudgrpc secrets backup FILE"
+        )
     folder = config.data_folder / FOLDER
     is_new = authority_of(config) is None
     authority = Authority.create(folder, config.tls.certificate_days)
