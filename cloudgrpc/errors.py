@@ -196,6 +196,12 @@ class Missing(CloudError):
     hint = "List your files with: cloudgrpc shell ls"
 
 
+class NoBackupFound(Missing):
+    code = "no_backup_found"
+    words = "The nodes that are online have no such backup."
+    hint = "Start the nodes, then list their backups with: cloudgrpc admin backups"
+
+
 class AccountUnknown(Missing):
     code = "account_unknown"
     words = "{email} is not enrolled."
@@ -719,7 +725,7 @@ class PapersExpired(NotNow):
 class NodeForeign(NotNow):
     code = "node_foreign"
     words = "Node {node_id} belongs to cluster {theirs}, but this is cluster {ours}."
-    hint = "Point the node at its own gateway, or give it an empty folder."
+    hint = "Keep its folder. Point the node at its own gateway, or restore that cluster on an empty gateway."
 
 
 class NodeRemoved(NotNow):
@@ -765,6 +771,21 @@ class BackupUnreadable(NotNow):
     code = "backup_unreadable"
     words = "The backup cannot be used: {reason}. Nothing was changed."
     hint = "Copy the file again, or use another backup."
+
+
+class SetupFailed(NotNow):
+    code = "setup_failed"
+    words = "The set-up cannot go on: {reason}."
+    hint = "Run it again afterwards. It keeps what is done."
+
+
+class BackupAwaited(NotNow):
+    code = "backup_awaited"
+    words = "The database is empty, but the nodes hold the files of a drive."
+    hint = (
+        "Check [database] and the data folder. If the database is lost, run: cloudgrpc admin backups --restore newest."
+        " To begin anew, stop gateway and nodes, reset the database, and give the nodes empty folders."
+    )
 
 
 class NotRestored(NotNow):
@@ -1330,6 +1351,12 @@ class DriveRestored(Unavailable):
     code = "drive_restored"
     words = "The drive was restored from a backup and is read-only until an operator has checked it."
     hint = "You can read files now; try again later to change them. Operators: cloudgrpc admin reconcile"
+
+
+class AlertNotSent(Unavailable):
+    code = "alert_not_sent"
+    words = "The call to {setting} failed: {reason}."
+    hint = "Check that address."
 
 
 class NodesTooFew(Unavailable):

@@ -39,10 +39,16 @@ class ClockWatch:
         self._off_us = 0
         # Gateway and database may share one clock, even under two host names. Only a difference proves that they don't.
         self._has_own_clock = False
+        self._clock_ids: dict[str, str] = {}  # by node
         self._heard: dict[str, tuple[str, int, int]] = {}  # node -> its clock's ID, its time, our monotonic time
+
+    def shares_clock(self, node_id: str) -> bool:
+        """Return whether the node was heard to run on this machine, perhaps in another container."""
+        return self._clock_ids.get(node_id) == clock_id()
 
     def hear(self, node_id: str, its_clock_id: str, at: int) -> None:
         """Note the time that a node reports, unless it shares this machine's clock."""
+        self._clock_ids[node_id] = its_clock_id
         if its_clock_id not in ("", clock_id()):
             self._heard[node_id] = its_clock_id, at, self._clocks.monotonic()
 

@@ -121,6 +121,17 @@ class AdminClient:
         request = pb.BackupMetadataRequest(admin_key=self._key)
         return (reply.data for reply in self._gateway.stream(self._admin.BackupMetadata, request))
 
+    def node_backups(self, *, make_first: bool = False) -> pb.ListNodeBackupsResponse:
+        request = pb.ListNodeBackupsRequest(admin_key=self._key, make_first=make_first)
+        return self._gateway.call(self._admin.ListNodeBackups, request, RESTORE_TIMEOUT_S)
+
+    def restore_from_nodes(self, name: str) -> pb.RestoreMetadataResponse:
+        request = pb.RestoreMetadataRequest(admin_key=self._key, node_backup=name)
+        try:
+            return self._admin.RestoreMetadata(iter([request]), timeout=RESTORE_TIMEOUT_S)
+        except grpc.RpcError as failure:
+            raise self._gateway.error_of(failure) from failure
+
     def restore(self, pieces: Iterable[bytes], *, is_later: bool = False) -> pb.RestoreMetadataResponse:
         """Restore a backup to an empty gateway. `is_later`: only end what has ended in it since the restored one.
 

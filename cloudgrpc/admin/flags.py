@@ -54,6 +54,7 @@ confirmation, unless --yes is given:
   clock [--confirm]                show the time, or confirm it after a jump
   check                            compare metadata and nodes; changes nothing
   backup FILE                      save the metadata to a file
+  backups [--now|--restore NAME]   list, make or restore backups on the nodes
   restore FILE                     restore a backup to an empty gateway, which
                                    is read-only until it is reconciled
   reconcile [--open] [--force]     show the progress after a restore, or accept

@@ -26,6 +26,7 @@ SUBCOMMANDS: dict[str, str] = {
     **dict.fromkeys(["quota", "user"], "cloudgrpc.admin.commands.accounts"),
     **dict.fromkeys(["node", "repair", "scrub"], "cloudgrpc.admin.commands.nodes"),
     **dict.fromkeys(["check", "backup", "restore", "reconcile"], "cloudgrpc.admin.commands.database"),
+    "backups": "cloudgrpc.admin.commands.node_backups",
     "restored-access": "cloudgrpc.admin.commands.restored_access",
     "site": "cloudgrpc.admin.commands.site",
     "price": "cloudgrpc.admin.commands.prices",

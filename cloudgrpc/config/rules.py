@@ -5,10 +5,14 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING
 
+from cloudgrpc.config.settings import is_this_machine
 from cloudgrpc.text.letters import is_one_line
 
 if TYPE_CHECKING:
     from cloudgrpc.config.settings import Config, Site, Tier
+
+
+EMAIL = r"[\w.+'-]+@[\w-]+(\.[\w-]+)+"
 
 
 def broken_rules(config: Config) -> list[str]:
@@ -22,6 +26,11 @@ def broken_rules(config: Config) -> list[str]:
         (cluster.offline_after_s > cluster.heartbeat_s, "[cluster] offline_after_s: must be more than heartbeat_s"),
         (upkeep.grace_s > drive.upload_lease_s, "[upkeep] grace_s: must be more than [drive] upload_lease_s"),
         ("@" in (mail.sender or mail.user or "@"), "[mail] sender: must be set, because [mail] user is not an address"),
+        (mail.security != "none" or is_this_machine(mail.host), '[mail] security: "none" is only for this machine'),
+        (
+            all(re.fullmatch(EMAIL, email) for email in config.alerts.emails),
+            "[alerts] emails: must be e-mail addresses",
+        ),
         (is_one_line(mail.sender_name), "[mail] sender_name: must contain only printable characters"),
         (bool(mail.password) or not mail.user, "[mail] password: must be set, because [mail] user is set"),
         (
@@ -93,7 +102,7 @@ def _is_address(text: str) -> bool:
 
 def _is_contact(text: str) -> bool:
     """Return whether the text is empty, an e-mail address, or an HTTPS address in printable ASCII."""
-    return bool(re.fullmatch(r"(?a)(https://\w[!-~]*|[\w.+'-]+@[\w-]+(\.[\w-]+)+)?", text))
+    return bool(re.fullmatch(rf"(?a)(https://\w[!-~]*|{EMAIL})?", text))
 
 
 def _is_server(host: str, port: int) -> bool:

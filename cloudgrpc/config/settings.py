@@ -23,6 +23,13 @@ Pause = Annotated[float, Meta(gt=0, le=86400)]  # seconds
 MIB, GIB = 1 << 20, 1 << 30
 
 
+def is_this_machine(host: str) -> bool:
+    try:
+        return host == "localhost" or ipaddress.ip_address(host).is_loopback
+    except ValueError:
+        return False
+
+
 class Data(Struct, frozen=True, forbid_unknown_fields=True):
     """The data folder of this machine."""
 
@@ -143,17 +150,22 @@ class Drive(Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class Mail(Struct, frozen=True, forbid_unknown_fields=True):
-    """The SMTP server that sends sign-in codes; without a user, codes are printed on the gateway's console."""
+    """The SMTP server that sends sign-in codes and notices."""
 
     host: Text = "smtp.gmail.com"
     port: Port = 465
-    security: Annotated[str, Meta(pattern="^(ssl|starttls)$")] = "ssl"
+    security: Annotated[str, Meta(pattern="^(ssl|starttls|none)$")] = "ssl"
     user: str = ""
     password: str = ""
     sender: str = ""
     sender_name: Text = "CloudGrpc"
     ca_file: str = ""
     timeout_s: Seconds = 20
+
+    @property
+    def is_on(self) -> bool:
+        """Whether mail is sent: with a user, or through a relay that needs none. Otherwise codes are printed."""
+        return bool(self.user or (self.sender and self.host != Mail().host))
 
 
 class Tier(Struct, frozen=True, forbid_unknown_fields=True):
@@ -209,10 +221,7 @@ class Campay(Struct, frozen=True, forbid_unknown_fields=True):
     @property
     def is_here(self) -> bool:
         """Whether the URL points to this machine."""
-        try:
-            return self.host == "localhost" or ipaddress.ip_address(self.host).is_loopback
-        except ValueError:
-            return False
+        return is_this_machine(self.host)
 
     @property
     def host(self) -> str:
@@ -284,6 +293,16 @@ class Admin(Struct, frozen=True, forbid_unknown_fields=True):
     key: str = ""
 
 
+class Alerts(Struct, frozen=True, forbid_unknown_fields=True):
+    """How the operator is told about problems."""
+
+    emails: Texts = ()
+    webhook_url: Annotated[str, Meta(pattern=r"^(https?://\S+)?$")] = ""
+    webhook_format: Annotated[str, Meta(pattern="^(ntfy|slack|telegram)$")] = "ntfy"
+    ping_url: Annotated[str, Meta(pattern=r"^(https?://\S+)?$")] = ""
+    delay_s: Pause = 120
+
+
 class Limits(Struct, frozen=True, forbid_unknown_fields=True):
     """Rate limits: codes and attempts per address and peer, calls per session and peer."""
 
@@ -310,6 +329,7 @@ class Upkeep(Struct, frozen=True, forbid_unknown_fields=True):
     repair_mib_s: MibPerSecond = 64
     inventory_s: Seconds = 3600
     grace_s: Seconds = 3 * 86400
+    backup_s: Annotated[float, Meta(ge=0, le=86400)] = 3600
     closed_account_s: Seconds = 30 * 86400
     upload_record_s: Seconds = 2 * 86400
     event_days: Days = 365
@@ -345,6 +365,7 @@ class Config(Struct, frozen=True, forbid_unknown_fields=True):
     links: Links = Links()
     site: Site = Site()
     admin: Admin = Admin()
+    alerts: Alerts = Alerts()
     limits: Limits = Limits()
     upkeep: Upkeep = Upkeep()
     logging: Logging = Logging()

@@ -14,6 +14,7 @@ from cloudgrpc.core.units import minute
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
+SECOND_US = 1_000_000
 MINUTE_US = 60_000_000
 DAY_US = 1440 * MINUTE_US
 TOLERANCE_US = MINUTE_US  # clocks that differ by no more than this agree

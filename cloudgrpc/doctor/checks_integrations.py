@@ -25,7 +25,7 @@ MODES = {
 
 def look_at_mail(config: Config) -> Iterator[Finding]:
     mail = config.mail
-    if not mail.user:
+    if not mail.is_on:
         yield note(
             "mail",
             "not configured; the gateway prints sign-in codes to its console",
@@ -40,6 +40,8 @@ def look_at_mail(config: Config) -> Iterator[Finding]:
         fault = str(error)
     if fault:
         yield wrong("mail", f"no code could be sent: {fault}", _mail_help(fault))
+    elif not mail.user:
+        yield ok("mail", f"the relay {mail.host}:{mail.port} answers; no mail was sent")
     else:
         yield ok("mail", f"{mail.user} can sign in to {mail.host}:{mail.port} over TLS; no mail was sent")
 

@@ -14,7 +14,7 @@ from cloudgrpc.doctor.findings import Finding, note, ok, wrong
 from cloudgrpc.meta.database import inspection
 from cloudgrpc.trust.secret_files import kept
 from cloudgrpc.trust.secrets import NAMES, is_generated
-from cloudgrpc.trust.secrets_backup import last
+from cloudgrpc.trust.secrets_backup import KIT, is_kit_here, last
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -31,6 +31,9 @@ def look_at_keys(config: Config) -> Iterator[Finding]:
     here = [each for each in kept(config) if each.name in generated and each.fingerprints]
     if unsaved := [each.name for each in here if not {*each.fingerprints} <= {*saved.fingerprints}]:
         yield wrong("keys", f"not saved: {', '.join(unsaved)}", f"Save a copy elsewhere: {SAVE_SECRETS}")
+    elif is_kit_here(config):
+        advice = f"Copy {config.data_folder.parent / KIT} to a safe place, then delete it here."
+        yield wrong("keys", "the recovery kit is still on this machine", advice)
     elif here:
         yield ok("keys", f"saved to {saved.file} on {day(saved.made_at * 1_000_000)}")
     if given := [name for name in NAMES.values() if name not in generated]:
@@ -65,7 +68,7 @@ def look_at_cluster(config: Config) -> Iterator[Finding]:
         # Full nodes give up deleted chunks, so those do not count.
         copy_bytes = status.disk.live_bytes + status.disk.history_bytes
         yield judge_space(client.nodes(), status.chunks.copies_promised, copy_bytes)
-        yield _backup(client, datetime.fromisoformat(status.asked_at), config.upkeep.grace_s)
+        yield _backup(client, status, config.upkeep.grace_s)
 
 
 def _health(status: pb.SystemStatusResponse) -> Finding:
@@ -94,13 +97,16 @@ def judge_space(nodes: Sequence[pb.NodeInfo], copies: int, copy_bytes: int) -> F
     return ok(SPACE, f"all copies fit without {largest}, the largest node")
 
 
-def _backup(client: AdminClient, now: datetime, grace_s: float) -> Finding:
+def _backup(client: AdminClient, status: pb.SystemStatusResponse, grace_s: float) -> Finding:
     # After the grace period, nodes may have deleted chunks that the backup refers to.
-    hour = timedelta(hours=1)
+    hour, now = timedelta(hours=1), datetime.fromisoformat(status.asked_at)
     limit = min(BACKUP_HOURS * hour, timedelta(seconds=grace_s))
+    on_nodes = now - datetime.fromisoformat(status.backup_made_at) if status.backup_made_at else limit
+    if on_nodes < limit and status.is_backup_elsewhere:
+        return ok("backup", f"the last one is {abs(on_nodes) / hour:.1f} hours old, and lies on another machine")
     events = client.events(Kinds(["backup.made"]), Start(since=(now - limit).isoformat()), stop_at_end=True)
-    age = min((now - datetime.fromisoformat(event.timestamp) for event in events), default=limit)
+    age = min([on_nodes, *(now - datetime.fromisoformat(event.timestamp) for event in events)])
     if age >= limit:
-        advice = "Run this every night, and copy the file elsewhere: cloudgrpc admin backup FILE"
-        return wrong("backup", f"none in the last {limit / hour:.3g} hours", advice)
-    return ok("backup", f"the last one is {abs(age) / hour:.1f} hours old")
+        return wrong("backup", f"none in the last {limit / hour:.3g} hours", "Make one: cloudgrpc admin backups --now")
+    words = f"the last one is {abs(age) / hour:.1f} hours old, but may be lost together with this machine"
+    return note("backup", words, "Add a node on another machine, or copy the file of `admin backup` elsewhere.")

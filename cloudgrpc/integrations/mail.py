@@ -32,6 +32,7 @@ CONNECTIONS = 4  # Gmail needs a second or two per mail, and providers allow one
 AT_ONCE = CONNECTIONS + 32  # mails being sent or waiting; the last one is sent just before the usual deadline
 SHARE_S = 4.0  # how long a mail waits for the connection in use before it takes another one
 LOG_LETTERS = 500
+FAILING = 3  # after so many failures in a row, mail counts as failing
 VALID_MINUTES = VALID_US // 60_000_000
 # Names of aiosmtplib's errors, and the names that smtplib gives them, which operators can look up.
 NAMES = {
@@ -52,6 +53,7 @@ class Mailer:
         self._slots = asyncio.Semaphore(CONNECTIONS)
         self._under_way: set[Delivery] = set()
         self._is_closed = False
+        self._faults: list[str] = []  # of the latest mails, if they failed for another reason than their address
 
     async def send_code(self, email: str, code: str) -> None:
         """Send a code, and return when the mail server has accepted the mail.
@@ -70,11 +72,18 @@ class Mailer:
             await self._send(delivery, email, write())
         except (OSError, ValueError, SMTPException, _NotSent, SignInPaused) as error:
             words = f"no {what} was mailed to {email}: {delivery.step}: {_reason(error, self._settings.timeout_s)}"
-            log.warning("%s", _loggable(words, [*_secrets(self._settings), code]))
+            log.warning("%s", words := _loggable(words, [*_secrets(self._settings), code]))
+            if not isinstance(error, SMTPRecipientsRefused | ValueError):
+                self._faults = [*self._faults, words.partition(": ")[2]][-FAILING:]
             # Not `from error`: the server's message may quote the code, and a traceback would show it.
             if isinstance(error, SignInPaused):
                 raise MailBusy(seconds=self._connections.wait_s or FIRST_PAUSE_S) from None
             raise MailFailed(email=email) from None
+        self._faults = []
+
+    def fault(self) -> str:
+        """Return why the last mails all failed, or ""."""
+        return self._faults[-1] if len(self._faults) == FAILING else ""
 
     def close(self) -> None:
         """End all running deliveries. Otherwise the process would wait for them."""
@@ -111,20 +120,24 @@ class Mailer:
             yield
 
 
-def fault_of(settings: Mail) -> str:
+def fault_of(settings: Mail, test_email: str = "") -> str:
     """Return why no mail can be sent, with the step that failed, or "" if mail works.
 
-    This connects and signs in, but sends nothing. It blocks for up to `timeout_s`, and for as long as name resolution
-    takes. Raises: SettingsWrong, as `Mailer`.
+    This connects and signs in, and sends a mail only to `test_email`. It blocks for up to `timeout_s`, and for as long
+    as name resolution takes. Raises: SettingsWrong, as `Mailer`.
     """
-    return asyncio.run(_fault_of(settings, _trust(settings.ca_file)))
+    return asyncio.run(_fault_of(settings, _trust(settings.ca_file), test_email))
 
 
-async def _fault_of(settings: Mail, tls: ssl.SSLContext) -> str:
+async def _fault_of(settings: Mail, tls: ssl.SSLContext, test_email: str) -> str:
     delivery = Delivery(settings.timeout_s)
     try:
         with contextlib.closing(Connections(settings, tls, _domain(settings))) as connections:
-            async with delivery.deadline, connections.signed_in(delivery.report):
+            async with delivery.deadline, connections.signed_in(delivery.report) as client:
+                if test_email:
+                    delivery.report("handing over the mail")
+                    message = _plain(settings, test_email, f"{settings.sender_name}: test", TEST_TEXT)
+                    await client.send_message(message, sender=_sender(settings), recipients=[test_email])
                 return ""
     except (OSError, ValueError, SMTPException, SignInPaused) as error:
         return _loggable(f"{delivery.step}: {_reason(error, settings.timeout_s)}", _secrets(settings))
@@ -171,6 +184,8 @@ def _plain(mail: Mail, email: str, subject: str, text: str) -> EmailMessage:
     message.set_content(text, cte=None if text.isascii() else "quoted-printable")
     return message
 
+
+TEST_TEXT = "Your drive can send mail. Alerts and a weekly report will come to this address.\n"
 
 TEXT = """\
 Your sign-in code for {name}:

@@ -110,8 +110,10 @@ class Connections:
             if mail.security == "starttls":
                 report("starting TLS")
                 await client.starttls()
-            report(f"signing in as {mail.user}")
-            await self._sign_in(client)
+            if mail.user:
+                report(f"signing in as {mail.user}")
+                await self._sign_in(client)
+            client.is_signed_in = True
         except BaseException:
             with contextlib.suppress(OSError):  # not connected any more
                 connection.shutdown(socket.SHUT_RDWR)  # the client may have no transport yet
@@ -127,7 +129,7 @@ class Connections:
                 self._pause_s = min(LONGEST_PAUSE_S, 2 * self._pause_s or FIRST_PAUSE_S)
                 self._paused_until = asyncio.get_running_loop().time() + self._pause_s
             raise
-        client.is_signed_in, self._pause_s = True, 0
+        self._pause_s = 0
 
 
 class _Client(SMTP):

@@ -50,7 +50,7 @@ class Cluster(Table):
     created_at = BigIntegerField()
     last_event_number = BigIntegerField(default=0)  # the highest Event.number given so far
     repair_asked_at = BigIntegerField(default=0)  # repair does not wait for nodes that went offline before this
-    restored_at = BigIntegerField(null=True)  # when it was restored from a backup; set while it is read-only
+    restored_at = BigIntegerField(null=True)  # when it was restored, or found lost; set while it is read-only
     backup_made_at = BigIntegerField(null=True)  # when the restored backup was made; null if there was no restore
     fingerprint = TextField(default=new_id)  # each restore changes it, so that sync apps keep their newer files
     last_entry_number = BigIntegerField(default=1)  # on PostgreSQL only a lower bound, because a sequence counts there

@@ -41,6 +41,7 @@ from cloudgrpc.meta.models import (
     UploadTail,
     Version,
 )
+from cloudgrpc.meta.operator_models import AlertLog, NodeBackup
 from cloudgrpc.meta.payment_models import JoinedRequest, Payment, StorageGrant
 from cloudgrpc.meta.save_models import ScratchFile, VacatedName
 from cloudgrpc.meta.site_models import Invitation, SiteSetting
@@ -52,6 +53,8 @@ TABLES: list[type[Table]] = [
     Lease,
     Clock,
     Backup,
+    NodeBackup,
+    AlertLog,
     MailedCode,
     Account,
     OtpChallenge,

@@ -4160,6 +4160,11 @@ class AdminServiceStub:
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.BackupMetadataRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.BackupMetadataResponse.FromString,
                 _registered_method=True)
+        self.ListNodeBackups = channel.unary_unary(
+                '/cloudstorage.AdminService/ListNodeBackups',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListNodeBackupsRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListNodeBackupsResponse.FromString,
+                _registered_method=True)
         self.RestoreMetadata = channel.stream_unary(
                 '/cloudstorage.AdminService/RestoreMetadata',
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RestoreMetadataRequest.SerializeToString,
@@ -4462,6 +4467,13 @@ class AdminServiceServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def ListNodeBackups(self, request, context):
+        """List the backups that the gateway keeps on the nodes, the newest first.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
     def RestoreMetadata(self, request_iterator, context):
         """Restore a backup to an empty gateway. The gateway stays read-only until ReconcileCluster opens it.
         """
@@ -4711,6 +4723,11 @@ def add_AdminServiceServicer_to_server(servicer, server):
                     servicer.BackupMetadata,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.BackupMetadataRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.BackupMetadataResponse.SerializeToString,
+            ),
+            'ListNodeBackups': grpc.unary_unary_rpc_method_handler(
+                    servicer.ListNodeBackups,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListNodeBackupsRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListNodeBackupsResponse.SerializeToString,
             ),
             'RestoreMetadata': grpc.stream_unary_rpc_method_handler(
                     servicer.RestoreMetadata,
@@ -5735,6 +5752,33 @@ class AdminService:
             '/cloudstorage.AdminService/BackupMetadata',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.BackupMetadataRequest.SerializeToString,
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.BackupMetadataResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ListNodeBackups(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.AdminService/ListNodeBackups',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListNodeBackupsRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListNodeBackupsResponse.FromString,
             options,
             channel_credentials,
             insecure,

@@ -1190,6 +1190,8 @@ class AdminServiceStub:
     """Compare the metadata with the chunks on the nodes, in both directions. Nothing is changed."""
     BackupMetadata: _grpc.UnaryStreamMultiCallable[_cloud_storage_pb2.BackupMetadataRequest, _cloud_storage_pb2.BackupMetadataResponse]
     """Back up the complete metadata as a consistent snapshot."""
+    ListNodeBackups: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListNodeBackupsRequest, _cloud_storage_pb2.ListNodeBackupsResponse]
+    """List the backups that the gateway keeps on the nodes, the newest first."""
     RestoreMetadata: _grpc.StreamUnaryMultiCallable[_cloud_storage_pb2.RestoreMetadataRequest, _cloud_storage_pb2.RestoreMetadataResponse]
     """Restore a backup to an empty gateway. The gateway stays read-only until ReconcileCluster opens it."""
     ReconcileCluster: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ReconcileClusterRequest, _cloud_storage_pb2.ReconcileClusterResponse]
@@ -1278,6 +1280,8 @@ class AdminServiceAsyncStub(AdminServiceStub):
     """Compare the metadata with the chunks on the nodes, in both directions. Nothing is changed."""
     BackupMetadata: _aio.UnaryStreamMultiCallable[_cloud_storage_pb2.BackupMetadataRequest, _cloud_storage_pb2.BackupMetadataResponse]  # type: ignore[assignment]
     """Back up the complete metadata as a consistent snapshot."""
+    ListNodeBackups: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListNodeBackupsRequest, _cloud_storage_pb2.ListNodeBackupsResponse]  # type: ignore[assignment]
+    """List the backups that the gateway keeps on the nodes, the newest first."""
     RestoreMetadata: _aio.StreamUnaryMultiCallable[_cloud_storage_pb2.RestoreMetadataRequest, _cloud_storage_pb2.RestoreMetadataResponse]  # type: ignore[assignment]
     """Restore a backup to an empty gateway. The gateway stays read-only until ReconcileCluster opens it."""
     ReconcileCluster: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ReconcileClusterRequest, _cloud_storage_pb2.ReconcileClusterResponse]  # type: ignore[assignment]
@@ -1579,6 +1583,14 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         context: _ServicerContext,
     ) -> _typing.Union[_abc.Iterator[_cloud_storage_pb2.BackupMetadataResponse], _abc.AsyncIterator[_cloud_storage_pb2.BackupMetadataResponse]]:
         """Back up the complete metadata as a consistent snapshot."""
+
+    @_abc_1.abstractmethod
+    def ListNodeBackups(
+        self,
+        request: _cloud_storage_pb2.ListNodeBackupsRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.ListNodeBackupsResponse, _abc.Awaitable[_cloud_storage_pb2.ListNodeBackupsResponse]]:
+        """List the backups that the gateway keeps on the nodes, the newest first."""
 
     @_abc_1.abstractmethod
     def RestoreMetadata(

@@ -1,10 +1,11 @@
-"""Back up the secrets and keys of this data folder to one file, and restore them. The database does not contain them.
+"""Save the secrets and keys of this data folder in one file, the recovery kit, and restore them from it.
 
 A tar of
     README                        an explanation for whoever finds the file
     manifest.json                 the digests of the other files, which show that the backup is complete
     secrets/*.key                 as in the data folder
     certs/ca.crt, certs/ca.key    if there is an authority
+    config.toml, .env             the settings, if there are such files; only `setup --recover` uses them
 
 <data folder>/secrets/backed-up.json     when the last backup was made, where, and of which secrets
 """
@@ -13,7 +14,9 @@ from __future__ import annotations
 
 import hashlib
 import io
+import os
 import time
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 import msgspec
@@ -27,7 +30,6 @@ from cloudgrpc.trust.watched_file import WatchedFile
 if TYPE_CHECKING:
     import tarfile
     from collections.abc import Callable, Collection
-    from pathlib import Path
 
     from cloudgrpc.config import Config
 
@@ -35,10 +37,13 @@ MARKER = "backed-up.json"
 MANIFEST, README = "manifest.json", "README"
 SECRETS = [f"secrets/{name}.key" for name in NAMES.values()]
 AUTHORITY = ["certs/ca.crt", "certs/ca.key"]
+SETTINGS = ["config.toml", ".env"]
+KIT = "recovery.kit"  # `setup` leaves it beside the data folder, for the operator to take away
 MAX_BYTES = 1 << 20  # the limit for each file in a backup
 ABOUT = b"""The secrets of a CloudGrpc gateway. Whoever has them can act as its operator and its nodes, and
 read what its database and its nodes' disks hold; without secrets/master.key nobody can read that.
 
+Bring the whole drive back on a new server:              cloudgrpc setup --recover FILE
 Bring them back, into a data folder that has none yet:   cloudgrpc secrets restore FILE
 """
 
@@ -54,7 +59,7 @@ class Saved(msgspec.Struct, frozen=True):
 NEVER = Saved(0, "", [])
 
 
-def back_up(config: Config, path: Path) -> list[str]:
+def back_up(config: Config, path: Path, config_file: Path | None = None) -> list[str]:
     """Write all secrets to a new file, and return the names of the files in it.
 
     Raises: NameTaken; SettingsWrong if a secret is damaged or accessible to other users; LocalFile.
@@ -66,6 +71,10 @@ def back_up(config: Config, path: Path) -> list[str]:
     if not files:
         raise LocalFile(path=folder_of(config), reason="contains no secrets; a gateway creates them at its first start")
     files |= {name: content for name in AUTHORITY if (content := _of_authority(config, name)) is not None}
+    named = config_file or Path(os.environ.get("CLOUDGRPC_CONFIG") or SETTINGS[0])
+    for name, file in zip(SETTINGS, (named, Path(SETTINGS[1])), strict=True):
+        if file.is_file() and (content := private_files.read(file, is_secret=False)):
+            files[name] = content
     digests = {name: hashlib.sha256(content).hexdigest() for name, content in files.items()}
     _write_new(path, _packed({README: ABOUT, MANIFEST: msgspec.json.encode(digests), **files}))
     _record(config, Saved(int(time.time()), str(path.absolute()), prints))
@@ -77,7 +86,7 @@ def restore(config: Config, path: Path) -> list[str]:
 
     Raises: SecretsBackupWrong, SecretsThere, SettingsWrong, LocalFile.
     """
-    files = read(path)
+    files = {name: content for name, content in read(path).items() if name not in SETTINGS}
     for folder in (folder_of(config), config.data_folder / "certs"):
         # Accept files that are already identical: an earlier restore of this backup may have been interrupted.
         other = [
@@ -108,7 +117,7 @@ def read(path: Path) -> dict[str, bytes]:
         raise LocalFile(path=path, reason=error.strerror or error) from error
     except (tarfile.TarError, KeyError, ValueError) as error:
         raise SecretsBackupWrong(path=path, reason="it is damaged, or is another kind of file") from error
-    files = {name: found[name] for name in [*SECRETS, *AUTHORITY] if name in found}
+    files = {name: found[name] for name in [*SECRETS, *AUTHORITY, *SETTINGS] if name in found}
     if {name: hashlib.sha256(content).hexdigest() for name, content in files.items()} != digests:
         raise SecretsBackupWrong(path=path, reason="its checksums do not match")
     return files
@@ -133,9 +142,14 @@ def watch_unsaved(config: Config, ids: Callable[[], Collection[str]]) -> Callabl
     def is_unsaved() -> bool:
         if not is_generated(config, MASTER):
             return False
-        return not set(ids()) <= set(marker.value.fingerprints)
+        return not set(ids()) <= set(marker.value.fingerprints) or is_kit_here(config)
 
     return is_unsaved
+
+
+def is_kit_here(config: Config) -> bool:
+    """Return whether the kit still lies where `setup` left it, and so may be the only copy."""
+    return (config.data_folder.parent / KIT).exists()
 
 
 def _files_in(folder: Path) -> list[Path]:

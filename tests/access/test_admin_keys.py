@@ -38,6 +38,7 @@ LOOKING = {
     "ListAdminKeys",
     "ListCertificates",
     "CheckCluster",
+    "ListNodeBackups",
     "ReconcileCluster",  # only to show the progress; with `open` it needs the role `operate`
     "ReviewRestoredAccess",  # likewise only without `action`
 }

@@ -508,6 +508,7 @@ RPCS: dict[str, Rpc] = {
     "AdminService/CheckCluster": _admins(lambda p: pb.CheckClusterRequest()),
     "AdminService/BackupMetadata": _admins(lambda p: pb.BackupMetadataRequest()),
     "AdminService/RestoreMetadata": _admins(lambda p: pb.RestoreMetadataRequest(data=CONTENT)),
+    "AdminService/ListNodeBackups": _admins(lambda p: pb.ListNodeBackupsRequest()),
     "AdminService/ReconcileCluster": _admins(lambda p: pb.ReconcileClusterRequest()),
     "AdminService/ReviewRestoredAccess": _admins(lambda p: pb.ReviewRestoredAccessRequest()),
     "AdminService/GetUserDetails": _admins(lambda p: pb.UserDetailsRequest(user_id=p.user.user_id)),

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
+from contextlib import asynccontextmanager
 from typing import TYPE_CHECKING
 
 from cloudgrpc import __version__
@@ -51,16 +52,28 @@ class Backups:
 
         Raises: LocalFile.
         """
-        with self._spool() as file:
-            async with self._lock:
-                made = await self._write_backup(file)
-            file.seek(0)
+        async with self.snapshot() as (file, made, _):
             while piece := await asyncio.to_thread(file.read, PIECE_BYTES):
                 yield piece
         await self._db.run(_note_made, made, operator.name)
         log.info("a backup of %d bytes was made for %s", made.size_bytes, operator.name)
 
-    async def restore(self, operator: Operator, pieces: AsyncIterator[bytes]) -> Restored:
+    @asynccontextmanager
+    async def snapshot(self, *, with_keys: bool = False) -> AsyncIterator[tuple[BinaryIO, Made, str]]:
+        """Yield a temporary file with a new backup, its facts, and its ID in `recent_backups`. Raises: LocalFile."""
+        with self._spool() as file:
+            async with self._lock:
+                backup_id = await self._db.run(recent_backups.begin)
+                try:
+                    made = await self._db.read(backup.write, file, __version__, with_keys=with_keys)
+                except OSError as error:
+                    await self._db.run(recent_backups.forget, backup_id)
+                    raise self._failed(error) from error
+                await self._db.run(recent_backups.finish, backup_id, made.made_at)
+            file.seek(0)
+            yield file, made, backup_id
+
+    async def restore(self, operator: Operator, pieces: AsyncIterator[bytes], *, with_keys: bool = False) -> Restored:
         """Restore a backup into this empty gateway, which is read-only from then on.
 
         Raises: GatewayNotEmpty, BackupUnreadable, LocalFile.
@@ -68,7 +81,7 @@ class Backups:
         await self._db.read(restoring.check_empty)  # before the client sends gigabytes in vain
         with self._spool() as file:
             await self._receive(file, pieces)
-            restored = await self._db.run(restoring.restore, file, operator.name)
+            restored = await self._db.run(restoring.restore, file, operator.name, with_keys=with_keys)
         self._restore_mode.forget()
         await self._nodes.take_cluster_id()
         log.warning("restored cluster %s from a backup: read-only until it is reconciled", restored.cluster_id)
@@ -103,16 +116,6 @@ class Backups:
             return tempfile.TemporaryFile(dir=self._folder)
         except OSError as error:
             raise self._failed(error) from error
-
-    async def _write_backup(self, file: BinaryIO) -> Made:
-        backup_id = await self._db.run(recent_backups.begin)
-        try:
-            made = await self._db.read(backup.write, file, __version__)
-        except OSError as error:
-            await self._db.run(recent_backups.forget, backup_id)
-            raise self._failed(error) from error
-        await self._db.run(recent_backups.finish, backup_id, made.made_at)
-        return made
 
     def _write_piece(self, file: BinaryIO, seal: Seal, piece: bytes) -> None:
         try:

@@ -98,7 +98,7 @@ class Overviews:
     """Collects the state of the cluster.
 
     `started_at`: when this gateway started, in microseconds since 1970; `is_key_unsaved`: see `trust.secrets_backup`.
-    `warners` return the warnings of other components.
+    `warners` return the warnings of other components, and `watchers` those that have a kind of their own.
     """
 
     def __init__(
@@ -112,6 +112,7 @@ class Overviews:
         is_key_unsaved: Callable[[], bool],
         settings: config.Database,
         warners: Sequence[Callable[[], Awaitable[list[str]]]] = (),
+        watchers: Sequence[Callable[[], Awaitable[list[cluster_health.Concern]]]] = (),
     ) -> None:
         self._db = database
         self._nodes = nodes
@@ -120,6 +121,7 @@ class Overviews:
         self._endings = endings
         self._settings = settings
         self._warners = warners
+        self._watchers = watchers
         self.is_key_unsaved = is_key_unsaved
         self.started_at = time.time_ns() // 1000
         self._drains: dict[str, list[Sample]] = {}  # node ID -> recent samples of the copies left on a draining node
@@ -146,6 +148,8 @@ class Overviews:
             endings=await self._endings.look(),
             nodes=[_facts(node) for node in nodes],
             notices=await self._notices(),
+            others=[concern for watcher in self._watchers for concern in await watcher()],
+            awaits_backup=figures.awaits_backup,
             disk=count.disk,
             copies_wanted=count.copies_wanted,
             copies_promised=self._promise.copies,

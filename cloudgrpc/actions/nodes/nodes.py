@@ -13,7 +13,7 @@ from cloudgrpc.actions.nodes.reachability import Reachability
 from cloudgrpc.chunks.base import Chunk, ChunkStore, Fetching
 from cloudgrpc.core.nodes import health
 from cloudgrpc.core.nodes.health import Vitals
-from cloudgrpc.core.nodes.node_registration import could_be_a_node
+from cloudgrpc.core.nodes.node_registration import INSTANCE_ID, could_be_a_node
 from cloudgrpc.core.replication import placement
 from cloudgrpc.core.replication.placement import Candidate
 from cloudgrpc.core.units import format_size
@@ -113,6 +113,9 @@ class Nodes:
     async def register(self, intro: NodeRegistration, cluster_id: str) -> int:
         """Register a node, and return the capacity of all nodes. Raises: NodeForeign, NodeIdTaken, NodeRemoved."""
         await self.take_cluster_id()
+        if cluster_id != self.cluster_id and INSTANCE_ID.match(cluster_id):
+            await self._db.run(restore_mode.await_backup, cluster_id)
+            await self.take_cluster_id()
         if cluster_id and cluster_id != self.cluster_id:
             log.warning("refused %s: its folder belongs to cluster %s", intro.node_id, cluster_id)
             raise NodeForeign(node_id=intro.node_id, theirs=cluster_id, ours=self.cluster_id)

@@ -14,6 +14,7 @@ from collections import Counter
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from cloudgrpc.core.database.node_backups import without_pieces
 from cloudgrpc.core.replication.consistency import Level, short_chunks, unknown_files
 from cloudgrpc.errors import CloudError
 from cloudgrpc.meta.replication import consistency
@@ -247,7 +248,7 @@ class _NodeLists:
     async def _page(self, node_id: str, after: str) -> list[str] | None:
         """Return a node's next IDs, or None if it failed."""
         try:
-            return await self._stores[node_id].page(after, PAGE)
+            return without_pieces(await self._stores[node_id].page(after, PAGE))
         except CloudError as error:
             log.info("check: %s: %s", node_id, error)
             self._failures.append((node_id, str(error)))

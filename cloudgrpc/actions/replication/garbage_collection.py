@@ -9,7 +9,9 @@ import logging
 from typing import TYPE_CHECKING
 
 from cloudgrpc.chunks.base import expected
+from cloudgrpc.core.database.node_backups import without_pieces
 from cloudgrpc.errors import ChunkCorrupt, ChunkMissing, CloudError
+from cloudgrpc.meta.database import restore_mode
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.nodes import nodes
 from cloudgrpc.meta.replication import orphans
@@ -42,6 +44,8 @@ class GarbageCollector:
 
         Only nodes are compared whose last inventory is old enough.
         """
+        if await self._db.look(restore_mode.awaits_backup):
+            return
         self._is_listing = True
         try:
             for node_id in await self._db.read(nodes.due_for_inventory, int(self._settings.inventory_s * 1_000_000)):
@@ -79,7 +83,7 @@ class GarbageCollector:
         after, files, unknown, missing = "", 0, 0, 0
         while True:
             listed_at = await self._db.read(now)
-            listed = await store.page(after, PAGE)
+            listed = without_pieces(await store.page(after, PAGE))
             last = listed[-1] if len(listed) == PAGE else ""
             found = await self._db.run(orphans.compare_page, node.node_id, listed, (after, last), listed_at, wanted)
             files, unknown, missing = files + len(listed), unknown + found.unknown, missing + found.missing

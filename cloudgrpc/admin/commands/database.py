@@ -211,12 +211,16 @@ def _restore(client: AdminClient, args: argparse.Namespace) -> None:
         return
     with metered(args.file.name, content.size) as meter:
         reply = client.restore(backup_file.pieces(args.file, meter))
+    show_restored(client, reply)
+
+
+def show_restored(client: AdminClient, reply: pb.RestoreMetadataResponse) -> None:
     common.print_status(f"Restored the drive as of {render.local_time(reply.made_at)}. It is read-only.")
     for line in _rows(dict(reply.rows)):
         print(line)
     print("All users must sign in again. Create new admin keys for operators.")
     print("\n".join(restored_access.warning(client)))
-    print("The gateway needs the earlier secrets in secrets/ in its data folder. Then start the earlier nodes.")
+    print("The gateway needs the earlier secrets in secrets/ in its data folder, and the earlier nodes.")
     print("Then see the progress and accept writes again with: cloudgrpc admin reconcile")
 
 

@@ -17,9 +17,9 @@ OTHERS = 0o077  # file permissions of all users except the owner
 ELSEWHERE = "Move the file off this machine to a private place. Anyone who has it has full access."
 
 
-def backup(config: Config, args: argparse.Namespace, _role_args: argparse.Namespace) -> None:
+def backup(config: Config, args: argparse.Namespace, role_args: argparse.Namespace) -> None:
     file = args.file
-    names = secrets_backup.back_up(config, file)
+    names = secrets_backup.back_up(config, file, role_args.config)
     _print_line(f"Saved to {file}: {', '.join(names)}.")
     for key in NAMES:
         if not is_generated(config, key) and key in {MASTER, DIGEST}:
@@ -37,7 +37,7 @@ def restore(config: Config, args: argparse.Namespace, _role_args: argparse.Names
     _print_line(f"Restored to {config.data_folder}: {', '.join(names)}.")
     if args.file.stat().st_mode & OTHERS:
         _print_line(f"Other users can read {args.file}. Restrict access with: chmod 600 {args.file}")
-    _print_line("If the database is lost too, start the gateway, then run: cloudgrpc admin restore FILE")
+    _print_line("If the database is lost too, start the gateway, then run: cloudgrpc admin backups")
 
 
 def _print_line(line: str) -> None:

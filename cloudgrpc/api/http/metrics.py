@@ -134,6 +134,10 @@ def _of_status(status: Status) -> Iterator[Metric]:
     yield _single("accounts_disabled", "Accounts that an operator shut out.", figures.disabled_users)
     yield _single("sessions", "Sessions in force.", figures.sessions)
     yield _single("clock_confirmed", "0 while nothing expired is deleted.", int(figures.clock.is_confirmed))
+    yield _single(
+        "backup_timestamp_seconds", "When the newest backup on the nodes began.", figures.backups.made_at / 1e6
+    )
+    yield _single("backup_failed", "Whether the last backup onto the nodes failed.", bool(figures.backups.failure))
     yield _single("uploads", "Uploads under way.", figures.uploads)
     yield _single("files", "Files, without the trash.", count.files)
     yield _single("used_bytes", "Bytes that count in the quotas.", figures.used_bytes)

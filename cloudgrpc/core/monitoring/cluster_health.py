@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.core.replication.pool import DiskUse
 from cloudgrpc.core.units import format_size, minute, percent
+from cloudgrpc.errors import BackupAwaited
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -56,6 +57,8 @@ class Facts:
     endings: Sequence[Ending]
     nodes: Sequence[NodeFacts]
     notices: Sequence[str] = ()  # warnings about the clock, the database and mail
+    others: Sequence[Concern] = ()
+    awaits_backup: bool = False
     disk: DiskUse = field(default_factory=DiskUse)
     copies_wanted: int = 1  # fewer than promised while too few nodes remain
     copies_promised: int = 1
@@ -112,6 +115,7 @@ def concerns(facts: Facts) -> list[Concern]:
         *_of_promise(facts),
         *_of_copies(facts),
         *(Concern("notice", words) for words in facts.notices),
+        *facts.others,
         *_of_keys(facts),
         *(Concern("certificate", ending.words) for ending in facts.endings),
         *_of_storage(facts),
@@ -134,7 +138,9 @@ def _of_data(facts: Facts) -> list[Concern]:
         lines.append(Concern("unreadable", words))
     if not facts.can_write:
         lines.append(Concern("no_writes", no_writes(facts.takers, facts.quorum)))
-    if facts.restored_at is not None:
+    if facts.awaits_backup:
+        lines.append(Concern("database_empty", f"{BackupAwaited.words} {BackupAwaited.hint}"))
+    elif facts.restored_at is not None:
         lines.append(
             Concern(
                 "restored",

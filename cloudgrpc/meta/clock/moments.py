@@ -13,6 +13,7 @@ do. A test checks that this file names every column that holds a moment. These n
     Cluster.backup_made_at      changes which days are compared with Campay after a restore
     Payment.completed_at        counts the revenue on another day
     Media.due_at                is ignored when it lies further ahead than any wait
+    NodeBackup.began_at         makes the next backup due
     ConsoleSignOut.ended_at     keeps its row for longer
 
     Certificate.issued_at, Certificate.expires_at repeat the dates in the certificate.

@@ -33,6 +33,7 @@ from cloudgrpc.meta.models import (
     UploadPart,
     UploadTail,
 )
+from cloudgrpc.meta.operator_models import AlertLog, NodeBackup
 from cloudgrpc.meta.tables import TABLES
 
 if TYPE_CHECKING:
@@ -61,11 +62,14 @@ LEFT_OUT: frozenset[type[Table]] = frozenset(
         MailedCode,
         Clock,
         Backup,
+        NodeBackup,
+        AlertLog,
         Notice,
         EntryChange,
     }
 )
 KEPT = [table for table in TABLES if table not in LEFT_OUT]
+WITH_KEYS: list[type[Table]] = [*KEPT, AccessKey]  # of backups on the nodes, which follow the end of a key at once
 
 
 @dataclass(frozen=True)
@@ -75,10 +79,11 @@ class Made:
     size_bytes: int  # of the file
 
 
-def write(file: BinaryIO, program: str) -> Made:
+def write(file: BinaryIO, program: str, *, with_keys: bool = False) -> Made:
     """Write a snapshot of all tables in KEPT to the file, whose earlier content is lost.
 
-    Call this in a read transaction. `program` is the running version of CloudGrpc. Raises: OSError.
+    Call this in a read transaction. `program` is the running version of CloudGrpc. `with_keys`: include the
+    access keys. Raises: OSError.
     """
     lift_timeouts()
     file.seek(0)  # after a lost connection, this function is called again with the same file
@@ -93,7 +98,7 @@ def write(file: BinaryIO, program: str) -> Made:
         engine="postgres" if is_postgres() else "sqlite",
     )
     file.write(packer.pack([header]))
-    for table in KEPT:
+    for table in WITH_KEYS if with_keys else KEPT:
         name, columns = name_of(table), columns_of(table)
         counts[name] = 0
         file.write(packer.pack([Heading(table=name, columns=columns)]))

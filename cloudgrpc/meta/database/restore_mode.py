@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING, Any
 from peewee import SQL, Value, fn
 
 from cloudgrpc.core.payments.payment_states import CREDITABLE, State
-from cloudgrpc.errors import NotReconciled, NotRestored
+from cloudgrpc.errors import BackupAwaited, NotReconciled, NotRestored
 from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.models import Backup, Chunk, Cluster, Event, Node, Stray, new_id
+from cloudgrpc.meta.models import Account, Backup, Chunk, Cluster, Event, Node, Stray, new_id
 from cloudgrpc.meta.payment_models import Payment
 from cloudgrpc.meta.prepared import Prepared
 from cloudgrpc.meta.replication import consistency
@@ -77,22 +77,50 @@ def is_restored() -> bool:
     return _RESTORED.one() is not None
 
 
+def contents() -> str:
+    """Name what the database has that a restore would destroy, or return "" if it is empty."""
+    tables = ((Account, "accounts"), (Node, "nodes"), (Payment, "payments"))
+    return next((what for table, what in tables if table.select().exists()), "")
+
+
+def await_backup(cluster_id: str) -> None:
+    """Let an empty database stand in for the lost one of this cluster, read-only, until a backup is restored.
+
+    A node that knows the cluster secret has named that cluster. It can then register, and its backups can be read.
+    """
+    locked(Cluster.select()).get()
+    if not contents() and not is_restored():
+        Cluster.update(cluster_id=cluster_id, restored_at=now(), backup_made_at=None).execute()
+        events.record("cluster.found", f"the database is empty, but nodes hold the files of cluster {cluster_id}")
+
+
+def awaits_backup() -> bool:
+    return _AWAITING.one() is not None
+
+
 def reconciliation(*, sells: bool) -> Reconciliation:
     """Return what has been checked since the restore. `sells` says that the gateway has a Campay account.
 
-    Raises: NotRestored.
+    Raises: NotRestored, BackupAwaited.
     """
     row = Cluster.get()
     if row.restored_at is None:
         raise NotRestored
+    if row.backup_made_at is None:
+        raise BackupAwaited
     return _reconciliation(row, row.restored_at, sells=sells)
 
 
 def allow_writes(operator: str, *, sells: bool, force: bool) -> Reconciliation:
-    """Accept writes again. With `force`, this works even if checks are missing. Raises: NotRestored, NotReconciled."""
+    """Accept writes again. With `force`, this works even if checks are missing.
+
+    Raises: NotRestored, BackupAwaited, NotReconciled.
+    """
     row = locked(Cluster.select()).get()
     if row.restored_at is None:
         raise NotRestored
+    if row.backup_made_at is None:
+        raise BackupAwaited
     found = _reconciliation(row, row.restored_at, sells=sells)
     waiting = found.waiting()
     if waiting and not force:
@@ -151,7 +179,7 @@ def payments_to_read(mode: str) -> list[str] | None:
     Return None if nothing was restored, or if the payments have already been compared.
     """
     row = Cluster.get()
-    if row.restored_at is None or _is_compared(row.restored_at):
+    if row.restored_at is None or row.backup_made_at is None or _is_compared(row.restored_at):
         return None
     query = Payment.select(Payment.payment_id).where((Payment.mode == mode) & doubtful(row.backup_made_at or 0))
     return [payment_id for (payment_id,) in rows(query.order_by(Payment.created_at))]
@@ -204,3 +232,8 @@ def _is_compared(restored_at: int) -> bool:
 
 
 _RESTORED = Prepared(lambda: Cluster.select(Cluster.cluster_id).where(Cluster.restored_at.is_null(False)))
+_AWAITING = Prepared(
+    lambda: Cluster.select(Cluster.cluster_id).where(
+        Cluster.restored_at.is_null(False), Cluster.backup_made_at.is_null()
+    )
+)

@@ -14,14 +14,15 @@ from cloudgrpc.core.payments.payment_states import State
 from cloudgrpc.errors import BackupUnreadable, GatewayNotEmpty
 from cloudgrpc.meta import bulk, schema
 from cloudgrpc.meta.database import entry_numbers, restore_mode
-from cloudgrpc.meta.database.backup import KEPT, columns_of, name_of
+from cloudgrpc.meta.database.backup import KEPT, WITH_KEYS, columns_of, name_of
 from cloudgrpc.meta.db import is_postgres, lift_timeouts, now, rows
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.events import events
+from cloudgrpc.meta.key_models import AccessKey
 from cloudgrpc.meta.models import (
     DATABASE,
-    Account,
     AdminKey,
+    Certificate,
     Chunk,
     Cluster,
     ConsoleSignOut,
@@ -60,21 +61,21 @@ class Restored:
 
 def check_empty() -> None:
     """Check that the database has no accounts, nodes or payments. Raises: GatewayNotEmpty."""
-    for table, what in ((Account, "accounts"), (Node, "nodes"), (Payment, "payments")):
-        if table.select().exists():
-            raise GatewayNotEmpty(what=what)
+    if not restore_mode.awaits_backup() and (what := restore_mode.contents()):
+        raise GatewayNotEmpty(what=what)
 
 
-def restore(file: BinaryIO, operator: str) -> Restored:
+def restore(file: BinaryIO, operator: str, *, with_keys: bool = False) -> Restored:
     """Restore a backup whose digest the caller has checked. `operator` is the name of the admin key.
 
+    `with_keys`: also restore the access keys, if it has any.
     Raises: GatewayNotEmpty, BackupUnreadable, MasterKeyMissing (without that key, files could not be read).
     """
     lift_timeouts()
     _lock_tables()
     check_empty()
     own_keys = [name for (name,) in rows(AdminKey.select(AdminKey.name))]
-    for table in (Event, Cluster):  # the gateway created these rows at its first start
+    for table in (Event, Cluster, Node, Certificate):  # from the gateway's first start, and from nodes that wait
         table.delete().execute()
     try:
         with bulk.keeping_stamps():
@@ -82,6 +83,8 @@ def restore(file: BinaryIO, operator: str) -> Restored:
     except UNFIT as error:
         reason = str(error).strip().splitlines()[0]
         raise BackupUnreadable(reason=f"its rows are inconsistent: {reason}") from error
+    if not with_keys:
+        AccessKey.delete().execute()
     sealing.check_master_keys()
     _update_sequence_and_statistics()
     schema.fill_restored(header.schema)
@@ -116,7 +119,7 @@ def _insert_all(file: BinaryIO) -> tuple[Header, dict[str, int]]:
             _check_schema(header)
         else:
             _put(part)
-            counts[part.heading.table] += len(part.rows)
+            counts[part.heading.table] = counts.get(part.heading.table, 0) + len(part.rows)
     if header is None or counts[name_of(Cluster)] != 1:
         raise BackupUnreadable(reason="it does not say which cluster it belongs to")
     return header, counts
@@ -149,7 +152,7 @@ def _check_schema(header: Header) -> None:
 
 
 def _put(part: TableRows) -> None:
-    known = {name_of(table): table for table in KEPT}
+    known = {name_of(table): table for table in WITH_KEYS}
     table, columns = known.get(part.heading.table), part.heading.columns
     if table is None or not columns or not set(columns) <= set(columns_of(table)) or len({*columns}) < len(columns):
         raise BackupUnreadable(reason=f"its table {part.heading.table[:40]!r} is unknown to this version")

@@ -57,9 +57,13 @@ STATEMENTS: list[str] = [
     "ALTER TABLE node ADD COLUMN is_unreachable BOOLEAN NOT NULL DEFAULT FALSE",
     #
     # Alerts.
+    "CREATE TABLE alert_log (channel TEXT PRIMARY KEY, state TEXT NOT NULL)",
     #
     # Backups on the nodes.
-    #
+    """CREATE TABLE node_backup (
+        name TEXT PRIMARY KEY, began_at BIGINT NOT NULL, number INTEGER, hold_id TEXT NOT NULL DEFAULT '',
+        node_ids TEXT NOT NULL DEFAULT '', is_elsewhere BOOLEAN NOT NULL DEFAULT FALSE,
+        failure TEXT NOT NULL DEFAULT '')""",
 ]
 
 FILLS: list[str] = [

@@ -11,6 +11,7 @@ from cloudgrpc.core.payments.payment_states import State
 from cloudgrpc.meta.accounts import overcommit
 from cloudgrpc.meta.accounts.users import IS_NOT_REMOVED
 from cloudgrpc.meta.clock import confirmed
+from cloudgrpc.meta.database import node_backups
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.models import Account, Cluster, Node, Session, Upload
 from cloudgrpc.meta.nodes import nodes
@@ -44,6 +45,8 @@ class Overview:
     restored_at: int | None
     last_event_id: int
     clock: ClockState
+    backups: node_backups.Series
+    awaits_backup: bool
 
 
 @dataclass(frozen=True)
@@ -79,6 +82,8 @@ def overview() -> Overview:
         restored_at=cluster.restored_at,
         last_event_id=cluster.last_event_number,
         clock=confirmed.state(),
+        backups=node_backups.series(),
+        awaits_backup=cluster.restored_at is not None and cluster.backup_made_at is None,
     )
 
 

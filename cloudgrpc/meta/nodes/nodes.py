@@ -12,7 +12,7 @@ from cloudgrpc.errors import NodeIdTaken, NodeRemoved, NodeUnknown
 from cloudgrpc.meta.clock import confirmed
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.models import Copy, Lease, Node, Receipt, RemovedNode, Stray
+from cloudgrpc.meta.models import Cluster, Copy, Lease, Node, Receipt, RemovedNode, Stray
 from cloudgrpc.meta.prepared import Prepared, blank, insert_row, prepared, update_row
 
 if TYPE_CHECKING:
@@ -139,7 +139,8 @@ def heartbeat(
     if not is_read_only and _AS_BEFORE.run(node_id=node_id, instance_id=instance_id, now=now(), **usage):
         return False
     existing = locked(Node.select().where((Node.node_id == node_id) & (Node.instance_id == instance_id))).first()
-    if existing is None:
+    # A restored row may have an old address, which only a registration corrects.
+    if existing is None or (not existing.is_online and existing.offline_since_at == (Cluster.get().restored_at or -1)):
         raise NodeUnknown(node_id=node_id)
     Node.update(
         used_bytes=used_bytes,

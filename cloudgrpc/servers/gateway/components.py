@@ -18,7 +18,9 @@ from cloudgrpc.actions.accounts.rate_limiter import PeerLimiter
 from cloudgrpc.actions.accounts.site import SiteAdmin
 from cloudgrpc.actions.accounts.user_admin import UserAdmin
 from cloudgrpc.actions.clock_watch import ClockWatch
+from cloudgrpc.actions.database.backup_store import BackupStore
 from cloudgrpc.actions.database.backups import Backups
+from cloudgrpc.actions.database.node_backups import NodeBackups
 from cloudgrpc.actions.database.restore_mode import RestoreMode
 from cloudgrpc.actions.encryption.master_keys import MasterKeys
 from cloudgrpc.actions.encryption.plain_data import Sealer
@@ -106,6 +108,8 @@ from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2_grpc as services
+from cloudgrpc.servers.gateway import self_backup
+from cloudgrpc.servers.gateway.alerting import build_alerts
 from cloudgrpc.servers.gateway.join_endpoint import build_joining
 from cloudgrpc.servers.gateway.page_address import page_address
 from cloudgrpc.system.machine_clocks import MachineClocks
@@ -115,32 +119,19 @@ from cloudgrpc.trust.secrets import ADMIN, DIGEST, shared_secret
 from cloudgrpc.trust.secrets_backup import watch_unsaved
 
 if TYPE_CHECKING:
-    from collections.abc import Awaitable, Callable, Mapping
+    from collections.abc import Mapping
+    from pathlib import Path
 
-    from cloudgrpc.actions.accounts.notices import Notify
     from cloudgrpc.actions.nodes.joining import Joining
     from cloudgrpc.config import Config
     from cloudgrpc.core.encryption.rotation import AnySecret
-    from cloudgrpc.integrations.campay.client import Campay
     from cloudgrpc.meta.db import Database
     from cloudgrpc.servers.gateway.credentials import GatewayTrust
+    from cloudgrpc.servers.gateway.external import ExternalServices
 
 
 # This call can succeed although it refuses single files. The audit log gets those refusals under this name.
 UPLOAD_FILES = "/cloudstorage.FileService/UploadFiles"
-
-
-@dataclass(frozen=True)
-class ExternalServices:
-    """The services outside the cluster that the gateway uses.
-
-    `deliver(email, code)` sends a sign-in code to a user. `campay`: the payment provider, or None if it is not
-    configured. `notify(email, subject, text)` sends any other mail.
-    """
-
-    deliver: Callable[[str, str], Awaitable[None]]
-    campay: Campay | None
-    notify: Notify
 
 
 @dataclass(frozen=True)
@@ -190,6 +181,7 @@ class GatewayComponents:
     people: UserAdmin
     site: SiteAdmin
     backups: Backups
+    node_backups: NodeBackups
     checking: ConsistencyCheck
     restore_mode: RestoreMode
     master_keys: MasterKeys
@@ -218,6 +210,7 @@ def build_components(
     external: ExternalServices,
     *,
     trust: GatewayTrust | None = None,
+    config_file: Path | None = None,
 ) -> GatewayComponents:
     """Create all components. `trust`: the gateway's certificates, or None for plaintext."""
     watch = NodeWatch()
@@ -243,7 +236,7 @@ def build_components(
         config.drive.new_account_mb * MIB, config.cluster.replication_factor, config.drive.overcommit
     )
     digest_key = shared_secret(config, DIGEST)
-    mails = MailBudget(config.limits.codes_per_day, config.limits.code_reserve_percent) if config.mail.user else None
+    mails = MailBudget(config.limits.codes_per_day, config.limits.code_reserve_percent) if config.mail.is_on else None
     site = configured(config)
     accounts = Accounts(database, digest_key, external.deliver, overcommit, config.limits, site=site, budget=mails)
     own_account = OwnAccount(database, config.upkeep.closed_account_s)
@@ -294,6 +287,17 @@ def build_components(
     is_key_unsaved = watch_unsaved(config, lambda: sealing.keyring().ids)
     readiness = Readiness(nodes)
     clock = ClockWatch(database, config, MachineClocks())
+    backups = Backups(database, config.data_folder, nodes, restore_mode)
+    node_backups = NodeBackups(
+        database,
+        backups,
+        BackupStore(nodes, self_backup.sealing_keys(config)),
+        nodes,
+        config.upkeep,
+        restore_mode=restore_mode,
+        is_here=lambda node: clock.shares_clock(node.node_id) or self_backup.is_own_address(node.host),
+        trial=partial(self_backup.try_restore, config, config_file),
+    )
     overviews = Overviews(
         database,
         nodes,
@@ -303,7 +307,10 @@ def build_components(
         is_key_unsaved=is_key_unsaved,
         settings=config.database,
         warners=[clock.warnings, accounts.warnings],
+        watchers=[node_backups.concerns],
     )
+    chores.append(node_backups.round)
+    harmless.append(build_alerts(config, database, overviews, accounts, external).round)
     sessions = UploadSessions(parts, downloads, config.drive)
     path_uploads = PathUploads(database, uploads, groups, config.drive, config.data_folder)
     return GatewayComponents(
@@ -367,7 +374,8 @@ def build_components(
         overviews=overviews,
         people=UserAdmin(database, overcommit),
         site=SiteAdmin(database, site),
-        backups=Backups(database, config.data_folder, nodes, restore_mode),
+        backups=backups,
+        node_backups=node_backups,
         checking=ConsistencyCheck(database, nodes),
         restore_mode=restore_mode,
         joining=joining,
@@ -476,6 +484,7 @@ def build_admin_service(components: GatewayComponents) -> AdminService:
         feed=components.feed,
         node_care=components.node_care,
         backups=components.backups,
+        node_backups=components.node_backups,
         checking=components.checking,
         restore_mode=components.restore_mode,
         joining=components.joining,

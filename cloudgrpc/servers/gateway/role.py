@@ -18,13 +18,13 @@ from cloudgrpc.meta.nodes import nodes
 from cloudgrpc.network import rpc
 from cloudgrpc.servers.data_folder import held
 from cloudgrpc.servers.gateway.components import (
-    ExternalServices,
     build_cluster_server,
     build_components,
     build_server,
     build_services,
 )
 from cloudgrpc.servers.gateway.credentials import GatewayTrust
+from cloudgrpc.servers.gateway.external import ExternalServices
 from cloudgrpc.servers.gateway.http_servers import HttpServers
 from cloudgrpc.servers.process import parent_gone, run_async, stop_event, until_stopped
 from cloudgrpc.servers.renewal import by_authority, keep_renewed
@@ -44,6 +44,7 @@ from cloudgrpc.trust.secrets import (
 
 if TYPE_CHECKING:
     import argparse
+    from pathlib import Path
 
     from cloudgrpc.config import Config
     from cloudgrpc.integrations.campay.client import Campay
@@ -65,10 +66,10 @@ PAYMENTS = {
 
 def run(config: Config, args: argparse.Namespace) -> None:
     rpc.tune_allocator()
-    run_async(serve(config, exit_with_parent=args.exit_with_parent))
+    run_async(serve(config, exit_with_parent=args.exit_with_parent, config_file=args.config))
 
 
-async def serve(config: Config, *, exit_with_parent: bool = False) -> None:
+async def serve(config: Config, *, exit_with_parent: bool = False, config_file: Path | None = None) -> None:
     """Run the gateway until a signal stops it.
 
     Raises: PlaintextRefused, PortInUse, FolderInUse, SchemaNewer, CopyUnfinished, SettingsWrong, DatabaseUnavailable,
@@ -93,10 +94,10 @@ async def serve(config: Config, *, exit_with_parent: bool = False) -> None:
         secret = cluster_secret(config)
         mailer = _mailer(config)
         campay = _campay(config)
-        external = ExternalServices(
-            mailer.send_code if mailer else _print_code, campay, mailer.send_notice if mailer else _print_notice
+        external = _external(mailer, campay)
+        components = build_components(
+            config, database, secret, cluster_id, external, trust=trust, config_file=config_file
         )
-        components = build_components(config, database, secret, cluster_id, external, trust=trust)
         await components.clock.check()
         cleanup.enter_context(heard(lambda failed: _note_handshake(components, config, failed)))
         people = build_services(components, config)
@@ -214,9 +215,15 @@ def _check_campay(config: Config) -> None:
         )
 
 
+def _external(mailer: Mailer | None, campay: Campay | None) -> ExternalServices:
+    if mailer is None:
+        return ExternalServices(_print_code, campay, _print_notice)
+    return ExternalServices(mailer.send_code, campay, mailer.send_notice, mailer.fault)
+
+
 def _mailer(config: Config) -> Mailer | None:
     """Return the component that sends mail, or None if mail is not configured. Raises: SettingsWrong."""
-    if not config.mail.user:
+    if not config.mail.is_on:
         return None
     from cloudgrpc.integrations.mail import Mailer
 
@@ -270,7 +277,9 @@ def _master_key(config: Config, *, is_unsaved: bool) -> list[str]:
 
 def _mail(config: Config) -> str:
     mail = config.mail
-    return f"{mail.host}:{mail.port} as {mail.user}" if mail.user else "not configured: sign-in codes are printed here"
+    if not mail.is_on:
+        return "not configured: sign-in codes are printed here"
+    return f"{mail.host}:{mail.port} as {mail.user or mail.sender}"
 
 
 async def _print_code(email: str, code: str) -> None:

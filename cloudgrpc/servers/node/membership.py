@@ -125,8 +125,9 @@ class Membership:
                 self._set_revoked(response.revoked_serials)
             except FINAL as error:
                 # After an earlier registration, a wrong secret means that the secret is being replaced. Keep trying:
-                # the node reads the secret's file again, and an operator may correct it.
-                if not (self._has_joined and isinstance(error, ClusterSecretWrong)):
+                # the node reads the secret's file again, and an operator may correct it. Another cluster means that
+                # the gateway was set up again, and may yet be restored.
+                if not (self._has_joined and isinstance(error, ClusterSecretWrong | NodeForeign)):
                     raise
                 self._log_once(error)
             except CloudError as error:

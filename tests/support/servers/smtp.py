@@ -108,6 +108,7 @@ class MailServer(Controller):
         self.stuck: set[str] = set()
         self.manner = "polite"
         self.quotes = ""
+        self.is_relay = False  # take mail without a sign-in
         self.is_throttling = False  # answer every sign-in as Gmail does after too many
         self.received: list[Received] = []
         self.passwords: list[str] = []  # all passwords that clients have sent
@@ -188,7 +189,7 @@ class MailServer(Controller):
     async def handle_MAIL(  # noqa: N802
         self, server: SMTP, session: Session, envelope: Envelope, address: str, options: list[str]
     ) -> str:
-        if not session.authenticated:
+        if not (session.authenticated or self.is_relay):
             return "530 5.7.0 Authentication required"
         envelope.mail_from = address
         return OK

@@ -60,6 +60,8 @@ def status(overview: Status, speeds: Speeds, started_at: int) -> pb.SystemStatus
         clock_unconfirmed=not figures.clock.is_confirmed,
         clock_finding=figures.clock.finding,
         database=overview.database,
+        backup_made_at=rfc3339(figures.backups.made_at or None),
+        is_backup_elsewhere=figures.backups.is_elsewhere,
         disk=pb.DiskSpace(used_bytes=overview.disk_used_bytes, **overview.disk),
     )
 

@@ -19,6 +19,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.actions.accounts.admin_keys import AdminKeys
     from cloudgrpc.actions.database.backups import Backups
+    from cloudgrpc.actions.database.node_backups import NodeBackups
     from cloudgrpc.actions.database.restore_mode import RestoreMode
     from cloudgrpc.actions.replication.consistency import ConsistencyCheck, Finding
     from cloudgrpc.meta.database.restore_mode import Reconciliation
@@ -35,6 +36,7 @@ SECRETS_APART = (
 class AdminCare(AdminServiceServicer):
     _admins: AdminKeys
     _backups: Backups
+    _node_backups: NodeBackups
     _checking: ConsistencyCheck
     _restore_mode: RestoreMode
 
@@ -52,6 +54,26 @@ class AdminCare(AdminServiceServicer):
         async for piece in self._backups.make(operator):
             yield pb.BackupMetadataResponse(data=piece)
 
+    async def ListNodeBackups(
+        self, request: pb.ListNodeBackupsRequest, _context: Context
+    ) -> pb.ListNodeBackupsResponse:
+        await self._admins.check(request.admin_key, Role.OPERATE if request.make_first else Role.VIEW)
+        if request.make_first:
+            await self._node_backups.make()
+        found = await self._node_backups.find()
+        backups = [
+            pb.NodeBackupInfo(
+                name=one.name,
+                made_at=rfc3339(one.manifest.made_at),
+                size_bytes=one.manifest.size_bytes,
+                node_ids=one.node_ids,
+            )
+            for one in found.backups
+        ]
+        return pb.ListNodeBackupsResponse(
+            success=True, backups=backups, nodes_missing=found.missing, unreadable=found.unreadable
+        )
+
     async def RestoreMetadata(
         self, requests: AsyncIterator[pb.RestoreMetadataRequest], _context: Context
     ) -> pb.RestoreMetadataResponse:
@@ -67,7 +89,10 @@ class AdminCare(AdminServiceServicer):
                 cluster_id=header.cluster_id,
                 ended=pb.AccessCounts(**asdict(ended)),
             )
-        restored = await self._backups.restore(operator, _data(first, messages))
+        if first.node_backup:
+            restored = await self._node_backups.restore(operator, first.node_backup)
+        else:
+            restored = await self._backups.restore(operator, _data(first, messages))
         return pb.RestoreMetadataResponse(
             success=True,
             message=f"The drive was restored to {minute(restored.made_at)} and is read-only. {SECRETS_APART}",

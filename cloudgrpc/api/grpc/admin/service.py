@@ -24,6 +24,7 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.accounts.user_admin import UserAdmin
     from cloudgrpc.actions.clock_watch import ClockWatch
     from cloudgrpc.actions.database.backups import Backups
+    from cloudgrpc.actions.database.node_backups import NodeBackups
     from cloudgrpc.actions.database.restore_mode import RestoreMode
     from cloudgrpc.actions.encryption.master_keys import MasterKeys
     from cloudgrpc.actions.events.event_feed import EventFeed
@@ -66,6 +67,7 @@ class AdminService(
         feed: EventFeed,
         node_care: NodeAdmin,
         backups: Backups,
+        node_backups: NodeBackups,
         checking: ConsistencyCheck,
         restore_mode: RestoreMode,
         master_keys: MasterKeys,
@@ -85,6 +87,7 @@ class AdminService(
         self._feed = feed
         self._node_care = node_care
         self._backups = backups
+        self._node_backups = node_backups
         self._checking = checking
         self._restore_mode = restore_mode
         self._joining = joining

@@ -1,0 +1,91 @@
+"""Tell the operator about problems by mail and webhook. After a crash a message may be sent twice, but none is lost."""
+
+from __future__ import annotations
+
+import logging
+import time
+from typing import TYPE_CHECKING
+
+from cloudgrpc.core.clock import SECOND_US
+from cloudgrpc.core.monitoring import alerts
+from cloudgrpc.core.monitoring.cluster_health import Concern
+from cloudgrpc.core.units import format_size, minute
+from cloudgrpc.errors import CloudError
+from cloudgrpc.meta.monitoring import alert_logs
+
+if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable, Mapping, Sequence
+
+    from cloudgrpc.actions.monitoring.overview import Overviews, Status
+    from cloudgrpc.meta.db import Database
+
+    Send = Callable[[str, str], Awaitable[None]]  # takes subject and text; raises CloudError
+    Watcher = Callable[[], Awaitable[list[Concern]]]
+
+log = logging.getLogger(__name__)
+
+LOOKS_PER_DELAY = 2
+
+
+class Alerts:
+    """`channels`: by a name that stays the same. `watchers` find the problems that the cluster's status does not show.
+
+    `ping` tells an outside watcher that the drive lives.
+    """
+
+    def __init__(
+        self,
+        database: Database,
+        overviews: Overviews,
+        channels: Mapping[str, Send],
+        watchers: Sequence[Watcher],
+        *,
+        delay_s: float,
+        ping: Callable[[], Awaitable[None]] | None,
+    ) -> None:
+        self._db = database
+        self._overviews = overviews
+        self._channels = channels
+        self._watchers = watchers
+        self._delay_s = delay_s
+        self._ping = ping
+        self._next_s = 0.0
+
+    async def round(self) -> None:
+        if not (self._channels or self._ping) or time.monotonic() < self._next_s:
+            return
+        self._next_s = time.monotonic() + self._delay_s / LOOKS_PER_DELAY
+        status = await self._overviews.status()
+        if self._channels:
+            concerns = [*status.concerns, *[concern for watcher in self._watchers for concern in await watcher()]]
+            if doubt := status.figures.clock.warning:
+                concerns.append(Concern("clock", doubt))
+            for channel, send in self._channels.items():
+                try:
+                    await self._tell(channel, send, status, concerns)
+                except CloudError as error:
+                    log.warning("no alert was sent by %s: %s", channel, error)
+        if self._ping:
+            await self._ping()
+
+    async def _tell(self, channel: str, send: Send, status: Status, concerns: list[Concern]) -> None:
+        now, before = status.figures.asked_at, await self._db.read(alert_logs.read, channel)
+        state = alerts.observe(before, concerns, now)
+        if state != before:
+            await self._db.run(alert_logs.write, channel, state)
+        if found := alerts.due(state, now, int(self._delay_s * SECOND_US)) or alerts.report(state, _facts(status), now):
+            message, after = found
+            await send(message.subject, message.text)
+            await self._db.run(alert_logs.write, channel, after)
+
+
+def _facts(status: Status) -> list[str]:
+    figures, made_at = status.figures, status.figures.backups.made_at
+    return [
+        f"Accounts: {figures.users:,}, with {status.count.files:,} files of {format_size(figures.used_bytes)}",
+        f"Nodes online: {sum(node.status != 'offline' for node in status.nodes)} of {len(status.nodes)}",
+        f"Disks: {format_size(status.disk_used_bytes)} of {format_size(figures.capacity_bytes)} used",
+        f"Left to sell: {format_size(max(0, status.promisable_bytes - figures.promised_bytes))}",
+        f"Revenue so far: {status.count.revenue_xaf:,} XAF",
+        f"Last backup on the nodes: {minute(made_at) if made_at else 'none'}",
+    ]

@@ -1,0 +1,81 @@
+"""`admin backups`: list the backups that the gateway keeps on the nodes, make one, or restore one."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from cloudgrpc.admin.commands import common, database
+from cloudgrpc.core.units import format_size
+from cloudgrpc.errors import NoBackupFound, NodesTooFew
+from cloudgrpc.terminal import render, terminal
+from cloudgrpc.terminal.parser import Parser
+
+if TYPE_CHECKING:
+    import argparse
+    from collections.abc import Sequence
+
+    from cloudgrpc.admin.client import AdminClient
+    from cloudgrpc.pb import cloud_storage_pb2 as pb
+
+NEWEST = "newest"
+
+
+def parsed(words: Sequence[str]) -> argparse.Namespace:
+    """Parse the words of the subcommand. Raises: UsageWrong; SystemExit for --help."""
+    args: argparse.Namespace = parser_of(words[0]).parse_args(words[1:])
+    return args
+
+
+def parser_of(subcommand: str) -> Parser:
+    prog = f"cloudgrpc admin {subcommand}"
+    words = "List the backups of the metadata that the gateway keeps on the nodes, make one, or restore one."
+    parser = Parser(prog, words, f"{prog}\n{prog} --now\n{prog} --restore {NEWEST}")
+    parser.set_defaults(handler=_run)
+    either = parser.add_mutually_exclusive_group()
+    either.add_argument("--now", action="store_true", help="make a backup first")
+    either.add_argument("--restore", metavar="NAME", help=f"restore this backup, or the {NEWEST}, to an empty gateway")
+    common.add_yes(parser)
+    common.add_json(parser)
+    return parser
+
+
+def _run(client: AdminClient, args: argparse.Namespace) -> None:
+    listing = client.node_backups(make_first=args.now)
+    if args.restore:
+        _restore(client, listing, args)
+    elif args.json:
+        keys = ("name", "made_at", "size_bytes")
+        backups = [{key: getattr(one, key) for key in keys} | {"nodes": [*one.node_ids]} for one in listing.backups]
+        render.print_json(
+            {"backups": backups, "nodes_missing": [*listing.nodes_missing], "unreadable": listing.unreadable}
+        )
+    else:
+        if listing.backups:
+            render.print_table(["Name", "Made", "Size", "Nodes"], [_row(one) for one in listing.backups])
+        else:
+            print("The nodes that are online have no backup.")
+        for line in _doubts(listing):
+            common.print_status(line)
+
+
+def _restore(client: AdminClient, listing: pb.ListNodeBackupsResponse, args: argparse.Namespace) -> None:
+    terminal.check_can_ask(args)
+    chosen = next((one for one in listing.backups if args.restore in {NEWEST, one.name}), None)
+    if chosen is None:
+        raise NoBackupFound
+    if args.restore == NEWEST and (doubts := _doubts(listing)):
+        raise NodesTooFew.told(f"{' '.join(doubts)} To go on without that, use: --restore {chosen.name}")
+    lines = [f"Backup of {render.local_time(chosen.made_at)}", "The gateway must be empty. It will be read-only."]
+    if common.confirm_unless_yes(args, lines, "Restore the backup?"):
+        database.show_restored(client, client.restore_from_nodes(chosen.name))
+
+
+def _doubts(listing: pb.ListNodeBackupsResponse) -> list[str]:
+    """Return the reasons for which there may be a later backup than those listed."""
+    missing = f"These nodes do not answer, and may have a later backup: {', '.join(listing.nodes_missing)}."
+    unreadable = f"No master key of this gateway opens {render.count(listing.unreadable, 'later backup')}."
+    return [*([missing] if listing.nodes_missing else []), *([unreadable] if listing.unreadable else [])]
+
+
+def _row(backup: pb.NodeBackupInfo) -> list[str]:
+    return [backup.name, render.local_time(backup.made_at), format_size(backup.size_bytes), ", ".join(backup.node_ids)]

@@ -1,0 +1,73 @@
+"""Name the chunks of the backups that lie on the nodes, and choose which backups to keep.
+
+These chunks are in no table, because they must be found when the database is lost. Their IDs say what they are:
+
+    fffffffffffe   serial (8)   random (4)   count of pieces (4)   position (4)          hexadecimal digits
+
+Piece 0 is the manifest, and the others hold the backup's file. The IDs sort after all random ones.
+"""
+
+from __future__ import annotations
+
+import hmac
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+import msgspec
+
+from cloudgrpc.core.encryption.sealing import Seal
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+PREFIX = "fffffffffffe"
+BEFORE_ALL = "fffffffffffd".ljust(32, "f")
+KEPT_OF_EACH = 3
+STRIDES = (1, 8, 64)  # hourly backups then reach back hours, a day, and a week
+
+
+class Manifest(msgspec.Struct):
+    """`node_ids`: the nodes of the cluster at that time. Any of them may hold a later backup."""
+
+    made_at: int
+    size_bytes: int
+    node_ids: list[str]
+
+
+@dataclass(frozen=True)
+class Piece:
+    name: str  # of its backup; later backups have greater names
+    count: int
+    position: int
+
+    @classmethod
+    def of(cls, chunk_id: str) -> Piece:
+        return cls(chunk_id[len(PREFIX) : -8], int(chunk_id[-8:-4], 16), int(chunk_id[-4:], 16))
+
+    @property
+    def chunk_id(self) -> str:
+        return f"{PREFIX}{self.name}{self.count:04x}{self.position:04x}"
+
+    def seal(self, key: bytes) -> Seal:
+        """Derive a key for this piece alone, because the pieces' IDs begin alike, and so do their nonces."""
+        return Seal(hmac.digest(key, b"cloudgrpc backup " + self.chunk_id.encode(), "sha256"))
+
+
+def is_piece(chunk_id: str) -> bool:
+    return chunk_id.startswith(PREFIX)
+
+
+def without_pieces(chunk_ids: Iterable[str]) -> list[str]:
+    """Leave the backups out of a page of a node's list. A page that gets shorter is the last one with other chunks."""
+    return [chunk_id for chunk_id in chunk_ids if not is_piece(chunk_id)]
+
+
+def next_name(last: str, now_s: int, random_digits: str) -> str:
+    """Return a name that is greater than `last`, even if the clock went back."""
+    return f"{max(int(last[:8] or '0', 16) + 1, min(now_s, 0xF000_0000)):08x}{random_digits[:4]}"
+
+
+def kept(numbers: Iterable[int]) -> set[int]:
+    """Thin a series of consecutively numbered backups. It needs no clock."""
+    newest_first = sorted(numbers, reverse=True)
+    return {number for stride in STRIDES for number in [n for n in newest_first if n % stride == 0][:KEPT_OF_EACH]}

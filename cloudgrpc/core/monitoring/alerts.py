@@ -1,0 +1,121 @@
+"""Decide when the operator gets a message, and write it.
+
+A problem is reported once it has lasted for a delay, and as over once it has been gone for as long. One message holds
+all that is due. So a reboot sends nothing, and a line that comes and goes sends one message.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from msgspec import Struct
+from msgspec.structs import replace
+
+from cloudgrpc.core.clock import DAY_US
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from cloudgrpc.core.monitoring.cluster_health import Concern
+
+PAUSE_DELAYS = 5  # two messages are at least this many delays apart
+REPORT_US = 7 * DAY_US
+MAX_LINES = 20  # in one part of a message
+IGNORED = frozenset({"notice"})  # about settings, or reported under a kind of their own
+GONE = frozenset({"offline", "unreachable"})
+CONSEQUENCES = frozenset({"missing", "no_writes"})  # of a node that is gone; they do not cause a further message
+# What to do, for the kinds whose own message does not say it.
+ADVICE = {
+    "offline": "Check its power and its line. If it is lost for good: cloudgrpc admin node remove --lost {node_id}",
+    "refusing": "Check its disk, then look at: cloudgrpc admin --nodes",
+    "unwell": "Check its disk and its line, then look at: cloudgrpc admin --nodes",
+    "node_full": "Add a node, or give this one more capacity.",
+    "strays": "Check that the gateway uses the right database: cloudgrpc admin check",
+    "missing": "Repair makes them when enough nodes are online. Watch it with: cloudgrpc admin --status",
+    "key_unsaved": "(Move that file, or the recovery.kit of the set-up, off the server.)",
+    "no_writes": "Bring the nodes back, or add one.",
+}
+
+
+class Alert(Struct, frozen=True):
+    """A problem. `gone_at`: since when it is no longer seen, or 0."""
+
+    message: str
+    advice: str
+    began_at: int
+    is_told: bool = False
+    gone_at: int = 0
+
+
+class AlertState(Struct, frozen=True):
+    """`alerts`: by kind and node. `told_at`: of the last message. `reported_at`: of the last weekly report."""
+
+    alerts: dict[str, Alert] = {}
+    told_at: int = 0
+    reported_at: int = 0
+
+
+@dataclass(frozen=True)
+class Message:
+    subject: str
+    text: str
+
+
+def observe(state: AlertState, concerns: Iterable[Concern], now: int) -> AlertState:
+    """Return the state with what is seen now. Moments from a clock that was ahead become the present."""
+    alerts = {
+        key: replace(alert, gone_at=min(alert.gone_at or now, now))
+        for key, alert in state.alerts.items()
+        if alert.is_told
+    }
+    for concern in concerns:
+        if concern.kind in IGNORED:
+            continue
+        key, advice = f"{concern.kind} {concern.node_id}", ADVICE.get(concern.kind, "").format(node_id=concern.node_id)
+        known = state.alerts.get(key, Alert("", "", now))
+        alerts[key] = Alert(concern.message, advice, min(known.began_at, now), known.is_told)
+        if concern.kind in GONE:  # its other problems are not over, but out of sight
+            alerts = {one: alert for one, alert in alerts.items() if one == key or one.split(" ")[1] != concern.node_id}
+    return AlertState(alerts, min(state.told_at, now), min(state.reported_at or now, now))
+
+
+def due(state: AlertState, now: int, delay_us: int) -> tuple[Message, AlertState] | None:
+    """Return the message to send now, and the state after it was sent. Return None if nothing is due."""
+    lasting = {key: alert for key, alert in state.alerts.items() if not alert.gone_at}
+    gone = [alert for alert in state.alerts.values() if alert.gone_at]
+    is_node_gone = any(_kind(key) in GONE and alert.is_told for key, alert in state.alerts.items())
+    has_begun = any(
+        not alert.is_told and now - alert.began_at >= delay_us and not (is_node_gone and _kind(key) in CONSEQUENCES)
+        for key, alert in lasting.items()
+    )
+    has_ended = any(now - alert.gone_at >= delay_us for alert in gone)
+    told = [alert for alert in lasting.values() if alert.is_told]
+    is_reminder = bool(told) and now - state.told_at >= DAY_US
+    if not (has_begun or has_ended or is_reminder) or now - state.told_at < PAUSE_DELAYS * delay_us:
+        return None
+    new = [alert for alert in lasting.values() if not alert.is_told]
+    prefix, (first, *_) = ("", new) if has_begun else ("Over: ", gone) if gone else ("Reminder: ", told)
+    subject = prefix + first.message
+    parts = [_part("New", new), _part("Over", [replace(one, advice="") for one in gone]), _part("Still open", told)]
+    after = replace(state, alerts={key: replace(alert, is_told=True) for key, alert in lasting.items()}, told_at=now)
+    return Message(subject.partition(". ")[0].rstrip(".")[:120], "\n\n".join(filter(None, parts))), after
+
+
+def report(state: AlertState, figures: Iterable[str], now: int) -> tuple[Message, AlertState] | None:
+    """Do as `due` for the weekly report."""
+    if now - state.reported_at < REPORT_US:
+        return None
+    problems = _part("Open", [alert for alert in state.alerts.values() if not alert.gone_at])
+    text = "\n".join([*figures, "", problems or "Nothing needs you."])
+    return Message("Weekly report", text), replace(state, reported_at=now)
+
+
+def _kind(key: str) -> str:
+    return key.partition(" ")[0]
+
+
+def _part(title: str, alerts: list[Alert]) -> str:
+    lines = [f"- {alert.message} {alert.advice}".rstrip() for alert in alerts[:MAX_LINES]]
+    more = [f"- and {len(alerts) - MAX_LINES} more"] if len(alerts) > MAX_LINES else []
+    return "\n".join([f"{title}:", *lines, *more]) if alerts else ""

@@ -1,0 +1,105 @@
+"""Record the series of backups on the nodes."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from peewee import fn
+
+from cloudgrpc.core.clock import SECOND_US
+from cloudgrpc.core.database.node_backups import kept, next_name
+from cloudgrpc.meta.accounts import rate_limits
+from cloudgrpc.meta.clock.confirmed import confirmed_now
+from cloudgrpc.meta.database import recent_backups
+from cloudgrpc.meta.db import now
+from cloudgrpc.meta.events import events
+from cloudgrpc.meta.models import Event, new_id
+from cloudgrpc.meta.operator_models import NodeBackup
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from cloudgrpc.meta.database.backup import Made
+
+# A restore would undo these, and so let a key work again that must not.
+ENDING_ACCESS = ("access_key.ended", "account.closed", "account.removed", "user.disabled")
+_FINISHED = NodeBackup.number.is_null(False)
+
+
+@dataclass(frozen=True)
+class Series:
+    """The state of the series. Times are 0 if there is no such backup."""
+
+    read_at: int
+    attempted_at: int = 0
+    made_at: int = 0  # of the newest finished one
+    failure: str = ""  # of the last attempt that has ended
+    is_elsewhere: bool = False
+
+
+def series() -> Series:
+    found = list(NodeBackup.select().order_by(NodeBackup.name.desc()))
+    newest = next((row for row in found if row.number is not None), None)
+    return Series(
+        read_at=now(),
+        attempted_at=found[0].began_at if found else 0,
+        made_at=newest.began_at if newest else 0,
+        failure=next((row.failure for row in found if row.failure or row.number is not None), ""),
+        is_elsewhere=bool(newest and newest.is_elsewhere),
+    )
+
+
+def has_access_ended(since_at: int) -> bool:
+    return Event.select().where(Event.kind.in_(ENDING_ACCESS) & (Event.at >= since_at)).exists()
+
+
+def begin() -> str:
+    """Record an attempt, and return the name of its backup."""
+    rate_limits.lock("node backups")
+    last = NodeBackup.select(fn.MAX(NodeBackup.name)).scalar() or ""
+    name = next_name(last, now() // SECOND_US, new_id())
+    NodeBackup.create(name=name, began_at=now())
+    return name
+
+
+def finish(name: str, hold_id: str, made: Made, node_ids: Sequence[str], *, is_elsewhere: bool) -> int:
+    """Record that a backup lies on these nodes, and return its number.
+
+    Only the newest one keeps full nodes from deleting its chunks. With all of them, they could never free any.
+    """
+    rate_limits.lock("node backups")
+    earlier = list(NodeBackup.select().where(_FINISHED))
+    for row in earlier:
+        recent_backups.forget(row.hold_id)
+    number = max(((row.number or 0) + 1 for row in earlier), default=0)
+    facts = {"number": number, "hold_id": hold_id, "node_ids": ",".join(node_ids), "is_elsewhere": is_elsewhere}
+    NodeBackup.update(**facts).where(NodeBackup.name == name).execute()
+    words = f"the metadata was backed up onto {', '.join(node_ids)}"
+    events.record("backup.stored", words, made_at=made.made_at, bytes=made.size_bytes)
+    return int(number)
+
+
+def fail(name: str, reason: str) -> None:
+    NodeBackup.update(failure=reason).where(NodeBackup.name == name).execute()
+    events.record("backup.failed", f"the backup onto the nodes failed: {reason}")
+
+
+def note_tried() -> None:
+    events.record("backup.tried", "a backup was read from the nodes, and restored into a temporary database")
+
+
+def thin(name: str, grace_us: int) -> tuple[set[str], set[str] | None]:
+    """Forget the backups that the series no longer needs after the attempt `name`.
+
+    Return their names, and the names of all that may stay on the nodes. The latter is None while the series is younger
+    than the grace period: the nodes may have backups from before a restore, which an operator can still prefer.
+    """
+    rate_limits.lock("node backups")
+    found = list(NodeBackup.select())
+    wanted = kept(row.number for row in found if row.number is not None and not row.failure)
+    last = max((row.number for row in found if row.number is not None), default=-1)
+    gone = {row.name for row in found if row.name < name and row.number not in {*wanted, last}}
+    NodeBackup.delete().where(NodeBackup.name.in_(list(gone))).execute()
+    is_old = any(row.number in wanted and row.began_at < confirmed_now() - grace_us for row in found)
+    return gone, {row.name for row in found} - gone if is_old else None

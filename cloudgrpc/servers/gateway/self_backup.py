@@ -1,0 +1,67 @@
+"""Give the backups on the nodes what they need of this machine: keys, its identity, and a process for trials."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import os
+import socket
+import tempfile
+from typing import TYPE_CHECKING
+
+from cloudgrpc.errors import BackupUnreadable, LocalFile
+from cloudgrpc.system.executable import own_command
+from cloudgrpc.trust.secrets import DIGEST, shared_secret, watched_master_keys
+
+if TYPE_CHECKING:
+    from collections.abc import AsyncIterator, Callable
+    from pathlib import Path
+
+    from cloudgrpc.config import Config
+
+
+def sealing_keys(config: Config) -> Callable[[], list[bytes]]:
+    """Return a function for the keys of backups. Without encryption at rest, there may be only the digest key."""
+    watched, last = watched_master_keys(config), shared_secret(config, DIGEST).encode()
+
+    def keys() -> list[bytes]:
+        master = watched.value
+        return [*(master.keys[key_id] for key_id in sorted(master.keys, key=master.current.__ne__)), last]
+
+    return keys
+
+
+def is_own_address(host: str) -> bool:
+    """Return whether this is an IP address of this machine."""
+    try:
+        family, kind, *_, address = socket.getaddrinfo(host.strip("[]"), 0, flags=socket.AI_NUMERICHOST)[0]
+        with socket.socket(family, kind) as probe:
+            probe.bind(address)
+    except OSError:
+        return host == "localhost"
+    return True
+
+
+async def try_restore(config: Config, config_file: Path | None, pieces: AsyncIterator[bytes]) -> None:
+    """Let `doctor` restore a backup, because one process opens one database. Raises: BackupUnreadable, LocalFile."""
+    try:
+        with tempfile.TemporaryFile(dir=config.data_folder) as file:
+            async for piece in pieces:
+                await asyncio.to_thread(file.write, piece)
+            file.seek(0)
+            settings = ["--data-dir", str(config.data_folder), *(["--config", str(config_file)] if config_file else [])]
+            command = own_command("doctor", *settings, "--json", "--try-restore", f"/dev/fd/{file.fileno()}")
+            doctor = await asyncio.create_subprocess_exec(
+                *command, stdout=asyncio.subprocess.PIPE, pass_fds=[file.fileno()]
+            )
+            try:
+                os.setpriority(os.PRIO_PROCESS, doctor.pid, 19)
+                report, _ = await doctor.communicate()
+            finally:
+                if doctor.returncode is None:
+                    doctor.terminate()
+    except OSError as error:
+        raise LocalFile(path=config.data_folder, reason=error.strerror or error) from error
+    if doctor.returncode:
+        faults = [one["words"] for one in json.loads(report or "{}").get("checks", ()) if one["standing"] == "wrong"]
+        raise BackupUnreadable(reason=f"its trial failed: {' '.join(faults) or f'exit code {doctor.returncode}'}")

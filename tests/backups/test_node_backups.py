@@ -1,0 +1,129 @@
+"""Test the backups that a gateway keeps on its nodes, and a recovery from them while the nodes keep running."""
+
+from __future__ import annotations
+
+import os
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from cloudgrpc.core.database.node_backups import is_piece, kept, next_name
+from cloudgrpc.errors import Exit
+from support.clients.admin_cli import admin, admin_json
+from support.clients.grpc_user import User, refused
+from support.cluster import UNHURRIED
+
+pytestmark = pytest.mark.slow
+
+SETTINGS = {**UNHURRIED, "upkeep_inventory_s": 0.5, "upkeep_round_s": 0.3}
+
+
+def pieces(cluster, node_id):
+    return {chunk_id: path for chunk_id, path in cluster.chunk_files(node_id).items() if is_piece(chunk_id)}
+
+
+def lose_database(cluster, database=None):
+    """Start the gateway again with its secrets and an empty database, and wait for the nodes that run."""
+    cluster.kill_gateway()
+    for path in cluster.data.glob("metadata.sqlite3*"):
+        path.unlink()
+    cluster.database = database
+    cluster.start_gateway()
+    running = sorted(name for name, one in cluster.programs.items() if name != "gateway" and one.is_running)
+    cluster.wait(lambda: cluster.online() == running, what="the nodes at the empty gateway")
+
+
+def reopen(cluster):
+    cluster.wait(lambda: not admin_json(cluster, "reconcile")["nodes_waiting"], what="all nodes compared")
+    admin(cluster, "reconcile", "--open", "--yes")
+
+
+@pytest.mark.sample
+@pytest.mark.parametrize("engine", ["sqlite", "postgres"])
+def test_a_lost_database_comes_back_from_the_nodes_that_kept_running(make_cluster, request, engine):
+    cluster = make_cluster(nodes=2, **SETTINGS)
+    alice, data = cluster.enroll("alice@example.org"), os.urandom(100_000)
+    file_id, key = alice.upload("holiday in Kribi.jpg", data).file_id, alice.add_key("phone").key
+    admin(cluster, "backups", "--now")
+    assert all(b"alice@" not in path.read_bytes()[-5000:] for path in pieces(cluster, "node1").values())
+    assert not admin_json(cluster, "check")["summary"]["unknown"]
+
+    lose_database(cluster, request.getfixturevalue("postgres_database") if engine == "postgres" else None)
+    assert "the nodes hold the files of a drive" in admin(cluster, "--status")
+    admin(cluster, "reconcile", "--open", "--force", "--yes", exit_code=Exit.NOT_NOW)  # it would delete all chunks
+    with refused("UNAVAILABLE", "drive_restored"):
+        cluster.enroll("early@example.org")
+    admin(cluster, "backups", "--restore", "newest", "--yes")
+    reopen(cluster)
+
+    phone = User(cluster, alice.email, alice.user_id, key)
+    assert phone.download(file_id) == data
+    assert phone.download(phone.upload("new", b"written again").file_id) == b"written again"
+    assert all(cluster.node(node_id).is_running for node_id in ("node1", "node2"))
+    admin(cluster, "check")
+
+
+def test_a_backup_that_may_not_be_the_newest_must_be_named_and_brings_no_keys_back(make_cluster):
+    cluster = make_cluster(nodes=2, **SETTINGS)
+    alice = cluster.enroll("alice@example.org")
+    key = alice.add_key("stolen").key
+    (first,) = admin_json(cluster, "backups", "--now")["backups"]
+    cluster.silence("node1")
+    alice.end_key("stolen")
+    admin(cluster, "backups", "--now")
+    cluster.kill("node2")
+    cluster.start_node("node1")
+
+    lose_database(cluster)
+    refusal = cluster.run("admin", "--data-dir", str(cluster.data), "backups", "--restore", "newest", "--yes")
+    assert "may have a later backup: node2" in refusal.stderr
+    admin(cluster, "backups", "--restore", first["name"], "--yes")
+    assert cluster.login(alice.email).names() == []
+    with refused("UNAUTHENTICATED"):
+        User(cluster, alice.email, alice.user_id, key).names()
+
+
+def test_the_gateway_keeps_a_thinned_series_tries_one_and_reports_a_failure(make_cluster):
+    cluster = make_cluster(nodes=1, upkeep_backup_s=0.3, **SETTINGS)
+
+    def count(kind):
+        return cluster.rows(f"SELECT COUNT(*) FROM event WHERE kind = '{kind}'")[0][0]
+
+    cluster.wait(lambda: count("backup.stored") >= 7, 100, "seven backups")
+    assert count("backup.tried") == 1
+    assert 3 <= len(pieces(cluster, "node1")) // 2 <= 5
+    assert len(cluster.rows("SELECT 1 FROM backup")) <= 2, "older ones would keep full nodes from freeing space"
+    assert not cluster.rows("SELECT 1 FROM stray")
+
+    cluster.silence("node1")
+    cluster.wait(lambda: count("backup.failed"), what="a failed backup")
+    cluster.wait(lambda: "The backup failed" in admin(cluster, "--status"))
+
+
+def test_a_damaged_copy_of_a_backup_is_passed_over(make_cluster):
+    cluster = make_cluster(nodes=2, **SETTINGS)
+    alice = cluster.enroll("alice@example.org")
+    admin(cluster, "backups", "--now")
+    for path in pieces(cluster, "node1").values():
+        path.write_bytes(path.read_bytes()[:-1] + b"?")
+    lose_database(cluster)
+    admin(cluster, "backups", "--restore", "newest", "--yes")
+    assert cluster.login(alice.email).names() == []
+
+
+def test_a_series_stays_short_and_reaches_back():
+    series = set()
+    for number in range(500):
+        series = kept({*series, number})
+        assert number in series
+        assert len(series) <= 9
+    assert min(series) < 500 - 128
+
+
+@given(st.lists(st.integers(0, 2**40), max_size=20))
+def test_later_backups_have_greater_names_whatever_the_clock_says(times_s):
+    last = ""
+    for time_s in times_s:
+        assert (name := next_name(last, time_s, "0000")) > last
+        assert len(last := name) == 12

@@ -1,0 +1,70 @@
+"""Test when the operator gets a message."""
+
+from __future__ import annotations
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from cloudgrpc.core.clock import MINUTE_US
+from cloudgrpc.core.monitoring import alerts
+from cloudgrpc.core.monitoring.cluster_health import Concern
+
+pytestmark = pytest.mark.quick
+
+START, DAY = 1_800_000_000_000_000, 1440
+GONE, MISSING = Concern("offline", "box is offline.", "box"), Concern("missing", "3 chunks with too few copies.")
+FULL = Concern("pool_full", "The pool is 95% full: add a node.")
+
+
+def messages(minutes, state=None):
+    """Return the minute and the message of all that is sent. `minutes`: the concerns of each."""
+    state, sent = state or alerts.AlertState(), []
+    for minute, concerns in enumerate(minutes):
+        now = START + minute * MINUTE_US
+        state = alerts.observe(state, concerns, now)
+        if found := alerts.due(state, now, 2 * MINUTE_US) or alerts.report(state, ["Accounts: 3"], now):
+            sent.append((minute, found[0]))
+            state = found[1]
+    return sent
+
+
+def subjects(minutes):
+    return [message.subject for _, message in messages(minutes)]
+
+
+def test_a_reboot_sends_nothing():
+    assert not messages([[GONE]] * 2 + [[]] * 60)
+
+
+def test_a_node_that_is_gone_for_two_days_gets_a_beginning_two_reminders_and_an_end():
+    minutes = [[GONE]] * 30 + [[GONE, MISSING]] * (2 * DAY) + [[]] * 60
+    assert subjects(minutes) == ["box is offline", *["Reminder: box is offline"] * 2, "Over: box is offline"]
+    assert "admin node remove --lost box" in messages(minutes)[0][1].text
+
+
+def test_a_line_that_comes_and_goes_sends_one_message():
+    assert subjects(([[GONE]] * 5 + [[]]) * 50) == ["box is offline"]
+
+
+def test_another_problem_is_told_although_a_node_is_gone():
+    (_, _), (_, second) = messages([[GONE]] * 30 + [[GONE, FULL]] * 30)
+    assert second.text.startswith("New:\n- The pool is 95% full")
+    assert "Still open:\n- box is offline." in second.text
+
+
+def test_a_quiet_drive_reports_once_a_week():
+    assert [(minute, one.text) for minute, one in messages([[]] * 8 * DAY)] == [
+        (7 * DAY, "Accounts: 3\n\nNothing needs you.")
+    ]
+
+
+def test_a_clock_that_was_ahead_does_not_silence_alerts():
+    assert messages([[GONE]] * 15, alerts.AlertState(told_at=2 * START))
+
+
+@given(st.lists(st.tuples(st.sets(st.sampled_from([GONE, MISSING, FULL])), st.integers(1, 15)), max_size=30))
+def test_messages_never_flood_and_the_last_one_leaves_nothing_open(spans):
+    sent = messages([concerns for concerns, length in [*spans, ([], 15)] for _ in range(length)])
+    assert all(later - earlier >= 10 for (earlier, _), (later, _) in zip(sent, sent[1:], strict=False))  # noqa: RUF007
+    assert not sent or (sent[-1][1].text.startswith("Over:") and "Still open" not in sent[-1][1].text)

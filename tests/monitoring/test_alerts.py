@@ -1,0 +1,94 @@
+"""Test the alerts of a real gateway, with a real mail server and a webhook."""
+
+from __future__ import annotations
+
+import json
+from contextlib import suppress
+
+import grpc
+import pytest
+
+from cloudgrpc.config import Alerts
+from cloudgrpc.errors import AlertNotSent
+from cloudgrpc.integrations import alert_hooks
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+from support.cluster import PATIENT
+from support.program import free_port
+from support.servers.smtp import Certificate, MailServer
+
+pytestmark = pytest.mark.slow
+
+OPERATOR = "operator@example.org"
+
+
+def posts(httpserver):
+    return [request.get_data(as_text=True) for request, _ in httpserver.log if request.method == "POST"]
+
+
+@pytest.mark.parametrize("engine", ["sqlite", "postgres"])
+def test_a_dead_node_is_told_once_also_across_a_restart_through_a_relay(make_cluster, request, tmp_path, engine):
+    database = request.getfixturevalue("postgres_database") if engine == "postgres" else None
+    with MailServer(Certificate.make(tmp_path), "plain") as relay:
+        relay.is_relay = True
+        mail = relay.variables(user="", password="", sender="drive@example.org", security="none")
+        alerts = {"alerts_emails": json.dumps([OPERATOR]), "alerts_delay_s": 0.5, "site_name": "Kribi Drive"}
+        cluster = make_cluster(nodes=0, database=database, encryption_at_rest=False, **mail, **alerts, **PATIENT)
+        cluster.start_nodes("node1")
+
+        def about_node():
+            return [one for one in relay.received if "node1 is offline" in one.part("plain")]
+
+        cluster.silence("node1")
+        cluster.wait(about_node, what="a mail")
+        assert about_node()[0].message["Subject"].startswith("Kribi Drive: ")
+        assert "Check its power" in about_node()[0].part("plain")
+        cluster.wait(
+            lambda: json.loads(cluster.rows("SELECT state FROM alert_log")[0][0])["alerts"]["offline node1"]["is_told"]
+        )
+        cluster.kill_gateway()
+        cluster.start_gateway()
+        cluster.start_node("node1")
+        cluster.wait(lambda: "node1 is offline" in about_node()[-1].part("plain").partition("Over:")[2], what="the end")
+        news = [one.part("plain").partition("Still open:")[0] for one in about_node()]
+        assert sum("node1 is offline" in text for text in news) == 2
+
+
+def test_failing_mail_and_campay_are_told_by_the_webhook_and_the_watcher_is_pinged(make_cluster, httpserver):
+    httpserver.expect_request("/topic").respond_with_data("")
+    httpserver.expect_request("/alive").respond_with_data("")
+    cluster = make_cluster(
+        nodes=0,
+        mail_host="127.0.0.1",
+        mail_port=free_port(),
+        mail_sender="drive@example.org",
+        campay_base_url=f"http://127.0.0.1:{free_port()}/api",
+        campay_username="shop",
+        campay_password="secret",
+        alerts_webhook_url=httpserver.url_for("/topic"),
+        alerts_ping_url=httpserver.url_for("/alive"),
+        alerts_delay_s=0.3,
+    )
+    for number in range(3):
+        with suppress(grpc.RpcError):
+            cluster.auth.SendOTP(pb.SendOTPRequest(email=f"person{number}@example.org"))
+    for words in ("Mail fails, so nobody can sign in", "Campay fails, so nobody can buy"):
+        cluster.wait(lambda words=words: words in "".join(posts(httpserver)), what=words)
+    assert "person" not in "".join(posts(httpserver))
+    assert any(request.path == "/alive" for request, _ in httpserver.log)
+
+
+@pytest.mark.parametrize(
+    ("name", "body"),
+    [("slack", {"text": "a\n\n&lt;!channel&gt; é"}), ("telegram", {"chat_id": "7", "text": "a\n\n<!channel> é"})],
+)
+def test_a_message_stays_text_in_a_chat(httpserver, name, body):
+    httpserver.expect_request("/hook", json=body).respond_with_data("")
+    alert_hooks.post(
+        Alerts(webhook_url=httpserver.url_for("/hook?chat_id=7"), webhook_format=name), "a", "<!channel> é"
+    )
+
+
+def test_a_failed_call_does_not_quote_its_secret_address():
+    with pytest.raises(AlertNotSent) as failure:
+        alert_hooks.post(Alerts(webhook_url=f"http://127.0.0.1:{free_port()}/botSECRET"), "a", "b")
+    assert "SECRET" not in str(failure.value)
