@@ -38,6 +38,7 @@ analysis = Analysis(
     datas=[
         # The program loads database migrations as files, in the order of their numbers.
         ("cloudgrpc/meta/migrations/*.py", "cloudgrpc/meta/migrations"),
+        ("cloudgrpc/setup/files/*", "cloudgrpc/setup/files"),
         ("cloudgrpc/web/static/*", "cloudgrpc/web/static"),
         ("cloudgrpc/web/templates/*", "cloudgrpc/web/templates"),
         ("config.toml", "cloudgrpc/about"),  # printed by `cloudgrpc config`

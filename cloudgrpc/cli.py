@@ -22,6 +22,8 @@ from cloudgrpc.about.flags import add_about
 from cloudgrpc.admin.flags import add_admin, add_certs, add_secrets, on_database_parser
 from cloudgrpc.doctor.flags import add_doctor
 from cloudgrpc.errors import CloudError, Exit, OutputFailed, Unexpected
+from cloudgrpc.setup import service_user
+from cloudgrpc.setup.flags import add_setup
 from cloudgrpc.system import executable, late_imports
 from cloudgrpc.terminal import streams
 from cloudgrpc.terminal.flags import add_trust_flags, flags_among
@@ -42,10 +44,11 @@ MODULES = {
     "secrets": "cloudgrpc.admin.secrets.role",
     "demo-cluster": "cloudgrpc.servers.demo.role",
 }
-# Roles that describe this program or check this machine. Their `run` gets a function that loads the settings instead of
-# the settings, because these roles must also work without valid settings.
+# Roles that describe this program, or check or set up this machine. Their `run` gets a function that loads the settings
+# instead of the settings, because these roles must also work without valid settings.
 ABOUT = {
     "version": "cloudgrpc.about.version",
+    "setup": "cloudgrpc.setup.role",
     "doctor": "cloudgrpc.doctor.role",
     "completion": "cloudgrpc.about.completion.role",
     "man": "cloudgrpc.about.manual.role",
@@ -65,6 +68,7 @@ DESCRIPTION = """A self-hosted cloud drive on its own self-healing storage nodes
 Try it all on this machine:   cloudgrpc demo-cluster
 then, in another terminal:    cloudgrpc shell
 or one command of the shell:  cloudgrpc ls
+Open a drive on a server:     cloudgrpc setup
 """
 GATEWAY_HELP = (
     "gateway to connect to, or several with commas between"
@@ -113,6 +117,8 @@ def run(argv: Sequence[str]) -> int:
     """Run the role that the arguments name, and return the exit code."""
     args = parsed(argv)
     try:
+        if args.role in service_user.OPERATORS_ROLES:
+            service_user.take_over(args, argv)
         if args.role in ABOUT:
             return importlib.import_module(args.module).run(partial(_load_config, args), args) or Exit.OK
         config = _load_config(args)
@@ -261,7 +267,7 @@ def build_parser(*, only: str = "") -> argparse.ArgumentParser:
         "secrets": add_secrets,
         "demo-cluster": _add_demo_cluster,
     }
-    for add in [adders[only]] if only else [*adders.values(), add_doctor, add_about]:
+    for add in [adders[only]] if only else [*adders.values(), add_setup, add_doctor, add_about]:
         add(roles, common)
     return parser
 

@@ -70,6 +70,12 @@ def _page(config: Config, *, has_own_tls: bool) -> Iterator[Finding]:
         yield wrong("monitoring", f"anybody can read {url}/metrics", f"Forward only {webhook.PATH} to [http] port.")
 
 
+def fault_of_page(config: Config) -> str:
+    """Return why a browser cannot open the page, or ""."""
+    page = _get(config, config.web.public_url)
+    return "" if page.status == 200 else f"{config.web.public_url} {page.summary}"
+
+
 def look_at_payments(config: Config) -> Iterator[Finding]:
     if config.campay.mode == "production":
         yield ok("payments", "live mode")

@@ -25,6 +25,7 @@ class JoinCode(Struct, frozen=True, array_like=True):
     """The contents of a join code. `host` and `port` are the address at which the gateway serves users.
 
     The gateway's TLS certificate is issued for the server name `name`. `root` is the certificate (DER) to verify it.
+    An empty one stands for the authorities that the system trusts.
     """
 
     node_id: str

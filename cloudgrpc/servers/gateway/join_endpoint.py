@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 from typing import TYPE_CHECKING
+from urllib.parse import urlsplit
 
 from cloudgrpc.actions.nodes.joining import JoinEndpoint, Joining
 from cloudgrpc.errors import AuthorityMissing
+from cloudgrpc.network import rpc
 from cloudgrpc.trust.credentials import FOLDER, Credentials
 from cloudgrpc.trust.gateway_credentials import EVERYWHERE, authority_of, public_certificate, reached_at
 from cloudgrpc.trust.identity import THE_GATEWAY
@@ -23,6 +25,9 @@ def build_joining(config: Config, database: Database, secret: AnySecret) -> Join
         credentials = Credentials.open(config.data_folder / FOLDER, THE_GATEWAY)
         if credentials is None:
             raise AuthorityMissing
+        if _is_behind_public_proxy(config):
+            place = urlsplit(config.web.public_url)
+            return JoinEndpoint(place.hostname or "", place.port or 443, place.hostname or "", b"")
         root, name = public_certificate(config, credentials)
         return JoinEndpoint(reached_at(config, credentials), config.gateway.port, name, root)
 
@@ -35,3 +40,9 @@ def build_joining(config: Config, database: Database, secret: AnySecret) -> Join
         cluster_place=(host if config.cluster.listen and host not in EVERYWHERE else "", port),
         tries_per_hour=config.limits.join_tries_per_hour,
     )
+
+
+def _is_behind_public_proxy(config: Config) -> bool:
+    """Return whether other machines reach the port for nodes, but the main port only through the proxy."""
+    is_hidden = rpc.is_loopback(config.gateway.host) and not rpc.is_loopback(config.cluster_place[0])
+    return is_hidden and config.gateway.behind_proxy and config.web.public_url.startswith("https:")

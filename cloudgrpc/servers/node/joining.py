@@ -135,7 +135,7 @@ async def _request_certificate(code: JoinCode, request: pb.JoinRequest) -> pb.Jo
     from cryptography.hazmat.primitives.serialization import Encoding
 
     try:
-        root = x509.load_der_x509_certificate(code.root).public_bytes(Encoding.PEM)
+        root = x509.load_der_x509_certificate(code.root).public_bytes(Encoding.PEM) if code.root else b""
     except ValueError as error:
         raise JoinCodeUnreadable(reason="the certificate in it is damaged") from error
     tls, address = rpc.Tls(b"", b"", root), rpc.address(code.host, code.port)

@@ -1,0 +1,149 @@
+"""Set up the gateway behind Caddy, and say what to do next."""
+
+from __future__ import annotations
+
+import json
+import re
+from pathlib import Path
+from string import Template
+from typing import TYPE_CHECKING, Any
+from urllib.parse import urlsplit
+
+from cloudgrpc.doctor.checks_public import fault_of_page
+from cloudgrpc.errors import SetupFailed
+from cloudgrpc.setup import interview, machine, recovery, settings_file
+from cloudgrpc.setup.service_user import HOME, RECORDS, USER
+from cloudgrpc.setup.settings_file import SettingsFile
+from cloudgrpc.terminal import terminal
+from cloudgrpc.trust import secrets_backup
+
+if TYPE_CHECKING:
+    import argparse
+
+    from cloudgrpc.config import Config
+
+GATEWAY = "cloudgrpc-gateway.service"
+CADDYFILE, SITE = Path("/etc/caddy/Caddyfile"), Path("/etc/caddy/cloudgrpc.caddy")
+DOTENV, KIT = HOME / ".env", HOME / secrets_backup.KIT
+LETS_ENCRYPT = "https://acme-v02.api.letsencrypt.org/directory"
+PACKAGES = {"caddy": "caddy", "ffmpeg": "ffmpeg", "heif-convert": "libheif-examples"}  # the last two for previews
+START_S, CERTIFICATE_S = 120, 120
+
+
+def set_up(args: argparse.Namespace) -> None:
+    settings = _settings(args)
+    config, site = settings.load(), _site(settings.load(), args.acme_url)
+    plan = machine.Plan()
+    plan.packages(PACKAGES)
+    plan.program()
+    if config.database.host == interview.LOCAL_SOCKET and not (RECORDS / "postgresql").exists():
+        plan.packages({"pg_ctlcluster": "postgresql"})
+        plan.add(f"create the role and the database {USER} in PostgreSQL", _create_database)
+    plan.file(settings_file.PATH, settings.text, is_private=True, details=settings.changes())
+    plan.file(DOTENV, settings.dotenv, is_private=True)
+    plan.unit(GATEWAY)
+    proxy = machine.Plan()
+    proxy.file(SITE, site)
+    if str(SITE) not in machine.read(CADDYFILE):
+        proxy.add(f"import it in {CADDYFILE}", _import_site)
+    first = [] if (RECORDS / GATEWAY).exists() else ["create what is missing of secrets and authority"]
+    later = [*first, *(["restore the newest backup from the nodes"] if args.recover else [])]
+    if not plan.confirm(args, [*later, *(words for words, _ in proxy.steps)]):
+        return
+    plan.apply()
+    if args.recover:
+        recovery.restore_secrets(args.recover)
+    machine.own("certs", "init", "--name", _domain(config), "--yes")
+    machine.start(GATEWAY, settings_file.PATH, DOTENV, machine.UNITS / GATEWAY)
+    if not machine.wait_for("the gateway", recovery.status, START_S):
+        raise SetupFailed(reason="the gateway does not answer; read why with: journalctl -u cloudgrpc-gateway")
+    if args.recover:
+        recovery.restore_drive()  # before the page opens: the first customer would make the gateway not empty
+    _renew_kit(is_recovered=bool(args.recover) and not settings.changes())
+    proxy.apply()
+    machine.start("caddy.service", SITE, CADDYFILE, again="reload-or-restart")
+    is_open = machine.wait_for("the certificate", lambda: not fault_of_page(config), CERTIFICATE_S)
+    _conclude(config)
+    if not is_open:
+        advice = "check that the name points here and that ports 80 and 443 are open, and read: journalctl -u caddy"
+        raise SetupFailed(reason=f"{fault_of_page(config)}; {advice}")
+
+
+def _settings(args: argparse.Namespace) -> SettingsFile:
+    interview.check_ports()
+    kit = secrets_backup.read(args.recover) if args.recover else {}
+    text, dotenv = (machine.read(path) or kit.get(path.name, b"").decode() for path in (settings_file.PATH, DOTENV))
+    settings = SettingsFile(text, dotenv)
+    settings.put_typed(args.set)
+    settings.put_missing("gateway", behind_proxy=True)
+    settings.put_missing("cluster", listen=f"0.0.0.0:{settings.load([]).gateway.port + 1}")
+    settings.put_missing("http", port=9090)
+    is_asking = terminal.can_ask() and not args.yes and not (args.recover and text)
+    interview.Interview(args, settings, is_asking=is_asking).run()
+    return settings
+
+
+def _domain(config: Config) -> str:
+    return urlsplit(config.web.public_url).hostname or ""
+
+
+def _site(config: Config, acme_url: str | None) -> str:
+    earlier = re.search(r"(?m)^\s*ca (\S+)$", machine.read(SITE))
+    acme_url = acme_url or (earlier[1] if earlier else LETS_ENCRYPT)
+    if not re.fullmatch(r"(?a)https://[\w.:/-]+", acme_url):
+        raise SetupFailed(reason="--acme-url must be an address that begins with https://")
+    return Template(machine.read(machine.FILES / SITE.name)).substitute(
+        domain=_domain(config),
+        email=config.alerts.emails[0],
+        acme_url=acme_url,
+        grpc_port=config.gateway.port,
+        http_port=config.http.port,
+        web_port=config.web.port,
+    )
+
+
+def _import_site() -> None:
+    machine.write(CADDYFILE, f"{machine.read(CADDYFILE)}\nimport {SITE}\n".encode())
+
+
+def _create_database() -> None:
+    """The role needs no password, because PostgreSQL knows the user at its socket."""
+    machine.run("systemctl", "enable", "postgresql.service")
+    machine.run("systemctl", "start", "postgresql.service")
+    as_postgres: dict[str, Any] = {"user": "postgres", "group": "postgres", "cwd": "/"}
+    machine.wait_for("PostgreSQL", lambda: not machine.attempt("pg_isready", **as_postgres).returncode, START_S)
+    for query, create in (
+        ("SELECT rolname FROM pg_roles", ["createuser"]),
+        ("SELECT datname FROM pg_database", ["createdb", "-O", USER, "-E", "UTF8", "-l", "C", "-T", "template0"]),
+    ):
+        if USER not in machine.run("psql", "-Atc", query, **as_postgres).split():
+            machine.run(*create, USER, **as_postgres)
+    machine.write(RECORDS / "postgresql", b"")
+
+
+def _renew_kit(*, is_recovered: bool) -> None:
+    """Write a new kit if the settings have changed since the last one."""
+    digest, record = machine.digest(settings_file.PATH, DOTENV), RECORDS / KIT.name
+    if machine.read(record) != digest and not is_recovered:
+        KIT.unlink(missing_ok=True)
+        machine.own("secrets", "backup", str(KIT))
+    machine.write(record, digest.encode())
+
+
+def _conclude(config: Config) -> None:
+    url, domain = config.web.public_url, _domain(config)
+    print(f"\nThe drive:     {url}")
+    print(f"Your console:  {url}/admin   with the key in {HOME / config.data.folder / 'secrets/admin.key'}")
+    print(f"Open these TCP ports in the firewall:  80, 443, and {config.cluster_place[1]} for nodes")
+    if config.campay.mode:
+        print(f"Give Campay this webhook:  {url}/webhooks/campay")
+    if KIT.exists():
+        print("\nWithout the recovery kit, a lost server is a lost drive. Whoever has it can read everything.")
+        print(f"Move it to a safe place:  scp root@{domain}:{KIT} .   and then here:  rm {KIT}")
+    taken = {node["node_id"] for node in json.loads(machine.own("admin", "--nodes", "--json"))}
+    node_id = next(name for number in range(1, len(taken) + 2) if (name := f"node{number}") not in taken)
+    if len(taken) < config.cluster.replication_factor:
+        code = machine.own("certs", "invite", node_id).strip()
+        print("\nFiles are kept on nodes. Within 15 minutes, run this on a machine with a disk:")
+        print(f"  echo {code} | sudo cloudgrpc setup node --join - --yes")
+    print("For each further node, get a code with:  cloudgrpc certs invite NAME   and run there:  cloudgrpc setup node")

@@ -1,0 +1,54 @@
+"""Define the flags of `cloudgrpc setup`, without importing its steps."""
+
+from __future__ import annotations
+
+import argparse
+from pathlib import Path
+
+
+def add_setup(roles: argparse._SubParsersAction[argparse.ArgumentParser], _common: argparse.ArgumentParser) -> None:
+    setup = roles.add_parser(
+        "setup",
+        help="set up a drive or a storage node on this Debian or Ubuntu machine",
+        description="""Set up a drive on this Debian or Ubuntu server, as root: user, settings,
+secrets, services, and a trusted certificate. It asks for what no flag gives,
+tries each answer, and shows what it will change. Running it again changes only
+what differs, and never replaces a secret.
+""",
+        epilog="""examples:
+  cloudgrpc setup
+  cloudgrpc setup node --folder /mnt/disk
+  cloudgrpc setup --recover recovery.kit
+""",
+        formatter_class=argparse.RawDescriptionHelpFormatter,
+    )
+    setup.add_argument("part", nargs="?", choices=["node"], help="set up a storage node instead")
+    setup.add_argument("--yes", action="store_true", help="ask nothing")
+    setup.add_argument("--dry-run", action="store_true", help="try the answers and show the changes, but make none")
+    setup.add_argument(
+        "--set", action="append", default=[], metavar="SECTION.KEY=VALUE", help="any other setting; may be repeated"
+    )
+    drive = setup.add_argument_group("a drive")
+    drive.add_argument("--domain", metavar="HOST", help="host name that points to this server")
+    drive.add_argument("--name", metavar="TEXT", help="name of the drive on its pages and mails")
+    drive.add_argument("--email", metavar="ADDRESS", help="your address, for alerts")
+    drive.add_argument("--mail-server", metavar="HOST:PORT", help="SMTP server, such as smtp.gmail.com:465")
+    drive.add_argument("--mail-user", metavar="USER", help="user on that server; empty for a relay")
+    drive.add_argument("--mail-password-file", metavar="FILE", type=Path, help="file with the password of that user")
+    drive.add_argument("--mail-sender", metavar="ADDRESS", help="sender of the mails (default: the user)")
+    drive.add_argument("--campay-user", metavar="USER", help="user name of your live app at Campay, to sell storage")
+    drive.add_argument("--campay-password-file", metavar="FILE", type=Path, help="file with the app's password")
+    drive.add_argument("--campay-webhook-key-file", metavar="FILE", type=Path, help="file with the app's webhook key")
+    drive.add_argument("--postgres", metavar="local|URL", help="install PostgreSQL here, or use the one at this URL")
+    drive.add_argument(
+        "--acme-url", metavar="URL", help="directory of the certificate authority (default: Let's Encrypt)"
+    )
+    drive.add_argument("--recover", metavar="KIT", type=Path, help="bring a lost drive back from its kit and its nodes")
+    node = setup.add_argument_group("a node")
+    node.add_argument(
+        "--join", metavar="-|FILE", help="the code of cloudgrpc certs invite: from standard input or FILE"
+    )
+    node.add_argument("--folder", metavar="DIR", type=Path, help="disk for the chunks (default: the system's)")
+    node.add_argument(
+        "--capacity", metavar="GB", type=float, help="most storage to use (default: 90%% of what is free)"
+    )

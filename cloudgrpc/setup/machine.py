@@ -1,0 +1,203 @@
+"""Change this machine: packages, the user, the program, files and services. Every step can be repeated."""
+
+from __future__ import annotations
+
+import filecmp
+import hashlib
+import os
+import pwd
+import shutil
+import subprocess
+import sys
+import time
+from dataclasses import dataclass, field
+from functools import partial
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, TypeVar
+
+from cloudgrpc import __version__
+from cloudgrpc.errors import SetupFailed
+from cloudgrpc.setup.service_user import HOME, PROGRAM, RECORDS, USER, process_options
+from cloudgrpc.terminal import render, terminal
+from cloudgrpc.trust import private_files
+
+if TYPE_CHECKING:
+    import argparse
+    from collections.abc import Callable, Mapping, Sequence
+
+T = TypeVar("T")
+
+FILES = Path(__file__).with_name("files")
+UNITS = Path("/etc/systemd/system")
+ON_PATH = Path("/usr/local/bin/cloudgrpc")
+HIDDEN = (Path("/home"), Path("/root"), Path("/tmp"), Path("/var/tmp"))  # noqa: S108 - the units hide these
+INSTALL = "python3 -m venv /opt/cloudgrpc && /opt/cloudgrpc/bin/pip install ."
+
+
+def check() -> None:
+    """Check that `setup` can work here. Raises: SetupFailed."""
+    if not (shutil.which("systemctl") and shutil.which("apt-get")):
+        raise SetupFailed(reason="it needs Debian or Ubuntu with systemd; the manual's Deployment has other ways")
+    if os.geteuid():
+        raise SetupFailed(reason="it needs root; put sudo before the command")
+    if not RECORDS.is_dir() and ((HOME / "config.toml").exists() or (HOME / "cloudgrpc-data").exists()):
+        raise SetupFailed(reason=f"{HOME} was set up by hand, and is left as it is")
+    places = [] if getattr(sys, "frozen", False) else [Path(sys.executable), Path(__file__), _own_file()]
+    if any(place.resolve().is_relative_to(folder) for place in places for folder in HIDDEN) or (
+        places and _own_file().name != PROGRAM.name
+    ):
+        raise SetupFailed(
+            reason=f"a service cannot run this copy of the program; in a clone, install it with: {INSTALL}"
+        )
+
+
+@dataclass
+class Plan:
+    """The changes that the machine needs, each with its description."""
+
+    steps: list[tuple[str, Callable[[], object]]] = field(default_factory=list)
+
+    def add(self, words: str, step: Callable[[], object]) -> None:
+        self.steps.append((words, step))
+
+    def file(self, path: Path, content: str, *, is_private: bool = False, details: Sequence[str] = ()) -> None:
+        """Write a file unless it has this content. A private one belongs to the services' user."""
+        if read(path) != content:
+            words = "\n    ".join([f"write {path}", *details])
+            self.add(words, partial(write, path, content.encode(), is_private=is_private))
+
+    def unit(self, name: str) -> None:
+        self.file(UNITS / name, (FILES / name).read_text(encoding="utf-8"))
+
+    def packages(self, by_program: Mapping[str, str]) -> None:
+        if names := [package for program, package in by_program.items() if not shutil.which(program)]:
+            self.add(f"install the packages {', '.join(names)}", partial(_install, names))
+
+    def program(self) -> None:
+        """Add the services' user, and put this program where the units expect it."""
+        if not (RECORDS.is_dir() and HOME.is_dir() and _has_user() and HOME.owner() == USER):
+            self.add(f"create the user {USER} with {HOME}", _create_user)
+        if not (PROGRAM.exists() and filecmp.cmp(PROGRAM, _own_file(), shallow=False)):
+            self.add(f"install this program as {PROGRAM}", _place_program)
+        if not os.path.lexists(ON_PATH):
+            self.add(f"link {ON_PATH} to it", partial(ON_PATH.symlink_to, PROGRAM))
+
+    def confirm(self, args: argparse.Namespace, later: Sequence[str] = ()) -> bool:
+        """Show the changes, and return whether to make them. `later`: those that the caller makes itself."""
+        lines = [*(words for words, _ in self.steps), *later]
+        print("\nThis will:" if lines else "\nNo file needs a change.")
+        for line in "".join(f"  {words}\n" for words in lines).splitlines():
+            print(render.printable(line))
+        return not args.dry_run and (args.yes or not lines or terminal.confirm_change("Go on?"))
+
+    def apply(self) -> None:
+        for _, step in self.steps:
+            step()
+
+
+def read(path: Path) -> str:
+    """Return a file's text, or "" if it does not exist."""
+    return path.read_text(encoding="utf-8") if path.exists() else ""
+
+
+def write(path: Path, content: bytes, *, is_private: bool = False) -> None:
+    """Replace a file at once, with its final owner and mode."""
+    path.parent.mkdir(mode=0o755, parents=True, exist_ok=True)
+    private_files.write(aside := path.with_name(f".{path.name}.new"), content)
+    with os.fdopen(os.open(aside, os.O_RDONLY | os.O_NOFOLLOW)) as file:  # the services' user can swap names in HOME
+        if is_private:
+            os.fchown(file.fileno(), *pwd.getpwnam(USER)[2:4])
+        else:
+            os.fchmod(file.fileno(), 0o644)
+    private_files.rename(aside, path)
+
+
+def start(service: str, *inputs: Path, again: str = "restart") -> None:
+    """Start a service now and at every boot. Restart it if the program or its `inputs` changed since its last start."""
+    facts, record = f"{__version__} {PROGRAM.stat().st_mtime_ns} {digest(*inputs)}", RECORDS / service
+    is_current = read(record) == facts
+    if not is_current:
+        run("systemctl", "daemon-reload")
+    run("systemctl", "enable", service)
+    run("systemctl", "start" if is_current else again, service)
+    write(record, facts.encode())
+
+
+def digest(*paths: Path) -> str:
+    return hashlib.sha256("\0".join(map(read, paths)).encode()).hexdigest()
+
+
+def run(*words: str, **options: Any) -> str:
+    """Run a command, and return its output. Raises: SetupFailed."""
+    done = attempt(*words, **options)
+    if done.returncode:
+        raise SetupFailed(
+            reason=f"`{' '.join(words)}` failed: {(done.stderr or done.stdout).strip()[-1000:].rstrip('.')}"
+        )
+    return done.stdout
+
+
+def attempt(*words: str, **options: Any) -> subprocess.CompletedProcess[str]:
+    return subprocess.run(words, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False, **options)  # noqa: S603
+
+
+def own(*words: str) -> str:
+    """Do as `run` for a command of this program, as the services' user."""
+    return run(str(PROGRAM), *words, **process_options())
+
+
+def ask_own(*words: str) -> str:
+    """Do as `own`, but return the output whatever the exit code is."""
+    return attempt(str(PROGRAM), *words, **process_options()).stdout
+
+
+def wait_for(what: str, look: Callable[[], T], patience_s: float) -> T:
+    """Return the first result of `look` that is true, or the last one when the time is over."""
+    deadline = time.monotonic() + patience_s
+    if not (found := look()):
+        print(f"Waiting for {what} …", flush=True)
+    while not found and time.monotonic() < deadline:
+        time.sleep(1)
+        found = look()
+    return found
+
+
+def _own_file() -> Path:
+    return Path(sys.executable if getattr(sys, "frozen", False) else sys.argv[0]).resolve()
+
+
+def _has_user() -> bool:
+    return any(account.pw_name == USER for account in pwd.getpwall())
+
+
+def _create_user() -> None:
+    if not _has_user():
+        run("useradd", "--system", "--user-group", "--home-dir", str(HOME), "--shell", "/usr/sbin/nologin", USER)
+    HOME.mkdir(mode=0o700, exist_ok=True)
+    shutil.chown(HOME, USER, USER)
+    RECORDS.mkdir(parents=True, exist_ok=True)
+
+
+def _install(names: Sequence[str]) -> None:
+    print(f"Installing {', '.join(names)} …", flush=True)
+    environment = {**os.environ, "DEBIAN_FRONTEND": "noninteractive"}
+    run("apt-get", "update", env=environment)
+    patience = "DPkg::Lock::Timeout=300"  # a new server is often still updating itself
+    run("apt-get", "-o", patience, "install", "--yes", "--no-install-recommends", *names, env=environment)
+
+
+def _place_program() -> None:
+    """Copy an executable, and link to a program that pip installed."""
+    source, aside = _own_file(), PROGRAM.with_name(".cloudgrpc.new")
+    PROGRAM.parent.mkdir(parents=True, exist_ok=True)
+    aside.unlink(missing_ok=True)
+    if not getattr(sys, "frozen", False):
+        aside.symlink_to(source)
+    elif FILES.resolve().is_relative_to(source.parent / "_internal"):  # built as a folder
+        copy = PROGRAM.parents[1] / f"release-{time.time_ns()}"  # a running service still needs the earlier one
+        shutil.copytree(source.parent, copy, symlinks=True)
+        aside.symlink_to(copy / source.name)
+    else:
+        shutil.copyfile(source, aside)
+        aside.chmod(0o755)
+    aside.replace(PROGRAM)

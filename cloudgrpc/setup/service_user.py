@@ -1,0 +1,45 @@
+"""Say where `setup` puts things, and run the program as the user of its services."""
+
+from __future__ import annotations
+
+import os
+import sys
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+if TYPE_CHECKING:
+    import argparse
+    from collections.abc import Sequence
+
+USER = "cloudgrpc"
+HOME = Path("/var/lib/cloudgrpc")
+PROGRAM = Path("/opt/cloudgrpc/bin/cloudgrpc")
+RECORDS = Path("/etc/cloudgrpc/setup")  # exists on a machine that `setup` manages
+OPERATORS_ROLES = frozenset({"admin", "certs", "secrets", "doctor"})
+PASSED_ON = ("PATH", "LANG", "LC_ALL", "TERM", "COLORTERM", "NO_COLOR", "TZ")
+
+
+def process_options() -> dict[str, Any]:
+    """Return the arguments with which `subprocess` starts a program as the services do."""
+    return {"user": USER, "group": USER, "extra_groups": [], "cwd": HOME, "env": _environment(), "umask": 0o077}
+
+
+def take_over(args: argparse.Namespace, argv: Sequence[str]) -> None:
+    """Replace this process by one of that user, if root gives an operator's command on a machine of `setup`."""
+    is_elsewhere = args.config or args.data_dir or vars(args).get("gateway") or os.environ.get("CLOUDGRPC_CONFIG")
+    if is_elsewhere or os.geteuid() or not RECORDS.is_dir() or not PROGRAM.exists():
+        return
+    import pwd
+
+    if sys.stderr.isatty():
+        print(f"As the user {USER}, in {HOME}:", file=sys.stderr, flush=True)
+    account = pwd.getpwnam(USER)
+    os.chdir(HOME)
+    os.setgroups([])
+    os.setgid(account.pw_gid)
+    os.setuid(account.pw_uid)
+    os.execve(PROGRAM, [str(PROGRAM), *argv], _environment())  # noqa: S606 - our own program
+
+
+def _environment() -> dict[str, str]:
+    return {"HOME": str(HOME), **{name: os.environ[name] for name in PASSED_ON if name in os.environ}}

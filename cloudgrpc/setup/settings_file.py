@@ -1,0 +1,105 @@
+"""Change single settings in the text of a config.toml, and keep all else that an operator wrote."""
+
+from __future__ import annotations
+
+import json
+import re
+import tempfile
+import tomllib
+from contextlib import suppress
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from cloudgrpc import config
+from cloudgrpc.about import settings as defaults
+from cloudgrpc.errors import SettingsWrong, UsageWrong
+from cloudgrpc.setup.service_user import HOME
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+PATH = HOME / "config.toml"
+HIDDEN = {*config.SECRET_KEYS, ("alerts", "webhook_url"), ("alerts", "ping_url")}
+
+
+class SettingsFile:
+    """`text`: "" begins with the explained defaults. `dotenv`: the text of the .env beside it."""
+
+    def __init__(self, text: str, dotenv: str = "") -> None:
+        self.text = text or defaults.FILE.read_text(encoding="utf-8")
+        self.dotenv = dotenv
+        self._before = _values(self.text)
+
+    def has(self, section: str, key: str) -> bool:
+        return (section, key) in _values(self.text)
+
+    def put(self, section: str, **values: object) -> None:
+        """Set keys of a section. Raises: SettingsWrong if the file spells one in a way that this cannot change."""
+        for key, value in values.items():
+            wanted = _values(self.text) | {(section, key): value}
+            if wanted != _values(self.text):
+                text = _with_line(self.text, section, key, f"{key} = {_written(value)}")
+                with suppress(SettingsWrong):
+                    if _values(text) == wanted:
+                        self.text = text
+                        continue
+                raise SettingsWrong(faults=f"{PATH}: [{section}] {key}: change it there yourself")
+
+    def put_missing(self, section: str, **values: object) -> None:
+        self.put(section, **{key: value for key, value in values.items() if not self.has(section, key)})
+
+    def put_typed(self, assignments: Iterable[str]) -> None:
+        """Set what --set gives. Numbers, booleans and lists are JSON. Raises: UsageWrong, SettingsWrong."""
+        for assignment in assignments:
+            if not (parts := re.fullmatch(r"([a-z]+)\.([a-z_]+)=(.*)", assignment)):
+                raise UsageWrong(reason="--set needs SECTION.KEY=VALUE, such as drive.new_account_mb=500")
+            section, key, value = parts.groups()
+            if not isinstance(getattr(getattr(config.Config(), section, None), key, ""), str):
+                with suppress(ValueError):
+                    value = json.loads(value)
+            self.put(section, **{key: value})
+
+    def load(self, tolerated: list[str] | None = None) -> config.Config:
+        """Return the settings as the services will read them. `tolerated`: as in `config.load`."""
+        with tempfile.TemporaryDirectory() as name:
+            folder = Path(name)
+            (folder / PATH.name).write_bytes(self.text.encode())
+            (folder / ".env").write_text(self.dotenv, encoding="utf-8")
+            try:
+                return config.load(None, {}, None, folder, tolerated)
+            except SettingsWrong as error:
+                raise SettingsWrong.told(str(error).replace(name, str(HOME))) from None
+
+    def changes(self) -> list[str]:
+        """Return a line for each changed setting, without secrets."""
+        return [
+            f"[{key[0]}] {key[1]} = {'(hidden)' if key in HIDDEN else json.dumps(value, ensure_ascii=False)}"
+            for key, value in _values(self.text).items()
+            if self._before.get(key) != value
+        ]
+
+
+def _written(value: object) -> str:
+    return json.dumps(value, ensure_ascii=False).replace("\x7f", "\\u007f")  # the one letter that TOML escapes too
+
+
+def _values(text: str) -> dict[config.Key, object]:
+    try:
+        tables = tomllib.loads(text)
+    except ValueError as error:
+        raise SettingsWrong(faults=f"{PATH}: {error}") from error
+    return {
+        (name, key): value for name, table in tables.items() if isinstance(table, dict) for key, value in table.items()
+    }
+
+
+def _with_line(text: str, section: str, key: str, line: str) -> str:
+    """Put the line in the place of the key's own line, or else of its commented default, or else below the heading."""
+    heading = re.search(rf"(?m)^\[{section}\].*$", text)
+    if heading is None:
+        return f"{text}\n[{section}]\n{line}\n"
+    following = re.compile(r"(?m)^\[\w+\]|\Z").search(text, heading.end())
+    for pattern in (rf"(?m)^[ \t]*{key}[ \t]*=.*$", rf"(?m)^# {key} = .*[^\[\n]$"):
+        if old := re.compile(pattern).search(text, heading.end(), following.start() if following else len(text)):
+            return text[: old.start()] + line + text[old.end() :]
+    return f"{text[: heading.end()]}\n{line}{text[heading.end() :]}"

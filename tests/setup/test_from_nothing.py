@@ -1,0 +1,203 @@
+"""Go from empty machines in network namespaces to an open drive, lose its server, and recover it."""
+
+from __future__ import annotations
+
+import json
+import re
+import time
+from contextlib import ExitStack, closing
+
+import pexpect
+import pytest
+
+from support.faults.namespaces import Internet
+from support.installed import installed
+from support.manual import PAGES, blocks
+from support.servers.machines import Machine
+from support.servers.smtp import PASSWORD, USER, Certificate, MailServer
+
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
+
+DOMAIN, OPERATOR = "drive.example.org", "operator@example.org"
+ACME = "--acme-url https://acme.example.org:14000/dir"
+BUNDLE, KIT = "/etc/ssl/certs/ca-certificates.crt", "/var/lib/cloudgrpc/recovery.kit"
+QUICK = "--set alerts.delay_s=4 --set upkeep.round_s=1 --set cluster.heartbeat_s=2 --set cluster.offline_after_s=12"
+PEBBLE = {
+    "listenAddress": "0.0.0.0:14000",
+    "managementListenAddress": "0.0.0.0:15000",
+    "certificate": "/srv/cert.pem",
+    "privateKey": "/srv/key.pem",
+    "httpPort": 80,
+    "tlsPort": 443,
+}
+
+
+class World:
+    """A certificate authority on the customer's machine, a mail server beside the drive, and names for them."""
+
+    def __init__(self, stack, folder):
+        for program in ("caddy", "pebble", "curl", "setpriv", "ffmpeg", "heif-convert"):
+            installed(program)
+        self._stack, self._machines = stack, []
+        self.internet = stack.enter_context(Internet())
+        self.outside, self.rented = self.internet.host(), self.internet.host()
+        self.certificate = certificate = Certificate.make(
+            folder, "IP:127.0.0.1,DNS:acme.example.org,DNS:drive.example.org"
+        )
+        self.mail = MailServer(certificate, "starttls")
+        self.rented.inside.call(self.mail.__enter__)
+        stack.callback(self.mail.__exit__)
+        self._trusted = certificate.file.read_text()
+        self.customer = customer = self.machine(self.outside)
+        customer.sh("cat > cert.pem", self._trusted)
+        customer.sh("cat > key.pem", certificate.key.read_text())
+        customer.sh("cat > pebble.json", json.dumps({"pebble": PEBBLE}))
+        customer.sh(
+            "PEBBLE_VA_NOSLEEP=1 PEBBLE_WFE_NONCEREJECT=0 setsid -f pebble -config pebble.json >/run/acme.log 2>&1"
+        )
+        root = customer.sh("curl -fs --retry 20 --retry-connrefused https://acme.example.org:15000/roots/0")
+        customer.sh(f"cat >> {BUNDLE}", root)
+        self._trusted += root
+
+    def machine(self, host):
+        machine = self._stack.enter_context(closing(Machine(host)))
+        machine.sh(f"cat > {BUNDLE}", self._trusted)
+        self._machines.append(machine)
+        self.publish_names()
+        return machine
+
+    def burn(self, server):
+        server.close()
+        self._machines.remove(server)
+        self.rented.change_address()
+
+    def publish_names(self):
+        names = f"127.0.0.1 localhost\n{self.outside.address} acme.example.org\n{self.rented.address} {DOMAIN}\n"
+        for machine in self._machines:
+            machine.sh("cat > /etc/hosts", names)
+
+    def news(self, part):
+        """Return the mails whose part with this title names the second node."""
+        texts = [mail.part("plain").replace("\r", "") for mail in self.mail.received]
+        return [text for text in texts if re.search(rf"{part}:(\n- .*)*\n- node2 is offline", text)]
+
+
+@pytest.fixture
+def world(tmp_path):
+    with ExitStack() as stack:
+        yield World(stack, tmp_path)
+
+
+def wait(server, predicate, seconds=120):
+    deadline = time.monotonic() + seconds
+    while not predicate():
+        assert time.monotonic() < deadline, server.logs()
+        time.sleep(0.2)
+
+
+def answer_questions(world, server):
+    """Set the drive up as a person does, with two mistakes. Return what the screen shows at the end."""
+    words = [*server.prefix, "/opt/venv/cloudgrpc", "setup", *ACME.split(), *QUICK.split()]
+    with closing(pexpect.spawn(words[0], words[1:], encoding="utf-8", timeout=300, dimensions=(50, 400))) as screen:
+        for question, answer in [
+            ("Host name of the drive", "typo.example.org"),
+            ("has no address yet", f"https://{DOMAIN}/"),
+            ("Name of the drive", 'Le "Grenier" à Kribi'),
+            ("Your e-mail address", OPERATOR),
+            ("Mail server", f"127.0.0.1:{world.mail.port}"),
+            ("User on", USER),
+            ("Password", "wrong"),
+            ("no mail could be sent: signing in", ""),
+            ("User on", ""),
+            ("Password", PASSWORD),
+            ("Campay", ""),
+            ("PostgreSQL", ""),
+            (r"password = \(hidden\).*Go on", "y"),
+        ]:
+            screen.expect(question)
+            screen.sendline(answer)
+        screen.expect(pexpect.EOF)
+    assert screen.exitstatus == 0, screen.before + server.logs()
+    return screen.before
+
+
+def test_a_drive_is_set_up_tells_of_a_dead_node_and_outlives_its_server(world):
+    server, customer = world.machine(world.rented), world.customer
+    ending = answer_questions(world, server)
+    print(ending)
+    assert world.mail.received[0].recipients == [OPERATOR]
+
+    boxes = [world.machine(world.internet.host()), world.machine(world.internet.host())]
+    print(boxes[0].sh(re.search(r"echo join1-.*--yes", ending)[0]))
+    code = server.sh("cloudgrpc certs invite node2 2>/dev/null")
+    print(boxes[1].sh("mkdir disk; sudo cloudgrpc setup node --yes --folder /srv/disk --capacity 5", code))
+    assert "No problems found" in boxes[1].sh("cloudgrpc doctor")
+
+    server.sh("cloudgrpc admin user add alice@example.org Alice --yes")
+    key = server.sh("cloudgrpc admin access-key add alice@example.org phone 2>/dev/null").strip()
+    curl, shell = f"curl -fsS --retry 5 -u alice@example.org:{key}", f"CLOUDGRPC_KEY={key} sudo cloudgrpc shell --tls"
+    customer.sh(f"head -c 9000000 /dev/urandom > photo; {curl} -T photo https://{DOMAIN}/dav/photo")
+    customer.sh(f"{shell} --gateway {DOMAIN}:443 download photo by-grpc; cmp photo by-grpc")
+    assert f"https://{DOMAIN}/files" in customer.sh(f"curl -sI http://{DOMAIN}/files")
+    assert "cloudgrpc_" not in customer.sh(f"curl -s https://{DOMAIN}/metrics")
+    assert boxes[1].sh("find disk -size +1M")
+
+    before = server.sh("cat /run/starts; sha256sum /var/lib/cloudgrpc/cloudgrpc-data/*/*.key")
+    assert "No file needs a change" in server.sh("cloudgrpc setup --yes")
+    assert server.sh("cat /run/starts; sha256sum /var/lib/cloudgrpc/cloudgrpc-data/*/*.key") == before
+    kit = server.sh(f"base64 {KIT}; rm {KIT}")
+
+    boxes[1].sh("systemctl kill cloudgrpc-node@node2.service")
+    wait(server, lambda: world.news("New"))
+    boxes[1].sh("systemctl start cloudgrpc-node@node2.service")
+    wait(server, lambda: world.news("Over"))
+    server.sh("cloudgrpc admin backups --now")
+    assert (len(world.news("New")), len(world.news("Over"))) == (1, 1)
+    checks = json.loads(server.sh("cloudgrpc doctor --production --json", exit_code=1))["checks"]
+    assert [one["check"] for one in checks if one["standing"] == "wrong"] == ["spare space"]  # for a third node
+    assert [one["standing"] for one in checks if one["check"] == "backup"] == ["ok"]
+
+    started = [box.sh("cat /run/starts") for box in boxes]
+    world.burn(server)
+    server = world.machine(world.rented)
+    print(server.sh(f"base64 -d > kit; sudo cloudgrpc setup --recover kit --yes {ACME}", kit))
+    customer.sh(f"{curl} -o again https://{DOMAIN}/dav/photo; cmp photo again")
+    customer.sh(f"{curl} -T photo https://{DOMAIN}/dav/second")
+    assert [box.sh("cat /run/starts") for box in boxes] == started
+    server.sh("cloudgrpc admin check")
+
+
+def test_flags_set_up_postgresql_and_a_wrong_answer_changes_nothing(world):
+    installed("pg_ctlcluster")
+    server = world.machine(world.rented)
+    mail = f"--mail-server 127.0.0.1:{world.mail.port} --mail-user {USER} --mail-password-file password"
+    command = f"sudo cloudgrpc setup --yes --domain {DOMAIN} --email {OPERATOR} {mail} {ACME}"
+    assert "no mail could be sent" in server.sh(f"echo wrong > password; {command}", exit_code=15)
+    server.sh("cat > password", PASSWORD)
+    assert "127.0.0.1" in server.sh(f"{command} --postgres postgresql://a@127.0.0.1:1/b", exit_code=15)
+    assert "create the user" in server.sh(f"{command} --dry-run")
+    server.sh("test ! -e /var/lib/cloudgrpc; test ! -e /etc/cloudgrpc")
+
+    assert PASSWORD not in server.sh(f"{command} --postgres local")
+    assert "PostgreSQL" in server.sh("cloudgrpc admin --status")
+    server.sh("sed -i 's/^# trash_days.*/trash_days = 7  # mine/' /var/lib/cloudgrpc/config.toml")
+    server.sh("cloudgrpc setup --yes --name Grenier; grep 'trash_days = 7  # mine' /var/lib/cloudgrpc/config.toml")
+    assert "Grenier" in server.sh("cloudgrpc admin site")
+
+
+def test_the_manuals_way_by_hand_works_as_written(world):
+    for program in ("nginx", "pg_ctlcluster", "envsubst"):
+        installed(program)
+    server, page = world.machine(world.rented), PAGES["docs/running/deployment.md"]
+    first, settings, last = (block for _, block in blocks(page.split("\n## By hand\n")[1].split("\n## ")[0]))
+    server.sh("mkdir -p /etc/cloudgrpc/tls; cat > /etc/cloudgrpc/tls/fullchain.pem", world.certificate.file.read_text())
+    server.sh("cat > /etc/cloudgrpc/tls/privkey.pem", world.certificate.key.read_text())
+    server.sh("mkdir -p /opt/cloudgrpc/bin; cp /opt/venv/cloudgrpc /opt/cloudgrpc/bin")  # nothing can be downloaded
+    server.sh("cd /opt/source\n" + re.sub(r"(?m)^(apt-get|python3 -m venv) .*", "", first))
+    server.sh("cat > /var/lib/cloudgrpc/config.toml", settings)
+    server.sh(last)
+
+    assert "<html" in world.customer.sh(f"curl -fsS --retry 7 https://{DOMAIN}/")
+    assert "by hand" in server.sh("sudo cloudgrpc setup --yes", exit_code=15)
+    code = server.sh("cd /var/lib/cloudgrpc; runuser -u cloudgrpc -- /opt/venv/cloudgrpc certs invite box 2>/dev/null")
+    assert "box runs" in world.customer.sh("sudo cloudgrpc setup node --yes", code)

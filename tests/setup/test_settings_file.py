@@ -1,0 +1,35 @@
+"""Test how `setup` changes a config.toml."""
+
+from __future__ import annotations
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from cloudgrpc.errors import SettingsWrong
+from cloudgrpc.setup.settings_file import SettingsFile
+
+pytestmark = pytest.mark.quick
+
+
+@given(st.text(min_size=1))
+def test_any_password_is_read_back_as_typed_and_never_shown(password):
+    settings = SettingsFile('[mail]\nuser = "a@example.org"  # mine\n\n[campay]\npassword = "other"\n')
+    settings.put("mail", password=password)
+    assert (settings.load().mail.password, settings.load().campay.password) == (password, "other")
+    assert "# mine" in settings.text
+    assert settings.changes() == ["[mail] password = (hidden)"]
+
+
+def test_a_setting_takes_the_place_of_its_explained_default():
+    settings = SettingsFile("")
+    settings.put_typed(["drive.trash_days=7", "site.name=2026", "site.text=Bonjour à tous"])
+    assert "permanently deleted.\ntrash_days = 7\n" in settings.text
+    assert (settings.load().site.name, settings.load().site.text) == ("2026", "Bonjour à tous")
+
+
+def test_a_list_over_several_lines_is_refused_and_not_damaged():
+    settings = SettingsFile(text := '[alerts]\nemails = [\n  "a@example.org",\n]\n')
+    with pytest.raises(SettingsWrong, match="change it there yourself"):
+        settings.put("alerts", emails=["b@example.org"])
+    assert settings.text == text

@@ -1,0 +1,77 @@
+"""Give a host of an `Internet` a Debian system of its own: its own processes, users, /etc, /opt and /var/lib.
+
+The program is installed there as pip would, in /opt/venv. Closing a machine kills its processes and loses its files.
+"""
+
+from __future__ import annotations
+
+import shlex
+import subprocess
+import sys
+import sysconfig
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from support.installed import installed
+
+if TYPE_CHECKING:
+    from support.faults.namespaces import Host
+
+ROOT = Path(__file__).resolve().parents[3]
+PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+PYTHON = f"/opt/python/{Path(sys.executable).resolve().relative_to(Path(sys.base_prefix).resolve())}"
+SYSTEM = f"""
+mount -t tmpfs tmpfs /run; mount -t tmpfs tmpfs /dev/shm
+for folder in /etc /opt /usr/local /var/lib /var/log /srv; do
+    mkdir -p /run/upper$folder /run/work$folder
+    mount -t overlay overlay -o lowerdir=$folder,upperdir=/run/upper$folder,workdir=/run/work$folder $folder
+done
+mkdir -p /opt/python /opt/source /opt/packages /opt/venv
+mount --bind {shlex.quote(sys.base_prefix)} /opt/python
+mount --bind {shlex.quote(str(ROOT))} /opt/source
+mount --bind {shlex.quote(sysconfig.get_path("purelib"))} /opt/packages
+rm -f /etc/resolv.conf; echo nameserver 127.0.0.1 > /etc/resolv.conf
+echo /opt/python/lib > /etc/ld.so.conf.d/python.conf; ldconfig
+cat /proc/sys/kernel/random/uuid > /run/boot_id; mount --bind /run/boot_id /proc/sys/kernel/random/boot_id
+echo made; cat; exit
+"""
+LAUNCHER = f"""#!{PYTHON}
+import os, sys
+sys.path[:0] = ["/opt/source", "/opt/packages"]
+os.environ.update(PYTHONPATH="/opt/source:/opt/packages", PYTHONSAFEPATH="1")
+from cloudgrpc.cli import main
+main()
+"""
+
+
+class Machine:
+    def __init__(self, host: Host) -> None:
+        self.host = host
+        unshare = [installed("unshare"), "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"]
+        command = [*host.inside.prefix, *unshare, "sh", "-ec", SYSTEM]
+        self._holder = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, env={"PATH": PATH})
+        assert self._holder.stdout.readline(), "the machine's file systems could not be mounted"
+        spaces = f"/proc/{self._holder.pid}/ns"
+        self.prefix = [*host.inside.prefix, f"--mount={spaces}/mnt", f"--pid={spaces}/pid_for_children"]
+        self.prefix += ["env", "-i", f"PATH={PATH}", "HOME=/run", "LANG=C.UTF-8"]
+        systemctl = f"#!{PYTHON} -IS\n{Path(__file__).with_name('systemctl.py').read_text()}"
+        self.sh("cat > /usr/local/sbin/systemctl; chmod 755 /usr/local/sbin/systemctl", systemctl)
+        self.sh("cat > /opt/venv/cloudgrpc; chmod 755 /opt/venv/cloudgrpc; rm -f /usr/local/bin/cloudgrpc", LAUNCHER)
+
+    def sh(self, script: str, text: str = "", exit_code: int = 0) -> str:
+        """Run shell commands as root in /srv, and return all that they print."""
+        command = [*self.prefix, "sh", "-ec", f'cd /srv; sudo() {{ PATH=$PATH:/opt/venv "$@"; }}; {script}']
+        done = subprocess.run(
+            command, input=text, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False
+        )
+        assert done.returncode == exit_code, (
+            f"{script}\n{done.stdout}\n{self.logs() if 'tail -n' not in script else ''}"
+        )
+        return done.stdout
+
+    def logs(self) -> str:
+        return self.sh("tail -n 25 /run/*.log | cut -c 1-300")
+
+    def close(self) -> None:
+        if self._holder.returncode is None:
+            self._holder.communicate()

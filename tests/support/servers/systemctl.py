@@ -1,0 +1,75 @@
+"""Stand in for systemctl where no systemd runs: start a unit's command as its user, in its folder.
+
+It knows none of the units' confinement. It notes every start in /run/starts.
+"""
+
+import os
+import pwd
+import re
+import shlex
+import signal
+import subprocess
+import sys
+import time
+from pathlib import Path
+
+
+def read_unit(name):
+    template, instance = re.sub(r"@.+\.", "@.", name), name.partition("@")[2].rpartition(".")[0]
+    file = next(path for top in ("/etc", "/lib") if (path := Path(top, "systemd/system", template)).exists())
+    return dict(re.findall(r"(?m)^(\w+)=(.*)", file.read_text().replace("%i", instance)))
+
+
+def running(name):
+    record = Path("/run", f"{name}.pid")
+    status = Path("/proc", record.read_text(), "status") if record.exists() else record
+    return int(record.read_text()) if status.exists() and "zombie" not in status.read_text() else 0
+
+
+def stop(name):
+    if pid := running(name):
+        os.kill(pid, signal.SIGTERM)
+    while running(name):
+        time.sleep(0.05)
+
+
+def start(name):
+    if running(name):
+        return
+    unit = read_unit(name)
+    user = pwd.getpwnam(unit["User"])
+    values = {"HOME": user.pw_dir, "PATH": os.environ["PATH"]}
+    if "EnvironmentFile" in unit:
+        values |= dict(re.findall(r"(?m)^(\w+)=(.*)", Path(unit["EnvironmentFile"]).read_text()))
+    command = re.sub(r"\$\{?(\w+)\}?", lambda found: values.get(found[1], ""), unit["ExecStart"])
+    ambient = ["--inh-caps=+net_bind_service", "--ambient-caps=+net_bind_service"] * ("AmbientCapabilities" in unit)
+    as_user = ["setpriv", f"--reuid={user.pw_uid}", f"--regid={user.pw_gid}", "--clear-groups", *ambient]
+    with Path("/run", f"{name}.log").open("a") as log:
+        process = subprocess.Popen(
+            [*as_user, *shlex.split(command)],
+            cwd=unit.get("WorkingDirectory", "/"),
+            env=values,
+            stdin=subprocess.DEVNULL,
+            stdout=log,
+            stderr=log,
+            umask=int(unit.get("UMask", "022"), 8),
+            start_new_session=True,
+        )
+    Path("/run", f"{name}.pid").write_text(str(process.pid))
+    with Path("/run/starts").open("a") as starts:
+        print(name, file=starts)
+
+
+if __name__ == "__main__":
+    verb, name = sys.argv[1].replace("enable", "start" if "--now" in sys.argv else ""), sys.argv[-1]
+    name = f"{name.removesuffix('.service')}.service"
+    if name in {"postgresql.service", "nginx.service"}:
+        if verb:
+            subprocess.run([f"/etc/init.d/{name.removesuffix('.service')}", verb], check=True)
+    elif verb == "kill":
+        os.kill(running(name), signal.SIGKILL)
+    else:
+        if verb in {"stop", "restart", "reload-or-restart"}:
+            stop(name)
+        if verb in {"start", "restart", "reload-or-restart"}:
+            start(name)
