@@ -102,12 +102,9 @@ class Bucket:
 def _client(url: str, settings: Store) -> ObjectStore:
     _check_settings(url, settings)
     options = _provider_options(url, settings)
-    try:
-        from obstore.exceptions import BaseError
-        from obstore.store import from_url
-    except ImportError as error:
-        reason = "the package obstore is missing; install CloudGrpc by pip with the extra [store]"
-        raise StoreUnusable(url=url, reason=reason) from error
+    from obstore.exceptions import BaseError
+    from obstore.store import from_url
+
     if settings.credentials == "settings":
         # obstore mixes these into any configuration, so a stray one could send the chunks to another server.
         for name in [name for name in os.environ if name.startswith(PROVIDER_VARIABLES)]:

@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 5d53a2c6592b938d459227c9739d9d19a667662d8c0b7b704d4ace57febe77c2
+# sha256 of the proto: b8b27b5ccd303d8c3eabd0ef994cdd7de05ad44d8c2f0fd33259ff97b56c0210

@@ -7672,6 +7672,7 @@ class RestoreMetadataRequest(_message.Message):
     ADMIN_KEY_FIELD_NUMBER: _builtins.int
     DATA_FIELD_NUMBER: _builtins.int
     IS_LATER_FIELD_NUMBER: _builtins.int
+    NODE_BACKUP_FIELD_NUMBER: _builtins.int
     admin_key: _builtins.str
     """only in the first message"""
     data: _builtins.bytes
@@ -7679,20 +7680,108 @@ class RestoreMetadataRequest(_message.Message):
     """Only in the first message. Restore nothing, but end what has ended in this backup, which is later than the restored
     one. The drive must still be read-only.
     """
+    node_backup: _builtins.str
+    """only in the first message, instead of data: the name of a backup on the nodes"""
     def __init__(
         self,
         *,
         admin_key: _builtins.str = ...,
         data: _builtins.bytes = ...,
         is_later: _builtins.bool = ...,
+        node_backup: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key", "data", b"data", "is_later", b"is_later"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key", "data", b"data", "is_later", b"is_later", "node_backup", b"node_backup"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___RestoreMetadataRequest: _TypeAlias = RestoreMetadataRequest  # noqa: Y015
+
+@_typing.final
+class ListNodeBackupsRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    ADMIN_KEY_FIELD_NUMBER: _builtins.int
+    MAKE_FIRST_FIELD_NUMBER: _builtins.int
+    admin_key: _builtins.str
+    make_first: _builtins.bool
+    """make a new backup first"""
+    def __init__(
+        self,
+        *,
+        admin_key: _builtins.str = ...,
+        make_first: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key", "make_first", b"make_first"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ListNodeBackupsRequest: _TypeAlias = ListNodeBackupsRequest  # noqa: Y015
+
+@_typing.final
+class NodeBackupInfo(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    NAME_FIELD_NUMBER: _builtins.int
+    MADE_AT_FIELD_NUMBER: _builtins.int
+    SIZE_BYTES_FIELD_NUMBER: _builtins.int
+    NODE_IDS_FIELD_NUMBER: _builtins.int
+    name: _builtins.str
+    made_at: _builtins.str
+    size_bytes: _builtins.int
+    @_builtins.property
+    def node_ids(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    def __init__(
+        self,
+        *,
+        name: _builtins.str = ...,
+        made_at: _builtins.str = ...,
+        size_bytes: _builtins.int = ...,
+        node_ids: _abc.Iterable[_builtins.str] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["made_at", b"made_at", "name", b"name", "node_ids", b"node_ids", "size_bytes", b"size_bytes"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___NodeBackupInfo: _TypeAlias = NodeBackupInfo  # noqa: Y015
+
+@_typing.final
+class ListNodeBackupsResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    BACKUPS_FIELD_NUMBER: _builtins.int
+    NODES_MISSING_FIELD_NUMBER: _builtins.int
+    UNREADABLE_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    unreadable: _builtins.int
+    """later backups that no key of this gateway opens"""
+    @_builtins.property
+    def backups(self) -> _containers.RepeatedCompositeFieldContainer[Global___NodeBackupInfo]: ...
+    @_builtins.property
+    def nodes_missing(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """nodes that the newest backup knows, and that did not answer"""
+
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+        backups: _abc.Iterable[Global___NodeBackupInfo] | None = ...,
+        nodes_missing: _abc.Iterable[_builtins.str] | None = ...,
+        unreadable: _builtins.int = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["backups", b"backups", "nodes_missing", b"nodes_missing", "success", b"success", "unreadable", b"unreadable"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ListNodeBackupsResponse: _TypeAlias = ListNodeBackupsResponse  # noqa: Y015
 
 @_typing.final
 class RestoreMetadataResponse(_message.Message):
@@ -8771,6 +8860,8 @@ class SystemStatusResponse(_message.Message):
     CONCERNS_FIELD_NUMBER: _builtins.int
     DAY_FIELD_NUMBER: _builtins.int
     ENCRYPTS_FIELD_NUMBER: _builtins.int
+    BACKUP_MADE_AT_FIELD_NUMBER: _builtins.int
+    IS_BACKUP_ELSEWHERE_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     global_capacity_bytes: _builtins.int
     """of all nodes"""
@@ -8820,6 +8911,10 @@ class SystemStatusResponse(_message.Message):
     """its kind, and how the connection to it is protected"""
     encrypts: _builtins.bool
     """new data is encrypted immediately, and older data in the background"""
+    backup_made_at: _builtins.str
+    """of the newest backup on the nodes; "" if there is none"""
+    is_backup_elsewhere: _builtins.bool
+    """a node on another machine holds it"""
     @_builtins.property
     def chunks(self) -> Global___ChunkCounts: ...
     @_builtins.property
@@ -8883,10 +8978,12 @@ class SystemStatusResponse(_message.Message):
         concerns: _abc.Iterable[Global___Concern] | None = ...,
         day: _abc.Iterable[Global___TrafficSpan] | None = ...,
         encrypts: _builtins.bool = ...,
+        backup_made_at: _builtins.str = ...,
+        is_backup_elsewhere: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["chunks", b"chunks", "disk", b"disk"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["asked_at", b"asked_at", "can_write", b"can_write", "chunks", b"chunks", "clock_finding", b"clock_finding", "clock_unconfirmed", b"clock_unconfirmed", "concerns", b"concerns", "database", b"database", "day", b"day", "disabled_users", b"disabled_users", "disk", b"disk", "down_bytes_s", b"down_bytes_s", "encrypts", b"encrypts", "global_allocated_bytes", b"global_allocated_bytes", "global_capacity_bytes", b"global_capacity_bytes", "global_used_bytes", b"global_used_bytes", "last_event_id", b"last_event_id", "mode", b"mode", "online_nodes", b"online_nodes", "payments_attention", b"payments_attention", "payments_today", b"payments_today", "promisable_bytes", b"promisable_bytes", "promised_bytes", b"promised_bytes", "revenue_today_xaf", b"revenue_today_xaf", "sessions", b"sessions", "speeds", b"speeds", "started_at", b"started_at", "success", b"success", "system_health", b"system_health", "total_chunks", b"total_chunks", "total_files", b"total_files", "total_nodes", b"total_nodes", "total_users", b"total_users", "up_bytes_s", b"up_bytes_s", "uploads", b"uploads", "version", b"version", "warnings", b"warnings"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["asked_at", b"asked_at", "backup_made_at", b"backup_made_at", "can_write", b"can_write", "chunks", b"chunks", "clock_finding", b"clock_finding", "clock_unconfirmed", b"clock_unconfirmed", "concerns", b"concerns", "database", b"database", "day", b"day", "disabled_users", b"disabled_users", "disk", b"disk", "down_bytes_s", b"down_bytes_s", "encrypts", b"encrypts", "global_allocated_bytes", b"global_allocated_bytes", "global_capacity_bytes", b"global_capacity_bytes", "global_used_bytes", b"global_used_bytes", "is_backup_elsewhere", b"is_backup_elsewhere", "last_event_id", b"last_event_id", "mode", b"mode", "online_nodes", b"online_nodes", "payments_attention", b"payments_attention", "payments_today", b"payments_today", "promisable_bytes", b"promisable_bytes", "promised_bytes", b"promised_bytes", "revenue_today_xaf", b"revenue_today_xaf", "sessions", b"sessions", "speeds", b"speeds", "started_at", b"started_at", "success", b"success", "system_health", b"system_health", "total_chunks", b"total_chunks", "total_files", b"total_files", "total_nodes", b"total_nodes", "total_users", b"total_users", "up_bytes_s", b"up_bytes_s", "uploads", b"uploads", "version", b"version", "warnings", b"warnings"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

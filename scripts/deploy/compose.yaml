@@ -19,7 +19,7 @@ x-program: &program
 
 x-node: &node
   <<: *program
-  networks: [inner]
+  networks: [inner, stores]
   secrets: [cluster.key]
   environment:
     CLOUDGRPC_CLUSTER_ALLOW_PLAINTEXT: "true"
@@ -92,6 +92,7 @@ services:
 networks:
   outer: {}
   inner: {internal: true}
+  stores: {}  # lets a node with --store reach its object store
 
 secrets:
   cluster.key: {file: ./secrets/cluster.key}

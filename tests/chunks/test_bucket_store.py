@@ -221,8 +221,6 @@ def test_bad_settings_are_refused_without_a_request(s3: S3Server, start: Any, mo
             with pytest.raises(errors.StoreUnusable, match="malformed"):
                 start(url=f"{scheme}://drive/a")
         monkeypatch.setitem(sys.modules, "obstore.store", None)  # without credentials it must never run
-        with pytest.raises(errors.StoreUnusable, match="obstore is missing"):
-            start()
         for key, value in [("secret", ""), ("key_id", ""), ("key_id", "a\nb"), ("region", "a b"), ("endpoint", HOST)]:
             with pytest.raises(errors.StoreUnusable, match=key):
                 start(**{key: value})

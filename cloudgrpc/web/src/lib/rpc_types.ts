@@ -1078,6 +1078,8 @@ export interface SystemStatusResponse {
   concerns?: Concern[];
   day?: TrafficSpan[];
   encrypts?: boolean;
+  backupMadeAt?: string;
+  isBackupElsewhere?: boolean;
 }
 
 export interface ChunkCounts {
@@ -1625,9 +1627,28 @@ export interface BackupMetadataResponse {
   data?: string;
 }
 
+export interface ListNodeBackupsRequest {
+  makeFirst?: boolean;
+}
+
+export interface ListNodeBackupsResponse {
+  success?: boolean;
+  backups?: NodeBackupInfo[];
+  nodesMissing?: string[];
+  unreadable?: number;
+}
+
+export interface NodeBackupInfo {
+  name?: string;
+  madeAt?: string;
+  sizeBytes?: string;
+  nodeIds?: string[];
+}
+
 export interface RestoreMetadataRequest {
   data?: string;
   isLater?: boolean;
+  nodeBackup?: string;
 }
 
 export interface RestoreMetadataResponse {
@@ -1976,6 +1997,7 @@ export interface AdminCalls {
   ConfirmClock: [ConfirmClockRequest, ConfirmClockResponse];
   CheckCluster: [CheckClusterRequest, CheckClusterResponse];
   BackupMetadata: [BackupMetadataRequest, BackupMetadataResponse];
+  ListNodeBackups: [ListNodeBackupsRequest, ListNodeBackupsResponse];
   RestoreMetadata: [RestoreMetadataRequest, RestoreMetadataResponse];
   ReconcileCluster: [ReconcileClusterRequest, ReconcileClusterResponse];
   ReviewRestoredAccess: [ReviewRestoredAccessRequest, ReviewRestoredAccessResponse];
