@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from peewee import BigIntegerField, BooleanField, ForeignKeyField, TextField
+from peewee import BigIntegerField, BooleanField, CompositeKey, ForeignKeyField, TextField
 
 from cloudgrpc.meta.models import Account, Table
 
@@ -29,3 +29,21 @@ class AccessKey(Table):
     class Meta:
         table_name = "access_key"
         indexes = ((("account", "name"), True),)
+
+
+class DeletingKey(Table):
+    """A key that has lately moved entries of a drive to the trash. The row outlives the key."""
+
+    account_id: str
+    account = ForeignKeyField(Account, on_delete="CASCADE", index=False)  # the owner of the drive
+    key_id = TextField()
+    device = TextField()  # the key's name, or the address of its holder if that is somebody else
+    began_at = BigIntegerField(null=True)  # the first deletion that is not counted yet
+    check_at = BigIntegerField()  # when upkeep counts
+    since_at = BigIntegerField(null=True)  # the first deletion of which the owner was told; null if of none
+    entry_count = BigIntegerField(default=0)  # this and the next: what was in the trash of those at the last count
+    size_bytes = BigIntegerField(default=0)
+
+    class Meta:
+        table_name = "deleting_key"
+        primary_key = CompositeKey("account", "key_id")

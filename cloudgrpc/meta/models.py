@@ -222,6 +222,7 @@ class Entry(Table):
     trashed_at = BigIntegerField(null=True)  # set only for the deleted entry itself, not for its contents
     trashed_from_id = TextField(null=True)  # the folder that it was deleted from, which may no longer exist
     trashed_path = TextField(default="")  # path of that folder at the time of deletion
+    trashed_by = TextField(default="")  # the access key that last moved it to the trash; "" for a session
     purged_at = BigIntegerField(null=True)  # when it was permanently deleted; not set for its contents
     modified_ns = BigIntegerField(null=True)  # this and mode are as in Version, but set only for folders
     mode = IntegerField(null=True)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from cloudgrpc.meta.favourite_models import Favourite
-from cloudgrpc.meta.key_models import AccessKey
+from cloudgrpc.meta.key_models import AccessKey, DeletingKey
 from cloudgrpc.meta.link_models import Link, LinkDownload, Notice
 from cloudgrpc.meta.media_models import Media
 from cloudgrpc.meta.models import (
@@ -61,6 +61,7 @@ TABLES: list[type[Table]] = [
     Proof,
     Session,
     AccessKey,
+    DeletingKey,
     Entry,
     EntryChange,
     Version,

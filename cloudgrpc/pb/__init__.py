@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: b8b27b5ccd303d8c3eabd0ef994cdd7de05ad44d8c2f0fd33259ff97b56c0210
+# sha256 of the proto: 00b620efef4c4e19b340009c2bae9e97e616bb3d41ca0e3ad9f2fcc8675f07d0

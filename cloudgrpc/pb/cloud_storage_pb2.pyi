@@ -3018,17 +3018,21 @@ class RestoreSinceRequest(_message.Message):
 
     SESSION_TOKEN_FIELD_NUMBER: _builtins.int
     SINCE_FIELD_NUMBER: _builtins.int
+    KEY_ID_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     since: _builtins.str
+    key_id: _builtins.str
+    """only what this access key deleted; "" for all"""
     def __init__(
         self,
         *,
         session_token: _builtins.str = ...,
         since: _builtins.str = ...,
+        key_id: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["session_token", b"session_token", "since", b"since"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["key_id", b"key_id", "session_token", b"session_token", "since", b"since"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -4482,6 +4486,7 @@ class StorageInfoResponse(_message.Message):
     USAGE_PERCENTAGE_FIELD_NUMBER: _builtins.int
     AUTO_FREE_FIELD_NUMBER: _builtins.int
     FREEABLE_BYTES_FIELD_NUMBER: _builtins.int
+    MASS_DELETIONS_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     allocated_bytes: _builtins.int
     used_bytes: _builtins.int
@@ -4490,6 +4495,10 @@ class StorageInfoResponse(_message.Message):
     auto_free: _builtins.bool
     freeable_bytes: _builtins.int
     """the part of used_bytes that auto_free can give to an upload; 0 while it is off"""
+    @_builtins.property
+    def mass_deletions(self) -> _containers.RepeatedCompositeFieldContainer[Global___MassDeletion]:
+        """not for access keys"""
+
     def __init__(
         self,
         *,
@@ -4500,14 +4509,50 @@ class StorageInfoResponse(_message.Message):
         usage_percentage: _builtins.float = ...,
         auto_free: _builtins.bool = ...,
         freeable_bytes: _builtins.int = ...,
+        mass_deletions: _abc.Iterable[Global___MassDeletion] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["allocated_bytes", b"allocated_bytes", "auto_free", b"auto_free", "available_bytes", b"available_bytes", "freeable_bytes", b"freeable_bytes", "success", b"success", "usage_percentage", b"usage_percentage", "used_bytes", b"used_bytes"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["allocated_bytes", b"allocated_bytes", "auto_free", b"auto_free", "available_bytes", b"available_bytes", "freeable_bytes", b"freeable_bytes", "mass_deletions", b"mass_deletions", "success", b"success", "usage_percentage", b"usage_percentage", "used_bytes", b"used_bytes"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___StorageInfoResponse: _TypeAlias = StorageInfoResponse  # noqa: Y015
+
+@_typing.final
+class MassDeletion(_message.Message):
+    """A device has moved a large part of the drive to the trash. RestoreSince with key_id and since brings it back."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    KEY_ID_FIELD_NUMBER: _builtins.int
+    DEVICE_FIELD_NUMBER: _builtins.int
+    SINCE_FIELD_NUMBER: _builtins.int
+    ENTRIES_FIELD_NUMBER: _builtins.int
+    TOTAL_BYTES_FIELD_NUMBER: _builtins.int
+    key_id: _builtins.str
+    device: _builtins.str
+    """the name of its key, or the address of the person with whom the files are shared"""
+    since: _builtins.str
+    entries: _builtins.int
+    """files and folders, with their contents"""
+    total_bytes: _builtins.int
+    def __init__(
+        self,
+        *,
+        key_id: _builtins.str = ...,
+        device: _builtins.str = ...,
+        since: _builtins.str = ...,
+        entries: _builtins.int = ...,
+        total_bytes: _builtins.int = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["device", b"device", "entries", b"entries", "key_id", b"key_id", "since", b"since", "total_bytes", b"total_bytes"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___MassDeletion: _TypeAlias = MassDeletion  # noqa: Y015
 
 @_typing.final
 class SetAutoFreeRequest(_message.Message):

@@ -5,7 +5,10 @@ from __future__ import annotations
 import pytest
 from playwright.sync_api import expect
 
-from support.clients.file_transfers import limit_quota, versions_of
+from support.clients.dav_client import Dav
+from support.clients.file_transfers import limit_quota, someone, versions_of
+from support.cluster import UNHURRIED
+from support.program import free_port
 from trash.test_retention import discard, save, trash
 
 pytestmark = pytest.mark.slow
@@ -28,6 +31,27 @@ def test_a_person_restores_all_since_a_moment(visit, user, look):
     tab.page.get_by_role("dialog").locator("[type=submit]").click()
     tab.sees("Nothing is in the trash.")
     assert user.names() == ["a.txt", "b.txt"]
+
+
+def test_one_button_brings_back_what_a_device_has_deleted(visit, make_cluster):
+    cluster = make_cluster(nodes=1, web_port=free_port(), **UNHURRIED)
+    user = someone(cluster)
+    device, folder = Dav(user), user.mkdir("Photos")
+    for number in range(12):
+        user.upload(f"{number}.txt", bytes(1000), folder=folder)
+    discard(user, "by hand.txt", 1)
+    device("DELETE", "/Photos", 204)
+    cluster.change("UPDATE deleting_key SET check_at = 0")
+    cluster.wait(lambda: f"{device.key_name}: 13 files and folders" in cluster.gateway.out.read_text(), what="the mail")
+    hiding, tab = visit(user, "/", "desktop", "en"), visit(user, "/", "phone", "fr")
+    expect(tab.page.locator(".note")).to_contain_text("13 fichiers et dossiers")
+    tab.is_accessible()
+    hiding.press("It was intended")
+    expect(hiding.page.locator(".note")).to_have_count(0)
+    tab.press("Bring them back")
+    expect(tab.page.locator(".note")).to_have_count(0)
+    expect(tab.page.get_by_role("row").filter(has_text="Photos")).to_contain_text("12")  # its size, in kB
+    assert (len(user.names(folder)), trash(user)) == (12, ["/by hand.txt"])
 
 
 @LOOKS

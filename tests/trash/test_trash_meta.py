@@ -101,14 +101,18 @@ def test_what_is_restored_is_where_it_was_with_its_versions_and_its_shares(
     file_id = database.put(alice, "file", 5, parent_id=inner)
     database.put(alice, "file", 6, parent_id=inner)
     database.run(sharing.share, alice, inner, bob.email, Terms("read", None))
-    before = [rows for name, rows in database.digest().items() if name in ("entry", "version", "extent", "share")]
+
+    def stored() -> list[object]:
+        database.sql("UPDATE entry SET stamp = 0")  # stamps never return
+        return [rows for name, rows in database.digest().items() if name in ("entry", "version", "extent", "share")]
+
+    before = stored()
     database.run(changes.trash, alice, inner)
     with pytest.raises(Missing):
         database.read(files.find_file, bob, file_id)
     assert database.read(sharing.with_me, bob, None, 10)[0] == []
     assert restore(database, alice, inner) == "/folder/inner"
-    after = [rows for name, rows in database.digest().items() if name in ("entry", "version", "extent", "share")]
-    assert after == before
+    assert stored() == before
     assert database.read(files.find_file, bob, file_id).size_bytes == 6
     assert database.events("entry.restored") == 1
 

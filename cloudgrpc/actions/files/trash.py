@@ -10,7 +10,7 @@ from cloudgrpc.actions.files.files import limits_of
 from cloudgrpc.actions.page_tokens import read_token, write_token
 from cloudgrpc.core.files import paths
 from cloudgrpc.core.paging import check_page_size
-from cloudgrpc.meta.files import purging, trash
+from cloudgrpc.meta.files import mass_deletions, purging, trash
 
 if TYPE_CHECKING:
     from cloudgrpc.config import Drive
@@ -54,12 +54,12 @@ class Trash:
             paths.check_name(place.name, "new_name")
         return await self._db.run(trash.restore, person, entry_id, place, self._limits)
 
-    async def restore_since(self, person: Person, since: int) -> Restored:
-        """Restore everything that was deleted at the moment `since` or later, in batches."""
+    async def restore_since(self, person: Person, since: int, key_id: str = "") -> Restored:
+        """Restore everything that was deleted at the moment `since` or later, in batches. See `trash.page`."""
         total, after = trash.Restored(), None
         while True:
             restored, after = await self._db.run(
-                trash.restore_since, person, since, after, RESTORED_AT_ONCE, self._limits
+                trash.restore_since, person, since, after, RESTORED_AT_ONCE, self._limits, key_id=key_id
             )
             total += restored
             if after is None:
@@ -73,6 +73,11 @@ class Trash:
             entries += emptied.entries
             size += emptied.size_bytes
         return trash.Emptied(entries, size)
+
+    async def report_mass_deletions(self) -> None:
+        """Tell owners of devices that have deleted much. Upkeep calls this every round."""
+        while due := await self._db.read(mass_deletions.due):
+            await self._db.run(mass_deletions.check, *due)
 
     async def end_old(self) -> None:
         """Permanently delete entries that were in the trash for too long. Upkeep calls this every round."""

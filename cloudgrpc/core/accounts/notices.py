@@ -9,6 +9,7 @@ if TYPE_CHECKING:
 
 SHARED, RECEIVED = "shared", "received"
 INVITED, CREATED, MOVED, REMOVED = "invited", "created", "moved", "removed"
+MASS_DELETION = "mass_deletion"
 MAX_LINES = 50
 # Subject, last words and page of each kind. Nothing that people typed goes into a header.
 MAILS = {
@@ -24,6 +25,14 @@ MAILS = {
             "Ils viennent de vos liens publics. Vous pouvez désactiver ces e-mails pour chaque lien."
         ),
         "/shared?by=me",
+    ),
+    MASS_DELETION: (
+        "A device deleted many files / Un appareil a supprimé beaucoup de fichiers",
+        (
+            "They are in your trash. If you did not want this, open the page and press “Bring them back”.\n"
+            "Ils sont dans votre corbeille. Si ce n'était pas voulu, ouvrez la page et appuyez sur « Les récupérer »."
+        ),
+        "/",
     ),
     INVITED: (
         "Your invitation / Votre invitation",

@@ -43,7 +43,7 @@ from cloudgrpc.core.accounts import otp
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.webdav.locks import LONGEST_S
 from cloudgrpc.meta.files.share_names import RESERVED_US
-from cloudgrpc.meta.key_models import AccessKey
+from cloudgrpc.meta.key_models import AccessKey, DeletingKey
 from cloudgrpc.meta.link_models import Link, LinkDownload, Notice
 from cloudgrpc.meta.models import (
     DATABASE,
@@ -155,6 +155,9 @@ def _waits(spans: Spans) -> list[Limit]:
         Limit(Cluster.repair_asked_at),  # cancels repair_delay_s
         Limit(MailedCode.sent_at),  # uses up the mail budget
         Limit(Notice.due_at, DAY_US, ends=True),  # holds a mail back
+        Limit(DeletingKey.check_at, DAY_US, ends=True),  # this and the next two hold back the mail about a deletion
+        Limit(DeletingKey.began_at),
+        Limit(DeletingKey.since_at),
         Limit(LinkDownload.began_at),  # lets a visitor download for too long
         Limit(DavLock.until_at, LONGEST_S * 1_000_000),  # keeps a file locked
         Limit(OtpChallenge.expires_at, otp.VALID_US),  # this and the next three keep a code or token valid

@@ -11,7 +11,7 @@ from cloudgrpc.core.database.backup_format import FORMAT, Counts, Header, Headin
 from cloudgrpc.meta import schema
 from cloudgrpc.meta.db import is_postgres, lift_timeouts, now
 from cloudgrpc.meta.files.tree import below
-from cloudgrpc.meta.key_models import AccessKey
+from cloudgrpc.meta.key_models import AccessKey, DeletingKey
 from cloudgrpc.meta.link_models import Notice
 from cloudgrpc.meta.models import (
     DATABASE,
@@ -55,6 +55,7 @@ LEFT_OUT: frozenset[type[Table]] = frozenset(
         Proof,
         Session,
         AccessKey,
+        DeletingKey,
         Stray,
         Thumbnail,
         UploadPart,

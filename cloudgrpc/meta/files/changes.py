@@ -12,7 +12,7 @@ from cloudgrpc.errors import FolderCycle, FolderNotEmpty, Missing, NameTaken, Ot
 from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import item_counts, tree
+from cloudgrpc.meta.files import item_counts, mass_deletions, tree
 from cloudgrpc.meta.files.files import Folder
 from cloudgrpc.meta.models import Entry, Version, new_id
 from cloudgrpc.meta.photos import media
@@ -132,9 +132,14 @@ def trash(person: Person, entry_id: str, conditions: Removal = ANY) -> bool:
         return False
     check_removal(Entry.get_by_id(entry.entry_id), conditions)
     folder = tree.reach_folder(person, entry.parent_id or "")
-    Entry.update(parent=None, trashed_at=now(), trashed_from_id=entry.parent_id, trashed_path=folder.owner_path).where(
-        Entry.entry_id == entry.entry_id
-    ).execute()
+    Entry.update(
+        parent=None,
+        trashed_at=now(),
+        trashed_from_id=entry.parent_id,
+        trashed_path=folder.owner_path,
+        trashed_by=tree.key_id_of(person),
+    ).where(Entry.entry_id == entry.entry_id).execute()
+    mass_deletions.note(person, entry.owner_id)
     record(
         "entry.trashed",
         f"{entry.owner_path} was moved to the trash",

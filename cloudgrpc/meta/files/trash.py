@@ -23,7 +23,7 @@ from cloudgrpc.errors import (
 from cloudgrpc.meta.clock.confirmed import confirmed_now
 from cloudgrpc.meta.db import rows
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import changes, tree
+from cloudgrpc.meta.files import changes, mass_deletions, tree
 from cloudgrpc.meta.models import Entry, Version
 from cloudgrpc.meta.prepared import blank, prepared
 
@@ -70,10 +70,13 @@ class Restored:
         return Restored(self.entries + other.entries, self.displaced + other.displaced, self.failed + other.failed)
 
 
-def page(person: Person, after: tuple[int, str] | None, limit: int) -> tuple[list[Trashed], tuple[int, str] | None]:
+def page(
+    person: Person, after: tuple[int, str] | None, limit: int, key_id: str = ""
+) -> tuple[list[Trashed], tuple[int, str] | None]:
     """Return up to `limit` entries of the person's trash, the newest first, beginning after `after`.
 
     The second value is the `after` of the next page: the last entry's time of deletion and ID. It is None at the end.
+    `key_id`: only what this access key deleted.
     """
     _check_unconfined(person)
     query = (
@@ -81,6 +84,8 @@ def page(person: Person, after: tuple[int, str] | None, limit: int) -> tuple[lis
         .join(Version, JOIN.LEFT_OUTER, on=(Version.version_id == Entry.version_id))
         .where((Entry.account == person.account_id) & Entry.trashed_at.is_null(False))
     )
+    if key_id:
+        query = query.where(Entry.trashed_by == tree.sound(key_id))
     if after:
         moment, entry_id = after
         # `trashed_at <= moment` is redundant, but only with it can the database use an index.
@@ -127,14 +132,14 @@ def restore(person: Person, entry_id: str, place: RestoreTarget, limits: Limits)
 
 
 def restore_since(
-    person: Person, since: int, after: tuple[int, str] | None, limit: int, limits: Limits
+    person: Person, since: int, after: tuple[int, str] | None, limit: int, limits: Limits, *, key_id: str = ""
 ) -> tuple[Restored, tuple[int, str] | None]:
-    """Restore a page of the entries that were deleted at `since` or later. `after` is as in `page`.
+    """Restore a page of the entries that were deleted at `since` or later. `after` and `key_id` are as in `page`.
 
     The last deletion is undone first, so that a folder is back before the files that were deleted from it.
     """
     tree.lock([person.account_id])
-    listed, last = page(person, after, limit)
+    listed, last = page(person, after, limit, key_id)
     recent = [one for one in listed if one.trashed_at >= since]
     restored = displaced = 0
     for one in recent:
@@ -144,7 +149,10 @@ def restore_since(
             entry = Entry.get_by_id(one.entry_id)
             restored += 1
             displaced += (entry.parent_id, entry.name) != place
-    return Restored(restored, displaced, len(recent) - restored), last if recent == listed else None
+    following = last if recent == listed else None
+    if key_id and following is None:
+        mass_deletions.forget(person.account_id, tree.sound(key_id))
+    return Restored(restored, displaced, len(recent) - restored), following
 
 
 def last_trashed_at(person: Person) -> int:

@@ -39,6 +39,13 @@ STATEMENTS: list[str] = [
     "CREATE UNIQUE INDEX entry_by_number ON entry (entry_number) WHERE entry_number IS NOT NULL",
     "UPDATE cluster SET last_entry_number = 1 + (SELECT COUNT(*) FROM entry)",
     #
+    # A device that deletes a large part of a drive.
+    "ALTER TABLE entry ADD COLUMN trashed_by TEXT NOT NULL DEFAULT ''",
+    """CREATE TABLE deleting_key (
+        account_id TEXT NOT NULL REFERENCES account (account_id) ON DELETE CASCADE, key_id TEXT NOT NULL,
+        device TEXT NOT NULL, began_at BIGINT, check_at BIGINT NOT NULL, since_at BIGINT,
+        entry_count BIGINT NOT NULL, size_bytes BIGINT NOT NULL, PRIMARY KEY (account_id, key_id))""",
+    #
     # Uploads in parts.
     "ALTER TABLE upload ADD COLUMN next_slot INTEGER",
     "ALTER TABLE upload ADD COLUMN announced_bytes BIGINT NOT NULL DEFAULT 0",

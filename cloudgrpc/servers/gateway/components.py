@@ -275,6 +275,7 @@ def build_components(
         previews.replace_lost,
         own_account.tidy,
         trash.end_old,
+        trash.report_mass_deletions,
         versions.end_old,
         versions.drop_extra,
         trash.sweep,

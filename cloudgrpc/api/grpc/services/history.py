@@ -45,7 +45,7 @@ class HistoryService(HistoryServiceServicer):
 
     async def RestoreSince(self, request: pb.RestoreSinceRequest, _context: Context) -> pb.RestoreSinceResponse:
         caller = await self._accounts.writer(request.session_token)
-        done = await self._trash.restore_since(caller, micros_of(request.since, "since"))
+        done = await self._trash.restore_since(caller, micros_of(request.since, "since"), request.key_id)
         return pb.RestoreSinceResponse(
             success=True, restored=done.entries, displaced=done.displaced, failed=done.failed
         )

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
+from cloudgrpc.core.units import rfc3339
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import StorageServiceServicer
 
@@ -32,6 +33,16 @@ class StorageService(StorageServiceServicer):
             usage_percentage=100 * storage.used_bytes / max(1, storage.allocated_bytes),
             auto_free=storage.auto_free,
             freeable_bytes=storage.freeable_bytes,
+            mass_deletions=[
+                pb.MassDeletion(
+                    key_id=one.key_id,
+                    device=one.device,
+                    since=rfc3339(one.since_at),
+                    entries=one.entry_count,
+                    total_bytes=one.size_bytes,
+                )
+                for one in await self._files.mass_deletions(caller)
+            ],
         )
 
     async def SetAutoFree(self, request: pb.SetAutoFreeRequest, _context: Context) -> pb.SetAutoFreeResponse:

@@ -10,6 +10,7 @@ import { Brand } from "../ui/brand.tsx";
 import { Dialogs, Toasts } from "../ui/dialogs.tsx";
 import { submitted } from "../ui/forms.ts";
 import { LanguageSwitch } from "../ui/language_switch.tsx";
+import { lazyView } from "../ui/lazy.tsx";
 import { Link } from "../ui/link.tsx";
 import { Icon } from "../ui/parts.tsx";
 import { Closed, FullNote } from "../features/accounts/index.ts";
@@ -17,6 +18,8 @@ import { confirmedAt } from "../features/files/index.ts";
 import { CutOffNote, openAddMenu, Queue } from "../features/transfers/index.ts";
 import { currentRoute, ROUTES } from "./routes.tsx";
 import { t } from "./words.ts";
+
+const MassDeletions = lazyView<typeof import("./later.ts")>("MassDeletionPage");
 
 export function Frame({ children }: { children: ComponentChildren }): JSX.Element {
   const { place } = address.value;
@@ -184,6 +187,7 @@ function Notes(): JSX.Element {
         </Note>
       )}
       {isReadOnly.value && <Note icon="info">{t("The server is read-only for now. You can look and download.")}</Note>}
+      {!!storage.value?.massDeletions.length && <MassDeletions />}
       <CutOffNote />
       <FullNote />
     </div>

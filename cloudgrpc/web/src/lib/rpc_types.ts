@@ -605,6 +605,7 @@ export interface RestoreFileResponse {
 
 export interface RestoreSinceRequest {
   since?: string;
+  keyId?: string;
 }
 
 export interface RestoreSinceResponse {
@@ -828,6 +829,15 @@ export interface StorageInfoResponse {
   usagePercentage?: number;
   autoFree?: boolean;
   freeableBytes?: string;
+  massDeletions?: MassDeletion[];
+}
+
+export interface MassDeletion {
+  keyId?: string;
+  device?: string;
+  since?: string;
+  entries?: string;
+  totalBytes?: string;
 }
 
 export type StorageUsageRequest = object;

@@ -8,6 +8,7 @@ interface Storage {
   /** The used storage that does not yield to uploads. */
   keptBytes: number;
   autoFree: boolean;
+  massDeletions: NonNullable<Answers["StorageService/GetStorageInfo"]["massDeletions"]>;
 }
 
 interface Start {
@@ -55,6 +56,7 @@ export async function refreshStorage(): Promise<void> {
     quotaBytes: Number(info.allocatedBytes ?? 0),
     keptBytes: Number(info.usedBytes ?? 0) - Number(info.freeableBytes ?? 0),
     autoFree: !!info.autoFree,
+    massDeletions: info.massDeletions ?? [],
   };
 }
 

@@ -1,2 +1,3 @@
 /** Folders, what can be done with files, previews and the trash: what loads on demand. */
+export { MassDeletionPage } from "./trash/mass_deletion.tsx";
 export { TrashPage } from "./trash/trash.tsx";

@@ -17,9 +17,9 @@ export function RestoreSince(
   return <button type="button" class="button plain" onClick={open}>{t("Restore all since…")}</button>;
 }
 
-/** Without a moment, restore everything. */
-export async function restoreSince(since = new Date(0).toISOString()): Promise<void> {
-  const { restored = 0, displaced, failed } = await call("HistoryService/RestoreSince", { since });
+/** Without a moment, restore everything. `keyId`: only what this key deleted. */
+export async function restoreSince(since = new Date(0).toISOString(), keyId = ""): Promise<void> {
+  const { restored = 0, displaced, failed } = await call("HistoryService/RestoreSince", { since, keyId });
   const sentences = [
     restored || failed ? t("Restored: {n}.", { n: restored }) : t("Nothing was deleted since then."),
     displaced && t("With another name or folder: {n}.", { n: displaced }),

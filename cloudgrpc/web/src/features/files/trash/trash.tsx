@@ -6,7 +6,7 @@ import { errorText } from "../../../lib/errors.ts";
 import { daysBetween, daysLeft, size } from "../../../lib/format.ts";
 import { kindOf } from "../../../lib/kinds.ts";
 import { useLoaded } from "../../../lib/loading.ts";
-import { refreshStorage, serverNow } from "../../../lib/session.ts";
+import { refreshStorage, serverNow, storage } from "../../../lib/session.ts";
 import { Empty, Shown } from "../../../ui/answers.tsx";
 import { ask, toast } from "../../../ui/dialogs.tsx";
 import { useWork } from "../../../ui/forms.ts";
@@ -36,7 +36,7 @@ async function readTrash(): Promise<Trash> {
 }
 
 export function TrashPage(): JSX.Element {
-  const trash = useLoaded(readTrash);
+  const trash = useLoaded(readTrash, storage.value?.massDeletions.length);
   const work = useWork();
   const entries = trash.data?.entries ?? [];
   /** Do something, then show what is left. */

@@ -15,6 +15,10 @@ export const t = translator(outer, {
   "Delete {n} items permanently?": "Supprimer {n} éléments définitivement ?",
   "Deleted permanently: {n}.": "Supprimés définitivement : {n}.",
   "Restore all since…": "Tout restaurer depuis…",
+  "“{device}” moved {n} files and folders to the trash ({size}, {time}).":
+    "« {device} » a mis {n} fichiers et dossiers à la corbeille ({size}, {time}).",
+  "Bring them back": "Les récupérer",
+  "It was intended": "C’était voulu",
   "Restore what was deleted": "Restaurer ce qui a été supprimé",
   "Deleted since": "Supprimé depuis",
   "Everything returns to its folder. Nothing is overwritten: a name that is taken gets a number.":
