@@ -266,6 +266,7 @@ class Version(Table):
     # The data key that encrypts the chunks and the digest, wrapped with the owner's account key. "" if not encrypted.
     wrapped_key = TextField(default="")
     modified_ns = BigIntegerField(null=True)  # the time of change by the client's clock; null if it sent none
+    creation_s = BigIntegerField(null=True)  # when the file was created on the device of a sync app
     mode = IntegerField(null=True)  # permission bits, at most 0o777; null if unknown
     link_target = TextField(default="")  # equals the content of a symbolic link; "" for other files
     is_foreign = BooleanField(default=False)  # somebody else than the owner chose `mode` or `link_target`
@@ -533,7 +534,8 @@ class Upload(Table):
     credit_bytes = BigIntegerField(default=0)
     link_id = TextField(default="")  # of the public link through which a visitor sends it; the actor is then the owner
     key_id = TextField(default="")  # of the access key with which it was begun
-    modified_ns = BigIntegerField(null=True)  # the commit copies this column and the next two to Version
+    modified_ns = BigIntegerField(null=True)  # the commit copies this column and the next three to Version
+    creation_s = BigIntegerField(null=True)
     mode = IntegerField(null=True)
     link_target = TextField(default="")
     only_if_changed = BooleanField(default=False)  # content that the file has already makes no version

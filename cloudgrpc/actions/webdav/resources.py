@@ -7,15 +7,17 @@ from typing import TYPE_CHECKING
 from cloudgrpc.actions.files.files import limits_of
 from cloudgrpc.actions.transfers.downloads import Opened
 from cloudgrpc.errors import NameTaken
-from cloudgrpc.meta.webdav import places, reading, writing
+from cloudgrpc.meta.webdav import app_reading, places, reading, writing
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator, Mapping
+    from collections.abc import AsyncIterator, Mapping, Sequence
 
     from cloudgrpc.config import Drive
     from cloudgrpc.core.files.attributes import Attributes
     from cloudgrpc.core.webdav.locks import LockTerms
+    from cloudgrpc.meta.accounts.accounts import Caller
     from cloudgrpc.meta.db import Database
+    from cloudgrpc.meta.webdav.app_reading import Extras, Written
     from cloudgrpc.meta.webdav.places import DavRequest, Place
     from cloudgrpc.meta.webdav.reading import Resource, ShownLock
     from cloudgrpc.meta.webdav.writing import Destination
@@ -38,6 +40,19 @@ class Resources:
         for page in listing.pages():
             yield page
 
+    async def add_extras(self, person: Caller, resources: Sequence[Resource], wanted: Extras) -> None:
+        if wanted.checksums or wanted.favourites or wanted.links:
+            await self._db.read(app_reading.add_extras, person, resources, wanted)
+
+    async def written(self, person: Caller, entry_id: str) -> Written:
+        return await self._db.look(app_reading.written, person, entry_id)
+
+    async def id_by_number(self, person: Caller, number: int) -> str:
+        return await self._db.look(app_reading.id_by_number, person, number)
+
+    async def by_ids(self, person: Caller, entry_ids: Sequence[str]) -> list[Resource]:
+        return await self._db.read(app_reading.by_ids, person, entry_ids)
+
     async def open(self, request: DavRequest) -> Opened | None:
         """Return a file that is ready to be sent, or None for a folder."""
         read = self._db.look if request.is_plain else self._db.read
@@ -47,13 +62,13 @@ class Resources:
         file, pieces = found
         return Opened(request.person, file, 0, file.size_bytes, pieces[0] if pieces else None)
 
-    async def make_folder(self, request: DavRequest, attributes: Attributes) -> None:
+    async def make_folder(self, request: DavRequest, attributes: Attributes) -> Written:
         # rclone asks for the folder before every upload. That answer should not wait for the commits of others.
         read = self._db.look if request.is_plain else self._db.read
         place = await read(places.locate, request.person, request.names)
-        if place.exists:
+        if place.exists and not place.is_respelled:
             raise NameTaken(name=place.path)
-        await self._db.run(writing.make_folder, request, attributes, self._limits)
+        return await self._db.run(writing.make_folder, request, attributes, self._limits)
 
     async def reserve(self, request: DavRequest, mime_type: str) -> tuple[str, bool]:
         return await self._db.run(writing.reserve, request, mime_type, self._limits)
@@ -67,8 +82,10 @@ class Resources:
     async def move(self, request: DavRequest, to: Destination) -> bool:
         return await self._db.run(writing.move, request, to, self._limits)
 
-    async def patch(self, request: DavRequest, dead: Mapping[str, str | None], modified_ns: int | None) -> None:
-        await self._db.run(writing.patch, request, dead, modified_ns)
+    async def patch(
+        self, request: DavRequest, dead: Mapping[str, str | None], modified_ns: int | None, is_favourite: bool | None
+    ) -> None:
+        await self._db.run(writing.patch, request, dead, modified_ns, is_favourite)
 
     async def lock(self, request: DavRequest, terms: LockTerms, mime_type: str) -> tuple[ShownLock, bool]:
         return await self._db.run(writing.lock, request, terms, mime_type, self._limits)

@@ -9,7 +9,7 @@ from cloudgrpc.api.webdav import headers, replies
 from cloudgrpc.api.webdav.key_calls import KeyCall
 from cloudgrpc.api.webdav.methods import capabilities
 from cloudgrpc.api.webdav.mounts import check_user, mount_of
-from cloudgrpc.errors import NotOffered
+from cloudgrpc.errors import DavRefused, NotOffered
 from cloudgrpc.meta.webdav.places import DavRequest
 
 if TYPE_CHECKING:
@@ -67,4 +67,8 @@ async def _respond(method: Method, request: Request, caller: Caller) -> Response
     mount, names = headers.path_of(request)
     check_user(mount.user, caller)
     conditions = headers.conditions_of(request, names)
-    return await method(request, DavRequest(caller, names, conditions, mount.root, mount.is_for_apps))
+    if mount.is_for_apps and caller.key and caller.key.is_for_backups:
+        # Apps delete and replace without a condition, so they need the trash and versions.
+        raise DavRefused(path=mount.root, reason="a key for backups works only at /dav")
+    makes_parents = mount.is_for_apps and headers.makes_parents(request)
+    return await method(request, DavRequest(caller, names, conditions, mount.root, mount.is_for_apps, makes_parents))

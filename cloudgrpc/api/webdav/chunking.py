@@ -52,7 +52,11 @@ class Chunking:
     async def _begin(self, request: Request, caller: Caller) -> Response:
         """Succeed also for an open upload, because Android begins each try in this way."""
         names = headers.destination_of(request, self._public_url).names if "destination" in request.headers else ()
-        await self._uploads.begin(_name(request), DavRequest(caller, names, is_by_app=True), _total(request))
+        await self._uploads.begin(
+            _name(request),
+            DavRequest(caller, names, is_by_app=True, makes_parents=headers.makes_parents(request)),
+            _total(request),
+        )
         return Response(status_code=201)
 
     async def _list(self, request: Request, caller: Caller) -> Response:
@@ -83,7 +87,7 @@ class Chunking:
         conditions = headers.conditions_of(request, to.names)
         if not to.may_replace:
             conditions = replace(conditions, http=replace(conditions.http, none_match="*"))
-        dav = DavRequest(caller, to.names, conditions, is_by_app=True)
+        dav = DavRequest(caller, to.names, conditions, is_by_app=True, makes_parents=headers.makes_parents(request))
         file = incoming(request, dav, _total(request))
         return await self._methods.stored(dav, file, *await self._uploads.finish(_name(request), dav, file))
 

@@ -107,7 +107,12 @@ def attributes_of(request: Request) -> Attributes:
         return NO_ATTRIBUTES
     if (moment := time_ns(text)) is None:
         raise InvalidField(field="X-OC-Mtime", reason="must be seconds since 1970, before the year 2262")
-    return Attributes(moment)
+    created_ns = time_ns(request.headers.get("x-oc-ctime", ""))  # of too little weight to refuse a file
+    return Attributes(moment, creation_s=None if created_ns is None else created_ns // 10**9)
+
+
+def makes_parents(request: Request) -> bool:
+    return request.headers.get("x-nc-webdav-auto-mkcol") == "1"
 
 
 def time_ns(text: str) -> int | None:

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import asyncio
+from contextlib import suppress
+from dataclasses import replace
 from typing import TYPE_CHECKING, TypeVar
 
 from starlette.responses import Response
@@ -15,11 +17,12 @@ from cloudgrpc.api.http.http_calls import body_of
 from cloudgrpc.api.http.request_body import RequestBody
 from cloudgrpc.api.http.stated_checksums import stated_checksums
 from cloudgrpc.api.http.streamed_response import StreamedResponse
-from cloudgrpc.api.webdav import bodies, headers, properties, replies
+from cloudgrpc.api.webdav import app_properties, bodies, headers, properties, replies
 from cloudgrpc.api.webdav.headers import INFINITY
 from cloudgrpc.core.webdav.conditions import etag_of
-from cloudgrpc.errors import DepthInfinite, InvalidField, PropertiesTooLarge
+from cloudgrpc.errors import DepthInfinite, InvalidField, Missing, PropertiesTooLarge
 from cloudgrpc.meta.files.files import File
+from cloudgrpc.meta.webdav.app_reading import Written, id_of
 from cloudgrpc.meta.webdav.checks import etags, modified_s
 
 if TYPE_CHECKING:
@@ -27,6 +30,7 @@ if TYPE_CHECKING:
 
     from starlette.requests import Request
 
+    from cloudgrpc.actions.photos.previews import Previews
     from cloudgrpc.actions.transfers.checksums import ContentChecksums
     from cloudgrpc.actions.webdav.path_uploads import PathUploads
     from cloudgrpc.actions.webdav.resources import Resources
@@ -57,8 +61,11 @@ class Methods:
         uploads: PathUploads,
         files: FileDownload,
         checksums: ContentChecksums,
+        previews: Previews,
+        *,
         public_url: str,
     ) -> None:
+        self._previews = previews
         self._resources = resources
         self._uploads = uploads
         self._files = files
@@ -73,7 +80,7 @@ class Methods:
         opened = await self._resources.open(dav)
         if opened is None:
             return conditional.from_memory(request, FOLDER_TEXT.encode(), {**replies.HEADERS, "Content-Type": TEXT})
-        return await self._files.answer(request, opened, etags(opened.file), modified_s(opened.file))
+        return await self._files.answer(request, opened, etags(opened.file, dav), modified_s(opened.file, dav))
 
     async def put(self, request: Request, dav: DavRequest) -> Response:
         if "content-range" in request.headers:  # the part would replace the whole file
@@ -88,13 +95,18 @@ class Methods:
     async def stored(self, dav: DavRequest, file: Incoming, answer: Answer, is_new: bool) -> Response:
         """Answer for a file that came whole or in parts."""
         accepted = {} if file.attributes.modified_ns is None else {"X-OC-Mtime": "accepted"}
-        return Response(status_code=201 if is_new else 204, headers={"ETag": etag_of(answer.digest), **accepted})
+        etag = etag_of(answer.digest)
+        if dav.is_by_app:
+            written = await self._resources.written(dav.person, answer.file_id)
+            accepted |= {"OC-ETag": etag, **_id_header(dav, written)}
+            accepted |= {} if file.attributes.creation_s is None else {"X-OC-CTime": "accepted"}
+        return Response(status_code=201 if is_new else 204, headers={"ETag": etag, **accepted})
 
     async def mkcol(self, request: Request, dav: DavRequest) -> Response:
         if await _body(request):
             return replies.failure(InvalidField(field="body", reason="must be empty"), 415)
-        await self._resources.make_folder(dav, headers.attributes_of(request))
-        return Response(status_code=201)
+        written = await self._resources.make_folder(dav, headers.attributes_of(request))
+        return Response(status_code=201, headers=_id_header(dav, written) if dav.is_by_app else None)
 
     async def delete(self, request: Request, dav: DavRequest) -> Response:
         await self._resources.delete(dav)
@@ -107,22 +119,25 @@ class Methods:
 
     async def move(self, request: Request, dav: DavRequest) -> Response:
         to = headers.destination_of(request, self._public_url)
+        if dav.is_by_app and "overwrite" not in request.headers:
+            to = replace(to, may_replace=False)  # the desktop app believes the name to be free
         return Response(status_code=204 if await self._resources.move(dav, to) else 201)
 
     async def propfind(self, request: Request, dav: DavRequest) -> Response:
         depth, wanted = headers.depth_of(request, "0", "1", INFINITY), bodies.wanted_in(await _body(request))
         place, resource = await self._resources.find(dav, with_usage=not properties.QUOTA.isdisjoint(wanted.names))
         has_members = depth != "0" and not isinstance(resource.entry, File)
-        has_checksums = properties.CHECKSUMS in wanted.names
+        has_checksums = properties.CHECKSUMS in wanted.names and not dav.is_by_app
         if not (has_members or has_checksums):
-            return replies.multistatus(properties.describe(dav, resource, wanted))
+            resource = await self._measured(dav, resource, wanted)
+            return replies.multistatus(await self.describe(dav, [resource], wanted))
         if has_members and depth == INFINITY:
             raise DepthInfinite
 
         async def write_some(write: Write, some: Sequence[Resource]) -> None:
             if has_checksums:
                 await self._add_checksums(dav, some, write)
-            await write("".join(properties.describe(dav, one, wanted) for one in some).encode())
+            await write((await self.describe(dav, some, wanted)).encode())
 
         async def write_body(write: Write) -> None:
             await write((replies.PROLOG + replies.OPENING).encode())
@@ -136,6 +151,22 @@ class Methods:
 
         return Compressed(StreamedResponse(write_body, replies.HEADERS, 207))
 
+    async def describe(self, dav: DavRequest, resources: Sequence[Resource], wanted: bodies.Wanted) -> str:
+        """Return the part of a multistatus for these resources."""
+        if dav.is_by_app:
+            await self._resources.add_extras(dav.person, resources, properties.extras_in(wanted))
+        return "".join(properties.describe(dav, one, wanted) for one in resources)
+
+    async def _measured(self, dav: DavRequest, resource: Resource, wanted: bodies.Wanted) -> Resource:
+        """Read a new picture now. After a lost reply, Android knows its own upload only by width and height."""
+        file = resource.entry
+        is_waiting = isinstance(file, File) and file.media is not None and file.media.state == "waiting"
+        if not (is_waiting and dav.is_by_app and app_properties.DIMENSIONS in wanted.names):
+            return resource
+        with suppress(Missing):
+            await self._previews.read(dav.person, id_of(resource), 0, "thumbnail")
+        return (await self._resources.find(dav, with_usage=False))[1]
+
     async def _add_checksums(self, dav: DavRequest, resources: Sequence[Resource], write: Write) -> None:
         """Give each file its checksums. Computing them can take longer than a client waits in silence."""
         files = [(one.entry.version_id, one) for one in resources if isinstance(one.entry, File)]
@@ -147,10 +178,10 @@ class Methods:
 
     async def proppatch(self, request: Request, dav: DavRequest) -> Response:
         changes = bodies.changes_in(await _body(request))
-        patch = properties.patch_of(changes)
+        patch = properties.patch_of(dav, changes)
         allowed = properties.Patch() if patch.refused else patch  # the empty one still reports locks and permissions
         try:
-            await self._resources.patch(dav, allowed.dead, allowed.modified_ns)
+            await self._resources.patch(dav, allowed.dead, allowed.modified_ns, allowed.is_favourite)
         except PropertiesTooLarge:
             patch.refused = {name: 507 for name, value in patch.dead.items() if value}
         by_status: dict[int, list[str]] = {}
@@ -181,6 +212,10 @@ def incoming(request: Request, dav: DavRequest, size_bytes: int | None) -> Incom
     """Return what the request says about a file that it sends whole, or whose parts it joins."""
     read = RequestBody(request).read_unbroken
     return Incoming(size_bytes, _kind(dav), headers.attributes_of(request), read, stated_checksums(request))
+
+
+def _id_header(dav: DavRequest, written: Written) -> dict[str, str]:
+    return {"OC-FileId": app_properties.id_of(written.number, dav.names, is_own=written.is_own)}
 
 
 async def _keeping_alive(work: Awaitable[T], write: Write) -> T:

@@ -7,11 +7,12 @@ from time import gmtime, strftime
 from typing import TYPE_CHECKING
 from wsgiref.handlers import format_date_time
 
-from cloudgrpc.api.webdav import replies
+from cloudgrpc.api.webdav import app_properties, replies
 from cloudgrpc.api.webdav.bodies import serialized
 from cloudgrpc.api.webdav.headers import time_ns
-from cloudgrpc.api.webdav.replies import OC
+from cloudgrpc.api.webdav.replies import NC, OC
 from cloudgrpc.meta.files.files import File
+from cloudgrpc.meta.webdav.app_reading import Extras
 from cloudgrpc.meta.webdav.checks import etags, modified_s
 
 if TYPE_CHECKING:
@@ -42,10 +43,11 @@ class Patch:
 
     dead: dict[str, str | None] = field(default_factory=dict)
     modified_ns: int | None = None
+    is_favourite: bool | None = None
     refused: dict[str, int] = field(default_factory=dict)
 
 
-def patch_of(changes: Mapping[str, Element | None]) -> Patch:
+def patch_of(dav: DavRequest, changes: Mapping[str, Element | None]) -> Patch:
     patch = Patch()
     for name, value in changes.items():
         if name in TIMES and value is not None:
@@ -54,7 +56,9 @@ def patch_of(changes: Mapping[str, Element | None]) -> Patch:
                 patch.refused[name] = 409
         elif name == CHECKSUMS:
             continue  # rclone repeats them with each new time, because ownCloud would forget them
-        elif name in PROTECTED or name in TIMES:
+        elif dav.is_by_app and name == app_properties.FAVOURITE:
+            patch.is_favourite = value is not None and (value.text or "").strip() in {"1", "true"}
+        elif name in PROTECTED or name in TIMES or (dav.is_by_app and name in app_properties.LIVE):
             patch.refused[name] = 403
         else:
             patch.dead[name] = None if value is None else serialized(value)
@@ -64,9 +68,12 @@ def patch_of(changes: Mapping[str, Element | None]) -> Patch:
 def describe(dav: DavRequest, resource: Resource, wanted: Wanted) -> str:
     """Return the part of PROPFIND's reply for one file or folder."""
     found, missing = [], []
-    for name in dict.fromkeys((*_LIVE, *resource.dead, *wanted.names)) if wanted.is_all else wanted.names:
-        xml = _checksums(resource) if name == CHECKSUMS else resource.dead.get(name)
-        if not xml and name in _LIVE and (content := _LIVE[name](resource, dav)) is not None:
+    live, dead = _LIVE, resource.dead
+    if dav.is_by_app:  # a stored `oc:id` or `oc:permissions` would mislead them
+        live, dead = _FOR_APPS, {name: xml for name, xml in dead.items() if not name.startswith((OC, NC))}
+    for name in dict.fromkeys((*live, *dead, *wanted.names)) if wanted.is_all else wanted.names:
+        xml = _checksums(resource) if name == CHECKSUMS else dead.get(name)
+        if not xml and name in live and (content := live[name](resource, dav)) is not None:
             xml = f"<{_TAGS[name]}>{content}</{_TAGS[name]}>"
         if xml:
             found.append(xml if wanted.has_values else replies.empty(name))
@@ -75,6 +82,13 @@ def describe(dav: DavRequest, resource: Resource, wanted: Wanted) -> str:
     return replies.response(
         dav.root, resource.names, {200: found, 404: missing}, is_folder=not isinstance(resource.entry, File)
     )
+
+
+def extras_in(wanted: Wanted) -> Extras:
+    favourites, links = (
+        wanted.is_all or name in wanted.names for name in (app_properties.FAVOURITE, app_properties.SHARE_TYPES)
+    )
+    return Extras(CHECKSUMS in wanted.names, favourites, links)
 
 
 def _checksums(resource: Resource) -> str:
@@ -93,15 +107,16 @@ _LIVE: dict[str, Callable[[Resource, DavRequest], object]] = {
     "{DAV:}resourcetype": lambda one, _: "" if isinstance(one.entry, File) else "<d:collection/>",
     "{DAV:}displayname": lambda one, _: replies.text(one.names[-1]) if one.names else "",
     "{DAV:}creationdate": _created,
-    "{DAV:}getlastmodified": lambda one, _: format_date_time(modified_s(one.entry) if one.entry else 0),
+    "{DAV:}getlastmodified": lambda one, dav: format_date_time(modified_s(one.entry, dav) if one.entry else 0),
     "{DAV:}supportedlock": lambda one, _: SUPPORTED_LOCKS if one.entry else "",
     "{DAV:}lockdiscovery": lambda one, dav: "".join(replies.active_lock(dav.root, lock) for lock in one.locks),
     "{DAV:}getcontentlength": lambda one, _: one.entry.size_bytes if isinstance(one.entry, File) else None,
     "{DAV:}getcontenttype": lambda one, _: replies.text(one.entry.mime_type) if isinstance(one.entry, File) else None,
-    "{DAV:}getetag": lambda one, _: etags(one.entry)[0] if isinstance(one.entry, File) else None,
+    "{DAV:}getetag": lambda one, dav: etags(one.entry, dav)[0] if isinstance(one.entry, File) else None,
     "{DAV:}quota-available-bytes": lambda one, _: (
         one.usage and max(0, one.usage.allocated_bytes - one.usage.kept_bytes)
     ),
     "{DAV:}quota-used-bytes": lambda one, _: one.usage and one.usage.kept_bytes,
 }
-_TAGS = {name: replies.tag(name) for name in _LIVE}
+_FOR_APPS = _LIVE | app_properties.LIVE
+_TAGS = {name: replies.tag(name) for name in _FOR_APPS}

@@ -27,6 +27,7 @@ class Attributes:
     mode: int | None = None
     link_target: str = ""  # "" if it is not a link
     is_foreign: bool = field(default=False, compare=False)  # somebody else than the reader chose the mode or the link
+    creation_s: int | None = None  # since 1970; only sync apps report it, and know their own uploads by it
 
     def check(self) -> Attributes:
         """Return the attributes if they are valid. Raises: InvalidField."""

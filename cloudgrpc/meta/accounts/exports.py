@@ -121,6 +121,7 @@ def versions(person: Person, after: After, limit: int) -> Page:
             "created_at": rfc3339(version.created_at),
             "made_by": version.made_by,
             "modified_ns": version.modified_ns,
+            "creation_s": version.creation_s,
             "mode": version.mode,
             "link_target": version.link_target,
         }

@@ -455,6 +455,7 @@ def _files(version: peewee.Expression, join: str = JOIN.INNER, *, with_digests: 
             MODIFIED_NS.alias("modified_ns"),
             fn.COALESCE(Version.mode, Entry.mode).alias("mode"),
             Version.link_target,
+            Version.creation_s,
             fn.COALESCE(Version.is_foreign, Entry.is_foreign).alias("is_foreign"),
             Entry.account.alias("owner_id"),
             *media.COLUMNS,
@@ -546,7 +547,8 @@ def _mark_favourites(found: Sequence[dict[str, Any]], person: Person | None) -> 
 def _attributes(row: dict[str, Any], person: Person | None) -> Attributes:
     # The visitor of a link has the owner's ID, but no address.
     is_owner = person is not None and person.email != "" and person.account_id == row["owner_id"]
-    return Attributes(row["modified_ns"], row["mode"], row["link_target"] or "", row["is_foreign"] or not is_owner)
+    is_foreign = row["is_foreign"] or not is_owner
+    return Attributes(row["modified_ns"], row["mode"], row["link_target"] or "", is_foreign, row["creation_s"])
 
 
 def _parent(row: dict[str, Any], *, is_top: bool) -> str:

@@ -251,6 +251,7 @@ def _drop_repeated(person: Person, owner_id: str, file_id: str) -> None:
     for count, earlier in enumerate(found[1:], 1):
         if _is_repeated(person, owner_id, found[0], earlier):
             earlier.modified_ns = found[0].modified_ns
+            earlier.creation_s = found[0].creation_s or earlier.creation_s
             if found[0].mode not in {None, earlier.mode}:
                 earlier.mode, earlier.is_foreign = found[0].mode, found[0].is_foreign
             if count > 1:

@@ -207,6 +207,7 @@ def add(file_id: str, like_id: str, made_by: str, wrapped_key: str, *, is_foreig
         checksums=source.checksums,
         mime_type=source.mime_type,
         modified_ns=source.modified_ns,
+        creation_s=source.creation_s,
         mode=source.mode,
         link_target=source.link_target,
         is_foreign=source.is_foreign or is_foreign,

@@ -54,7 +54,9 @@ STATEMENTS: list[str] = [
         number BIGINT NOT NULL, name TEXT NOT NULL, size_bytes BIGINT NOT NULL, start_bytes BIGINT NOT NULL,
         lead_id TEXT NOT NULL, is_whole BOOLEAN NOT NULL, PRIMARY KEY (upload_id, first_slot))""",
     #
-    # Signing in a device.
+    # Signing in a device, and what its app reports.
+    "ALTER TABLE version ADD COLUMN creation_s BIGINT",
+    "ALTER TABLE upload ADD COLUMN creation_s BIGINT",
     "ALTER TABLE access_key ADD COLUMN is_for_device BOOLEAN NOT NULL DEFAULT FALSE",
     #
     # The way to a node.

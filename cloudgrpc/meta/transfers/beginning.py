@@ -213,6 +213,7 @@ def _open(admitted: _Admitted, claim: quota.Claim, moment: int, lease_us: int) -
         link_id=request.link_id,
         key_id=tree.key_id_of(request.person),
         modified_ns=request.attributes.modified_ns,
+        creation_s=request.attributes.creation_s,
         mode=request.attributes.mode,
         link_target=request.attributes.link_target,
         only_if_changed=request.only_if_changed,

@@ -73,6 +73,7 @@ class OpenUpload:
     link_id: str
     key_id: str
     modified_ns: int | None
+    creation_s: int | None
     mode: int | None
     link_target: str
     only_if_changed: bool
@@ -297,6 +298,7 @@ def _add_version(checked: _Checked, moment: int) -> tuple[str, int]:
         claimed_by=checked.claimed_by,
         checksums=checked.stored_checksums,
         modified_ns=upload.modified_ns,
+        creation_s=upload.creation_s,
         mode=mode,
         is_foreign=is_foreign,
         link_target=upload.link_target,
@@ -404,6 +406,7 @@ def _open_uploads() -> Any:
             Upload.link_id,
             Upload.key_id,
             Upload.modified_ns,
+            Upload.creation_s,
             Upload.mode,
             Upload.link_target,
             Upload.only_if_changed,

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.core.transfers.preconditions import NO_HISTORY, Validators, file_etags
 from cloudgrpc.core.webdav.conditions import ETAG_DIGITS, NO_CONDITIONS, State
 from cloudgrpc.core.webdav.locks import may_add_or_remove, may_write
-from cloudgrpc.errors import ConditionFailed, PathLocked
+from cloudgrpc.errors import ConditionFailed, DavRefused, PathLocked
 from cloudgrpc.meta.files import dates, files
 from cloudgrpc.meta.files.files import File
 from cloudgrpc.meta.webdav import locks
@@ -21,6 +21,8 @@ if TYPE_CHECKING:
     from cloudgrpc.core.webdav.locks import Lock
     from cloudgrpc.meta.files.files import Folder
     from cloudgrpc.meta.webdav.places import DavRequest, Place
+
+APP_TIMES_S = range(1, (1 << 32) - 1)  # the desktop app refuses a file with another time
 
 
 def check_conditions(request: DavRequest, place: Place, *others: Place) -> None:
@@ -57,14 +59,31 @@ def held(request: DavRequest, found: Iterable[Lock]) -> list[Lock]:
     return [lock for lock in found if lock.token in tokens and lock.holder_id == request.person.account_id]
 
 
-def etags(file: File) -> tuple[str, ...]:
-    return file_etags(file.digest, file.version_id, ETAG_DIGITS)
+def check_spelling(request: DavRequest, place: Place) -> None:
+    """Check that an app does not take an entry for its twin with accents in another encoding. Raises: DavRefused.
+
+    A disk can hold both. The app would send one over the other, and then replace the first on the disk, too.
+    """
+    if request.is_by_app and place.entry and not place.entry.is_top and place.is_respelled:
+        raise DavRefused(path=place.path, reason="this name exists with its accents in another encoding; rename it")
 
 
-def modified_s(entry: File | Folder) -> int:
+def etags(file: File, request: DavRequest) -> tuple[str, ...]:
+    """Return the entity tags of a file, the one to report first.
+
+    Apps also get a claimed digest. They would otherwise download a large file again once it is verified. A false claim
+    can only delay the arrival of its own content until then.
+    """
+    digest = file.digest or (file.claimed_digest if request.is_by_app else "")
+    return file_etags(digest, file.version_id, ETAG_DIGITS)
+
+
+def modified_s(entry: File | Folder, request: DavRequest) -> int:
     """Return the time of change that a client reported, or else the time of the upload."""
     reported_ns = entry.attributes.modified_ns
-    return entry.modified_at // 10**6 if reported_ns is None else reported_ns // 10**9
+    if reported_ns is None or (request.is_by_app and reported_ns // 10**9 not in APP_TIMES_S):
+        return entry.modified_at // 10**6
+    return reported_ns // 10**9
 
 
 def _state(request: DavRequest, place: Place, *others: Place) -> State:
@@ -73,6 +92,6 @@ def _state(request: DavRequest, place: Place, *others: Place) -> State:
         return State(Validators(exists=place.exists), tokens)
     entry = files.describe(place.entry, request.person)
     if not isinstance(entry, File):
-        return State(Validators(modified_s=modified_s(entry)), tokens)
+        return State(Validators(modified_s=modified_s(entry, request)), tokens)
     history = dates.history(request.person, entry) if request.conditions.http.has_dates else NO_HISTORY
-    return State(Validators(etags(entry), modified_s(entry), history), tokens)
+    return State(Validators(etags(entry, request), modified_s(entry, request), history), tokens)

@@ -36,6 +36,7 @@ class DavRequest:
     conditions: Conditions = NO_CONDITIONS
     root: str = ""  # the prefix of the addresses in the reply
     is_by_app: bool = False  # a sync app, which deletes on its disk what a list lacks
+    makes_parents: bool = False  # an upload creates the missing folders of its path
 
     @property
     def is_plain(self) -> bool:
@@ -79,6 +80,16 @@ class Place:
         return bool(self.documents) and self.is_in_virtual
 
     @property
+    def is_respelled(self) -> bool:
+        """Return whether the path has the entry's name with its accents in another encoding."""
+        stored = self.entry.name if self.entry else self.name
+        return stored != self.name and name_key(stored) == name_key(self.name)
+
+    @property
+    def lacks_parent(self) -> bool:
+        return not (self.entry or self.folder or self.exists or self.is_in_virtual)
+
+    @property
     def drive_id(self) -> str:
         """Return the account in whose drive the path is, or "" if it is in none."""
         nearest = self.entry or self.folder
@@ -115,6 +126,16 @@ def locate(person: Caller, names: Names) -> Place:
         if names[0] == own_alias(person, virtual) and (hidden := tree.live_child(person.root_id, virtual)):
             return _walk(person, names, hidden.entry_id, names[1:])
     return _in_own_folder(person, names)
+
+
+def place_of(person: Caller, entry: Reached) -> Place:
+    """Return the place at which the person sees an entry."""
+    names, virtual = entry.owner_names[entry.hidden :], shared_name(person)
+    if not entry.is_own:
+        names = (virtual, share_names.owner_folder(entry.owner_email), entry.share_name, *names[1:])
+    elif names and names[0] == virtual:
+        names = (own_alias(person, virtual), *names[1:])
+    return Place(names, entry)
 
 
 def _in_own_folder(person: Caller, names: Names) -> Place:

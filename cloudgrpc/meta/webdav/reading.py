@@ -12,7 +12,7 @@ from cloudgrpc.errors import Missing, NameTaken
 from cloudgrpc.meta.files import files, share_names, stamps, tree, versions
 from cloudgrpc.meta.files.files import Folder
 from cloudgrpc.meta.webdav import locks, places, properties, shared_files
-from cloudgrpc.meta.webdav.checks import check_conditions, check_unlocked
+from cloudgrpc.meta.webdav.checks import check_conditions, check_spelling, check_unlocked
 from cloudgrpc.meta.webdav.places import Place, locate
 
 if TYPE_CHECKING:
@@ -44,6 +44,8 @@ class Resource:
     locks: Sequence[ShownLock] = ()
     usage: StorageUsage | None = None  # only for folders of the person's own drive, and only on request
     checksums: str = ""  # only for files, and only on request
+    is_favourite: bool = False  # only on request, like the next
+    has_link: bool = False
     permission: str = ""  # as in `Reached`; "" for a virtual folder
     number: int = 0  # see `Entry.entry_number`; virtual folders have one, too
     size_bytes: int = 0  # of a folder: of all files below it; the root folder's is without shares
@@ -75,7 +77,7 @@ class UploadTarget:
 def find(request: DavRequest, *, with_usage: bool) -> tuple[Place, Resource]:
     """Return what is at the request's path. Raises: Missing, ConditionFailed."""
     place = _existing(request)
-    resource = _resource(request.person, place)
+    resource = resource_at(request.person, place)
     if with_usage and place.entry and place.entry.is_folder and place.entry.is_own:
         resource = replace(resource, usage=files.storage_usage(place.drive_id))
     return place, resource
@@ -107,7 +109,7 @@ def content(request: DavRequest) -> tuple[File, list[Piece]] | None:
 def upload_target(request: DavRequest) -> UploadTarget | None:
     """Return where a PUT goes, or None if `writing.make_way_for_upload` must run first. Raises: as `target_at`."""
     place = locate(request.person, request.names)
-    return None if place.lacks_folder else target_at(request, place)
+    return None if place.lacks_folder or (request.makes_parents and place.lacks_parent) else target_at(request, place)
 
 
 def target_at(request: DavRequest, place: Place) -> UploadTarget:
@@ -116,6 +118,8 @@ def target_at(request: DavRequest, place: Place) -> UploadTarget:
     if place.entry and place.entry.is_folder:
         raise NameTaken(name=place.path)
     check_conditions(request, place)
+    if not request.conditions.pins_content:
+        check_spelling(request, place)
     check_unlocked(request, place)
     expected = None
     if request.conditions.pins_content:
@@ -190,7 +194,8 @@ def _marked(resource: Resource, entry: File | Folder, permission: str) -> Resour
     return resource
 
 
-def _resource(person: Caller, place: Place) -> Resource:
+def resource_at(person: Caller, place: Place) -> Resource:
+    """Return what is at a place that exists."""
     if place.entry is None:
         shares = stamps.received(person)
         if len(place.names) > 1:
@@ -230,4 +235,4 @@ def _virtual_members(person: Caller, place: Place) -> list[Resource]:
         for one in shared_files.temporary_files(person, place.name):
             if one.name_key not in named and shared_files.is_for_saving(one.name, named, documents):
                 listed[one.name] = one.entry_id
-    return [_resource(person, Place((*place.names, name), tree.reach(person, one))) for name, one in listed.items()]
+    return [resource_at(person, Place((*place.names, name), tree.reach(person, one))) for name, one in listed.items()]

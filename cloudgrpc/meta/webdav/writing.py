@@ -8,15 +8,17 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.files.attributes import Attributes
+from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, Attributes
 from cloudgrpc.core.transfers.content import Content
+from cloudgrpc.core.webdav.conditions import NO_CONDITIONS
 from cloudgrpc.errors import ConditionFailed, DavRefused, LockUnknown, NameTaken, PathLocked
-from cloudgrpc.meta.files import changes, copying, files, saves, vacated_names
+from cloudgrpc.meta.files import changes, copying, favourites, files, saves, vacated_names
 from cloudgrpc.meta.files.attributes import set_attributes
 from cloudgrpc.meta.models import Version, new_id
 from cloudgrpc.meta.transfers import beginning, committing, uploads
 from cloudgrpc.meta.webdav import locks, properties, shared_files
-from cloudgrpc.meta.webdav.checks import check_conditions, check_unlocked, etags, held
+from cloudgrpc.meta.webdav.app_reading import Written, written
+from cloudgrpc.meta.webdav.checks import check_conditions, check_spelling, check_unlocked, etags, held
 from cloudgrpc.meta.webdav.places import locate, locate_to_change
 from cloudgrpc.meta.webdav.reading import shown, target_at
 
@@ -40,18 +42,24 @@ class Destination:
     is_deep: bool = True  # a folder is copied with its contents
 
 
-def make_folder(request: DavRequest, attributes: Attributes, limits: Limits) -> None:
+def make_folder(request: DavRequest, attributes: Attributes, limits: Limits) -> Written:
     (place,) = _locate_to_create(request, limits)
+    check_spelling(request, place)
     if place.entry or place.exists:
         raise NameTaken(name=place.path)
     parent = place.writable()
     check_conditions(request, place)
     check_unlocked(request, place)
-    changes.make_folder(request.person, parent.entry_id, place.name, limits, attributes)
+    folder = changes.make_folder(request.person, parent.entry_id, place.name, limits, attributes)
+    return written(request.person, folder.folder_id)
 
 
 def make_way_for_upload(request: DavRequest, limits: Limits) -> UploadTarget:
-    """Do the same as `reading.upload_target`, but create the folder for an editor's file."""
+    """Do the same as `reading.upload_target`, but create the folder for an editor's file, or the missing parents."""
+    for length in range(1, len(request.names)) if request.makes_parents else ():
+        parent = replace(request, names=request.names[:length], conditions=NO_CONDITIONS)
+        if not locate_to_change(parent.person, parent.names)[0].exists:
+            make_folder(parent, NO_ATTRIBUTES, limits)
     return target_at(request, *_locate_to_create(request, limits))
 
 
@@ -62,7 +70,7 @@ def reserve(request: DavRequest, mime_type: str, limits: Limits) -> tuple[str, b
     if not place.exists:
         _hold_name(request, place, mime_type, limits)
     file = files.readable(locate(request.person, request.names).existing(), request.person)
-    return etags(file)[0], not place.exists
+    return etags(file, request)[0], not place.exists
 
 
 def delete(request: DavRequest, limits: Limits) -> None:
@@ -91,6 +99,10 @@ def move(request: DavRequest, to: Destination, limits: Limits) -> bool:
     only passes the content on. One to another drive is a copy, and the original goes to the trash.
     """
     source, target = _locate_to_create(request, limits, to.names)
+    if request.is_by_app and source.entry == target.entry and target.is_respelled:  # as the app on a Mac asks
+        check_conditions(request, source)
+        changes.move(request.person, _release(request, source).entry_id, changes.Move(None, target.name), limits)
+        return False
     _make_way(request, source, target, to)
     if source.is_lone_share and source.existing().entry_id in target.documents:
         _hide(request, source)
@@ -108,8 +120,15 @@ def move(request: DavRequest, to: Destination, limits: Limits) -> bool:
     return target.exists
 
 
-def patch(request: DavRequest, dead: Mapping[str, str | None], modified_ns: int | None) -> None:
-    """Change dead properties and the time of change. Raises: PropertiesTooLarge."""
+def patch(
+    request: DavRequest, dead: Mapping[str, str | None], modified_ns: int | None, is_favourite: bool | None
+) -> None:
+    """Change dead properties, the time of change, and the person's mark. Raises: PropertiesTooLarge."""
+    if is_favourite is not None:
+        entry_id = locate(request.person, request.names).existing().entry_id
+        favourites.mark(request.person, entry_id, is_favourite=is_favourite)
+        if not dead and modified_ns is None:  # the mark needs no permission to write
+            return
     (place,) = locate_to_change(request.person, request.names)
     entry = place.existing().check_writable()
     check_conditions(request, place)

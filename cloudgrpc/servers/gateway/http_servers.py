@@ -160,7 +160,14 @@ def _page_listener(
             *_console_routes(config, components, calls),
         ],
     )
-    dav = Methods(components.resources, components.path_uploads, files, components.checksums, config.web.public_url)
+    dav = Methods(
+        components.resources,
+        components.path_uploads,
+        files,
+        components.checksums,
+        components.previews,
+        public_url=config.web.public_url,
+    )
     keys = KeyCalls(calls, components.accounts)
     app = AppsApp(app, app_routes(config, components, keys, dav) if config.apps.enabled else [])
     app = DavApp(app, keys, dav, has_apps=config.apps.enabled)

@@ -1,0 +1,86 @@
+"""Say what the sync apps learn about a file or folder: ID, permissions, entity tag, and what phones show.
+
+These properties exist only under the apps' prefixes, where they replace live and stored ones of the same name.
+"""
+
+from __future__ import annotations
+
+import zlib
+from typing import TYPE_CHECKING
+from wsgiref.handlers import format_date_time
+
+from cloudgrpc.api.webdav import replies
+from cloudgrpc.api.webdav.replies import NC, OC
+from cloudgrpc.meta.files.files import File
+from cloudgrpc.meta.webdav.checks import etags, modified_s
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from cloudgrpc.core.photos.media import MediaInfo
+    from cloudgrpc.core.webdav.conditions import Names
+    from cloudgrpc.meta.webdav.places import DavRequest
+    from cloudgrpc.meta.webdav.reading import Resource
+
+FAVOURITE, SHARE_TYPES, DIMENSIONS = f"{OC}favorite", f"{OC}share-types", f"{NC}metadata-photos-size"
+SHARE_DEPTH = 3  # shared/OWNER/NAME
+LINK_SHARE = 3  # the apps' number for a public link
+
+
+def id_of(number: int, names: Names = (), *, is_own: bool = True) -> str:
+    """Return `oc:id`. An entry can appear in two shares, one inside the other, and apps need an ID for each place."""
+    is_in_share = not is_own and len(names) >= SHARE_DEPTH
+    return f"{number:08}oc{zlib.crc32(names[SHARE_DEPTH - 1].encode()) if is_in_share else 0:08x}"
+
+
+def has_preview(entry: object) -> bool:
+    return isinstance(entry, File) and entry.media is not None and entry.media.state in {"waiting", "ready"}
+
+
+def _permissions(one: Resource, dav: DavRequest) -> str:
+    """Return the letters: G read, W write, CK create, D delete, N rename, V move, R share, S shared with me."""
+    key, is_own = dav.person.key, one.permission == "own"
+    letters = "G" if is_own else "SG"
+    if one.permission in {"", "read"} or (key and key.is_read_only):
+        return letters
+    if len(one.names) > (0 if is_own else SHARE_DEPTH):
+        letters += "RDNV" if is_own and key and key.is_for_device else "DNV"
+    return letters + ("W" if isinstance(one.entry, File) else "CK")
+
+
+def _etag(one: Resource, dav: DavRequest) -> str:
+    return etags(one.entry, dav)[0] if isinstance(one.entry, File) else f'"{one.stamp}"'
+
+
+def _modified(one: Resource, dav: DavRequest) -> str:
+    return format_date_time(modified_s(one.entry, dav) if one.entry else dav.person.created_at // 10**6)
+
+
+def _owner(one: Resource, own: str) -> str:
+    """Return `own`, or for what others share their address."""
+    return replies.text(own if one.permission == "own" or len(one.names) == 1 else one.names[1])
+
+
+def _of_media(value: Callable[[MediaInfo], object]) -> Callable[[Resource, DavRequest], object]:
+    return lambda one, _: value(one.entry.media) if isinstance(one.entry, File) and one.entry.media else None
+
+
+# As `properties._LIVE`. Android fails on an empty number, so an unknown one must be None.
+LIVE: dict[str, Callable[[Resource, DavRequest], object]] = {
+    "{DAV:}getetag": _etag,
+    "{DAV:}getlastmodified": _modified,
+    f"{OC}id": lambda one, _: id_of(one.number, one.names, is_own=one.permission == "own"),
+    f"{OC}fileid": lambda one, _: one.number,
+    f"{OC}permissions": _permissions,
+    f"{OC}size": lambda one, _: one.size_bytes,
+    f"{OC}data-fingerprint": lambda one, _: one.fingerprint or None,
+    f"{OC}owner-id": lambda one, dav: _owner(one, dav.person.account_id),
+    f"{OC}owner-display-name": lambda one, dav: _owner(one, dav.person.full_name),
+    FAVOURITE: lambda one, _: int(one.is_favourite),
+    SHARE_TYPES: lambda one, _: f"<oc:share-type>{LINK_SHARE}</oc:share-type>" if one.has_link else "",
+    f"{NC}creation_time": lambda one, _: one.entry and one.entry.attributes.creation_s,
+    f"{NC}upload_time": lambda one, _: one.entry.modified_at // 10**6 if isinstance(one.entry, File) else None,
+    f"{NC}has-preview": lambda one, _: "true" if has_preview(one.entry) else "false",
+    DIMENSIONS: _of_media(lambda it: f"<width>{it.width}</width><height>{it.height}</height>" if it.width else None),
+    f"{NC}metadata-photos-original_date_time": _of_media(lambda it: it.taken_at // 10**6),
+}

@@ -1,0 +1,92 @@
+"""Read what only the sync apps ask for. They name entries by number, but expect paths in every answer."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from cloudgrpc.errors import Missing
+from cloudgrpc.meta.db import now
+from cloudgrpc.meta.files import checksums, favourites, tree
+from cloudgrpc.meta.files.files import File
+from cloudgrpc.meta.link_models import Link
+from cloudgrpc.meta.models import Entry
+from cloudgrpc.meta.prepared import Prepared, blank, some, spread
+from cloudgrpc.meta.webdav import places, reading
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.meta.webdav.reading import Resource
+
+
+@dataclass(frozen=True)
+class Extras:
+    """Which fields of `Resource` to fill in besides the usual ones."""
+
+    checksums: bool
+    favourites: bool
+    links: bool
+
+
+@dataclass(frozen=True)
+class Written:
+    number: int
+    is_own: bool
+
+
+def add_extras(person: Caller, resources: Sequence[Resource], wanted: Extras) -> None:
+    """Fill in further fields. Checksums that nobody has computed stay empty: a first sync must not wait for them."""
+    by_id = {id_of(one): one for one in resources if one.entry}
+    if wanted.checksums:
+        files = {one.entry.version_id: one for one in resources if isinstance(one.entry, File)}
+        for version_id, text in checksums.known(list(files)).items():
+            files[version_id].checksums = text
+    for entry_id in favourites.among(person, list(by_id)) if wanted.favourites else ():
+        by_id[entry_id].is_favourite = True
+    for ids in spread("id", list(by_id)) if wanted.links else ():
+        for entry_id in _LINKED.column(account_id=person.account_id, now=now(), **ids):
+            by_id[entry_id].has_link = True
+
+
+def id_of(resource: Resource) -> str:
+    """Return the ID of the entry, or "" for a virtual folder."""
+    entry = resource.entry
+    return entry.file_id if isinstance(entry, File) else entry.folder_id if entry else ""
+
+
+def written(person: Caller, entry_id: str) -> Written:
+    """Describe an entry that the person has just written, wherever it is by now."""
+    number, owner_id = _NUMBER.one(entry_id=entry_id) or (0, "")
+    return Written(number, owner_id == person.account_id)
+
+
+def id_by_number(person: Caller, number: int) -> str:
+    """Return the ID of an entry that the person reaches, or has in the trash. Raises: Missing."""
+    with suppress(Missing):  # its message would tell the ID of another person's entry
+        for entry_id in _ID.column(number=number):
+            if tree.trashed_top(person, entry_id) or tree.reach(person, entry_id):
+                return str(entry_id)
+    raise Missing(what=f"File {number}")
+
+
+def by_ids(person: Caller, entry_ids: Sequence[str]) -> list[Resource]:
+    """Return those of the entries that the person reaches, in this order."""
+    found = []
+    for entry_id in entry_ids:
+        with suppress(Missing):
+            found.append(reading.resource_at(person, places.place_of(person, tree.reach(person, entry_id))))
+    return found
+
+
+_NUMBER = Prepared(lambda: Entry.select(Entry.entry_number, Entry.account).where(Entry.entry_id == blank("entry_id")))
+_ID = Prepared(lambda: Entry.select(Entry.entry_id).where(Entry.entry_number == blank("number")))
+_LINKED = Prepared(
+    lambda: Link.select(Link.entry).where(
+        Link.entry.in_(some("id")),
+        Link.account == blank("account_id"),
+        Link.until_at.is_null() | (Link.until_at > blank("now")),
+    )
+)
