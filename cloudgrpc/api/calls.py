@@ -44,6 +44,7 @@ REFUSED = frozenset(
         *(f"HistoryService/{name}" for name in ("RestoreSince", "DeleteOlderVersions")),
         *(f"SharingService/{name}" for name in ("UnshareFile", "CreateLink", "ChangeLink")),
         *(f"UploadService/{name}" for name in ("BeginUpload", "PutChunks", "FinishUpload", "CancelUpload")),
+        *(f"UploadService/{name}" for name in ("CopyContent", "CheckBackup", "RecordBackup")),
         *(f"DirectService/{name}" for name in ("GetUploadTickets", "RecordReceipts")),
         *(f"PaymentService/{name}" for name in ("InitiatePayment", "CancelPayment")),
     }
@@ -62,7 +63,7 @@ OFFERED = frozenset(
         *(f"FileService/{name}" for name in ("ListPhotoMonths", "ListPhotos", "ListRecentFiles", "ListFavourites")),
         *(f"HistoryService/{name}" for name in ("ListTrash", "ListVersions", "ListHistory")),
         *(f"SharingService/{name}" for name in ("ListShares", "OpenShare", "ListLinks", "EndLink")),
-        *(f"UploadService/{name}" for name in ("GetUpload", "ListUploads")),
+        *(f"UploadService/{name}" for name in ("GetUpload", "ListUploads", "FindContents")),
         *(f"DirectService/{name}" for name in ("ListDirectNodes", "GetDownloadTickets")),
         *(f"StorageService/{name}" for name in ("GetStorageInfo", "GetStorageUsage")),
         *(f"PaymentService/{name}" for name in ("GetStorageTiers", "CheckPaymentStatus", "GetPaymentHistory")),

@@ -64,7 +64,7 @@ FAMILIAR = {
 PREFIX = "CLOUDGRPC_"
 OUTSIDE_SECTIONS = frozenset({"CLOUDGRPC_CONFIG"})  # variables with this prefix that are no settings; cli.py reads them
 KEY_VARIABLES = frozenset({"CLOUDGRPC_KEY", "CLOUDGRPC_KEY_FILE"})  # client/access_key.py reads them
-CLIENT_VARIABLES = frozenset({"CLOUDGRPC_DIRECT", "CLOUDGRPC_RETRY_S"})  # client/node_reach.py, client/outages.py
+CLIENT_VARIABLES = frozenset({"CLOUDGRPC_DEDUPLICATE", "CLOUDGRPC_DIRECT", "CLOUDGRPC_RETRY_S"})  # read in client/
 
 Key = tuple[str, str]
 Raw = dict[Key, tuple[str, object]]  # (section, key) -> (source, value)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from cloudgrpc.meta.backup_models import Original
 from cloudgrpc.meta.favourite_models import Favourite
 from cloudgrpc.meta.key_models import AccessKey, DeletingKey
 from cloudgrpc.meta.link_models import Link, LinkDownload, Notice
@@ -79,6 +80,7 @@ TABLES: list[type[Table]] = [
     DavProperties,
     VacatedName,
     ScratchFile,
+    Original,
     SiteSetting,
     Invitation,
     AdminKey,

@@ -20,7 +20,8 @@ PROBE_S = 3.0
 RECONNECT_S = 3.0  # a gateway that has just returned seems absent until gRPC connects again
 QUIET_S = 5.0  # after such a pause the gateway is probed again, so that no change is sent to a vanished one
 PROBED = "cloudstorage.AuthService"  # serves while the gateway reaches its database
-READING = ("Get", "List", "Search", "Resolve", "WhoAmI", "CheckPaymentStatus")  # how the names of reading RPCs begin
+# How the names of reading RPCs begin.
+READING = ("Get", "List", "Search", "Find", "Resolve", "WhoAmI", "CheckPaymentStatus")
 AWAY = (grpc.StatusCode.UNAVAILABLE, grpc.StatusCode.DEADLINE_EXCEEDED)
 
 

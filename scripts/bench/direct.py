@@ -131,7 +131,8 @@ class Run:
 
     def _commands(self, way: str, *lines: Sequence[object]) -> Sample:
         """Run commands at the same time, and measure until the last has ended."""
-        env = self._cluster.environment(**self._trust) | ({"CLOUDGRPC_DIRECT": "0"} if way == "gateway" else {})
+        sending = self._cluster.environment(**self._trust, deduplicate=0)  # every round sends the same files
+        env = sending | ({"CLOUDGRPC_DIRECT": "0"} if way == "gateway" else {})
         shell, quiet = [sys.executable, "-m", "cloudgrpc", "shell"], subprocess.DEVNULL
         out = self._emptied()
         with Meter(self._cluster).measuring() as (cpu_s, growth), ExitStack() as stack:

@@ -226,7 +226,8 @@ class Bench:
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             text=True,
-            env=self.cluster.environment(direct=0),  # these rows measure the gateway; direct.py has the other way
+            # These rows measure the gateway, to which rounds send the same file. direct.py has the other way.
+            env=self.cluster.environment(direct=0, deduplicate=0),
         )
         _expect(client, "ready")
         return client

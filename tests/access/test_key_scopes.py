@@ -17,15 +17,15 @@ from support.snapshots import Watch, check_refused, check_told_nothing, with_id
 READS = {
     *("ListDirectNodes", "GetDownloadTickets"),
     *("WhoAmI", "DownloadFile", "ListFiles", "GetFileMetadata", "ResolvePath", "SearchFiles", "GetSharedFiles"),
-    "DownloadFiles",
     *("ListPhotoMonths", "ListPhotos", "ListRecentFiles", "ListFavourites"),
+    *("DownloadFiles", "FindContents"),
     *("OpenShare", "ListTrash", "ListVersions", "GetUpload", "ListUploads", "GetStorageInfo", "GetStorageUsage"),
 }
 WRITES = {
     *("UploadFile", "UploadFiles", "CreateFolder", "DeleteFile", "DeleteFolder", "MoveFile", "RenameFile", "CopyFile"),
     *("SetAttributes", "RestoreFile", "EmptyTrash", "RestoreVersion", "DeleteVersion"),
     "SetFavourite",
-    *("RestoreSince", "DeleteOlderVersions"),
+    *("RestoreSince", "DeleteOlderVersions", "CopyContent"),
     *("BeginUpload", "PutChunks", "FinishUpload", "CancelUpload", "GetUploadTickets", "RecordReceipts"),
 }
 

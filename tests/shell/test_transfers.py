@@ -52,6 +52,7 @@ def alice(cluster: Cluster, user: User, tmp_path_factory: pytest.TempPathFactory
 def line(alice: Person, user: User, monkeypatch: pytest.MonkeyPatch) -> Iterator[Line]:
     """A proxy to the gateway that can hold up its traffic. Commands use it with `--gateway`."""
     monkeypatch.setitem(alice.environment, "CLOUDGRPC_DIRECT", "0")
+    monkeypatch.setitem(alice.environment, "CLOUDGRPC_DEDUPLICATE", "0")  # the tests send the same content
     with Line(alice.cluster.port) as line:
         alice.store.remember(line.address, SignIn(user.email, user.token))
         yield line

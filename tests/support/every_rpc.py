@@ -413,6 +413,18 @@ RPCS: dict[str, Rpc] = {
         "NOT_FOUND",
     ),
     "UploadService/GetUpload": _ones_own(lambda p: pb.GetUploadRequest(session_token=p.token, upload_id=p.upload_id)),
+    "UploadService/FindContents": _session(
+        lambda p: pb.FindContentsRequest(session_token=p.token, contents=[pb.LocalContent(size=1)])
+    ),
+    "UploadService/CopyContent": _session(
+        lambda p: pb.CopyContentRequest(
+            session_token=p.token, metadata=pb.FileMetadata(filename="known", file_size=1), checksum=f"blake3:{0:064}"
+        )
+    ),
+    "UploadService/CheckBackup": _session(
+        lambda p: pb.CheckBackupRequest(session_token=p.token, files=[pb.DeviceFile(mark="mark", size=1)])
+    ),
+    "UploadService/RecordBackup": _session(lambda p: pb.RecordBackupRequest(session_token=p.token)),
     "UploadService/ListUploads": _session(lambda p: pb.ListUploadsRequest(session_token=p.token)),
     "DirectService/ListDirectNodes": _session(lambda p: pb.ListDirectNodesRequest(session_token=p.token)),
     "DirectService/GetDownloadTickets": _ones_own(

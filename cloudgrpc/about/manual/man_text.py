@@ -21,6 +21,7 @@ PROG = "cloudgrpc"
 ENVIRONMENT = {
     "CLOUDGRPC_CONFIG": "Path of the settings file, as with --config.",
     "CLOUDGRPC_KEY": "An access key, which the shell uses in place of a sign-in.",
+    "CLOUDGRPC_DEDUPLICATE": "0 sends a file even if the drive has its content already.",
     "CLOUDGRPC_DIRECT": "0 sends all transfers through the gateway.",
     "CLOUDGRPC_RETRY_S": "Seconds to wait for a dropped line (default: 300; at a terminal, no limit).",
     "CLOUDGRPC_KEY_FILE": "Path of a file with an access key, as with --key-file.",

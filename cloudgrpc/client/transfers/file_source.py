@@ -138,6 +138,11 @@ class Source:
                 raise FileChanged(path=self.path)
             self._on_grown(self.path, self.size)
 
+    def is_as_opened(self) -> bool:
+        """Return whether the file's size and time are still those of its opening."""
+        state = os.fstat(self._handle)
+        return (state.st_size, state.st_mtime_ns) == (self.size, self.state.st_mtime_ns)
+
     def _has_grown(self) -> bool:
         """Return whether the file has grown and may do so. Raises: FileChanged after any other change."""
         state = os.fstat(self._handle)

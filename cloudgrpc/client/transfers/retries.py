@@ -77,6 +77,11 @@ class Calls:
         for call in live:
             call.cancel()
 
+    def check_running(self) -> None:
+        """Let long local work notice `stop`. Raises: Stopped."""
+        if self._is_stopped.is_set():
+            raise Stopped
+
     def adopt_thread(self) -> None:
         """Let `stop` also end the waiting of all other calls that this thread makes."""
         STOP.set(self._is_stopped)

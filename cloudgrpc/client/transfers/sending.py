@@ -31,7 +31,7 @@ class Uploaded:
     checksum: str
     size: int
     version: int
-    kept_bytes: int = 0  # bytes that an earlier attempt had stored and that were not sent again
+    kept_bytes: int = 0  # bytes that were not sent, because an earlier attempt or another file had stored them
 
     def check(self, checksum: str, name: str) -> None:
         """Compare with the digest of the local file. Raises: UploadDiffers if the gateway stored another content."""

@@ -7,11 +7,13 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Mapping
+from itertools import compress
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.progress import Unwatched
 from cloudgrpc.client.transfers.batch_download import BatchDownloads
 from cloudgrpc.client.transfers.batches import Batch, Parcel, pack
+from cloudgrpc.client.transfers.deduplication import Deduplication
 from cloudgrpc.client.transfers.file_download import FileDownload, Reader, copy_out
 from cloudgrpc.client.transfers.file_source import LONG_BYTES, Pieces, source_of
 from cloudgrpc.client.transfers.resumable_upload import ResumableUpload
@@ -70,6 +72,7 @@ class Transfers:
         self.limit_bytes_s = limit_bytes_s
         self._on_grown = on_grown
         self._sender = Sender(session, self._calls)
+        self._deduplication = Deduplication(session, self._calls)
         self._uploads: set[ResumableUpload] = set()  # running or interrupted
         self._downloads: set[FileDownload] = set()
         self._packing = threading.Lock()  # one batch at a time, so that the first is sent while the next is read
@@ -113,6 +116,9 @@ class Transfers:
         metadata.session_token = self._session.token
         if expected_version is not None:
             metadata.expected_version = expected_version
+        is_resuming = bool(unfinished) and source.fingerprint(folder_id) in (unfinished or {})
+        if not is_resuming and (copied := self._copy_known(source, metadata, meter)):
+            return copied
         if source.size > LONG_BYTES:
             return self._upload_resumable(source, metadata, meter, unfinished or {})
         return self._calls.persistently(lambda: self._upload(source, metadata, meter), AWAY)
@@ -133,14 +139,15 @@ class Transfers:
             if isinstance(parcel, Parcel) and parcel.size <= free_bytes:
                 free_bytes -= parcel.size
                 parcels.append(parcel)
+        self._copy_known_parcels(parcels)
         try:
-            if parcels:
-                Batch(self._session, self._calls, parcels).run()
+            if unsent := [parcel for parcel in parcels if parcel.outcome is None]:
+                Batch(self._session, self._calls, unsent).run()
         except NotOffered:
             self._takes_batches = False
         for parcel in parcels:
             if isinstance(parcel.outcome, Uploaded):
-                meter.moved(parcel.size)
+                (meter.kept if parcel.outcome.kept_bytes else meter.moved)(parcel.size)
         return [one.outcome if isinstance(one, Parcel) else one for one in packed]
 
     def download_file(
@@ -208,6 +215,29 @@ class Transfers:
             return pack(path, folder_id, self._on_grown) if self._takes_batches else None
         except CloudError as error:
             return error
+
+    def _copy_known(self, source: Source, metadata: pb.FileMetadata, meter: Meter) -> Uploaded | None:
+        """Copy the content if the drive has it. The file is read only if the drive has something of its size."""
+        if not any(self._deduplication.find([(metadata, "")])):
+            return None
+        checksum = source.whole_checksum(lambda _: self._calls.check_running())
+        if not source.is_as_opened():  # its upload decides whether it may change
+            return None
+        if copied := self._deduplication.copy(metadata, checksum):
+            meter.kept(source.size)
+        return copied
+
+    def _copy_known_parcels(self, parcels: Sequence[Parcel]) -> None:
+        """Give those small files their outcome whose contents the drive has."""
+        try:
+            found = self._deduplication.find([(parcel.message.metadata, parcel.checksum) for parcel in parcels])
+        except CloudError:
+            return  # the batch reports it for each file
+        for parcel in compress(parcels, found):
+            try:
+                parcel.outcome = self._deduplication.copy(parcel.message.metadata, parcel.checksum)
+            except CloudError as error:
+                parcel.outcome = error
 
     def _upload_resumable(
         self, source: Source, metadata: pb.FileMetadata, meter: Meter, unfinished: Unfinished

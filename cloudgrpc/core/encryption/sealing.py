@@ -152,6 +152,10 @@ class AccountKey:
         """Return the data key. Raises: KeyDamaged."""
         return _unwrapped(self._key, text, "a file")
 
+    def keyed_digest(self, text: str) -> str:
+        """Return a digest by which a text is found again, but which nobody can compute without this key."""
+        return hmac.digest(hmac.digest(self._key, _DIGESTS, "sha256"), text.encode(), "sha256")[:16].hex()
+
 
 class Keyring:
     """The master keys by ID. `current` is the ID of the key that wraps new account keys. Others unwrap older ones."""

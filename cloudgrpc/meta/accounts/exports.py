@@ -7,6 +7,7 @@ from typing import Any
 
 from cloudgrpc.core.units import rfc3339
 from cloudgrpc.meta.accounts import access_keys
+from cloudgrpc.meta.backup_models import Original
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.events import history
 from cloudgrpc.meta.files import favourites, sharing
@@ -131,6 +132,16 @@ def versions(person: Person, after: After, limit: int) -> Page:
     return exported, (found[-1].entry_id, found[-1].number) if found else None
 
 
+def originals(person: Person, after: After, limit: int) -> Page:
+    """Return what is remembered of backed-up photos, also of deleted ones."""
+    query = Original.select().where(Original.account == person.account_id, Original.mark > (after or ""))
+    found = list(query.order_by(Original.mark).limit(limit))
+    return [
+        {"size_bytes": one.size_bytes, "version_id": one.version_id, "created_at": rfc3339(one.created_at)}
+        for one in found
+    ], found[-1].mark if found else None
+
+
 def shares(person: Person, after: After, limit: int) -> Page:
     """Return the shares that the person gave to others, the newest first."""
     found, last = sharing.mine(person, "", after, limit)
@@ -240,6 +251,7 @@ def events(person: Person, after: After, limit: int) -> Page:
 SECTIONS: dict[str, Section] = {
     "entries": entries,
     "versions": versions,
+    "originals": originals,
     "shares": shares,
     "shared_with_me": shared_with_me,
     "favourites": favourite_entries,

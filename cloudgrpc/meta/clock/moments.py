@@ -14,6 +14,7 @@ do. A test checks that this file names every column that holds a moment. These n
     Payment.completed_at        counts the revenue on another day
     Media.due_at                is ignored when it lies further ahead than any wait
     NodeBackup.began_at         makes the next backup due
+    Original.created_at         keeps its row for longer if the account has too many
     ConsoleSignOut.ended_at     keeps its row for longer
 
     Certificate.issued_at, Certificate.expires_at repeat the dates in the certificate.

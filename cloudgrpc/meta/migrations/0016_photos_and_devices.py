@@ -23,6 +23,12 @@ STATEMENTS: list[str] = [
     "CREATE INDEX favourite_entry ON favourite (entry_id)",
     #
     # Backing up a phone.
+    "CREATE INDEX version_size ON version (size_bytes, modified_ns)",
+    """CREATE TABLE original (
+        account_id TEXT NOT NULL REFERENCES account (account_id) ON DELETE CASCADE, mark TEXT NOT NULL,
+        size_bytes BIGINT NOT NULL, digest TEXT NOT NULL, version_id TEXT NOT NULL, created_at BIGINT NOT NULL,
+        PRIMARY KEY (account_id, mark))""",
+    "CREATE INDEX original_size ON original (account_id, size_bytes)",
     #
     # Albums.
     #

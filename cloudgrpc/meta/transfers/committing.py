@@ -55,6 +55,7 @@ class Sent:
     is_placeholder: bool = False  # see `saves.Writing`
     checksums: str = ""  # "" if the gateway has not computed them
     claimed_by: str = ""  # who reported the digest, if the gateway has not computed it
+    shared: Sequence[Stored] = ()  # the chunks of an existing version, if nothing was sent: see `deduplication`
 
 
 @dataclass(slots=True)
@@ -124,6 +125,7 @@ class _Checked:
     writing: saves.Writing
     stored_checksums: str
     claimed_by: str
+    is_shared: bool
 
 
 def commit_all(sent: Sequence[Sent], keep: int) -> list[Answer | CloudError]:
@@ -228,6 +230,7 @@ def _check(upload: OpenUpload, sent: Sent, chunks: Sequence[Stored] | None, targ
     target.check_version(upload.expected_version if sent.expected_version is None else sent.expected_version)
     if upload.credit_bytes:
         quota.check_credit(upload.claim, target.freed_bytes(upload, keep))
+    chunks = sent.shared or chunks
     # The caller has stored all chunks. So if one is missing, the upload was changed in the meantime.
     if chunks is None or sum(chunk.length for chunk in chunks) != upload.size_bytes:
         raise UploadEnded
@@ -236,7 +239,7 @@ def _check(upload: OpenUpload, sent: Sent, chunks: Sequence[Stored] | None, targ
     seal = sealing.seal_of(upload.owners_key, upload.wrapped_key)
     writing = saves.Writing(upload.created_at, sent.is_placeholder, upload.only_if_changed)
     digest, checksums = (seal.close_digest(text) if seal and text else text for text in (sent.digest, sent.checksums))
-    return _Checked(upload, target, chunks, sent.digest, digest, writing, checksums, sent.claimed_by)
+    return _Checked(upload, target, chunks, sent.digest, digest, writing, checksums, sent.claimed_by, bool(sent.shared))
 
 
 def _count(checked: Sequence[_Checked]) -> dict[str, CloudError]:
@@ -304,8 +307,11 @@ def _add_version(checked: _Checked, moment: int) -> tuple[str, int]:
         link_target=upload.link_target,
         wrapped_key=upload.wrapped_key,
     )
-    _add_chunks(version_id, checked.chunks, moment, is_sealed=bool(upload.wrapped_key))
     media.add(upload, version_id, moment)
+    if not checked.is_shared:
+        _add_chunks(checked.chunks, moment, is_sealed=bool(upload.wrapped_key))
+    for position, chunk in enumerate(checked.chunks):
+        queries.NEW_EXTENT.run(version_id=version_id, position=position, chunk_id=chunk.chunk_id, length=chunk.length)
     return entry_id, number
 
 
@@ -380,13 +386,12 @@ def _make_newest(upload: OpenUpload, target: Target, version_id: str, moment: in
     return entry_id, 1
 
 
-def _add_chunks(version_id: str, chunks: Sequence[Stored], moment: int, *, is_sealed: bool) -> None:
-    for position, chunk in enumerate(chunks):
+def _add_chunks(chunks: Sequence[Stored], moment: int, *, is_sealed: bool) -> None:
+    for chunk in chunks:
         chunk_id, length = chunk.chunk_id, chunk.length + (TAG_BYTES if is_sealed else 0)
         queries.NEW_CHUNK.run(
             chunk_id=chunk_id, length=length, checksum=chunk.checksum, is_sealed=is_sealed, now=moment
         )
-        queries.NEW_EXTENT.run(version_id=version_id, position=position, chunk_id=chunk_id, length=chunk.length)
         for node_id in chunk.node_ids:
             queries.NEW_COPY.run(chunk_id=chunk_id, node_id=node_id, now=moment)
 

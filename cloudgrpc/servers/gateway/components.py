@@ -66,6 +66,7 @@ from cloudgrpc.actions.replication.scrub import Scrub
 from cloudgrpc.actions.replication.surplus_copies import SurplusCopies
 from cloudgrpc.actions.transfers.budget import Budget
 from cloudgrpc.actions.transfers.checksums import ContentChecksums
+from cloudgrpc.actions.transfers.deduplication import Deduplication
 from cloudgrpc.actions.transfers.direct_downloads import DirectDownloads
 from cloudgrpc.actions.transfers.direct_uploads import DirectUploads
 from cloudgrpc.actions.transfers.downloads import Downloads
@@ -158,6 +159,7 @@ class GatewayComponents:
     small_uploads: SmallUploads
     small_downloads: SmallDownloads
     sessions: UploadSessions
+    deduplication: Deduplication
     ordered_uploads: OrderedUploads
     downloads: Downloads
     checksums: ContentChecksums
@@ -337,6 +339,7 @@ def build_components(
         small_downloads=SmallDownloads(parts),
         small_uploads=SmallUploads(parts, config.drive, partial(audit.refused, UPLOAD_FILES)),
         sessions=sessions,
+        deduplication=Deduplication(parts.db, config.drive),
         ordered_uploads=OrderedUploads(parts, sessions),
         downloads=downloads,
         checksums=checksums,
@@ -422,7 +425,7 @@ def build_services(components: GatewayComponents, config: Config) -> dict[str, A
     return {
         "AuthService": AuthService(accounts, components.care, components.access_keys, components.device_sign_in),
         "FileService": files,
-        "UploadService": UploadService(accounts, components.sessions, config.drive),
+        "UploadService": UploadService(accounts, components.sessions, components.deduplication, config.drive),
         "HistoryService": HistoryService(accounts, components.trash, components.versions, components.history),
         "SharingService": SharingService(accounts, components.sharing, components.links),
         "StorageService": StorageService(accounts, components.files),

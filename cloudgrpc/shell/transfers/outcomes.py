@@ -33,6 +33,8 @@ def travel_words(size: int, kept_bytes: int, where: str, seconds: float) -> str:
     travelled = render.speed_text(size - kept_bytes, seconds)
     if not kept_bytes:
         return travelled
+    if kept_bytes == size:
+        return f"{format_size(size)}, all of which was already {where}"
     _, _, speed = travelled.partition(", ")
     sizes = f"{format_size(size)}, of which {format_size(kept_bytes)} was already {where}"
     return f"{sizes}, {speed}" if speed else sizes

@@ -1,4 +1,4 @@
-"""Serve UploadService: uploads that can be interrupted and resumed."""
+"""Serve UploadService: uploads that can be interrupted and resumed, and those that need not be sent."""
 
 from __future__ import annotations
 
@@ -11,11 +11,16 @@ from cloudgrpc.api.grpc.services import serializers, upload_stream
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.core.units import rfc3339
 from cloudgrpc.errors import InvalidField, UploadUnknown
+from cloudgrpc.meta.transfers.deduplication import Wanted
+from cloudgrpc.meta.transfers.originals import DeviceFile, Sent
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import UploadServiceServicer, add_UploadServiceServicer_to_server
 
 if TYPE_CHECKING:
+    from collections.abc import Sized
+
     from cloudgrpc.actions.accounts.accounts import Accounts
+    from cloudgrpc.actions.transfers.deduplication import Deduplication
     from cloudgrpc.actions.transfers.upload_sessions import UploadSessions
     from cloudgrpc.config import Drive
     from cloudgrpc.meta.transfers.upload_sessions import Session
@@ -23,11 +28,15 @@ if TYPE_CHECKING:
 Context = grpc.aio.ServicerContext[Any, Any]
 
 FINGERPRINT_BYTES = 128
+MAX_FILES = 500  # that one call asks about
 CHECKSUM = re.compile(r"(blake3:[0-9a-f]{64})?\Z")
 
 
 class UploadService(UploadServiceServicer):
-    def __init__(self, accounts: Accounts, sessions: UploadSessions, settings: Drive) -> None:
+    def __init__(
+        self, accounts: Accounts, sessions: UploadSessions, deduplication: Deduplication, settings: Drive
+    ) -> None:
+        self._deduplication = deduplication
         self._accounts = accounts
         self._sessions = sessions
         self._silence_s = settings.silence_s
@@ -80,6 +89,37 @@ class UploadService(UploadServiceServicer):
         await self._sessions.cancel(caller, valid_upload_id(request.upload_id))
         return pb.CancelUploadResponse(success=True, message="The upload was cancelled.")
 
+    async def FindContents(self, request: pb.FindContentsRequest, _context: Context) -> pb.FindContentsResponse:
+        caller = await self._accounts.reader(request.session_token)
+        _check_count(request.contents, "contents")
+        wanted = [
+            Wanted(_size(one.size), one.modified_ns if one.HasField("modified_ns") else None, _checksum(one.checksum))
+            for one in request.contents
+        ]
+        return pb.FindContentsResponse(success=True, found=await self._deduplication.find(caller, wanted))
+
+    async def CopyContent(self, request: pb.CopyContentRequest, _context: Context) -> pb.CopyContentResponse:
+        caller = await self._accounts.writer(request.session_token)
+        if not _checksum(request.checksum):
+            raise InvalidField(field="checksum", reason="must not be empty")
+        answer = await self._deduplication.copy(upload_stream.request_of(caller, request.metadata), request.checksum)
+        if answer is None:
+            return pb.CopyContentResponse(success=True)
+        return pb.CopyContentResponse(success=True, file_id=answer.file_id, version=answer.version)
+
+    async def CheckBackup(self, request: pb.CheckBackupRequest, _context: Context) -> pb.CheckBackupResponse:
+        caller = await self._accounts.caller(request.session_token)
+        _check_count(request.files, "files")
+        states = await self._deduplication.check_backup(caller, [_device_file(one) for one in request.files])
+        return pb.CheckBackupResponse(success=True, states=[state.name.lower() for state in states])
+
+    async def RecordBackup(self, request: pb.RecordBackupRequest, _context: Context) -> pb.RecordBackupResponse:
+        caller = await self._accounts.caller(request.session_token)
+        _check_count(request.files, "files")
+        sent = [Sent(_device_file(one.file), one.file_id, one.version) for one in request.files]
+        await self._deduplication.record_backup(caller, sent)
+        return pb.RecordBackupResponse(success=True)
+
 
 def add_upload_service(service: UploadService, server: grpc.aio.Server) -> None:
     """Add the service to a server.
@@ -124,6 +164,23 @@ def valid_fingerprint(text: str) -> str:
     if len(text.encode()) > FINGERPRINT_BYTES or not text.isprintable():
         raise InvalidField(field="fingerprint", reason=f"must be at most {FINGERPRINT_BYTES} printable bytes")
     return text
+
+
+def _device_file(file: pb.DeviceFile) -> DeviceFile:
+    if not 0 < len(file.mark.encode()) <= FINGERPRINT_BYTES or not file.mark.isprintable():
+        raise InvalidField(field="mark", reason=f"must be 1 to {FINGERPRINT_BYTES} printable bytes")
+    return DeviceFile(file.mark, _size(file.size), _checksum(file.checksum))
+
+
+def _check_count(files: Sized, field: str) -> None:
+    if len(files) > MAX_FILES:
+        raise InvalidField(field=field, reason=f"must be at most {MAX_FILES}")
+
+
+def _size(size_bytes: int) -> int:
+    if size_bytes < 0:
+        raise InvalidField(field="size", reason="must not be negative")
+    return size_bytes
 
 
 def _checksum(text: str) -> str:

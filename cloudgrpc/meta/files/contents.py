@@ -1,0 +1,142 @@
+"""Find the versions of a person's own drive that may hold the content of a local file.
+
+Digests are encrypted, so versions are found by their size. Only those that the person may read are returned, and
+`digests` decides whether their digest counts.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from functools import cached_property
+from typing import TYPE_CHECKING, Any
+
+from peewee import fn
+
+from cloudgrpc.meta.encryption import sealing
+from cloudgrpc.meta.files import digests, tree
+from cloudgrpc.meta.files.ancestry import Ancestry
+from cloudgrpc.meta.models import Copy, Entry, Extent, Node, Version
+from cloudgrpc.meta.prepared import Records, blank, some
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from cloudgrpc.meta.files.tree import Person
+
+ALL = 1 << 30
+SECOND_NS = 1_000_000_000
+
+
+@dataclass(slots=True)
+class Holder:
+    """A version, in the drive or in its trash."""
+
+    version_id: str
+    file_id: str
+    parent_id: str | None
+    purged_at: int | None
+    size_bytes: int
+    stored_digest: str
+    wrapped_key: str
+    claimed_by: str
+    checksums: str
+    is_newest: bool
+    is_lost: bool  # a chunk has no good copy
+    is_unreachable: bool  # a chunk has no good copy on an online node
+    is_live: bool = False
+
+
+class Holders:
+    """Looks up versions for one person, and caches what it reads. Use it only within one transaction."""
+
+    def __init__(self, person: Person) -> None:
+        self._person = person
+        self._ancestry = Ancestry()
+        self._of_size: dict[tuple[int, int, int | None], list[Holder]] = {}
+        self._digests: dict[str, str] = {}
+
+    @cached_property
+    def owners_key(self) -> str:
+        return sealing.wrapped_of(self._person.account_id)
+
+    def by_id(self, version_ids: Sequence[str]) -> dict[str, Holder]:
+        found = _BY_ID.among(version_ids, account_id=self._person.account_id)
+        return {holder.version_id: holder for holder in self._readable(found)}
+
+    def of_size(self, size_bytes: int, limit: int = ALL, modified_ns: int | None = None) -> list[Holder]:
+        """Return up to `limit` versions of this size. With `modified_ns`, only those changed in the same second."""
+        second = None if modified_ns is None else modified_ns // SECOND_NS
+        key = size_bytes, limit, second
+        if key not in self._of_size:
+            # Files outside the folder of a key must not use up the limit, or the answer would reveal them.
+            values = {"size_bytes": size_bytes, "limit": ALL if tree.is_confined(self._person) else limit}
+            if second is None:
+                found = _OF_SIZE.all(account_id=self._person.account_id, **values)
+            else:
+                found = _OF_TIME.all(account_id=self._person.account_id, **values, **_span(second))
+            self._of_size[key] = self._readable(found)[:limit]
+        return self._of_size[key]
+
+    def digest(self, holder: Holder) -> str:
+        """Return a version's digest, or "" if the person must not rely on it."""
+        if not digests.is_trusted(holder.claimed_by, self._person):
+            return ""
+        if holder.version_id not in self._digests:
+            opened = sealing.listed_digest(self.owners_key, holder.wrapped_key, holder.stored_digest)
+            self._digests[holder.version_id] = opened
+        return self._digests[holder.version_id]
+
+    def _readable(self, found: Sequence[Holder]) -> list[Holder]:
+        self._ancestry.learn(holder.parent_id for holder in found if holder.parent_id)
+        for holder in found:
+            names = holder.parent_id and self._ancestry.names_below(holder.parent_id, self._person.root_id)
+            holder.is_live = names is not None
+        return [holder for holder in found if holder.is_live or self._is_in_trash(holder)]
+
+    def _is_in_trash(self, holder: Holder) -> bool:
+        """Return whether a version that is not live is in a trash that the person can open."""
+        is_purged = self._ancestry.is_purged(holder.parent_id) if holder.parent_id else holder.purged_at is not None
+        return not is_purged and not tree.is_confined(self._person)
+
+
+def _span(second: int) -> dict[str, int]:
+    """Return the first and last nanosecond of a second, within what the column can hold."""
+    return {"first_ns": max(second * SECOND_NS, -(1 << 63)), "last_ns": min((second + 1) * SECOND_NS, 1 << 63) - 1}
+
+
+def _lacks(copies: Any) -> Any:
+    """Return the condition that a chunk of the version has no good one among these copies."""
+    good = copies.where(Copy.chunk == Extent.chunk, Copy.state == "good")
+    return fn.EXISTS(Extent.select(Extent.position).where(Extent.version == Version.version_id, ~fn.EXISTS(good)))
+
+
+def _holders() -> Any:
+    return (
+        Version.select(
+            Version.version_id,
+            Entry.entry_id.alias("file_id"),
+            Entry.parent,
+            Entry.purged_at,
+            Version.size_bytes,
+            Version.digest.alias("stored_digest"),
+            Version.wrapped_key,
+            Version.claimed_by,
+            Version.checksums,
+            (Entry.version_id == Version.version_id).alias("is_newest"),
+            _lacks(Copy.select(Copy.node)).alias("is_lost"),
+            _lacks(Copy.select(Copy.node).join(Node).where(Node.is_online)).alias("is_unreachable"),
+        )
+        .join(Entry)
+        # The concatenation keeps the database from reading the whole drive by the index of accounts.
+        .where(Entry.account.concat("") == blank("account_id"))
+    )
+
+
+def _of_size() -> Any:
+    found = _holders().where(Version.size_bytes == blank("size_bytes"), Entry.purged_at.is_null())
+    return found.order_by(Version.modified_ns.desc()).limit(blank("limit"))
+
+
+_BY_ID = Records(Holder, lambda: _holders().where(Version.version_id.in_(some("ids"))))
+_OF_SIZE = Records(Holder, _of_size)
+_OF_TIME = Records(Holder, lambda: _of_size().where(Version.modified_ns.between(blank("first_ns"), blank("last_ns"))))

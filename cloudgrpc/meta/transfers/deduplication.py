@@ -1,0 +1,99 @@
+"""Commit an upload without its bytes if the sender's own drive has the content already.
+
+Such an upload begins and commits like any other, but its version shares the chunks and the data key of an existing one.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from cloudgrpc.meta.encryption import sealing
+from cloudgrpc.meta.files import tree
+from cloudgrpc.meta.files.contents import Holders
+from cloudgrpc.meta.models import Extent, Upload, new_id
+from cloudgrpc.meta.prepared import blank, prepared, update_row
+from cloudgrpc.meta.transfers import beginning, committing
+from cloudgrpc.meta.transfers.uploads import Answer, Stored, only
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from cloudgrpc.meta.files.contents import Holder
+    from cloudgrpc.meta.files.tree import Limits, Person
+    from cloudgrpc.meta.transfers.uploads import UploadRequest
+
+MAX_COMPARED = 100  # versions of a file's size and time, and as many of its size alone; each digest must be decrypted
+
+
+@dataclass(frozen=True)
+class Wanted:
+    """The content of a local file."""
+
+    size_bytes: int
+    modified_ns: int | None = None
+    digest: str = ""  # "" stands for any content of this size
+
+
+def find(person: Person, wanted: Sequence[Wanted]) -> list[str]:
+    """Return for each content the ID of a version that the person can copy it from, or ""."""
+    holders = Holders(person)
+    return [
+        next((its.version_id for its in _alike(holders, one) if _is_source(holders, its, one.digest)), "")
+        for one in wanted
+    ]
+
+
+def commit(request: UploadRequest, version_id: str, digest: str, lease_us: int, limits: Limits) -> Answer | None:
+    """Store the content of a version that `find` returned. Return None if the bytes must be sent after all.
+
+    Raises: the errors of `beginning.begin_all` and `committing.commit_all`.
+    """
+    person = request.person
+    if request.link_id or not tree.reach(person, request.parent_id, "Folder").is_own:
+        return None
+    tree.lock([person.account_id])  # so that nobody deletes the source meanwhile
+    holders = Holders(person)
+    source = holders.by_id([version_id]).get(version_id)
+    if source is None or not _is_source(holders, source, digest):
+        return None
+    upload_id = new_id()
+    begun = beginning.begin(upload_id, request, [], lease_us, limits)
+    if isinstance(begun, Answer):
+        return begun
+    update_row(Upload.upload_id, upload_id, wrapped_key=source.wrapped_key)
+    sent = committing.Sent(
+        upload_id,
+        stored=[],
+        digest=digest,
+        quorum=0,
+        checksums=sealing.listed_digest(holders.owners_key, source.wrapped_key, source.checksums),
+        claimed_by=source.claimed_by,
+        shared=_chunks_of(version_id),
+    )
+    return only(committing.commit_all([sent], limits.keep_versions))
+
+
+def _alike(holders: Holders, wanted: Wanted) -> Iterator[Holder]:
+    if wanted.modified_ns is not None:
+        yield from holders.of_size(wanted.size_bytes, MAX_COMPARED, wanted.modified_ns)
+    yield from holders.of_size(wanted.size_bytes, MAX_COMPARED)
+
+
+def _is_source(holders: Holders, holder: Holder, digest: str) -> bool:
+    """Return whether a copy is as good as an upload. People upload a file again to replace one that cannot be read."""
+    if holder.is_unreachable or (sealing.seals_new() and not holder.wrapped_key):
+        return False
+    known = holders.digest(holder)
+    return known != "" and digest in {"", known}
+
+
+def _chunks_of(version_id: str) -> list[Stored]:
+    extents = prepared(
+        lambda: (
+            Extent.select(Extent.chunk, Extent.length)
+            .where(Extent.version == blank("version_id"))
+            .order_by(Extent.position)
+        )
+    )
+    return [Stored(chunk_id, length, "", ()) for chunk_id, length in extents.all(version_id=version_id)]

@@ -1,0 +1,185 @@
+"""Tell a device which of its photos the drive has, and remember those that it has sent.
+
+A file counts as backed up only by the digest of its whole content, or by the mark under which the device has sent or
+compared that content before. An equal size proves nothing: it only makes the digest worth computing.
+"""
+
+from __future__ import annotations
+
+import hashlib
+from collections import defaultdict
+from dataclasses import dataclass
+from enum import IntEnum
+from typing import TYPE_CHECKING, Any
+
+from cloudgrpc.core.accounts import items
+from cloudgrpc.meta.backup_models import Original
+from cloudgrpc.meta.db import now
+from cloudgrpc.meta.encryption import sealing
+from cloudgrpc.meta.files import tree
+from cloudgrpc.meta.files.contents import Holders
+from cloudgrpc.meta.models import Account, Version
+from cloudgrpc.meta.prepared import Prepared, Records, blank, insert_row, some
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from cloudgrpc.meta.files.contents import Holder
+    from cloudgrpc.meta.files.tree import Person
+
+
+class State(IntEnum):
+    """What the drive has of a file. If several versions hold it, the highest state counts."""
+
+    UNSURE = 0  # something has its size, so its digest must decide
+    DELETED = 1  # or replaced by a newer version
+    ABSENT = 2  # also if its chunks are lost
+    UNREACHABLE = 3
+    SMALLER = 4
+    SAFE = 5
+
+
+@dataclass(frozen=True)
+class DeviceFile:
+    mark: str
+    size_bytes: int
+    digest: str = ""  # "" if the device has not computed it
+
+
+@dataclass(frozen=True)
+class Sent:
+    """A file that was uploaded, as it is or as a smaller copy. Only a smaller copy needs the file's digest."""
+
+    file: DeviceFile
+    file_id: str
+    version: int
+
+
+@dataclass(frozen=True)
+class Known:
+    """A row of `Original`."""
+
+    mark: str
+    size_bytes: int
+    digest: str
+    version_id: str
+
+
+class _Keying:
+    """Hides marks and digests, so that the database alone does not show whether somebody had a certain picture."""
+
+    def __init__(self, owners_key: str) -> None:
+        self._key = sealing.keyring().account_key(owners_key) if owners_key else None
+
+    def forms(self, text: str) -> list[str]:
+        """Return the form to store, then the one from the time when the account had no key."""
+        plain = hashlib.sha256(text.encode()).hexdigest()[:32]
+        return [self._key.keyed_digest(text), plain] if self._key else [plain]
+
+
+class _Survey:
+    """Looks up the files of one request."""
+
+    def __init__(self, person: Person, files: Sequence[DeviceFile]) -> None:
+        self.learned: list[Known] = []
+        self._account_id = person.account_id
+        self._holders = Holders(person)
+        self._keying = _Keying(self._holders.owners_key)
+        marks = [form for file in files for form in self._keying.forms(file.mark)]
+        self._by_mark = {known.mark: known for known in _BY_MARK.among(marks, account_id=self._account_id)}
+        self._marked = self._holders.by_id([known.version_id for known in self._by_mark.values()])
+        self._by_size: dict[int, dict[str, list[Holder]]] = {}
+
+    def state_of(self, file: DeviceFile) -> State:
+        marks = self._keying.forms(file.mark)
+        known = next((self._by_mark[mark] for mark in marks if mark in self._by_mark), None)
+        digests = self._keying.forms(file.digest) if file.digest else []
+        if known and known.size_bytes == file.size_bytes and not digests:
+            digests = [known.digest]
+            if known.version_id in self._marked and _state(self._marked[known.version_id], file) is State.SAFE:
+                return State.SAFE  # the usual case needs no further query
+        by_digest = self._of_size(file.size_bytes)
+        if not digests:
+            return State.UNSURE if by_digest else State.ABSENT
+        if not any(digest in by_digest for digest in digests):
+            return State.ABSENT
+        found = [(_state(one, file), one.version_id) for digest in digests for one in by_digest.get(digest, [])]
+        state, version_id = max(found, default=(State.DELETED, ""))
+        if known is None or version_id not in {"", known.version_id}:
+            self.learned.append(Known(marks[0], file.size_bytes, digests[0], version_id))
+        return state
+
+    def _of_size(self, size_bytes: int) -> dict[str, list[Holder]]:
+        """Return the contents of this size by keyed digest, each with the versions that hold it or a smaller copy."""
+        if size_bytes not in self._by_size:
+            found = defaultdict[str, list["Holder"]](list)
+            originals = _BY_SIZE.all(account_id=self._account_id, size_bytes=size_bytes)
+            kept = self._holders.by_id([known.version_id for known in originals])
+            for known in originals:
+                found[known.digest] += [kept[known.version_id]] if known.version_id in kept else []
+            for holder in self._holders.of_size(size_bytes):
+                if digest := self._holders.digest(holder):
+                    for form in self._keying.forms(digest):
+                        found[form].append(holder)
+            self._by_size[size_bytes] = found
+        return self._by_size[size_bytes]
+
+
+def check(person: Person, files: Sequence[DeviceFile]) -> tuple[list[State], list[Known]]:
+    """Return the state of each file, and what `remember` should keep so that no digest is needed next time."""
+    survey = _Survey(person, files)
+    return [survey.state_of(file) for file in files], survey.learned
+
+
+def record(person: Person, sent: Sequence[Sent]) -> None:
+    """Remember uploaded files. Those that are not in the person's own drive or its trash are left out."""
+    holders = Holders(person)
+    keying = _Keying(holders.owners_key)
+    rows = [_VERSION.one(file_id=tree.sound(one.file_id), number=one.version) for one in sent]
+    kept, known = holders.by_id([row[0] for row in rows if row]), []
+    for one, row in zip(sent, rows, strict=True):
+        if holder := row and kept.get(row[0]):
+            file = one.file
+            digest = file.digest or (holders.digest(holder) if holder.size_bytes == file.size_bytes else "")
+            if digest:
+                known.append(Known(keying.forms(file.mark)[0], file.size_bytes, keying.forms(digest)[0], row[0]))
+    remember(person.account_id, known)
+
+
+def remember(account_id: str, known: Sequence[Known]) -> None:
+    """Store originals, and forget the oldest ones beyond the account's limit."""
+    tree.lock([account_id])
+    moment = now()
+    for one in known:
+        _FORGET.run(account_id=account_id, mark=one.mark)
+        insert_row(Original, account=account_id, created_at=moment, **vars(one))
+    own = Original.select(Original.mark).where(Original.account == account_id)
+    surplus = own.count() - items.RECORDS.of(Account.get_by_id(account_id).quota_bytes)
+    if surplus > 0:
+        oldest = own.order_by(Original.created_at).limit(surplus)
+        Original.delete().where(Original.account == account_id, Original.mark.in_(oldest)).execute()
+
+
+def _state(holder: Holder, file: DeviceFile) -> State:
+    if not (holder.is_live and holder.is_newest):
+        return State.DELETED
+    if holder.is_unreachable:
+        return State.ABSENT if holder.is_lost else State.UNREACHABLE
+    return State.SAFE if holder.size_bytes == file.size_bytes else State.SMALLER
+
+
+def _own() -> Any:
+    columns = Original.mark, Original.size_bytes, Original.digest, Original.version_id
+    return Original.select(*columns).where(Original.account == blank("account_id"))
+
+
+_BY_MARK = Records(Known, lambda: _own().where(Original.mark.in_(some("ids"))))
+_BY_SIZE = Records(Known, lambda: _own().where(Original.size_bytes == blank("size_bytes")))
+_VERSION = Prepared(
+    lambda: Version.select(Version.version_id).where(
+        Version.entry == blank("file_id"), Version.number == blank("number")
+    )
+)
+_FORGET = Prepared(
+    lambda: Original.delete().where(Original.account == blank("account_id"), Original.mark == blank("mark"))
+)
