@@ -29,6 +29,8 @@ BUNDLES = {
     "markdown.js": "src/features/files/preview/markdown.ts",
     "qr.js": "src/features/accounts/connect/qr.ts",
     "drop.js": "src/features/links/drop_form.ts",
+    "worker.js": "src/features/transfers/contents/worker.ts",
+    "sw.js": "src/app/service_worker.ts",
 }
 BUNDLE = ("bundle", "--quiet", "--frozen", "--platform", "browser", "--minify")
 DENO = environment.VENV / "bin" / "deno"

@@ -42,7 +42,8 @@ LIBRARIES = {
     "xz": "public domain",
     "zlib": "Zlib",
 }
-SCRIPTS = ("lean-qr", "marked", "preact", "preact-signals")  # in the page's bundles, all under the MIT licence
+# In the page's bundles, all under the MIT licence.
+SCRIPTS = ("hash-wasm", "lean-qr", "marked", "preact", "preact-signals")
 # Licences whose full text is needed, because other licence texts refer to them.
 REFERRED = ("Apache-2.0", "GPL-2", "GPL-3", "LGPL-2.1", "LGPL-3", "MPL-2.0")
 

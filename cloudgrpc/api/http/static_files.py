@@ -24,6 +24,7 @@ if TYPE_CHECKING:
 
 STATIC = Path(__file__).resolve().parents[2] / "web" / "static"
 INDEX = "index.html"
+SERVICE_WORKER = "sw.js"
 KINDS = {
     ".js": "text/javascript; charset=utf-8",
     ".css": "text/css; charset=utf-8",
@@ -73,16 +74,26 @@ class StaticFiles:
     def index(self, facts: Mapping[str, object], name: str = INDEX) -> Response:
         """Return a page. `facts`: what its script must know at once."""
         file = self._find(name)
-        text = file.content.decode() if file else MISSING
-        text = LINK.sub(lambda link: self.address(link[1]), text)
+        text = self._linked(file) if file else MISSING
         packed = html.escape(json.dumps(facts))
         text = FACTS.sub(lambda found: found[1] + packed, text)
         return Response(text, media_type=KINDS[".html"], headers={"Cache-Control": "no-store"})
+
+    def service_worker(self, request: Request) -> Response:
+        """Return the service worker. It names the files of the page with their digests, so each release changes it."""
+        file = self._find(SERVICE_WORKER)
+        if file is None:
+            return self.respond(request, SERVICE_WORKER)
+        headers = {"Content-Type": file.kind, "Cache-Control": REVALIDATED}
+        return conditional.from_memory(request, self._linked(file).encode(), headers)
 
     def address(self, name: str) -> str:
         """Return the address of a file, which changes with its content."""
         file = self._find(name)
         return f"/static/{name}?v={file.digest}" if file else f"/static/{name}"
+
+    def _linked(self, file: StaticFile) -> str:
+        return LINK.sub(lambda link: self.address(link[1]), file.content.decode())
 
     def _find(self, name: str) -> StaticFile | None:
         path = self._folder / name

@@ -8,12 +8,13 @@ from urllib.parse import urlsplit
 from starlette.applications import Starlette
 from starlette.datastructures import Headers, MutableHeaders
 from starlette.requests import HTTPConnection
+from starlette.responses import RedirectResponse, Response
 from starlette.routing import Route
 
 from cloudgrpc import __version__
 from cloudgrpc.api.http import branding, json_calls
 from cloudgrpc.api.http.http_calls import error_response
-from cloudgrpc.api.http.static_files import StaticFiles
+from cloudgrpc.api.http.static_files import SERVICE_WORKER, StaticFiles
 from cloudgrpc.core.files import link_secrets
 from cloudgrpc.errors import CrossSite, NotOffered
 
@@ -21,7 +22,6 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from starlette.requests import Request
-    from starlette.responses import Response
     from starlette.routing import BaseRoute
     from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
@@ -34,6 +34,8 @@ PAGE_POLICY = (
     " connect-src 'self'; font-src 'self'; manifest-src 'self'; worker-src 'self'; frame-src 'self';"
     " form-action 'self'; base-uri 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'"
 )
+# The worker hashes with WebAssembly, and reaches nothing.
+WORKER, WORKER_POLICY = "worker.js", "default-src 'none'; script-src 'wasm-unsafe-eval'"
 # For every response that does not set them itself, as those with people's own files do.
 HEADERS = {
     "Content-Security-Policy": PAGE_POLICY,
@@ -71,7 +73,13 @@ def build_app(
     files = StaticFiles()
 
     async def static(request: Request) -> Response:
-        return files.respond(request, request.path_params["name"])
+        response = files.respond(request, request.path_params["name"])
+        if request.path_params["name"] == WORKER:
+            response.headers["Content-Security-Policy"] = WORKER_POLICY
+        return response
+
+    async def service_worker(request: Request) -> Response:
+        return files.service_worker(request)
 
     async def root_file(request: Request) -> Response:
         return files.respond(request, request.url.path.removeprefix("/"))
@@ -99,11 +107,23 @@ def build_app(
             *branding.routes(calls, site),
             Route("/static/{name}", static),
             *(Route(f"/{name}", root_file) for name in ROOT_FILES),
+            Route(f"/{SERVICE_WORKER}", service_worker),
+            Route("/share", _missed_share, methods=["POST"]),
+            Route("/clear-cache", _clear_cache, methods=["POST"]),
             Route("/{address:path}", index),
         ]
     )
     app.router.redirect_slashes = False
     return Guard(app, calls.devices, urlsplit(public_url).netloc, has_tls=has_tls)
+
+
+async def _missed_share(_request: Request) -> Response:
+    """Answer the share target while no service worker does, as after a sign-out."""
+    return RedirectResponse("/backup?missed", 303)
+
+
+async def _clear_cache(_request: Request) -> Response:
+    return Response(status_code=204, headers={"Clear-Site-Data": '"cache"'})
 
 
 class Guard:

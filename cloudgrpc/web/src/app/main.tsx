@@ -4,10 +4,12 @@ import { type JSX, render } from "preact";
 import { askForSignInBy, isOnline, watchConnection } from "../lib/api.ts";
 import { inLanguage, language } from "../lib/language.ts";
 import { withoutMarks } from "../lib/marks.ts";
+import { forgetAnswers, installPage } from "../lib/offline.ts";
 import { address, followHistory } from "../lib/router.ts";
 import { account, isSignedIn, refreshAccount, refreshSelling, refreshStorage } from "../lib/session.ts";
 import { showLogoInTab, siteName } from "../ui/brand.tsx";
 import { signInByDialog, SignInPage } from "../features/accounts/index.ts";
+import { resumeBackup } from "../features/backup/index.ts";
 import { offerSharing, refresh, watchListing } from "../features/files/index.ts";
 import { sharingActions } from "../features/links/index.ts";
 import { Frame } from "./frame.tsx";
@@ -15,6 +17,7 @@ import { currentRoute, ROUTES } from "./routes.tsx";
 import { t } from "./words.ts";
 
 const LOOK_AGAIN_MS = 5000;
+const INSTALL_MS = 2000; // the first view has the line to itself
 
 function App(): JSX.Element {
   if (!isSignedIn.value) return <SignInPage />;
@@ -30,7 +33,11 @@ function App(): JSX.Element {
 async function look(): Promise<void> {
   const before = account.value?.userId;
   await refreshAccount();
-  if (before && before !== account.value?.userId) location.reload();
+  if (before && before !== account.value?.userId) return location.reload();
+  if (!before) {
+    resumeBackup();
+    setTimeout(() => installPage(Object.keys(ROUTES)), INSTALL_MS);
+  }
   if (!account.value?.closesAt) await Promise.all([refreshStorage(), refreshSelling()]);
 }
 
@@ -52,6 +59,7 @@ effect(() => {
 });
 effect(() => {
   if (isSignedIn.value) untracked(lookUntilKnown);
+  else forgetAnswers();
 });
 effect(() => {
   const { place, parts } = address.value;
@@ -60,7 +68,9 @@ effect(() => {
   document.title = `${withoutMarks(name)} – ${siteName}`;
 });
 effect(() => {
-  if (isOnline.value && account.peek()) untracked(refresh);
+  if (!isOnline.value || !account.peek()) return;
+  untracked(refresh);
+  untracked(look).catch(() => {});
 });
 document.addEventListener("visibilitychange", () => {
   if (!document.hidden && isSignedIn.value) look().catch(() => {});

@@ -32,6 +32,7 @@ export const ROUTES: Record<string, Route> = {
   account: { title: ["Account", "Compte"], view: later("AccountPage"), icon: "person" },
   connect: { title: ["Connect a device", "Connecter un appareil"], view: later("ConnectPage") },
   search: { title: ["Results", "Résultats"], view: Search },
+  backup: { title: ["Back up this phone", "Sauvegarder ce téléphone"], view: later("BackupPage") },
   preview: { title: ["Details", "Détails"], view: PreviewPage, frame: "none" },
   buy: { title: ["Buy storage", "Acheter de l’espace"], view: later("BuyPage"), frame: "purchase" },
   payment: { title: ["Payment", "Paiement"], view: later("PaymentPage"), frame: "purchase" },

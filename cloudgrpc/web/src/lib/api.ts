@@ -33,7 +33,11 @@ const LOST = "The server did not answer. Your files are safe.";
 const RETRIES_MS = [300, 1000, 3000];
 
 /** Call the gateway. Reads are repeated after a lost line. After the end of a session, the person signs in first. */
-export async function call<M extends Method>(method: M, request: Requests[M]): Promise<Answers[M]> {
+export async function call<M extends Method>(
+  method: M,
+  request: Requests[M],
+  { isPatient = true } = {},
+): Promise<Answers[M]> {
   for (let tries = 0;; tries++) {
     try {
       const answer = await send(`/api/${method}`, {
@@ -44,7 +48,7 @@ export async function call<M extends Method>(method: M, request: Requests[M]): P
       return await bodyOf(answer);
     } catch (error) {
       const isLost = error instanceof ApiError && error.isOffline;
-      if (!isLost || !READS.test(method) || tries >= RETRIES_MS.length) throw error;
+      if (!isLost || !isPatient || !READS.test(method) || tries >= RETRIES_MS.length) throw error;
       await new Promise((resolve) => setTimeout(resolve, RETRIES_MS[tries]));
     }
   }

@@ -28,3 +28,8 @@ export function kindOf(name: string, mime = ""): Kind {
     ? "archive"
     : "other";
 }
+
+/** Whether a file is a picture or a video. */
+export function isPhoto({ name, type }: File): boolean {
+  return /picture|video/.test(kindOf(name, type));
+}

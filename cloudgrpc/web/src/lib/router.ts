@@ -1,5 +1,6 @@
 /** The address of the page: where the person is, and how to get elsewhere without loading the page again. */
 import { signal } from "@preact/signals";
+import { DOWNLOAD } from "./addresses.ts";
 
 export interface Address {
   /** The name of a route: the first part of the path. */
@@ -10,9 +11,6 @@ export interface Address {
   /** The complete address, as for `go`. */
   path: string;
 }
-
-/** The gateway takes this for the address of a file's bytes, but a folder may have such a name, too. */
-const DOWNLOAD = /^\/files\/[0-9a-f]{32}\/[^/]+$/;
 
 let places = ["files"];
 

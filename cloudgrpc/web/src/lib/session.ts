@@ -1,6 +1,7 @@
 /** Who is signed in, and how much storage is left. */
 import { signal } from "@preact/signals";
-import { type Answers, call } from "./api.ts";
+import { type Answers, call, isOnline } from "./api.ts";
+import { callOrRecall, forgetAll, keepFor } from "./offline.ts";
 
 interface Storage {
   usedBytes: number;
@@ -33,8 +34,9 @@ export const isSelling = signal(false);
 const clockLagMs = signal(0);
 
 export async function refreshAccount(): Promise<void> {
-  const answer = await call("AuthService/WhoAmI", {});
-  clockLagMs.value = Date.parse(answer.askedAt ?? "") - Date.now() || 0;
+  const answer = await callOrRecall("AuthService/WhoAmI", {});
+  if (await keepFor(answer.userId ?? "")) return refreshAccount();
+  if (isOnline.peek()) clockLagMs.value = Date.parse(answer.askedAt ?? "") - Date.now() || 0;
   account.value = answer;
 }
 
@@ -44,13 +46,13 @@ export function serverNow(): number {
 }
 
 export async function refreshSelling(): Promise<void> {
-  const { mode, tiers } = await call("PaymentService/GetStorageTiers", {});
+  const { mode, tiers } = await callOrRecall("PaymentService/GetStorageTiers", {});
   isSelling.value = !!mode && !!tiers;
 }
 
 /** Read the used storage again: after uploads, deletions and purchases. */
 export async function refreshStorage(): Promise<void> {
-  const info = await call("StorageService/GetStorageInfo", {});
+  const info = await callOrRecall("StorageService/GetStorageInfo", {});
   storage.value = {
     usedBytes: Number(info.usedBytes ?? 0),
     quotaBytes: Number(info.allocatedBytes ?? 0),
@@ -63,5 +65,6 @@ export async function refreshStorage(): Promise<void> {
 /** End this session, and forget everything that the page knows. */
 export async function signOut(): Promise<void> {
   await call("AuthService/Logout", {});
+  await forgetAll();
   location.assign("/");
 }

@@ -3,6 +3,7 @@ import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { ApiError, call } from "../../lib/api.ts";
 import { size } from "../../lib/format.ts";
+import { STAYS } from "../../lib/offline.ts";
 import { account, isSignedIn, signOut, start } from "../../lib/session.ts";
 import { Brand, Terms } from "../../ui/brand.tsx";
 import { openDialog } from "../../ui/dialogs.tsx";
@@ -13,7 +14,6 @@ import { codeCaveat, CodeField, codeLabel, NewCode, sendCode, verify } from "./c
 import { PublicPrices } from "./public_prices.tsx";
 import { type Sentence, t } from "./words.ts";
 
-const STAYS = "stay-signed-in";
 const WHO_JOINS: Record<string, Sentence> = {
   open: "No password. New here? The same code opens your account, with {free} free.",
   invitation: "No password. New accounts need an invitation.",

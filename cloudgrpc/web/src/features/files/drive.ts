@@ -10,6 +10,7 @@ export interface Existing {
   id: string;
   isFolder: boolean;
   version: number;
+  checksum?: string | undefined;
 }
 
 /** Look up and create folders on the server. */
@@ -39,8 +40,8 @@ export const drive: Drive = {
 };
 
 function add({ files = [], folders = [] }: Answers["FileService/ListFiles"], found: Map<string, Existing>): void {
-  for (const { fileId = "", filename = "", version = 1 } of files) {
-    found.set(compared(filename), { id: fileId, isFolder: false, version });
+  for (const { fileId = "", filename = "", version = 1, checksum } of files) {
+    found.set(compared(filename), { id: fileId, isFolder: false, version, checksum });
   }
   for (const { folderId = "", folderName = "" } of folders) {
     found.set(compared(folderName), { id: folderId, isFolder: true, version: 0 });

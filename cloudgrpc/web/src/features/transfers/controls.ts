@@ -75,4 +75,5 @@ function discard(uploads: readonly Upload[]): void {
   forget(uploads.map(keyOf));
   const transmit = transmitter(new AbortController().signal);
   for (const { url } of uploads) if (url) cancelTus(url, transmit).catch(() => {});
+  for (const upload of uploads) upload.batch.rules?.end(upload);
 }

@@ -1,5 +1,13 @@
 /** Uploads: what the rest of the page uses. */
 export { openAddMenu } from "./choosing/add.tsx";
-export { chooseFiles } from "./choosing/choosing.ts";
+export { chooseFiles, chosen, itemOf } from "./choosing/choosing.ts";
+export { MAX_ASKED } from "./contents/deduplication.ts";
+export { inWorker } from "./contents/reading.ts";
+export { changed, listed } from "./list.ts";
+export { folderOf, nameOf, takeName } from "./names.ts";
+export { addRuled, next } from "./queue.ts";
 export { Queue } from "./queue_view.tsx";
 export { CutOffNote } from "./resuming/cut_off_note.tsx";
+export { persistently } from "./sending/persistence.ts";
+export { CHUNK_BYTES, type Stored } from "./sending/tus.ts";
+export { Held, type Rules, type Upload } from "./upload.ts";

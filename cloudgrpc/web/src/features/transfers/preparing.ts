@@ -1,14 +1,14 @@
 /** Before files are sent: find out what was begun earlier, which names exist, and what should happen to those. */
-import { isOnline } from "../../lib/api.ts";
 import { randomId } from "../../lib/random.ts";
 import { account } from "../../lib/session.ts";
 import { askAboutEachName, type Existing, type NameChoices } from "../files/index.ts";
+import { suspectKnown } from "./contents/deduplication.ts";
 import { touch } from "./list.ts";
 import { folderOf, takeName } from "./names.ts";
 import { recall, remember, type Remembered, TAB } from "./resuming/memory.ts";
-import { recoveryFrom } from "./sending/recovery.ts";
+import { persistently } from "./sending/persistence.ts";
 import { rememberedOf } from "./sending/sending.ts";
-import type { Batch, Upload } from "./upload.ts";
+import { type Batch, isOwn, type Upload } from "./upload.ts";
 import { t } from "./words.ts";
 
 /**
@@ -34,8 +34,9 @@ export async function prepare(batch: Batch, uploads: Upload[], emptyFolders: str
   const gone = new Set(left);
   const ready = uploads.filter((upload) => upload.state === "preparing" && !gone.has(upload));
   tellApart(ready.filter(({ path }) => !taken.has(path)));
+  if (isOwn(batch)) await persistently(() => suspectKnown(ready.filter(({ url }) => !url)));
   await remember(ready.map(rememberedOf));
-  for (const upload of ready) upload.state = "waiting";
+  for (const upload of ready) if (upload.state === "preparing") upload.state = "waiting";
   touch();
   if (!clashing.length || choices) {
     await Promise.all(emptyFolders.map((path) => persistently(() => batch.folders.idOf(path))));
@@ -104,29 +105,4 @@ function askInTurn(taken: string[], all: number): Promise<NameChoices | undefine
   const answer = lastAnswer.then(() => askAboutEachName({ taken, all, button: t("Upload"), skipHint }));
   lastAnswer = answer;
   return answer;
-}
-
-/** Do something as soon as the server can, however long that takes. */
-async function persistently<T>(work: () => Promise<T>): Promise<T> {
-  for (let tries = 0;; tries++) {
-    try {
-      return await work();
-    } catch (error) {
-      const next = recoveryFrom(error, tries);
-      if (next.how === "offline") await online();
-      else if (next.how === "later") await new Promise((resolve) => setTimeout(resolve, next.afterS * 1000));
-      else throw error;
-    }
-  }
-}
-
-function online(): Promise<void> {
-  return new Promise((resolve) => {
-    const stop = isOnline.subscribe((is) =>
-      is && setTimeout(() => {
-        stop();
-        resolve();
-      }, 1000)
-    );
-  });
 }

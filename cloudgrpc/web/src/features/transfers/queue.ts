@@ -1,8 +1,10 @@
 /** Send files one after another, whatever page is shown. */
-import { ApiError, isOnline } from "../../lib/api.ts";
+import { ApiError, isError, isOnline } from "../../lib/api.ts";
+import { randomId } from "../../lib/random.ts";
 import { refreshStorage } from "../../lib/session.ts";
 import { toast } from "../../ui/dialogs.tsx";
 import { drive, listing, refresh } from "../files/index.ts";
+import { recordOriginal } from "./contents/originals.ts";
 import { failureText, FileChanged, isReadable } from "./failures.ts";
 import { Folders } from "./folders.ts";
 import { list, listed, said, speed, touch, unlist } from "./list.ts";
@@ -15,7 +17,17 @@ import { keyOf, rememberedOf, sendUpload } from "./sending/sending.ts";
 import { chooseTogether, sendTogether } from "./sending/together.ts";
 import type { Stored } from "./sending/tus.ts";
 import { summarize } from "./summary.ts";
-import { type Batch, isActive, newUpload, type Target, type Upload, type UploadItem } from "./upload.ts";
+import {
+  type Batch,
+  Held,
+  isActive,
+  isOwn,
+  newUpload,
+  type Rules,
+  type Target,
+  type Upload,
+  type UploadItem,
+} from "./upload.ts";
 import { t } from "./words.ts";
 
 export type { Target, UploadItem };
@@ -23,6 +35,7 @@ export type { Target, UploadItem };
 const REFRESH_MS = 300;
 const MS_PER_ENTRY = 10; // reading a long list again and again would take the line from the uploads
 const OTHER_TABS_MS = 10_000;
+const RENAMINGS = 10;
 
 /** Upload files into a folder. `emptyFolders`: paths of folders without files. */
 export function addFiles(items: UploadItem[], target: Target, emptyFolders: string[] = []): void {
@@ -34,10 +47,21 @@ export function addFiles(items: UploadItem[], target: Target, emptyFolders: stri
   begin(batch, uploads, emptyFolders);
 }
 
+/** Upload files below the person's top folder, by rules instead of questions. */
+export function addRuled(items: (UploadItem & Partial<Upload>)[], rules: Rules): Batch {
+  if (listed().every(({ state }) => state === "done")) unlist(listed());
+  const batch: Batch = { target: { folderId: "", path: "/" }, folders: new Folders("", drive), rules };
+  list(items.map((item) => ({ ...newUpload(item, batch), ...item, isAlone: true, state: "waiting" })));
+  said.value = t("Uploading {n} files", { n: items.length });
+  queueMicrotask(next);
+  return batch;
+}
+
 /** Look at the places of uploads that are "preparing", then send them. */
 export async function begin(batch: Batch, uploads: Upload[], emptyFolders: string[] = []): Promise<void> {
   try {
-    unlist(await prepare(batch, uploads, emptyFolders));
+    if (batch.rules) { for (const upload of uploads) upload.state = "waiting"; }
+    else unlist(await prepare(batch, uploads, emptyFolders));
   } catch (error) {
     if (!uploads.length) toast(failureText(error));
     for (const upload of uploads) if (upload.state === "preparing") fail(upload, error);
@@ -49,6 +73,10 @@ export async function begin(batch: Batch, uploads: Upload[], emptyFolders: strin
 /** Start as many waiting uploads as make sense. */
 export function next(): void {
   touch();
+  for (const upload of listed()) {
+    if (upload.state !== "waiting" && upload.state !== "held") continue;
+    upload.state = upload.batch.rules?.holdUp(upload) ? "held" : "waiting";
+  }
   if (!isOnline.peek()) return;
   const now = Date.now();
   const waiting = new Set(listed().filter(({ state, retryAt }) => state === "waiting" && retryAt <= now));
@@ -110,13 +138,18 @@ function finish(upload: Upload, stored: Stored): void {
   upload.state = "done";
   upload.stored = stored;
   refreshIfShown(upload.batch);
+  if (isOwn(upload.batch)) recordOriginal(upload, stored).then(() => upload.batch.rules?.end(upload));
 }
 
 /** Decide how an upload goes on after an error. */
 function settle(upload: Upload, error: unknown, wasInGroup: boolean): void {
   upload.sent = upload.kept;
   upload.state = "waiting";
+  if (error instanceof Held) return;
   const recovery = recoveryFrom(error, upload.tries++);
+  if (upload.batch.rules && isNameTaken(error) && upload.tries < RENAMINGS) {
+    return void Object.assign(upload, { isReady: false, requestId: randomId(), url: undefined });
+  }
   if (wasInGroup && recovery.how === "failed") {
     upload.isAlone = true; // the server explains errors better for single files
     return;
@@ -125,11 +158,15 @@ function settle(upload: Upload, error: unknown, wasInGroup: boolean): void {
   else if (recovery.how === "later") {
     upload.retryAt = Date.now() + recovery.afterS * 1000;
     setTimeout(next, recovery.afterS * 1000 + 10);
-  } else if (recovery.how === "full" && isOwn(upload)) {
+  } else if (recovery.how === "full" && isOwn(upload.batch)) {
     upload.state = "full";
     refreshStorage().catch(() => {});
   } else if (error instanceof ApiError && error.code === "not_found") loseFolder(upload, error);
   else fail(upload, error);
+}
+
+function isNameTaken(error: unknown): boolean {
+  return isError(error, "version_moved") || isError(error, "name_taken");
 }
 
 function fail(upload: Upload, error: unknown): void {
@@ -143,11 +180,6 @@ function loseFolder(upload: Upload, error: unknown): void {
   upload.batch.folders.forget(folderOf(upload.path));
   if (upload.tries < 2 && folderOf(upload.path)) return;
   for (const each of listed()) if (each.batch === upload.batch && each.state === "waiting") fail(each, error);
-}
-
-/** Whether its storage is the person's own, which they can make free or buy. */
-function isOwn({ batch }: Upload): boolean {
-  return !batch.target.path.startsWith("/shared");
 }
 
 /** Nothing moves any more: say how it went, and forget what is complete. */

@@ -43,7 +43,7 @@ function List({ uploads }: { uploads: readonly Upload[] }): JSX.Element {
   return (
     <section class="queue" data-open={openness.value} aria-label={t("Uploads")}>
       <header>
-        <Headline sum={sum} />
+        <Headline sum={sum} held={uploads.find(({ state }) => state === "held")} />
         <ForAll sum={sum} uploads={uploads} />
         <button
           type="button"
@@ -90,8 +90,8 @@ function Past(): JSX.Element | null {
   );
 }
 
-function Headline({ sum }: { sum: Summary }): JSX.Element {
-  const [title, text] = headline(sum);
+function Headline({ sum, held }: { sum: Summary; held: Upload | undefined }): JSX.Element {
+  const [title, text] = headline(sum, held);
   return (
     <p>
       <b>{title}</b>
@@ -100,7 +100,7 @@ function Headline({ sum }: { sum: Summary }): JSX.Element {
   );
 }
 
-function headline(sum: Summary): [title: string, text: string] {
+function headline(sum: Summary, held: Upload | undefined): [title: string, text: string] {
   const { all, done, failed, full, active } = sum;
   const kept = t("{done} is kept and will not be sent again.", { done: percent(sum.kept) });
   if (active && !isOnline.value) return [t("Uploads wait for the connection"), kept];
@@ -111,6 +111,7 @@ function headline(sum: Summary): [title: string, text: string] {
       t("{n} files are waiting. You need {size} more.", { n: full, size: size(missingBytes(sum)) }),
     ];
   }
+  if (held) return [stateText(held), t("{done} of {all}", { done, all })];
   if (sum.paused) return [t("Paused"), kept];
   if (failed) return [t("{n} files were not uploaded", { n: failed }), t("{done} of {all}", { done, all })];
   return [t("{n} files uploaded", { n: done }), ""];
@@ -178,7 +179,9 @@ function Row({ upload, state, text }: { upload: Upload; state: State; text: stri
   );
 }
 
-function stateText({ state, kept, sent, file, error }: Upload): string {
+function stateText(upload: Upload): string {
+  const { state, kept, sent, file, error, batch } = upload;
+  if (state === "held") return batch.rules?.holdUp(upload) || t("Waiting");
   if (state === "failed") return failureText(error);
   if (state === "done") return t("Done");
   if (state === "full") return t("Needs {size}", { size: size(file.size) });

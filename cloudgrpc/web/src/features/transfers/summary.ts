@@ -10,6 +10,7 @@ export interface Summary {
   failed: number;
   paused: number;
   full: number;
+  held: number;
   /** Uploads that go on without anybody's help, and how many of them are sent now. */
   active: number;
   running: number;
@@ -23,12 +24,12 @@ export interface Summary {
 }
 
 export function summarize(uploads: Iterable<Pick<Upload, "state" | "kept" | "sent" | "file">>): Summary {
-  const sum = { all: 0, done: 0, failed: 0, paused: 0, full: 0, active: 0, running: 0, fullBytes: 0 };
+  const sum = { all: 0, done: 0, failed: 0, paused: 0, full: 0, held: 0, active: 0, running: 0, fullBytes: 0 };
   let [cost, kept, sent] = [0, 0, 0];
   for (const { state, file, ...bytes } of uploads) {
     const isDone = state === "done";
     sum.all++;
-    if (isDone || state === "failed" || state === "paused" || state === "full") sum[state]++;
+    if (isDone || state === "failed" || state === "paused" || state === "full" || state === "held") sum[state]++;
     else sum.active++;
     if (state === "running") sum.running++;
     if (state === "full") sum.fullBytes += file.size - bytes.kept;
@@ -39,7 +40,7 @@ export function summarize(uploads: Iterable<Pick<Upload, "state" | "kept" | "sen
   return { ...sum, kept: kept / (cost || 1), sent: sent / (cost || 1), left: cost - sent };
 }
 
-const ORDER = ["running", "failed", "full", "paused", "waiting", "preparing", "done"];
+const ORDER = ["running", "failed", "full", "paused", "waiting", "preparing", "held", "done"];
 
 /** Return the uploads worth seeing, first those that move or need somebody, and the latest of those that are done. */
 export function worthSeeing<T extends Pick<Upload, "state" | "id">>(uploads: readonly T[], limit: number): T[] {

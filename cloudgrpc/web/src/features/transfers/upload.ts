@@ -3,7 +3,7 @@ import { randomId } from "../../lib/random.ts";
 import type { Folders } from "./folders.ts";
 import { nameOf } from "./names.ts";
 import { fingerprintOf } from "./resuming/fingerprint.ts";
-import type { Stored } from "./sending/tus.ts";
+import type { Stored, Transmit } from "./sending/tus.ts";
 
 export interface UploadItem {
   file: File;
@@ -23,6 +23,28 @@ export interface Target {
 export interface Batch {
   target: Target;
   folders: Folders;
+  rules?: Rules;
+}
+
+/** How the uploads of a backup go. */
+export interface Rules {
+  /** Return what an upload must wait for, or "" if it may start. */
+  holdUp(upload: Upload): string;
+  /** Give an upload its content and a free name. Returns the stored file if nothing needs to be sent after all. */
+  ready(upload: Upload, folderId: string): Promise<Stored | undefined>;
+  /** Return a way to send that counts the bytes. It raises `Held` for a request that must wait. */
+  meter(transmit: Transmit): Transmit;
+  /** The upload is done, or was removed. */
+  end(upload: Upload): void;
+}
+
+export class Held extends Error {}
+
+/** The file on this device, of which an upload may be a smaller copy. */
+export interface Original {
+  mark: string;
+  size: number;
+  checksum?: string | undefined;
 }
 
 export type State =
@@ -33,6 +55,8 @@ export type State =
   | "paused"
   /** Waits until there is storage for it. */
   | "full"
+  /** Waits until its rules allow it. */
+  | "held"
   | "failed"
   | "done";
 
@@ -52,6 +76,11 @@ export interface Upload {
   expectedVersion: number | undefined;
   /** Whether it must have a request of its own. */
   isAlone: boolean;
+  /** Whether the drive may have its content already. */
+  mayBeKnown?: boolean;
+  /** Whether its rules have given it its content and name. */
+  isReady?: boolean;
+  original?: Original;
   /** The address of a large upload that has begun. */
   url: string | undefined;
   state: State;
@@ -92,4 +121,9 @@ export function newUpload({ file, path, renew }: UploadItem, batch: Batch): Uplo
 /** Whether an upload still has something to do without anybody's help. */
 export function isActive({ state }: Upload): boolean {
   return state === "preparing" || state === "waiting" || state === "running";
+}
+
+/** Whether it goes to the person's own drive, whose storage they can make free or buy. */
+export function isOwn({ target }: Batch): boolean {
+  return !target.path.startsWith("/shared");
 }

@@ -11,6 +11,7 @@ export const t = translator(outer, {
   "Show or hide the list": "Afficher ou masquer la liste",
   "Photos and files": "Photos et fichiers",
   "A whole folder": "Un dossier entier",
+  "Back up this phone": "Sauvegarder ce téléphone",
   "Take a photo": "Prendre une photo",
   "The other {n} are uploaded.": "Les {n} autres sont envoyés.",
   "Upload": "Envoyer",

@@ -112,7 +112,7 @@ export async function refresh(): Promise<void> {
       if (!isComplete && !fresh.months) show(fresh);
     }
     if (read !== reads.peek()) return;
-    confirmed.set(path, new Date());
+    if (isOnline.value) confirmed.set(path, new Date());
     const months = fresh.months && recounted(listing.value.months ?? [], fresh.months);
     show({ ...fresh, ...months && ofMonths(months), isComplete: true });
   } catch (error) {

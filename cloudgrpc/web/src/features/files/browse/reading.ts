@@ -1,5 +1,6 @@
 /** Read a folder, the results of a search, or another list from the server, page by page. */
 import { call, pages } from "../../../lib/api.ts";
+import { callOrRecall } from "../../../lib/offline.ts";
 import type { Address } from "../../../lib/router.ts";
 import { type Entry, entryOf, foundEntry, namesIn, OWN, type Parent, type Permission } from "../entries.ts";
 import { type Month, unreadMonth } from "./timeline.ts";
@@ -32,13 +33,13 @@ async function* readFolder(address: Address): AsyncGenerator<Part> {
   let folderId = "";
   if (address.parts.length) {
     const from = address.place === "shared" ? address.parts[0] : "";
-    const found = await call("FileService/ResolvePath", { folderId: from, path: `/${parent.names.join("/")}` });
+    const found = await callOrRecall("FileService/ResolvePath", { folderId: from, path: `/${parent.names.join("/")}` });
     folderId = found.folder?.folderId ?? found.file?.fileId ?? "";
     parent.permission = found.permission as Permission;
     if (from) parent.top = namesIn(found.path).at(-parent.names.length - 1) ?? found.ownerEmail ?? "";
   }
   const listed = pages((pageToken) =>
-    call("FileService/ListFiles", {
+    callOrRecall("FileService/ListFiles", {
       folderId,
       pageToken,
       pageSize: pageToken ? PAGE : FIRST_PAGE,

@@ -1,4 +1,5 @@
 /** The menu of "Add". */
+import { go } from "../../../lib/router.ts";
 import { type MenuItem, openMenu } from "../../../ui/menu.tsx";
 import { newFolder } from "../../files/index.ts";
 import { t } from "../words.ts";
@@ -12,6 +13,7 @@ export function openAddMenu(beside: HTMLElement): void {
       { icon: "folder", text: t("A whole folder"), run: () => chooseFiles("folder") },
       ...matchMedia("(pointer: coarse)").matches ? [photo] : [],
     ],
+    [{ icon: "restore", text: t("Back up this phone"), run: () => go("/backup") }],
     [{ icon: "folder-new", text: t("New folder"), run: newFolder }],
   ]);
 }

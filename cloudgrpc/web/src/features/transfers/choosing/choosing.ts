@@ -6,7 +6,7 @@ import { addFiles } from "../queue.ts";
 import type { UploadItem } from "../upload.ts";
 import { t } from "../words.ts";
 
-export type Kind = "files" | "folder" | "camera";
+export type Kind = "files" | "photos" | "folder" | "camera";
 
 /** Let the person choose files, a folder or a photo for the current folder. */
 export async function chooseFiles(kind: Kind): Promise<void> {
@@ -35,6 +35,7 @@ export function chosen(kind: Kind, isMultiple = true): Promise<File[]> {
   input.hidden = true;
   input.multiple = isMultiple && kind !== "camera";
   if (kind === "folder") input.webkitdirectory = true;
+  if (kind === "photos") input.accept = "image/*,video/*";
   if (kind === "camera") {
     input.accept = "image/*";
     input.setAttribute("capture", "environment");

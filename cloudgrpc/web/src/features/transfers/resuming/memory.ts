@@ -1,6 +1,8 @@
 /** Uploads that this browser remembers in IndexedDB, so that they continue after a reload with the same files. */
+import { inUploads } from "../../../lib/database.ts";
 import { randomId } from "../../../lib/random.ts";
 import type { Stored } from "../sending/tus.ts";
+import { isOurs } from "./fingerprint.ts";
 
 export interface Remembered {
   /** The person, the target and the fingerprint. */
@@ -24,50 +26,24 @@ export interface Remembered {
 }
 
 export const TAB = randomId();
-const STORE = "uploads";
 const FORGET_MS = 7 * 86_400_000;
 
-let opened: Promise<IDBDatabase> | undefined;
-
-function open(): Promise<IDBDatabase> {
-  opened ??= new Promise((resolve, reject) => {
-    const request = indexedDB.open("cloudgrpc", 1);
-    request.onupgradeneeded = () => request.result.createObjectStore(STORE, { keyPath: "key" });
-    request.onsuccess = () => resolve(request.result);
-    request.onerror = () => reject(request.error);
-  });
-  return opened;
-}
-
-/** Do something in one transaction. Some browsers have no storage in private windows: then nothing is remembered. */
-async function inStore<T>(mode: IDBTransactionMode, work: (store: IDBObjectStore) => IDBRequest<T> | void) {
-  try {
-    const transaction = (await open()).transaction(STORE, mode);
-    const request = work(transaction.objectStore(STORE));
-    return await new Promise<T | undefined>((resolve, reject) => {
-      transaction.oncomplete = () => resolve(request ? request.result : undefined);
-      transaction.onerror = transaction.onabort = () => reject(transaction.error);
-    });
-  } catch {
-    return undefined;
-  }
-}
-
+/** A backup has other fingerprints, and a memory of its own. */
 export async function remember(uploads: Remembered[]): Promise<void> {
-  await inStore("readwrite", (store) => uploads.forEach((each) => store.put(each)));
+  await inUploads("readwrite", (store) => uploads.forEach((each) => isOurs(each.fingerprint) && store.put(each)));
 }
 
 export async function forget(keys: string[]): Promise<void> {
-  await inStore("readwrite", (store) => keys.forEach((key) => store.delete(key)));
+  await inUploads("readwrite", (store) => keys.forEach((key) => store.delete(key)));
 }
 
 export async function recallOne(key: string): Promise<Remembered | undefined> {
-  return await inStore<Remembered>("readonly", (store) => store.get(key));
+  return await inUploads<Remembered>("readonly", (store) => store.get(key));
 }
 
 /** Return what is remembered of a person's uploads. */
 export async function recall(userId: string): Promise<Remembered[]> {
-  const all = await inStore<Remembered[]>("readonly", (store) => store.getAll()) ?? [];
+  const all = await inUploads<Remembered[]>("readonly", (store) => store.getAll()) ?? [];
   const isOld = ({ at }: Remembered) => Date.now() - at > FORGET_MS;
   await forget(all.filter(isOld).map(({ key }) => key));
   return all.filter((each) => each.userId === userId && !isOld(each));

@@ -1,5 +1,6 @@
 /** Send one file, small or large, and remember how far it got. */
 import { account } from "../../../lib/session.ts";
+import { copyKnown } from "../contents/deduplication.ts";
 import { pace, speed, touch } from "../list.ts";
 import { folderOf } from "../names.ts";
 import { alone, recallOne, remember, type Remembered, TAB } from "../resuming/memory.ts";
@@ -13,10 +14,18 @@ import { sendByTus, type Stored, type Transmit } from "./tus.ts";
 /** Raises: ApiError, and what `signal` was aborted with. */
 export async function sendUpload(upload: Upload, signal: AbortSignal): Promise<Stored> {
   const parentId = await upload.batch.folders.idOf(folderOf(upload.path));
+  const { rules } = upload.batch;
+  if (rules && !upload.isReady) {
+    const there = await rules.ready(upload, parentId);
+    if (there) return there;
+    upload.isReady = true;
+  }
   const stored = await alone(`upload ${upload.requestId}`, signal, async () => {
     const byOtherTab = (await recallOne(keyOf(upload)))?.stored;
     if (byOtherTab) return byOtherTab;
-    const transmit = transmitter(signal);
+    const copied = upload.mayBeKnown && await copyKnown(upload, parentId, signal);
+    if (copied) return copied;
+    const transmit = rules?.meter(transmitter(signal)) ?? transmitter(signal);
     return isSmall(upload.file.size)
       ? await put(upload, parentId, transmit)
       : await sendLarge(upload, parentId, transmit);

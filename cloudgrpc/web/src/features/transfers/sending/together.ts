@@ -5,7 +5,7 @@ import { pace, speed } from "../list.ts";
 import { folderOf } from "../names.ts";
 import { FILE_COST } from "../summary.ts";
 import type { Upload } from "../upload.ts";
-import { modifiedNsOf } from "./file_time.ts";
+import { metadataOf } from "./metadata.ts";
 import type { Stored } from "./tus.ts";
 
 const MAX_FILES = 64;
@@ -54,19 +54,9 @@ export async function sendTogether(uploads: Upload[], signal: AbortSignal): Prom
   });
 }
 
-async function packedOf({ batch, path, file, name, requestId, expectedVersion }: Upload): Promise<object> {
-  const parentFolderId = await batch.folders.idOf(folderOf(path));
-  const metadata = {
-    filename: name,
-    fileSize: String(file.size),
-    mimeType: file.type,
-    parentFolderId,
-    requestId,
-    expectedVersion,
-    onlyIfChanged: true,
-    attributes: { modifiedNs: modifiedNsOf(file) },
-  };
-  return { metadata, content: await base64(file) };
+async function packedOf(upload: Upload): Promise<object> {
+  const metadata = metadataOf(upload, await upload.batch.folders.idOf(folderOf(upload.path)));
+  return { metadata, content: await base64(upload.file) };
 }
 
 function base64(file: File): Promise<string> {

@@ -1,0 +1,71 @@
+/** The choices that save data. */
+import type { JSX } from "preact";
+import { size } from "../../lib/format.ts";
+import { Option } from "../../ui/options.tsx";
+import { connection, MEGABYTE, sentToday } from "./allowance.ts";
+import { choices, choose } from "./choices.ts";
+import { t } from "./words.ts";
+
+const DAILY_MEGABYTES = [5, 10, 30, 100, 300, 1024]; // at least a chunk, or no video could be sent
+
+export function ChoicesForm(): JSX.Element {
+  const { dailyMegabytes, isWifiOnly } = choices.value;
+  return (
+    <section>
+      <h2>{t("Save data")}</h2>
+      <fieldset class="choices">
+        <legend class="sr">{t("Quality")}</legend>
+        <Quality isSmaller={false} name={t("Originals")} hint={t("As they are on this phone.")} />
+        <Quality
+          isSmaller
+          name={t("Smaller copies")}
+          hint={t("3 megapixels, with their date: enough for screens and small prints. Videos stay as they are.")}
+        />
+      </fieldset>
+      <div class="options">
+        <Option label={t("Limit a day")}>
+          {(id) => (
+            <select
+              class="input"
+              id={id}
+              value={dailyMegabytes}
+              onChange={({ currentTarget }) => choose({ dailyMegabytes: Number(currentTarget.value) })}
+            >
+              <option value={0}>{t("no limit")}</option>
+              {DAILY_MEGABYTES.map((each) => <option key={each} value={each}>{size(each * MEGABYTE)}</option>)}
+            </select>
+          )}
+        </Option>
+        {sentToday.value > 0 && <p class="hint">{t("{size} sent today.", { size: size(sentToday.value) })}</p>}
+        {connection?.type
+          ? (
+            <label class="check">
+              <input
+                type="checkbox"
+                checked={isWifiOnly}
+                onChange={({ currentTarget }) => choose({ isWifiOnly: currentTarget.checked })}
+              />
+              {t("Only on Wi-Fi")}
+            </label>
+          )
+          : <p class="hint">{t("This browser cannot tell Wi-Fi from mobile data.")}</p>}
+      </div>
+    </section>
+  );
+}
+
+function Quality({ isSmaller, name, hint }: { isSmaller: boolean; name: string; hint: string }): JSX.Element {
+  return (
+    <label class="choice">
+      <input
+        type="radio"
+        name="quality"
+        checked={choices.value.isSmaller === isSmaller}
+        onChange={() => choose({ isSmaller })}
+      />
+      <b>{name}</b>
+      <span />
+      <span class="hint">{hint}</span>
+    </label>
+  );
+}

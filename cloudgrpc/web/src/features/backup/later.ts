@@ -1,0 +1,3 @@
+/** Backing up a phone: what loads on demand. */
+export { BackupPage } from "./page.tsx";
+export { resumeBackup } from "./running.ts";

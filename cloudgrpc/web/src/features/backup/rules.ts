@@ -1,0 +1,80 @@
+/** How the uploads of a backup differ from others: they obey the person's choices, and ask nothing. */
+import { call } from "../../lib/api.ts";
+import { compared, numbered } from "../../lib/free_names.ts";
+import { drive } from "../files/index.ts";
+import {
+  CHUNK_BYTES,
+  folderOf,
+  Held,
+  inWorker,
+  listed,
+  nameOf,
+  type Rules,
+  type Stored,
+  takeName,
+  type Upload,
+} from "../transfers/index.ts";
+import { fitsToday, lacksWifi, spend } from "./allowance.ts";
+import { choices } from "./choices.ts";
+import { canShrink, smallerOf } from "./smaller.ts";
+import { t } from "./words.ts";
+
+const SMALLER_BYTES = 500 << 10; // guessed, until the copy is made
+
+export const rules: Omit<Rules, "end"> = {
+  holdUp(upload) {
+    if (lacksWifi()) return t("Waits for Wi-Fi");
+    const willShrink = !upload.isReady && choices.value.isSmaller && canShrink(upload.file);
+    // A video goes chunk by chunk, over several days if need be.
+    const bytes = Math.min(willShrink ? SMALLER_BYTES : CHUNK_BYTES, upload.file.size - upload.kept);
+    return upload.mayBeKnown || fitsToday(bytes) ? "" : t("Today’s limit is reached");
+  },
+
+  async ready(upload, folderId) {
+    await shrink(upload);
+    return await findName(upload, folderId);
+  },
+
+  meter(transmit) {
+    return async (method, url, options) => {
+      const bytes = options.body?.size ?? 0;
+      if (lacksWifi() || (bytes && !fitsToday(bytes))) throw new Held();
+      spend(bytes); // beforehand, because several requests run at once
+      let sent = 0;
+      try {
+        return await transmit(method, url, { ...options, onSent: (count) => options.onSent?.(sent = count) });
+      } catch (error) {
+        spend(sent - bytes);
+        throw error;
+      }
+    };
+  },
+};
+
+async function shrink(upload: Upload): Promise<void> {
+  const { file, original } = upload;
+  if (!choices.value.isSmaller || !original || file.size !== original.size) return;
+  const copy = await smallerOf(file);
+  if (copy === file) return;
+  original.checksum ??= await inWorker("checksum", file);
+  if (original.checksum) Object.assign(upload, { file: copy, fingerprint: `${upload.fingerprint}-smaller` });
+}
+
+/** Give an upload a free name. If a file of that name has its content, as after a lost answer, return that instead. */
+async function findName(upload: Upload, folderId: string): Promise<Stored | undefined> {
+  const [name, folder] = [nameOf(upload.path), folderOf(upload.path)];
+  let found = [...await drive.find(folderId, [name])];
+  if (found.some(([key]) => key === compared(name))) {
+    found = [...found, ...await drive.find(folderId, [numbered(name, 2).replace(/2\)[^)]*$/, "")])];
+    const checksum = await inWorker("checksum", upload.file);
+    const [, same] = found.find(([, existing]) => checksum && existing.checksum === checksum) ?? [];
+    if (same && await isWhole(upload.file.size, same.checksum)) return { fileId: same.id, version: same.version };
+  }
+  const underWay = listed().filter((each) => each.isReady && each.state !== "done" && folderOf(each.path) === folder);
+  upload.name = takeName(name, new Set([...found.map(([key]) => key), ...underWay.map((each) => compared(each.name))]));
+}
+
+async function isWhole(size: number, checksum: string | undefined): Promise<boolean> {
+  const { found = [] } = await call("UploadService/FindContents", { contents: [{ size: String(size), checksum }] });
+  return found[0];
+}

@@ -1,0 +1,36 @@
+/** Let the server copy a content that the person's drive has already, instead of sending it. */
+import { call } from "../../../lib/api.ts";
+import { metadataOf } from "../sending/metadata.ts";
+import type { Stored } from "../sending/tus.ts";
+import type { Upload } from "../upload.ts";
+import { inWorker } from "./reading.ts";
+
+const MIN_BYTES = 32 << 10; // a smaller file is sent sooner than two calls are answered
+export const MAX_ASKED = 500; // files in one call
+
+/** Find the uploads that are worth hashing: the drive has something of their size, or gets it from an earlier one. */
+export async function suspectKnown(uploads: Upload[]): Promise<void> {
+  const large = uploads.filter(({ file }) => file.size >= MIN_BYTES);
+  const sizes = [...new Set(large.map(({ file }) => file.size))];
+  const known = new Set<number>();
+  for (let start = 0; start < sizes.length; start += MAX_ASKED) {
+    const contents = sizes.slice(start, start + MAX_ASKED).map((size) => ({ size: String(size) }));
+    const { found = [] } = await call("UploadService/FindContents", { contents });
+    found.forEach((isFound, at) => isFound && known.add(sizes[start + at]));
+  }
+  for (const upload of large) {
+    if (known.has(upload.file.size)) upload.mayBeKnown = upload.isAlone = true;
+    known.add(upload.file.size);
+  }
+}
+
+/** Return the stored file, or undefined if it must be sent. Raises: ApiError. */
+export async function copyKnown(upload: Upload, parentId: string, signal: AbortSignal): Promise<Stored | undefined> {
+  const checksum = await inWorker("checksum", upload.file).catch(() => undefined);
+  signal.throwIfAborted();
+  const { fileId, version = 1 } = checksum
+    ? await call("UploadService/CopyContent", { metadata: metadataOf(upload, parentId), checksum })
+    : {};
+  upload.mayBeKnown = false;
+  return fileId ? { fileId, version } : undefined;
+}

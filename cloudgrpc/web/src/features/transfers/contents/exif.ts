@@ -1,0 +1,87 @@
+/** Carry the EXIF of a photo over to its smaller copy, which a canvas writes without date, camera and position. */
+
+const [START, APP1, SCAN] = [0xffd8, 0xffe1, 0xffda];
+const EXIF = 0x45786966; // "Exif"
+const TIFF_AT = 10; // in the segment: after its marker, its length and "Exif\0\0"
+const [ORIENTATION, DETAILS, WIDTH, HEIGHT] = [0x112, 0x8769, 0xa002, 0xa003];
+const [THUMBNAIL_AT, THUMBNAIL_BYTES] = [0x201, 0x202];
+const [SHORT, ENTRY_BYTES] = [3, 12];
+
+/** Return the EXIF segment in the first bytes of a JPEG, if there is a complete one. */
+export function exifOf(head: Uint8Array): Uint8Array<ArrayBuffer> | undefined {
+  const view = new DataView(head.buffer, head.byteOffset, head.length);
+  if (head.length < 2 || view.getUint16(0) !== START) return;
+  for (let at = 2; at + TIFF_AT <= head.length && view.getUint16(at) !== SCAN;) {
+    const end = at + 2 + view.getUint16(at + 2);
+    if (view.getUint16(at) === APP1 && view.getUint32(at + 4) === EXIF && end <= head.length) {
+      return head.slice(at, end);
+    }
+    at = end;
+  }
+}
+
+/** Return an upright JPEG with the EXIF of its original. Raises: RangeError if the orientation cannot be corrected. */
+export function withExif(copy: Blob, exif: Uint8Array<ArrayBuffer>, width: number, height: number): Blob {
+  const tiff = new Tiff(exif);
+  const main = tiff.long(4);
+  tiff.set(main, ORIENTATION, 1);
+  let length = exif.length;
+  try {
+    const details = tiff.get(main, DETAILS);
+    tiff.set(details, WIDTH, width);
+    tiff.set(details, HEIGHT, height);
+    // The camera's own thumbnail is not turned, and takes up to 64 kB.
+    const next = tiff.unlink(main);
+    const [at, bytes] = [THUMBNAIL_AT, THUMBNAIL_BYTES].map((tag) => tiff.get(next, tag));
+    if (at && TIFF_AT + at + bytes === length) length -= bytes;
+  } catch {
+    // Cameras write damaged offsets. The date may be readable all the same.
+  }
+  new DataView(exif.buffer).setUint16(2, length - 2);
+  return new Blob([copy.slice(0, 2), exif.slice(0, length), copy.slice(2)], { type: copy.type });
+}
+
+/** The numbers in the tables of an EXIF segment. A table is named by its offset, and 0 is none. */
+class Tiff {
+  private readonly view: DataView;
+  private readonly isLittle: boolean;
+
+  constructor(segment: Uint8Array) {
+    this.view = new DataView(segment.buffer, TIFF_AT);
+    this.isLittle = this.view.getUint8(0) === 0x49;
+  }
+
+  long(at: number): number {
+    return this.view.getUint32(at, this.isLittle);
+  }
+
+  get(table: number, tag: number): number {
+    const at = this.find(table, tag);
+    return at && (this.short(at + 2) === SHORT ? this.short(at + 8) : this.long(at + 8));
+  }
+
+  set(table: number, tag: number, value: number): void {
+    const at = this.find(table, tag);
+    if (at) this.view[this.short(at + 2) === SHORT ? "setUint16" : "setUint32"](at + 8, value, this.isLittle);
+  }
+
+  /** Make a table the last one, and return the one that followed it. */
+  unlink(table: number): number {
+    const at = table + 2 + this.short(table) * ENTRY_BYTES;
+    const next = this.long(at);
+    this.view.setUint32(at, 0);
+    return next;
+  }
+
+  private short(at: number): number {
+    return this.view.getUint16(at, this.isLittle);
+  }
+
+  private find(table: number, tag: number): number {
+    for (let number = 0; table && number < this.short(table); number++) {
+      const at = table + 2 + number * ENTRY_BYTES;
+      if (this.short(at) === tag) return at;
+    }
+    return 0;
+  }
+}

@@ -1,0 +1,25 @@
+/** Tell the server which photos of this device it has got, so that no backup reads or sends them again. */
+import { call, type Requests } from "../../../lib/api.ts";
+import { isPhoto } from "../../../lib/kinds.ts";
+import { persistently } from "../sending/persistence.ts";
+import type { Stored } from "../sending/tus.ts";
+import type { Upload } from "../upload.ts";
+import { MAX_ASKED } from "./deduplication.ts";
+import { inWorker } from "./reading.ts";
+
+const unrecorded: NonNullable<Requests["UploadService/RecordBackup"]["files"]> = [];
+let recording = Promise.resolve();
+
+/** Record a finished upload. If that fails, the next backup finds the file by its checksum. */
+export async function recordOriginal({ file, original }: Upload, stored: Stored): Promise<void> {
+  const mark = original?.mark ?? (isPhoto(file) && await inWorker("mark", file).catch(() => ""));
+  if (!mark) return;
+  const about = { mark, size: String(original?.size ?? file.size), checksum: original?.checksum };
+  unrecorded.push({ file: about, fileId: stored.fileId, version: stored.version });
+  await (recording = recording.then(recordSome));
+}
+
+async function recordSome(): Promise<void> {
+  const files = unrecorded.splice(0, MAX_ASKED);
+  if (files.length) await persistently(() => call("UploadService/RecordBackup", { files })).catch(() => {});
+}

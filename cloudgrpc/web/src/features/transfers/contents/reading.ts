@@ -1,0 +1,33 @@
+/** Let the worker read a file. */
+import { lostLine } from "../../../lib/api.ts";
+import { workerAddress } from "../../../lib/scripts.ts";
+import type { Jobs } from "./worker.ts";
+
+let worker: Worker | undefined;
+let count = 0;
+const waiting = new Map<number, { resolve(result: never): void; reject(error: Error): void }>();
+
+/** Return the result of a job, or undefined if the file cannot be read. Raises: ApiError if the worker did not load. */
+export function inWorker<Job extends keyof Jobs>(
+  job: Job,
+  file: File,
+): Promise<Awaited<ReturnType<Jobs[Job]>> | undefined> {
+  return new Promise((resolve, reject) => {
+    waiting.set(++count, { resolve, reject });
+    (worker ??= started()).postMessage({ id: count, job, file });
+  });
+}
+
+function started(): Worker {
+  const fresh = new Worker(workerAddress(document.querySelector<HTMLMetaElement>("meta[name=worker]")!.content));
+  fresh.onmessage = ({ data: { id, result } }) => {
+    waiting.get(id)?.resolve(result as never);
+    waiting.delete(id);
+  };
+  fresh.onerror = () => {
+    worker = undefined;
+    for (const { reject } of waiting.values()) reject(lostLine());
+    waiting.clear();
+  };
+  return fresh;
+}

@@ -1,0 +1,20 @@
+/** Describe an upload for the calls that take JSON. */
+import type { Requests } from "../../../lib/api.ts";
+import type { Upload } from "../upload.ts";
+import { modifiedNsOf } from "./file_time.ts";
+
+export function metadataOf(
+  { file, name, requestId, expectedVersion }: Upload,
+  parentFolderId: string,
+): Requests["UploadService/CopyContent"]["metadata"] {
+  return {
+    filename: name,
+    fileSize: String(file.size),
+    mimeType: file.type,
+    parentFolderId,
+    requestId,
+    expectedVersion,
+    onlyIfChanged: true,
+    attributes: { modifiedNs: modifiedNsOf(file) },
+  };
+}

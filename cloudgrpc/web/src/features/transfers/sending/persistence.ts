@@ -1,0 +1,28 @@
+/** Wait for the server instead of failing. */
+import { isOnline } from "../../../lib/api.ts";
+import { recoveryFrom } from "./recovery.ts";
+
+/** Do something as soon as the server can, however long that takes. */
+export async function persistently<T>(work: () => Promise<T>): Promise<T> {
+  for (let tries = 0;; tries++) {
+    try {
+      return await work();
+    } catch (error) {
+      const next = recoveryFrom(error, tries);
+      if (next.how === "offline") await online();
+      else if (next.how === "later") await new Promise((resolve) => setTimeout(resolve, next.afterS * 1000));
+      else throw error;
+    }
+  }
+}
+
+function online(): Promise<void> {
+  return new Promise((resolve) => {
+    const stop = isOnline.subscribe((is) =>
+      is && setTimeout(() => {
+        stop();
+        resolve();
+      }, 1000)
+    );
+  });
+}

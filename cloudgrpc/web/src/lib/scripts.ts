@@ -1,0 +1,15 @@
+/** The addresses of the page's own workers, in the form that its Content-Security-Policy demands. */
+
+interface Policy {
+  createScriptURL(address: string): string;
+}
+
+const { trustedTypes } = globalThis as { trustedTypes?: { createPolicy(name: string, rules: Policy): Policy } };
+const OWN = /^\/(sw|static\/worker)\.js(\?|$)/;
+
+let policy: Policy | undefined;
+
+export function workerAddress(address: string): string {
+  policy ??= trustedTypes?.createPolicy("workers", { createScriptURL: (given) => OWN.test(given) ? given : "" });
+  return policy?.createScriptURL(address) ?? address;
+}
