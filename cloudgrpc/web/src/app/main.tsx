@@ -45,7 +45,7 @@ function lookUntilKnown(): void {
   look().catch(() => isSignedIn.value && setTimeout(lookUntilKnown, LOOK_AGAIN_MS));
 }
 
-askForSignInBy(signInByDialog);
+askForSignInBy(() => forgetAnswers().then(signInByDialog));
 offerSharing(sharingActions);
 showLogoInTab();
 followHistory(Object.keys(ROUTES));

@@ -19,14 +19,15 @@ import { choices } from "./choices.ts";
 import { canShrink, smallerOf } from "./smaller.ts";
 import { t } from "./words.ts";
 
-const SMALLER_BYTES = 500 << 10; // guessed, until the copy is made
+/** The size of the last smaller copy stands for the next one, so that none is made long before its turn. */
+let smallerBytes = 0;
 
 export const rules: Omit<Rules, "end"> = {
   holdUp(upload) {
     if (lacksWifi()) return t("Waits for Wi-Fi");
     const willShrink = !upload.isReady && choices.value.isSmaller && canShrink(upload.file);
     // A video goes chunk by chunk, over several days if need be.
-    const bytes = Math.min(willShrink ? SMALLER_BYTES : CHUNK_BYTES, upload.file.size - upload.kept);
+    const bytes = Math.min(willShrink ? smallerBytes : CHUNK_BYTES, upload.file.size - upload.kept);
     return upload.mayBeKnown || fitsToday(bytes) ? "" : t("Today’s limit is reached");
   },
 
@@ -56,6 +57,7 @@ async function shrink(upload: Upload): Promise<void> {
   if (!choices.value.isSmaller || !original || file.size !== original.size) return;
   const copy = await smallerOf(file);
   if (copy === file) return;
+  smallerBytes = copy.size;
   original.checksum ??= await inWorker("checksum", file);
   if (original.checksum) Object.assign(upload, { file: copy, fingerprint: `${upload.fingerprint}-smaller` });
 }

@@ -6,6 +6,7 @@ import type { Upload } from "../upload.ts";
 import { inWorker } from "./reading.ts";
 
 const MIN_BYTES = 32 << 10; // a smaller file is sent sooner than two calls are answered
+const MIN_TWIN_BYTES = 256 << 10; // smaller files often have equal sizes, and travel faster together
 export const MAX_ASKED = 500; // files in one call
 
 /** Find the uploads that are worth hashing: the drive has something of their size, or gets it from an earlier one. */
@@ -20,7 +21,7 @@ export async function suspectKnown(uploads: Upload[]): Promise<void> {
   }
   for (const upload of large) {
     if (known.has(upload.file.size)) upload.mayBeKnown = upload.isAlone = true;
-    known.add(upload.file.size);
+    if (upload.file.size >= MIN_TWIN_BYTES) known.add(upload.file.size);
   }
 }
 

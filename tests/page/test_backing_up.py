@@ -1,0 +1,269 @@
+"""Back up a phone with the page: only what is missing, within her choices, and without a steady connection."""
+
+from __future__ import annotations
+
+import io
+import os
+import shutil
+
+import pytest
+from PIL import ExifTags, Image
+from playwright.sync_api import expect
+from starlette.requests import Request
+
+from cloudgrpc.api.http.static_files import STATIC, StaticFiles
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+from support.clients.file_transfers import CHUNK, MIB, content, someone
+from support.media_files import CAMERA_GRAIN, is_upright, jpeg
+from support.servers.tcp_proxy import Line
+
+pytestmark = pytest.mark.slow
+
+TIME_NS = 1_710_523_812 * 10**9
+# A desktop's Chromium does not tell the kind of its connection.
+MOBILE_DATA = """Object.defineProperty(navigator, "connection", {
+    value: Object.assign(new EventTarget(), {type: "cellular"}),
+})"""
+ON_WIFI = "navigator.connection.type = 'wifi'; navigator.connection.dispatchEvent(new Event('change'))"
+# What Android does with the manifest's share target.
+SHARE = """async () => {
+    const {share_target: target} = await (await fetch("/manifest.webmanifest")).json();
+    const form = Object.assign(document.createElement("form"), target);
+    form.append(Object.assign(document.createElement("input"), {type: "file", id: "shared", multiple: true}));
+    form.firstChild.name = target.params.files[0].name;
+    document.body.append(form);
+}"""
+KEPT_FILES = """() => new Promise((done) => {
+    indexedDB.open("cloudgrpc-backup").onsuccess = ({target}) => {
+        target.result.transaction("files").objectStore("files").count().onsuccess = (read) => done(read.target.result);
+    };
+})"""
+
+
+@pytest.fixture
+def line(calm):
+    with Line(calm.settings["web_port"]) as line:
+        yield line
+
+
+@pytest.fixture
+def phone(visit, user, line):
+    return visit(user, "/backup", "phone", "fr", base_url=f"http://{line.address}")
+
+
+@pytest.fixture
+def camera(tmp_path):
+    (tmp_path / "Camera").mkdir()
+    return tmp_path / "Camera"
+
+
+def take(folder, name, data):
+    path = folder / name
+    path.parent.mkdir(exist_ok=True)
+    path.write_bytes(data)
+    os.utime(path, ns=(TIME_NS, TIME_NS))
+    return path
+
+
+def choose(tab, *paths):
+    with tab.page.expect_file_chooser() as chooser:
+        tab.press("Choose the camera’s folder" if paths[0].is_dir() else "Choose photos")
+    chooser.value.set_files(paths)
+
+
+def says(tab, text):
+    expect(tab.page.get_by_role("main")).to_contain_text(text)
+
+
+def stored(user, path="/Photos/Camera"):
+    return {file.filename: user.download(file.file_id) for file in user.ls(user.resolve(path).folder.folder_id).files}
+
+
+def wait_until_installed(tab):
+    tab.page.evaluate("navigator.serviceWorker.ready.then(() => true)")
+
+
+def wait_for_kept(tab, count):
+    tab.cluster.wait(lambda: tab.page.evaluate(KEPT_FILES) == count, what="the browser's copies")
+
+
+def test_a_second_backup_sends_only_what_the_drive_never_had(phone, user, line, camera):
+    photos = {f"IMG_{number}.jpg": jpeg(seed=number, grain=CAMERA_GRAIN) for number in range(5)}
+    for name, data in photos.items():
+        take(camera, name, data)
+    take(camera, ".thumbnails/1.jpg", jpeg(seed=9))
+    take(camera, "notes.txt", b"no photo")
+    user.upload("from the laptop.jpg", photos.pop("IMG_4.jpg"))
+    choose(phone, camera)
+    phone.sees("{n} to send", n=4)
+    phone.is_accessible()
+    phone.press("Back up")
+    says(phone, "1 était déjà en sécurité, 4 ajoutées.")
+    assert stored(user) == photos
+
+    moved, deleted = (user.resolve(f"/Photos/Camera/IMG_{number}.jpg").file.file_id for number in (0, 1))
+    user.move(moved, user.mkdir("Mariage"), "maman.jpg")
+    user.delete(deleted)
+    user.cluster.history.EmptyTrash(pb.EmptyTrashRequest(session_token=user.token))
+    used, sent = user.storage().used_bytes, line.up.count
+    choose(phone, camera)
+    says(phone, "4 étaient déjà en sécurité, 0 ajoutée.")
+    assert (user.storage().used_bytes, sorted(stored(user))) == (used, ["IMG_2.jpg", "IMG_3.jpg"])
+    assert line.up.count - sent < 10_000
+    phone.is_accessible()
+
+    phone.press("Send again")
+    phone.press("Back up")
+    says(phone, "1 ajoutée.")
+    assert stored(user)["IMG_1.jpg"] == photos["IMG_1.jpg"]
+
+
+def test_photos_of_one_name_size_and_time_are_all_kept_and_equal_ones_once(phone, user, tmp_path):
+    one, other, third = (jpeg() + bytes([number]) for number in range(3))
+    named = {"a/IMG.jpg": one, "b/IMG.jpg": other, "c/forwarded.jpg": one}
+    choose(phone, *(take(tmp_path, name, data) for name, data in named.items()))
+    phone.press("Back up")
+    says(phone, "1 était déjà en sécurité, 2 ajoutées.")
+    choose(phone, take(tmp_path, "a/IMG.jpg", third))
+    phone.press("Back up")
+    says(phone, "1 ajoutée.")
+    assert sorted(stored(user, "/Photos").values()) == [one, other, third]
+
+
+def test_a_smaller_copy_keeps_its_date_stands_upright_and_is_sent_once(phone, user, camera):
+    original = jpeg(size=(2100, 2800), grain=CAMERA_GRAIN, orientation=6)
+    take(camera, "IMG.jpg", original)
+    broken = take(camera, "broken.jpg", content(MIB)).read_bytes()
+    phone.page.get_by_label("Copies réduites").check()
+    phone.page.reload()
+    choose(phone, camera)
+    says(phone, "environ")
+    phone.press("Back up")
+    says(phone, "2 ajoutées.")
+    copy = stored(user)["IMG.jpg"]
+    with Image.open(io.BytesIO(copy)) as picture:
+        exif = picture.getexif()
+        assert (picture.size, exif[ExifTags.Base.Orientation]) == ((1500, 2000), 1)
+        assert exif.get_ifd(ExifTags.IFD.Exif)[ExifTags.Base.DateTimeOriginal] == "2024:03:15 18:30:12"
+    assert (is_upright(copy), stored(user)["broken.jpg"]) == (True, broken)
+    assert len(copy) < len(original) / 2
+    assert user.resolve("/Photos/Camera/IMG.jpg").file.attributes.modified_ns == TIME_NS
+
+    os.utime(camera / "IMG.jpg")  # as on a new phone
+    choose(phone, camera)
+    says(phone, "2 étaient déjà en sécurité, 0 ajoutée.")
+    phone.page.get_by_label("Originaux").check()
+    phone.press("Send the originals")
+    phone.press("Back up")
+    says(phone, "1 ajoutée.")
+    assert stored(user)["IMG (2).jpg"] == original
+
+
+def test_a_video_waits_for_wifi_and_takes_as_many_days_as_the_limit_demands(phone, user, line, camera):
+    film = take(camera, "VID.mp4", content(2 * CHUNK)).read_bytes()
+    phone.page.add_init_script(MOBILE_DATA)
+    phone.page.reload()
+    phone.field("Only on Wi-Fi").check()
+    phone.field("Limit a day").select_option("5")
+    choose(phone, camera)
+    phone.sees("over {n} days", n=2)
+    phone.press("Back up")
+    phone.sees("Waits for Wi-Fi")
+    wait_for_kept(phone, 1)
+    assert line.up.count < MIB
+    phone.page.evaluate(ON_WIFI)
+    phone.sees("Today’s limit is reached")
+    assert CHUNK < line.up.count < 5 * MIB
+
+    phone.page.clock.set_system_time(phone.page.evaluate("Date.now() / 1000") + 86_400)
+    phone.page.reload()
+    phone.sees("Waits for Wi-Fi")
+    phone.page.evaluate(ON_WIFI)
+    says(phone, "1 ajoutée.")
+    assert stored(user) == {"VID.mp4": film}
+    assert line.up.count < len(film) + MIB
+    wait_for_kept(phone, 0)
+
+
+def test_the_page_starts_offline_takes_shared_photos_and_sends_them_when_the_line_returns(phone, user, line, camera):
+    user.upload("letter.txt", b"dear")
+    phone.page.goto("/")
+    phone.lists("letter.txt")
+    wait_until_installed(phone)
+    phone.page.evaluate(SHARE)
+    line.drop()
+    photo = take(camera, "IMG-20240315-WA0001.jpg", jpeg())
+    phone.page.set_input_files("#shared", [photo, take(camera, "bill.pdf", b"%PDF")])
+    phone.page.evaluate("document.querySelector('#shared').form.submit()")
+    phone.press("Back up when connected")
+    phone.sees("{n} still to send", n=2)
+    phone.cluster.wait(lambda: phone.page.evaluate(KEPT_FILES.replace("count()", "getAll()"))[-1]["isConfirmed"])
+
+    phone.page.goto("/")
+    phone.lists("letter.txt")
+    phone.sees("No connection. What you see may have changed.")
+    line.is_down = False
+    phone.sees("{n} added", n=2)
+    assert stored(user, "/Photos") == {photo.name: photo.read_bytes()}
+    assert user.names() == ["bill.pdf", "letter.txt"]
+
+
+def test_the_service_worker_answers_only_for_the_page(phone, user):
+    file_id = user.upload("note.txt", b"note").file_id
+    link = user.link(file_id).url.partition("/s/")[2]
+    wait_until_installed(phone)
+    paths = ("/", "/trash", "/admin", f"/s/{link}", "/manifest.webmanifest", f"/files/{'0' * 32}/note.txt")
+    assert [path for path in paths if phone.page.goto(path).from_service_worker] == ["/", "/trash"]
+
+
+@pytest.mark.parametrize("how", ["sign-out", "another account"])
+def test_nothing_of_an_account_stays_in_the_browser(phone, user, line, camera, how):
+    user.upload("secret.txt", b"secret")
+    phone.page.add_init_script(MOBILE_DATA)
+    phone.page.reload()
+    phone.field("Only on Wi-Fi").check()
+    choose(phone, take(camera, "IMG.jpg", jpeg()))
+    phone.press("Back up")
+    wait_for_kept(phone, 1)
+    phone.page.goto("/")
+    phone.lists("secret.txt")
+    wait_until_installed(phone)
+    cached = """async () => (await Promise.all((await caches.keys()).map(async (name) =>
+        Promise.all((await (await caches.open(name)).matchAll()).map((answer) => answer.text()))))).join()"""
+    assert "secret.txt" in phone.page.evaluate(cached)
+    with phone.page.expect_response("**/clear-cache"):
+        if how == "sign-out":
+            phone.page.goto("/account")
+            phone.press("Sign out")
+            phone.sees("Send me a code")
+        else:
+            phone.sign_in_as(someone(user.cluster))
+            phone.page.reload()
+    wait_for_kept(phone, 0)
+    assert not [word for word in ("secret.txt", user.email) if word in phone.page.evaluate(cached)]
+
+
+def test_a_release_changes_the_service_worker(tmp_path):
+    files = StaticFiles(shutil.copytree(STATIC, tmp_path / "static"))
+    request = Request({"type": "http", "method": "GET", "headers": []})
+    scripts = {files.service_worker(request).body}
+    for name in ("later.js", "style.css", "index.html"):
+        (tmp_path / "static" / name).write_text("new")
+        scripts.add(files.service_worker(request).body)
+    assert len(scripts) == 4
+
+
+def test_any_upload_copies_a_known_content_and_a_backup_knows_its_photos(phone, user, line, camera):
+    film = take(camera, "film.bin", content(CHUNK + 1))
+    user.upload("earlier.bin", film.read_bytes())
+    phone.page.goto("/")
+    with phone.page.expect_response("**/RecordBackup"):
+        phone.give(film, take(camera, "IMG.jpg", jpeg()))
+    phone.sees("{n} files uploaded", n=2)
+    assert line.up.count < MIB
+    assert stored(user, "/")["film.bin"] == film.read_bytes()
+    user.delete(user.resolve("/IMG.jpg").file.file_id, permanent=True)
+    phone.press("Add")
+    phone.press("Back up this phone", "menuitem")
+    choose(phone, camera)
+    says(phone, "1 que vous avez supprimée")
