@@ -67,7 +67,7 @@ def take(folder, name, data):
 
 def choose(tab, *paths):
     with tab.page.expect_file_chooser() as chooser:
-        tab.press("Choose the camera’s folder" if paths[0].is_dir() else "Choose photos")
+        tab.press("Choose the camera\u2019s folder" if paths[0].is_dir() else "Choose photos")
     chooser.value.set_files(paths)
 
 
@@ -172,7 +172,7 @@ def test_a_video_waits_for_wifi_and_takes_as_many_days_as_the_limit_demands(phon
     wait_for_kept(phone, 1)
     assert line.up.count < MIB
     phone.page.evaluate(ON_WIFI)
-    phone.sees("Today’s limit is reached")
+    phone.sees("Today\u2019s limit is reached")
     assert CHUNK < line.up.count < 5 * MIB
 
     phone.page.clock.set_system_time(phone.page.evaluate("Date.now() / 1000") + 86_400)
@@ -234,7 +234,7 @@ def test_nothing_of_an_account_stays_in_the_browser(phone, user, line, camera, h
     with phone.page.expect_response("**/clear-cache"):
         if how == "sign-out":
             phone.page.goto("/account")
-            phone.press("Sign out")
+            phone.page.get_by_role("button", name="Déconnecter:").tap()
             phone.sees("Send me a code")
         else:
             phone.sign_in_as(someone(user.cluster))
