@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 00b620efef4c4e19b340009c2bae9e97e616bb3d41ca0e3ad9f2fcc8675f07d0
+# sha256 of the proto: 542c9d35126e623abf8e715a18425bd074b3caaffa324bf90474c867e649d7ab

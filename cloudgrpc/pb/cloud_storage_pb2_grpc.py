@@ -2639,6 +2639,26 @@ class UploadServiceStub:
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.CancelUploadRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.CancelUploadResponse.FromString,
                 _registered_method=True)
+        self.FindContents = channel.unary_unary(
+                '/cloudstorage.UploadService/FindContents',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.FindContentsRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.FindContentsResponse.FromString,
+                _registered_method=True)
+        self.CopyContent = channel.unary_unary(
+                '/cloudstorage.UploadService/CopyContent',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.CopyContentRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.CopyContentResponse.FromString,
+                _registered_method=True)
+        self.CheckBackup = channel.unary_unary(
+                '/cloudstorage.UploadService/CheckBackup',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.CheckBackupRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.CheckBackupResponse.FromString,
+                _registered_method=True)
+        self.RecordBackup = channel.unary_unary(
+                '/cloudstorage.UploadService/RecordBackup',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RecordBackupRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RecordBackupResponse.FromString,
+                _registered_method=True)
 
 
 class UploadServiceServicer:
@@ -2687,6 +2707,34 @@ class UploadServiceServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def FindContents(self, request, context):
+        """Tell which contents the caller's own drive has, so that CopyContent is worth a try.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def CopyContent(self, request, context):
+        """Upload a file without its bytes, if the caller's own drive has the content and the file goes there, too.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def CheckBackup(self, request, context):
+        """Tell which files of a device are backed up. Needs a session.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def RecordBackup(self, request, context):
+        """Remember that files of a device were uploaded, so that CheckBackup knows them by their marks. Needs a session.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
 
 def add_UploadServiceServicer_to_server(servicer, server):
     rpc_method_handlers = {
@@ -2719,6 +2767,26 @@ def add_UploadServiceServicer_to_server(servicer, server):
                     servicer.CancelUpload,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.CancelUploadRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.CancelUploadResponse.SerializeToString,
+            ),
+            'FindContents': grpc.unary_unary_rpc_method_handler(
+                    servicer.FindContents,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.FindContentsRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.FindContentsResponse.SerializeToString,
+            ),
+            'CopyContent': grpc.unary_unary_rpc_method_handler(
+                    servicer.CopyContent,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.CopyContentRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.CopyContentResponse.SerializeToString,
+            ),
+            'CheckBackup': grpc.unary_unary_rpc_method_handler(
+                    servicer.CheckBackup,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.CheckBackupRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.CheckBackupResponse.SerializeToString,
+            ),
+            'RecordBackup': grpc.unary_unary_rpc_method_handler(
+                    servicer.RecordBackup,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RecordBackupRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RecordBackupResponse.SerializeToString,
             ),
     }
     generic_handler = grpc.method_handlers_generic_handler(
@@ -2884,6 +2952,114 @@ class UploadService:
             '/cloudstorage.UploadService/CancelUpload',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.CancelUploadRequest.SerializeToString,
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.CancelUploadResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def FindContents(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.UploadService/FindContents',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.FindContentsRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.FindContentsResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def CopyContent(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.UploadService/CopyContent',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.CopyContentRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.CopyContentResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def CheckBackup(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.UploadService/CheckBackup',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.CheckBackupRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.CheckBackupResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def RecordBackup(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.UploadService/RecordBackup',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.RecordBackupRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.RecordBackupResponse.FromString,
             options,
             channel_credentials,
             insecure,

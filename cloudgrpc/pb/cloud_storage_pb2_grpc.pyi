@@ -757,6 +757,14 @@ class UploadServiceStub:
     """Verify the complete content after everything was sent, and make it the file's newest version."""
     CancelUpload: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.CancelUploadRequest, _cloud_storage_pb2.CancelUploadResponse]
     """Cancel an unfinished upload and delete what was sent. An owner can cancel every upload to their drive."""
+    FindContents: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.FindContentsRequest, _cloud_storage_pb2.FindContentsResponse]
+    """Tell which contents the caller's own drive has, so that CopyContent is worth a try."""
+    CopyContent: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.CopyContentRequest, _cloud_storage_pb2.CopyContentResponse]
+    """Upload a file without its bytes, if the caller's own drive has the content and the file goes there, too."""
+    CheckBackup: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.CheckBackupRequest, _cloud_storage_pb2.CheckBackupResponse]
+    """Tell which files of a device are backed up. Needs a session."""
+    RecordBackup: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RecordBackupRequest, _cloud_storage_pb2.RecordBackupResponse]
+    """Remember that files of a device were uploaded, so that CheckBackup knows them by their marks. Needs a session."""
 
 @_typing.type_check_only
 class UploadServiceAsyncStub(UploadServiceStub):
@@ -775,6 +783,14 @@ class UploadServiceAsyncStub(UploadServiceStub):
     """Verify the complete content after everything was sent, and make it the file's newest version."""
     CancelUpload: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.CancelUploadRequest, _cloud_storage_pb2.CancelUploadResponse]  # type: ignore[assignment]
     """Cancel an unfinished upload and delete what was sent. An owner can cancel every upload to their drive."""
+    FindContents: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.FindContentsRequest, _cloud_storage_pb2.FindContentsResponse]  # type: ignore[assignment]
+    """Tell which contents the caller's own drive has, so that CopyContent is worth a try."""
+    CopyContent: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.CopyContentRequest, _cloud_storage_pb2.CopyContentResponse]  # type: ignore[assignment]
+    """Upload a file without its bytes, if the caller's own drive has the content and the file goes there, too."""
+    CheckBackup: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.CheckBackupRequest, _cloud_storage_pb2.CheckBackupResponse]  # type: ignore[assignment]
+    """Tell which files of a device are backed up. Needs a session."""
+    RecordBackup: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RecordBackupRequest, _cloud_storage_pb2.RecordBackupResponse]  # type: ignore[assignment]
+    """Remember that files of a device were uploaded, so that CheckBackup knows them by their marks. Needs a session."""
 
 class UploadServiceServicer(metaclass=_abc_1.ABCMeta):
     """Added: uploads that can be interrupted and resumed, also through another gateway."""
@@ -826,6 +842,38 @@ class UploadServiceServicer(metaclass=_abc_1.ABCMeta):
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.CancelUploadResponse, _abc.Awaitable[_cloud_storage_pb2.CancelUploadResponse]]:
         """Cancel an unfinished upload and delete what was sent. An owner can cancel every upload to their drive."""
+
+    @_abc_1.abstractmethod
+    def FindContents(
+        self,
+        request: _cloud_storage_pb2.FindContentsRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.FindContentsResponse, _abc.Awaitable[_cloud_storage_pb2.FindContentsResponse]]:
+        """Tell which contents the caller's own drive has, so that CopyContent is worth a try."""
+
+    @_abc_1.abstractmethod
+    def CopyContent(
+        self,
+        request: _cloud_storage_pb2.CopyContentRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.CopyContentResponse, _abc.Awaitable[_cloud_storage_pb2.CopyContentResponse]]:
+        """Upload a file without its bytes, if the caller's own drive has the content and the file goes there, too."""
+
+    @_abc_1.abstractmethod
+    def CheckBackup(
+        self,
+        request: _cloud_storage_pb2.CheckBackupRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.CheckBackupResponse, _abc.Awaitable[_cloud_storage_pb2.CheckBackupResponse]]:
+        """Tell which files of a device are backed up. Needs a session."""
+
+    @_abc_1.abstractmethod
+    def RecordBackup(
+        self,
+        request: _cloud_storage_pb2.RecordBackupRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.RecordBackupResponse, _abc.Awaitable[_cloud_storage_pb2.RecordBackupResponse]]:
+        """Remember that files of a device were uploaded, so that CheckBackup knows them by their marks. Needs a session."""
 
 def add_UploadServiceServicer_to_server(servicer: UploadServiceServicer, server: _typing.Union[_grpc.Server, _aio.Server]) -> None: ...
 

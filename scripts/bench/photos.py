@@ -9,23 +9,35 @@ from typing import TYPE_CHECKING
 import psutil
 
 from bench import ops
-from bench.web import Figure
+from bench.web import BITS_PER_S, LATENCY_MS, Figure
+from cloudgrpc.network.rpc import BATCH_FILES
 from support import media_files
+from support.clients.browser_tab import Tab, launched
 from support.clients.cookie_client import Browser
+from support.clients.grpc_user import small_file
 from support.program import free_port
+from support.servers.tcp_proxy import Line
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
+    from playwright.sync_api import Browser as Chromium
+
     from bench.ops import Bench
+    from support.clients.grpc_user import User
 
 PHOTOS_PER_ROUND = 10
+PHONE_PHOTOS = 3000
+BACKUP_MS = 600_000
 
 
 def measure(disk: Path, files: Path, rounds: int) -> list[Figure]:
     with ops.running(disk / "previews", files, web_port=free_port()) as bench:
-        return [*previews(bench, rounds * PHOTOS_PER_ROUND)]
+        figures = [*previews(bench, rounds * PHOTOS_PER_ROUND)]
+        with launched() as chromium:
+            figures += backing_up(chromium, bench.user, files / "Camera", PHONE_PHOTOS)
+    return figures
 
 
 def previews(bench: Bench, count: int) -> Iterator[Figure]:
@@ -50,6 +62,37 @@ def previews(bench: Bench, count: int) -> Iterator[Figure]:
             answer = browser.get(f"/{size}s/{file_ids[0]}")
             answer.raise_for_status()
             yield Figure(f"a photo of {len(photo) / 1e6:.1f} MB: its {size}, kB", len(answer.content) / 1000, limit_kb)
+
+
+def backing_up(chromium: Chromium, user: User, camera: Path, count: int) -> Iterator[Figure]:
+    """Back up photos that the drive has. The first time needs their digests, because they came by another way."""
+    camera.mkdir()
+    scene = media_files.jpeg()
+    photos = [scene + bytes(number) for number in range(count)]
+    for number, photo in enumerate(photos):
+        (camera / f"IMG_{number:05}.jpg").write_bytes(photo)
+    renamed = [small_file(f"{number}.bin", photo) for number, photo in enumerate(photos)]  # so they get no previews
+    for start in range(0, count, BATCH_FILES):
+        user.upload_small(*renamed[start : start + BATCH_FILES])
+    used_bytes = user.storage().used_bytes
+    with Line(user.cluster.settings["web_port"]) as line:
+        tab = Tab(chromium, user.cluster, "phone", base_url=f"http://{line.address}")
+        tab.sign_in_as(user)
+        for when, limit_kb in (("by digest", None), ("again", 500)):
+            tab.page.goto("/backup")
+            tab.page.evaluate("navigator.serviceWorker.ready.then(() => true)")
+            tab.slow_down(LATENCY_MS, BITS_PER_S)
+            tab.devtools.send("Emulation.setCPUThrottlingRate", {"rate": 4})
+            with tab.page.expect_file_chooser() as chooser:
+                tab.press("Choose the camera\u2019s folder")
+            before, began = line.up.count + line.down.count, time.monotonic()
+            chooser.value.set_files(camera, timeout=0)
+            tab.page.get_by_text(f"{count:,} were safe already, 0 added.").wait_for(timeout=BACKUP_MS)
+            what = f"backing up {count:,} unchanged photos {when}"
+            yield Figure(f"{what}: kB", (line.up.count + line.down.count - before) / 1000, limit_kb)
+            yield Figure(f"{what}: seconds", time.monotonic() - began)
+        tab.context.close()
+    yield Figure(f"backing up {count:,} unchanged photos: bytes of quota", user.storage().used_bytes - used_bytes, 0)
 
 
 def _cpu_s(servers: list[psutil.Process]) -> float:

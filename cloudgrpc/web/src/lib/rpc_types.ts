@@ -1049,6 +1049,61 @@ export interface CancelUploadResponse {
   message?: string;
 }
 
+export interface FindContentsRequest {
+  contents?: LocalContent[];
+}
+
+export interface LocalContent {
+  size?: string;
+  modifiedNs?: string;
+  checksum?: string;
+}
+
+export interface FindContentsResponse {
+  success?: boolean;
+  found?: boolean[];
+}
+
+export interface CopyContentRequest {
+  metadata?: FileMetadata;
+  checksum?: string;
+}
+
+export interface CopyContentResponse {
+  success?: boolean;
+  fileId?: string;
+  version?: number;
+}
+
+export interface CheckBackupRequest {
+  files?: DeviceFile[];
+}
+
+export interface DeviceFile {
+  mark?: string;
+  size?: string;
+  checksum?: string;
+}
+
+export interface CheckBackupResponse {
+  success?: boolean;
+  states?: string[];
+}
+
+export interface RecordBackupRequest {
+  files?: BackedUpFile[];
+}
+
+export interface BackedUpFile {
+  file?: DeviceFile;
+  fileId?: string;
+  version?: number;
+}
+
+export interface RecordBackupResponse {
+  success?: boolean;
+}
+
 export type SystemStatusRequest = object;
 
 export interface SystemStatusResponse {
@@ -1897,6 +1952,10 @@ export interface Requests {
   "UploadService/ListUploads": ListUploadsRequest;
   "UploadService/FinishUpload": FinishUploadRequest;
   "UploadService/CancelUpload": CancelUploadRequest;
+  "UploadService/FindContents": FindContentsRequest;
+  "UploadService/CopyContent": CopyContentRequest;
+  "UploadService/CheckBackup": CheckBackupRequest;
+  "UploadService/RecordBackup": RecordBackupRequest;
 }
 
 export interface Answers {
@@ -1966,6 +2025,10 @@ export interface Answers {
   "UploadService/ListUploads": ListUploadsResponse;
   "UploadService/FinishUpload": FinishUploadResponse;
   "UploadService/CancelUpload": CancelUploadResponse;
+  "UploadService/FindContents": FindContentsResponse;
+  "UploadService/CopyContent": CopyContentResponse;
+  "UploadService/CheckBackup": CheckBackupResponse;
+  "UploadService/RecordBackup": RecordBackupResponse;
 }
 
 export type Method = keyof Requests;

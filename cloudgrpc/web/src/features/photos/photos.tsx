@@ -2,6 +2,7 @@
 import type { JSX } from "preact";
 import { go } from "../../lib/router.ts";
 import { Empty, Failed, Waiting } from "../../ui/answers.tsx";
+import { Link } from "../../ui/link.tsx";
 import { Icon } from "../../ui/parts.tsx";
 import { listing, refresh, selection, SelectionBar } from "../files/index.ts";
 import { Timeline } from "./timeline.tsx";
@@ -16,6 +17,10 @@ export function PhotosPage(): JSX.Element {
       <div class="head">
         <h1 class="title">{t("Photos")}</h1>
         <div class="buttons">
+          <Link class="button plain" href="/backup">
+            <Icon name="upload" />
+            {t("Back up")}
+          </Link>
           <button
             type="button"
             class="button plain"
@@ -53,6 +58,7 @@ function NoPhotos({ onlyFavourites }: { onlyFavourites: boolean }): JSX.Element 
           ? t("Open a photo and press its star.")
           : t("The pictures and videos of all your folders appear here, by the day they were taken.")}
       </p>
+      {!onlyFavourites && <Link class="button main" href="/backup">{t("Back up this phone")}</Link>}
     </Empty>
   );
 }

@@ -54,13 +54,13 @@ async function* readFolder(address: Address): AsyncGenerator<Part> {
 
 /** The photos themselves are read when they come into view, see timeline_reading.ts. */
 async function* readMonths(onlyFavourites: boolean): AsyncGenerator<Part> {
-  const { months = [], stamp = "" } = await call("FileService/ListPhotoMonths", { onlyFavourites });
+  const { months = [], stamp = "" } = await callOrRecall("FileService/ListPhotoMonths", { onlyFavourites });
   yield { entries: [], about: { stamp, months: months.map(({ month = "", count = 0 }) => unreadMonth(month, count)) } };
 }
 
 async function* readRecent(): AsyncGenerator<Part> {
   let left = RECENT;
-  const listed = pages((pageToken) => call("FileService/ListRecentFiles", { pageToken, pageSize: RECENT }));
+  const listed = pages((pageToken) => callOrRecall("FileService/ListRecentFiles", { pageToken, pageSize: RECENT }));
   for await (const { found = [] } of listed) {
     yield { entries: found.slice(0, left).map(foundEntry) };
     if ((left -= found.length) <= 0) return;
@@ -68,7 +68,7 @@ async function* readRecent(): AsyncGenerator<Part> {
 }
 
 async function* readFavourites(): AsyncGenerator<Part> {
-  const listed = pages((pageToken) => call("FileService/ListFavourites", { pageToken, pageSize: FIRST_PAGE }));
+  const listed = pages((pageToken) => callOrRecall("FileService/ListFavourites", { pageToken, pageSize: FIRST_PAGE }));
   for await (const { found = [] } of listed) yield { entries: found.map(foundEntry) };
 }
 

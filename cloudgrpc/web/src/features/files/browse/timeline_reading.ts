@@ -1,6 +1,6 @@
 /** Read the photos that are in view, and those that a selection takes. Other lists are always read whole. */
-import { call } from "../../../lib/api.ts";
 import { errorText } from "../../../lib/errors.ts";
+import { callOrRecall } from "../../../lib/offline.ts";
 import { toast } from "../../../ui/dialogs.tsx";
 import { type Entry, foundEntry } from "../entries.ts";
 import { listing, reads, show, shown, shownIds } from "./listing.ts";
@@ -68,7 +68,7 @@ function load(needed: () => Range | false): Promise<void> {
       const [{ months, path }, range, counted] = [listing.value, needed(), reads.value];
       const read = months && range && nextRead(months, range);
       if (!read) return;
-      const { found = [], nextPageToken = "" } = await call("FileService/ListPhotos", {
+      const { found = [], nextPageToken = "" } = await callOrRecall("FileService/ListPhotos", {
         ...spanOf(read.newest, read.oldest),
         onlyFavourites: path !== "/photos",
         pageToken: read.pageToken,
