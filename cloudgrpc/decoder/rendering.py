@@ -7,7 +7,7 @@ import io
 import math
 from dataclasses import dataclass
 
-from PIL import Image, ImageCms, ImageOps
+from PIL import Image, ImageCms
 
 THUMBNAIL_SIDE = 256
 PREVIEW_PIXELS = 1440 * 1080  # an upright photo fills the width of a phone; a panorama or screenshot stays legible
@@ -44,9 +44,10 @@ def render(source: Source, thumbnail_bytes: int, preview_bytes: int) -> tuple[by
     whole = _in_srgb(whole, source.image.info.get("icc_profile"))
     if source.orientation in TURNS:
         whole = whole.transpose(TURNS[source.orientation])
-    side = min(THUMBNAIL_SIDE, *whole.size)
-    centre = (0.5, 0 if source.is_page else 0.5)  # a page is known by its head
-    square = ImageOps.fit(whole, (side, side), Image.Resampling.BICUBIC, centering=centre)
+    side = min(whole.size)
+    left, top = (whole.width - side) // 2, 0 if source.is_page else (whole.height - side) // 2  # a page shows its head
+    size = min(THUMBNAIL_SIDE, side)
+    square = whole.resize((size, size), Image.Resampling.BICUBIC, (left, top, left + side, top + side), reducing_gap=2)
     return _jpeg(square, thumbnail_bytes), _jpeg(whole, preview_bytes)
 
 
@@ -84,7 +85,7 @@ def _jpeg(image: Image.Image, max_bytes: int) -> bytes:
 def _encoded(image: Image.Image, quality: int, *, is_final: bool = False) -> bytes:
     file = io.BytesIO()
     image.info = {}  # Pillow would copy a comment, which may name the place
-    image.save(file, "JPEG", quality=quality, optimize=is_final, progressive=is_final and image.width > THUMBNAIL_SIDE)
+    image.save(file, "JPEG", quality=quality, optimize=is_final)
     return file.getvalue()
 
 

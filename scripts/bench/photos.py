@@ -19,7 +19,7 @@ from support.program import free_port
 from support.servers.tcp_proxy import Line
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterator
     from pathlib import Path
 
     from playwright.sync_api import Browser as Chromium
@@ -30,6 +30,7 @@ if TYPE_CHECKING:
 PHOTOS_PER_ROUND = 10
 PHONE_PHOTOS = 3000
 BACKUP_MS = 600_000
+IDLE_S = 5.0
 
 
 def measure(disk: Path, files: Path, rounds: int) -> list[Figure]:
@@ -46,17 +47,19 @@ def previews(bench: Bench, count: int) -> Iterator[Figure]:
     photo = media_files.jpeg(size=media_files.CAMERA, grain=media_files.CAMERA_GRAIN, orientation=6)
     folder = user.mkdir("camera")
     file_ids = [user.upload(f"{number}.bin", photo, folder=folder).file_id for number in range(count)]
+    user.upload("first.jpg", photo)  # it starts the worker, which stays for all that follow
+    cluster.wait(lambda: cluster.rows("SELECT 1 FROM media WHERE state = 'ready'"))
     servers = [psutil.Process(program.pid) for program in cluster.programs.values()]
-    before_s, calls_s = _cpu_s(servers), []
-    for number, file_id in enumerate(file_ids):  # photos only from now on, so that their upload does not count
-        user.move(file_id, folder, f"{number}.jpg")
     with Browser(user) as browser:
-        while cluster.rows("SELECT 1 FROM media WHERE state = 'waiting' LIMIT 1"):
-            began = time.monotonic()
-            browser.post("/api/FileService/ListFiles", json={}).raise_for_status()
-            calls_s.append(time.monotonic() - began)
-            time.sleep(0.1)
-        yield Figure("a photo's previews: CPU-s of all servers", (_cpu_s(servers) - before_s) / count, 0.3)
+        idle_from, before_s = time.monotonic(), _cpu_s(servers)
+        _list_while(browser, lambda: time.monotonic() < idle_from + IDLE_S)
+        began, idle_s = time.monotonic(), _cpu_s(servers) - before_s
+        for number, file_id in enumerate(file_ids):  # photos only from now on, so that their upload does not count
+            user.move(file_id, folder, f"{number}.jpg")
+        calls_s = _list_while(browser, lambda: cluster.rows("SELECT 1 FROM media WHERE state = 'waiting' LIMIT 1"))
+        # Less what the servers and these calls take anyway.
+        spent_s = _cpu_s(servers) - before_s - idle_s * (time.monotonic() - idle_from) / (began - idle_from)
+        yield Figure("a photo's previews: CPU-s of all servers", spent_s / count, 0.3)
         yield Figure("a photo's previews: small call meanwhile, median, ms", median(calls_s) * 1000, 50)
         for size, limit_kb in (("thumbnail", 9), ("preview", 150)):
             answer = browser.get(f"/{size}s/{file_ids[0]}")
@@ -93,6 +96,17 @@ def backing_up(chromium: Chromium, user: User, camera: Path, count: int) -> Iter
             yield Figure(f"{what}: seconds", time.monotonic() - began)
         tab.context.close()
     yield Figure(f"backing up {count:,} unchanged photos: bytes of quota", user.storage().used_bytes - used_bytes, 0)
+
+
+def _list_while(browser: Browser, is_running: Callable[[], object]) -> list[float]:
+    """Return the seconds that each call took."""
+    calls_s = []
+    while is_running():
+        began = time.monotonic()
+        browser.post("/api/FileService/ListFiles", json={}).raise_for_status()
+        calls_s.append(time.monotonic() - began)
+        time.sleep(0.25)
+    return calls_s
 
 
 def _cpu_s(servers: list[psutil.Process]) -> float:
