@@ -26,6 +26,9 @@ SNAPSHOT = "REPEATABLE READ READ ONLY"  # all statements see the same state
 # new ones cannot starve them.
 WAITERS, WAITERS_WITH_POSTPONED = 10, 14
 BRIEF_WAIT_S = 0.02  # for a lock, by all other transactions
+# No transaction stays longer in the server's queue for a lock; its gateway runs it again. Otherwise each waiting one of
+# a vanished gateway would get the lock in turn, and keep it for `idle_timeout_s`. A row's lock can take two such waits.
+LONGEST_WAIT_S = 1.5
 
 # A deadlock, or a row that another transaction inserted or deleted after this one had looked for it.
 LOST_RACE = (
@@ -59,12 +62,14 @@ class Transactions:
         """Run a transaction that may lock rows. `waited_s`: since it was first postponed, or 0. Raises: Postponed."""
         left_s = max(self._writing.lock_s - waited_s, BRIEF_WAIT_S)
         with self._place_among(WAITERS_WITH_POSTPONED if waited_s else WAITERS) as may_wait:
-            lock_s = left_s if may_wait else BRIEF_WAIT_S
+            lock_s, began_s = min(left_s, LONGEST_WAIT_S) if may_wait else BRIEF_WAIT_S, time.monotonic()
             try:
                 return self._with_retries(work, None, replace(self._writing, lock_s=lock_s))
             except BROKEN as error:
                 # PostgreSQL may report a lock timeout as a cancellation if the lock comes at the same moment.
-                if lock_s < left_s and isinstance(_original(error), TIMED_OUT):
+                is_early = time.monotonic() - began_s < self._writing.statement_s
+                is_lock = isinstance(_original(error), TIMED_OUT if is_early else psycopg2.errors.LockNotAvailable)
+                if lock_s < left_s and is_lock:
                     raise Postponed from error
                 raise
 

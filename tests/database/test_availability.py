@@ -19,10 +19,12 @@ from cloudgrpc.errors import DatabaseUnavailable
 from cloudgrpc.meta import db, schema
 from cloudgrpc.meta.database import backup, inspection, restoring
 from cloudgrpc.meta.models import DATABASE
+from cloudgrpc.meta.postgres_transactions import LONGEST_WAIT_S
 from support.metadata.meta_database import Meta, opened, settings_of
 from support.program import HOST, PATIENCE_S
 from support.servers.pgbouncer import pooled
 from support.servers.postgres import Database, Postgres
+from support.servers.tcp_proxy import Line
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -72,6 +74,51 @@ def test_a_silent_gateway_loses_its_locks_and_changes_once_when_it_wakes(place: 
         assert meta.rows("SELECT n FROM counter ORDER BY name") == [(2,), (1,)]
 
 
+def test_the_waiting_calls_of_a_vanished_gateway_do_not_get_the_lock_in_turn(
+    postgres_database: Database, tmp_path: Path
+) -> None:
+    idle_s, calls, has_lock, is_over = 4, 6, threading.Event(), threading.Event()
+
+    def fall_silent() -> None:
+        count("anna")
+        has_lock.set()
+        is_over.wait(2 * PATIENCE_S)
+
+    with Line(postgres_database.port) as line, session(postgres_database) as other:
+        settings = replace(settings_of(postgres_database), port=int(line.address.split(":")[1]), idle_timeout_s=idle_s)
+        with opened(settings, tmp_path) as meta, ThreadPoolExecutor(calls) as threads:
+            meta.sql(COUNTERS)
+            for _ in range(calls):
+                threads.submit(meta.run, fall_silent)
+            try:
+                assert has_lock.wait(PATIENCE_S)
+                waiting, until = 0, time.monotonic() + PATIENCE_S
+                while waiting < 3 and time.monotonic() < until:
+                    other.execute("SELECT count(*) FROM pg_locks WHERE NOT granted")
+                    (waiting,) = other.fetchone()
+                line.up.hold_after(0)
+                began = time.monotonic()
+                other.execute("UPDATE counter SET n = n + 1 WHERE name = 'anna'; COMMIT")
+                assert waiting >= 3
+                assert time.monotonic() - began < 2.5 * idle_s
+            finally:
+                is_over.set()
+                line.up.release()
+
+
+def test_a_call_waits_for_a_lock_longer_than_it_stays_in_the_queue(postgres_database: Database, tmp_path: Path) -> None:
+    with (
+        opened(settings_of(postgres_database), tmp_path) as meta,
+        session(postgres_database) as other,
+        ThreadPoolExecutor() as threads,
+    ):
+        meta.sql(COUNTERS)
+        other.execute("SELECT FROM counter FOR UPDATE")
+        waiting = threads.submit(meta.run, count, "anna")
+        other.execute(f"SELECT pg_sleep({LONGEST_WAIT_S + 0.5}); COMMIT")
+        assert waiting.result() == 1
+
+
 def test_calls_that_wait_for_one_lock_leave_connections_for_others(place: Database, tmp_path: Path) -> None:
     async def crowd(database: db.Database) -> None:
         with session(place) as other:
@@ -114,7 +161,7 @@ def test_migration_backup_and_restore_have_no_timeouts(place: Database, tmp_path
         meta.run(schema.cluster_id)
         assert meta.read(timeouts_of, backup.write, file, "1") == {"0"}
         assert meta.run(timeouts_of, restoring.restore, file, "operator") == {"0"}
-        assert meta.run(timeouts_of, db.now) == {"30s", "10min", "15s"}
+        assert meta.run(timeouts_of, db.now) == {"1500ms", "10min", "15s"}
 
 
 def test_the_server_watches_for_a_vanished_gateway(postgres_meta: Meta) -> None:
