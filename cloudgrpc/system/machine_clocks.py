@@ -6,11 +6,14 @@ import ctypes
 import functools
 import hashlib
 import os
+import signal
 import sys
 import time
 from pathlib import Path
 
 TIME_ERROR = 5  # adjtimex(2): the clock is not synchronized
+PR_SET_DUMPABLE = 4  # prctl(2)
+TRIAL_S = 10
 
 
 class _Timex(ctypes.Structure):
@@ -37,20 +40,44 @@ class MachineClocks:
 
 def kernel_clock() -> tuple[int | None, int]:
     """Return the state of the clock according to Linux, or None if it is unknown, and the kernel's time."""
-    if sys.platform != "linux" or _is_filtered():
+    if sys.platform != "linux" or not may_ask_kernel():
         return None, 0
+    return _adjtimex()
+
+
+@functools.cache
+def may_ask_kernel() -> bool:
+    """Return whether this process survives adjtimex. Call it before any thread starts, because it may fork.
+
+    A filter of systemd may allow the call, refuse it, or kill the caller. Only a trial in a child process tells which.
+    """
+    if not _is_filtered():
+        return True
+    try:
+        child = os.fork()
+    except OSError:
+        return False
+    if not child:
+        try:
+            signal.alarm(TRIAL_S)
+            ctypes.CDLL(None).prctl(PR_SET_DUMPABLE, 0, 0, 0, 0)
+            _adjtimex()
+        finally:
+            os._exit(0)
+    return os.waitpid(child, 0)[1] == 0
+
+
+def _adjtimex() -> tuple[int | None, int]:
     timex = _Timex()  # a structure of zeros only reads
     state = int(ctypes.CDLL(None).adjtimex(ctypes.byref(timex)))
     return (state if state >= 0 else None), timex.seconds * 1_000_000
 
 
-@functools.cache
 def _is_filtered() -> bool:
-    """Return whether systemd filters this service's system calls. It may then kill it for calling adjtimex."""
     try:
         return "INVOCATION_ID" in os.environ and b"Seccomp:\t2" in Path("/proc/self/status").read_bytes()
     except OSError:
-        return True
+        return sys.platform == "linux"
 
 
 @functools.cache

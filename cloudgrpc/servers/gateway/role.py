@@ -29,6 +29,7 @@ from cloudgrpc.servers.gateway.http_servers import HttpServers
 from cloudgrpc.servers.process import parent_gone, run_async, stop_event, until_stopped
 from cloudgrpc.servers.renewal import by_authority, keep_renewed
 from cloudgrpc.servers.tls_failures import METHOD, heard
+from cloudgrpc.system.machine_clocks import may_ask_kernel
 from cloudgrpc.trust import private_files
 from cloudgrpc.trust.gateway_credentials import authority_of
 from cloudgrpc.trust.secrets import (
@@ -66,6 +67,7 @@ PAYMENTS = {
 
 def run(config: Config, args: argparse.Namespace) -> None:
     rpc.tune_allocator()
+    may_ask_kernel()
     run_async(serve(config, exit_with_parent=args.exit_with_parent, config_file=args.config))
 
 

@@ -1,0 +1,39 @@
+"""Test that the kernel's clock is read under a filter of system calls, unless the filter would kill the process."""
+
+from __future__ import annotations
+
+import os
+import platform
+import subprocess
+import sys
+
+import pytest
+
+pytestmark = [pytest.mark.quick, pytest.mark.skipif(sys.platform != "linux", reason="needs seccomp")]
+
+# The numbers of adjtimex and clock_adjtime.
+CALLS = {"x86_64": (159, 305), "aarch64": (171, 266)}
+ALLOW, REFUSE, KILL = 0x7FFF0000, 0x00050001, 0x80000000
+FILTERED = """
+import ctypes, struct, sys
+from cloudgrpc.system.machine_clocks import kernel_clock
+
+first, second, action = map(int, sys.argv[1:])
+steps = [(0x20, 0, 0, 0), (0x15, 2, 0, first), (0x15, 1, 0, second), (0x06, 0, 0, 0x7FFF0000), (0x06, 0, 0, action)]
+code = ctypes.create_string_buffer(b"".join(struct.pack("HBBI", *step) for step in steps))
+libc, word = ctypes.CDLL(None), ctypes.c_ulong
+assert not libc.prctl(38, word(1), word(0), word(0), word(0))  # no new privileges
+assert not libc.prctl(22, word(2), struct.pack("HP", len(steps), ctypes.addressof(code)))  # install the filter
+print(kernel_clock()[0] is not None)
+"""
+
+
+@pytest.mark.parametrize(("action", "is_read"), [(ALLOW, True), (REFUSE, False), (KILL, False)])
+def test_a_service_reads_the_clocks_state_if_its_filter_allows_that(action: int, is_read: bool) -> None:
+    if platform.machine() not in CALLS:
+        pytest.skip("the numbers of this machine's system calls are not listed")
+    command = [sys.executable, "-c", FILTERED, *map(str, (*CALLS[platform.machine()], action))]
+    done = subprocess.run(
+        command, env={**os.environ, "INVOCATION_ID": "1"}, capture_output=True, text=True, check=False
+    )
+    assert (done.returncode, done.stdout) == (0, f"{is_read}\n"), done.stderr
