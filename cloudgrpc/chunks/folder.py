@@ -28,8 +28,8 @@ if TYPE_CHECKING:
 
 PREFIXES = tuple(f"{number:02x}" for number in range(256))
 # The files that a crash during a node's first start can leave. If a folder without identity.json contains any other
-# file, it belongs to another program.
-BEFORE_IDENTITY = frozenset({"lock", "identity.json.new"})
+# file, it belongs to another program. A new disk comes with lost+found.
+BEFORE_IDENTITY = frozenset({"lock", "identity.json.new", "lost+found"})
 
 
 class Identity(Struct, frozen=True):

@@ -96,6 +96,7 @@ async def serve(
     FolderInUse, ClusterSecretWrong, NodeForeign, NodeRemoved.
     """
     _check_usage(node_id, port, capacity_gb, zone, http_port)
+    await storage.wait_for_disk(config, node_id, store_url)
     refusals = Refusals()
 
     def note(failed: FailedHandshake) -> None:

@@ -18,6 +18,7 @@ from cloudgrpc.chunks.disk import DiskStore
 from cloudgrpc.chunks.durable import NewFile, Os, write_durably
 from cloudgrpc.config import MIB
 from cloudgrpc.errors import LocalFile, StoreMismatch, StoreUnusable
+from cloudgrpc.servers.node import own_disk
 from cloudgrpc.servers.process import until_stopped
 
 if TYPE_CHECKING:
@@ -39,6 +40,12 @@ class UsedStore(msgspec.Struct, frozen=True):
     instance_id: str
 
 
+async def wait_for_disk(config: Config, node_id: str, url: str | None) -> None:
+    """Wait while the node's own disk is not mounted. Call it first: the disk may hold certificates and secrets, too."""
+    if url is None:
+        await own_disk.wait_mounted(_folder(config, node_id))
+
+
 async def open_store(
     config: Config, node_id: str, url: str | None, capacity_bytes: int, stop: asyncio.Event
 ) -> NodeStore | None:
@@ -46,14 +53,16 @@ async def open_store(
 
     Raises: StoreMismatch, StoreForeign, StoreUnusable, UsageWrong, and the errors of `DiskStore.open`.
     """
-    folder = config.data_folder / f"node_storage_{node_id}"
+    folder = _folder(config, node_id)
     record = config.data_folder / f"node_store_{node_id}.json"
     used = _read(record)
     if url is None:
         if used:
             raise StoreMismatch(node_id=node_id, reason=f"it needs --store {used.url}")
         reserve_bytes = config.node.disk_reserve_mb * MIB
-        return DiskStore.open(folder, node_id, capacity_bytes=capacity_bytes, reserve_bytes=reserve_bytes)
+        on_disk = DiskStore.open(folder, node_id, capacity_bytes=capacity_bytes, reserve_bytes=reserve_bytes)
+        own_disk.remember(folder)
+        return on_disk
     bucket = Bucket(url, config.store)
     if (folder / "identity.json").exists():
         raise StoreMismatch(node_id=node_id, reason=f"they are in {folder}")
@@ -72,6 +81,10 @@ async def open_store(
 def background_work(store: NodeStore, config: Config) -> list[Coroutine[Any, Any, None]]:
     """Return what must run while the store serves."""
     return [store.watch(config.cluster.heartbeat_s)] if isinstance(store, BucketStore) else []
+
+
+def _folder(config: Config, node_id: str) -> Path:
+    return config.data_folder / f"node_storage_{node_id}"
 
 
 async def _wait_for(bucket: Bucket, node_id: str, capacity_bytes: int, instance_id: str) -> BucketStore:

@@ -1,0 +1,87 @@
+"""Keep a node from starting on the system's disk while its own disk is not mounted.
+
+It would register with an empty folder, its copies would count as lost, and repair would fill the system's disk. So a
+record on another disk says where the node's disk was mounted.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import hashlib
+import logging
+import os
+import time
+from pathlib import Path
+
+from cloudgrpc.chunks.durable import NewFile, Os, write_durably
+
+log = logging.getLogger(__name__)
+
+RETRY_S = 1.0
+REMIND_S = 600.0
+
+
+def remember(folder: Path) -> None:
+    """Record on which disk a node's folder lies, now that it is in use."""
+    mount_point = _mount_point(folder)
+    places = _records(folder)
+    record = next((one for one in places if _mount_point(one.parent) != mount_point), None)
+    for place in places:
+        if place != record or mount_point == Path("/"):
+            with contextlib.suppress(OSError):
+                place.unlink()
+    if record is None or mount_point == Path("/") or _read(record) == mount_point:
+        return
+    aside = record.with_name(f"{record.name}.new")
+    try:
+        record.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+        aside.unlink(missing_ok=True)
+        write_durably(Os(), NewFile(aside, record, [os.fsencode(mount_point)]))
+    except OSError as error:
+        log.warning("this node will not notice if %s is not mounted: cannot write %s: %s", mount_point, record, error)
+
+
+async def wait_mounted(folder: Path) -> None:
+    """Return once the folder's disk, or a new one, is mounted, or the operator has deleted the record."""
+    told_at = None
+    while missing := _missing(folder):
+        if told_at is None or time.monotonic() - told_at >= REMIND_S:
+            told_at = time.monotonic()
+            log.warning(
+                "waiting for the disk of %s: nothing is mounted at %s. Mount that disk or a new one there."
+                " To use the system's disk instead and give up the node's copies, delete %s",
+                folder,
+                *missing,
+            )
+        await asyncio.sleep(RETRY_S)
+
+
+def _missing(folder: Path) -> tuple[Path, Path] | None:
+    """Return the mount point that is not mounted and its record, if the folder would begin empty on a disk above it."""
+    if os.path.exists(folder / "identity.json"):  # noqa: PTH110 - Path.exists raises on a failing disk
+        return None
+    for record in _records(folder):
+        if (mount_point := _read(record)) and _mount_point(folder) in mount_point.parents:
+            return mount_point, record
+    return None
+
+
+def _records(folder: Path) -> list[Path]:
+    """Return the places for the record: beside the folder, or in the user's home if the disk holds both."""
+    home = os.environ.get("XDG_STATE_HOME") or os.path.expanduser("~/.local/state")  # noqa: PTH111 - never raises
+    digest = hashlib.sha256(os.fsencode(folder.absolute())).hexdigest()[:8]
+    name = folder.name.replace("storage", "disk", 1)
+    return [folder.with_name(name), Path(home, "cloudgrpc", f"{name}_{digest}")]
+
+
+def _read(record: Path) -> Path | None:
+    try:
+        return Path(os.fsdecode(record.read_bytes()))
+    except OSError:
+        return None
+
+
+def _mount_point(path: Path) -> Path:
+    real = Path(os.path.realpath(path))
+    return next(one for one in (real, *real.parents) if os.path.ismount(one) or one == one.parent)
