@@ -11,6 +11,7 @@ import grpc
 from cloudgrpc.chunks.base import Chunk, check_after, check_chunk, check_id, checksum_of
 from cloudgrpc.chunks.line import Line, Load
 from cloudgrpc.chunks.put_batches import PutBatcher
+from cloudgrpc.core.nodes.upkeep_limits import UpkeepLimits
 from cloudgrpc.core.replication.scrub import Verified
 from cloudgrpc.core.transfers.tickets import DirectAccess
 from cloudgrpc.errors import CATALOGUE, ChunkCorrupt, CloudError, Internal, NodeUnavailable
@@ -208,6 +209,12 @@ class RemoteStore:
         reply = await self._call(lambda calls: calls.stub.GetDirectAccess, request, watch=lambda _: None)
         is_offered = 0 < reply.port <= 65535 and reply.keys
         return DirectAccess(reply.host, reply.port, reply.keys[:2], reply.clock_ms) if is_offered else None
+
+    async def upkeep_limits(self) -> UpkeepLimits:
+        """Return what this node allows repair and scrubbing now. Raises: as `direct_access`."""
+        request = pb.GetUpkeepLimitsRequest()
+        reply = await self._call(lambda calls: calls.stub.GetUpkeepLimits, request, watch=lambda _: None)
+        return UpkeepLimits(reply.paused, max(0.0, reply.repair_mib_s), max(0.0, reply.scrub_mib_s))
 
     async def _put_batch(self, packed: Sequence[bytes]) -> list[CloudError | None]:
         """Store several small chunks, and return one outcome for each: None or the error.

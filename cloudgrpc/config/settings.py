@@ -115,6 +115,9 @@ class Node(Struct, frozen=True, forbid_unknown_fields=True):
     disk_reserve_mb: Annotated[int, Meta(ge=0, le=1_000_000_000)] = 256
     zone: Annotated[str, Meta(pattern=r"^([A-Za-z0-9][A-Za-z0-9._-]{0,62})?$")] = ""
     http_port: Annotated[int, Meta(ge=0, le=65535)] = 0
+    repair_mib_s: Annotated[float, Meta(ge=0, le=100_000)] = 0
+    scrub_mib_s: Annotated[float, Meta(ge=0, le=100_000)] = 0
+    upkeep_hours: Annotated[str, Meta(pattern=r"^(([01]?[0-9]|2[0-4])-([01]?[0-9]|2[0-4]))?$")] = ""
     direct: bool = True
     direct_port: Annotated[int, Meta(ge=0, le=65535)] = 0
     direct_host: Annotated[str, Meta(pattern=r"^([A-Za-z0-9._-]{0,253}|[0-9A-Fa-f]*:[0-9A-Fa-f]*:[0-9A-Fa-f:.]*)$")] = (

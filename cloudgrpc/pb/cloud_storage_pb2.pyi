@@ -6133,6 +6133,52 @@ class CopyChunkResponse(_message.Message):
 Global___CopyChunkResponse: _TypeAlias = CopyChunkResponse  # noqa: Y015
 
 @_typing.final
+class GetUpkeepLimitsRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    def __init__(
+        self,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___GetUpkeepLimitsRequest: _TypeAlias = GetUpkeepLimitsRequest  # noqa: Y015
+
+@_typing.final
+class GetUpkeepLimitsResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    PAUSED_FIELD_NUMBER: _builtins.int
+    REPAIR_MIB_S_FIELD_NUMBER: _builtins.int
+    SCRUB_MIB_S_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    paused: _builtins.bool
+    """it is outside the node's hours"""
+    repair_mib_s: _builtins.float
+    """for copies from and to the node together; 0: no limit"""
+    scrub_mib_s: _builtins.float
+    """0: no limit"""
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+        paused: _builtins.bool = ...,
+        repair_mib_s: _builtins.float = ...,
+        scrub_mib_s: _builtins.float = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["paused", b"paused", "repair_mib_s", b"repair_mib_s", "scrub_mib_s", b"scrub_mib_s", "success", b"success"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___GetUpkeepLimitsResponse: _TypeAlias = GetUpkeepLimitsResponse  # noqa: Y015
+
+@_typing.final
 class VerifyChunksRequest(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 

@@ -3548,6 +3548,11 @@ class NodeServiceStub:
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetDirectAccessRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetDirectAccessResponse.FromString,
                 _registered_method=True)
+        self.GetUpkeepLimits = channel.unary_unary(
+                '/cloudstorage.NodeService/GetUpkeepLimits',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetUpkeepLimitsRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetUpkeepLimitsResponse.FromString,
+                _registered_method=True)
 
 
 class NodeServiceServicer:
@@ -3640,6 +3645,13 @@ class NodeServiceServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def GetUpkeepLimits(self, request, context):
+        """Added, served by a node: report the limits that it sets for repair and scrubbing now.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
 
 def add_NodeServiceServicer_to_server(servicer, server):
     rpc_method_handlers = {
@@ -3707,6 +3719,11 @@ def add_NodeServiceServicer_to_server(servicer, server):
                     servicer.GetDirectAccess,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetDirectAccessRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetDirectAccessResponse.SerializeToString,
+            ),
+            'GetUpkeepLimits': grpc.unary_unary_rpc_method_handler(
+                    servicer.GetUpkeepLimits,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetUpkeepLimitsRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetUpkeepLimitsResponse.SerializeToString,
             ),
     }
     generic_handler = grpc.method_handlers_generic_handler(
@@ -4060,6 +4077,33 @@ class NodeService:
             '/cloudstorage.NodeService/GetDirectAccess',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetDirectAccessRequest.SerializeToString,
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetDirectAccessResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def GetUpkeepLimits(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.NodeService/GetUpkeepLimits',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetUpkeepLimitsRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetUpkeepLimitsResponse.FromString,
             options,
             channel_credentials,
             insecure,

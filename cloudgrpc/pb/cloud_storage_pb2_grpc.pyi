@@ -1005,6 +1005,8 @@ class NodeServiceStub:
     """Added, served by a node: read chunks from disk and report which are intact. Damaged ones are moved to quarantine."""
     GetDirectAccess: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetDirectAccessRequest, _cloud_storage_pb2.GetDirectAccessResponse]
     """Added, served by a node: report where it serves clients, and the keys for its tickets."""
+    GetUpkeepLimits: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetUpkeepLimitsRequest, _cloud_storage_pb2.GetUpkeepLimitsResponse]
+    """Added, served by a node: report the limits that it sets for repair and scrubbing now."""
 
 @_typing.type_check_only
 class NodeServiceAsyncStub(NodeServiceStub):
@@ -1031,6 +1033,8 @@ class NodeServiceAsyncStub(NodeServiceStub):
     """Added, served by a node: read chunks from disk and report which are intact. Damaged ones are moved to quarantine."""
     GetDirectAccess: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetDirectAccessRequest, _cloud_storage_pb2.GetDirectAccessResponse]  # type: ignore[assignment]
     """Added, served by a node: report where it serves clients, and the keys for its tickets."""
+    GetUpkeepLimits: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetUpkeepLimitsRequest, _cloud_storage_pb2.GetUpkeepLimitsResponse]  # type: ignore[assignment]
+    """Added, served by a node: report the limits that it sets for repair and scrubbing now."""
 
 class NodeServiceServicer(metaclass=_abc_1.ABCMeta):
     @_abc_1.abstractmethod
@@ -1132,6 +1136,14 @@ class NodeServiceServicer(metaclass=_abc_1.ABCMeta):
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.GetDirectAccessResponse, _abc.Awaitable[_cloud_storage_pb2.GetDirectAccessResponse]]:
         """Added, served by a node: report where it serves clients, and the keys for its tickets."""
+
+    @_abc_1.abstractmethod
+    def GetUpkeepLimits(
+        self,
+        request: _cloud_storage_pb2.GetUpkeepLimitsRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.GetUpkeepLimitsResponse, _abc.Awaitable[_cloud_storage_pb2.GetUpkeepLimitsResponse]]:
+        """Added, served by a node: report the limits that it sets for repair and scrubbing now."""
 
 def add_NodeServiceServicer_to_server(servicer: NodeServiceServicer, server: _typing.Union[_grpc.Server, _aio.Server]) -> None: ...
 

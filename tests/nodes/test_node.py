@@ -70,6 +70,7 @@ REQUESTS = {
     "ListChunks": pb.ListChunksRequest(),
     "DeleteChunks": pb.DeleteChunksRequest(chunk_ids=["a" * 32]),
     "RetrieveChunks": pb.RetrieveChunksRequest(chunk_ids=["a" * 32]),
+    "GetUpkeepLimits": pb.GetUpkeepLimitsRequest(),
     "GetDirectAccess": pb.GetDirectAccessRequest(),
     "VerifyChunks": pb.VerifyChunksRequest(chunks=[pb.ChunkClaim(chunk_id="a" * 32)]),
     "CopyChunk": pb.CopyChunkRequest(chunk_id="a" * 32, checksum="0" * 32, source_host="127.0.0.1", source_port=1),

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import time
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -12,7 +13,9 @@ from cloudgrpc import config
 from cloudgrpc.actions.nodes.node_watch import NodeWatch
 from cloudgrpc.actions.nodes.nodes import Nodes
 from cloudgrpc.actions.replication.chunk_copier import AT_ONCE, BATCH, ChunkCopier, Throttle
+from cloudgrpc.actions.replication.node_pace import SLOW_COPY_S
 from cloudgrpc.actions.replication.repair import Repair
+from cloudgrpc.core.nodes.upkeep_limits import UpkeepLimits, is_within
 from cloudgrpc.core.replication import repair
 from cloudgrpc.errors import DiskFailed, NodeUnavailable
 from cloudgrpc.meta.models import Chunk, Copy, new_id
@@ -44,9 +47,14 @@ class Target(FakeNode):
         super().__init__(name)
         self.failure: CloudError | None = failure
         self.asked: list[str] = []
+        self.begun_at: list[float] = []
+        self.takes_s = 0.0
 
     async def copy_from(self, chunk_id: str, checksum: str, host: str, port: int, source_id: str = "") -> None:
         self.asked.append(chunk_id)
+        self.begun_at.append(time.monotonic())
+        if self.takes_s:
+            await asyncio.sleep(self.takes_s)
         if port == PORTS["sick"] and self.failure:
             raise self.failure
 
@@ -60,7 +68,7 @@ class Town:
         for name, port in PORTS.items():
             database.run(nodes.register, replace(introduction(name), port=port, is_read_only=name != "target"))
         self.target = Target("target", failure)
-        stores = {"sick": FakeNode("sick"), "well": FakeNode("well"), "target": self.target}
+        self.stores = stores = {"sick": FakeNode("sick"), "well": FakeNode("well"), "target": self.target}
         settings = config.Cluster(offline_after_s=3600)  # the nodes of these tests send no heartbeats
         self.nodes = Nodes(
             database.database, settings, database.run(cluster_id), NodeWatch(), lambda node: stores[node.node_id]
@@ -74,13 +82,13 @@ class Town:
         return await self.repair.make_missing(survey, stop)
 
 
-def fill(node_id: str, count: int) -> list[str]:
+def fill(node_id: str, count: int, length: int = 1) -> list[str]:
     """Create chunks with one copy each, and return their ids.
 
     They are inserted directly, since so many uploads take long.
     """
     ids = [new_id() for _ in range(count)]
-    Chunk.insert_many([{"chunk_id": one, "length": 1, "checksum": "c", "created_at": 1} for one in ids]).execute()
+    Chunk.insert_many([{"chunk_id": one, "length": length, "checksum": "c", "created_at": 1} for one in ids]).execute()
     Copy.insert_many([{"chunk": one, "node": node_id, "state": "good", "created_at": 1} for one in ids]).execute()
     return ids
 
@@ -116,3 +124,44 @@ def test_who_fails_again_and_again_waits_longer_but_not_for_ever() -> None:
     assert waits[0] == repair.FIRST_SETBACK_S
     assert waits == sorted(waits)
     assert waits[-1] == repair.LONGEST_SETBACK_S
+
+
+def test_repair_leaves_a_slow_line_free_for_as_long_as_it_has_used_it(database: Meta) -> None:
+    town = Town(database, FAILURES["it is out of reach"])
+    database.run(fill, "well", 2, 4 << 20)
+    town.target.takes_s = SLOW_COPY_S
+
+    def stop() -> bool:
+        if town.target.begun_at:
+            town.target.takes_s = 0
+        return False
+
+    asyncio.run(town.round(stop))
+    first, second = town.target.begun_at
+    assert second - first >= 1.9 * SLOW_COPY_S
+
+
+@pytest.mark.parametrize("capped", ["well", "target"])
+def test_repair_keeps_to_the_rate_of_either_node(database: Meta, capped: str) -> None:
+    town = Town(database, FAILURES["it is out of reach"])
+    database.run(fill, "well", 3, 1 << 19)
+    town.stores[capped].limits = UpkeepLimits(repair_mib_s=2)
+    asyncio.run(town.round())
+    assert town.target.begun_at[2] - town.target.begun_at[0] >= 0.45
+
+
+def test_a_node_outside_its_hours_gives_no_copies_and_holds_up_no_others(database: Meta) -> None:
+    town = Town(database, FAILURES["it is out of reach"])
+    database.run(fill, "sick", BATCH + MORE)
+    well = database.run(fill, "well", 1)
+    town.stores["sick"].limits = UpkeepLimits(is_paused=True)
+    asyncio.run(town.round())
+    assert town.target.asked == well
+
+
+@pytest.mark.parametrize(
+    ("hours", "within"),
+    [("22-2", [0, 1, 22, 23]), ("1-3", [1, 2]), ("23-24", [23]), ("", range(24)), ("0-24", range(24))],
+)
+def test_hours_may_span_midnight(hours: str, within: list[int]) -> None:
+    assert [hour for hour in range(24) if is_within(hours, hour)] == list(within)

@@ -483,6 +483,7 @@ RPCS: dict[str, Rpc] = {
     "NodeService/VerifyChunks": _nodes(
         lambda p: pb.VerifyChunksRequest(chunks=[pb.ChunkClaim(chunk_id=p.chunk_id, checksum=p.chunk_checksum)])
     ),
+    "NodeService/GetUpkeepLimits": _nodes(lambda p: pb.GetUpkeepLimitsRequest()),
     "NodeService/GetDirectAccess": _nodes(lambda p: pb.GetDirectAccessRequest()),
     "NodeService/CopyChunk": _nodes(
         lambda p: pb.CopyChunkRequest(

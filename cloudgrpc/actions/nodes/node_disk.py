@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 import asyncio
+import time
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from cloudgrpc import config
 from cloudgrpc.actions.nodes.copy_sources import CopySources, Source
 from cloudgrpc.chunks.base import check_after, check_chunk, check_id
 from cloudgrpc.core.nodes.node_registration import NODE_ID
+from cloudgrpc.core.nodes.upkeep_limits import UpkeepLimits, is_within
 from cloudgrpc.core.replication.scrub import Verified
 from cloudgrpc.errors import ChunkCorrupt, CloudError, DiskFailed, InvalidField, ListTooLong, NodeUnavailable
 
@@ -39,9 +42,16 @@ class NodeDisk:
     `reach(node_id, host, port)`: connects to another node. If `node_id` is "", any node at that address is accepted.
     """
 
-    def __init__(self, store: NodeStore, reach: Callable[[str, str, int], Source]) -> None:
+    def __init__(
+        self, store: NodeStore, reach: Callable[[str, str, int], Source], settings: config.Node | None = None
+    ) -> None:
         self.store = store
+        self._settings = settings or config.Node()
         self._sources = CopySources(reach)
+
+    def upkeep_limits(self) -> UpkeepLimits:
+        is_paused = not is_within(self._settings.upkeep_hours, time.localtime().tm_hour)
+        return UpkeepLimits(is_paused, self._settings.repair_mib_s, self._settings.scrub_mib_s)
 
     async def put_each(self, chunks: Sequence[Chunk]) -> list[CloudError | None]:
         """Store several chunks independently. Return for each chunk None, or the error if it could not be stored.

@@ -41,6 +41,7 @@ if TYPE_CHECKING:
     from cloudgrpc.config import Cluster
     from cloudgrpc.core.nodes.health import Health
     from cloudgrpc.core.nodes.node_registration import NodeRegistration
+    from cloudgrpc.core.nodes.upkeep_limits import UpkeepLimits
     from cloudgrpc.core.replication.scrub import Claim, Verified
     from cloudgrpc.core.transfers.tickets import DirectAccess
     from cloudgrpc.meta.db import Database
@@ -66,6 +67,8 @@ class NodeStore(Fetching, Protocol):
     async def verify(self, claims: Sequence[Claim]) -> Verified: ...
 
     async def direct_access(self) -> DirectAccess | None: ...
+
+    async def upkeep_limits(self) -> UpkeepLimits: ...
 
     async def close(self) -> None: ...
 

@@ -5,9 +5,11 @@ from __future__ import annotations
 import asyncio
 import logging
 import time
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from functools import partial
 from typing import TYPE_CHECKING
 
+from cloudgrpc.actions.replication.node_pace import LARGE_BYTES, NodePace
 from cloudgrpc.core.replication import repair
 from cloudgrpc.errors import ChunkCorrupt, ChunkMissing, ChunkRefused, CloudError, DiskFailed, DiskFull
 from cloudgrpc.meta.replication import copies
@@ -24,6 +26,7 @@ if TYPE_CHECKING:
 log = logging.getLogger(__name__)
 
 AT_ONCE = 4  # copies made at the same time
+LOOK_S = 0.2  # between two checks whether a node is free for a copy
 BATCH = 2000  # chunks planned together, because finding them means reading all copies, which takes seconds
 BATCH_S = 30.0  # longest time for one batch; a new survey follows, because more urgent work may have appeared
 
@@ -43,6 +46,10 @@ class Throttle:
     def batch_bytes(self) -> int:
         """Return how many bytes the rate allows between two surveys."""
         return int(self.mib_s * (1 << 20) * BATCH_S)
+
+    @property
+    def is_free(self) -> bool:
+        return self._free_at <= time.monotonic()
 
     async def let(self, length: int) -> None:
         """Wait until the rate allows this many bytes."""
@@ -64,20 +71,32 @@ class ChunkCopier:
     def __init__(self, database: Database, nodes: Nodes) -> None:
         self._db = database
         self._nodes = nodes
+        self._pace = NodePace(nodes)
+
+    async def paused(self) -> set[str]:
+        """Return the nodes that neither give nor take copies at this hour."""
+        await self._pace.limits.refresh()
+        return self._pace.limits.paused()
 
     async def carry(
         self, orders: Iterable[CopyOrder], throttle: Callable[[CopyOrder], Throttle], stop: Stop
     ) -> Carried:
-        """Make copies in the given order, a few at once, until `stop` returns True."""
-        queue = iter(orders)
+        """Make copies in the given order, a few at once, until `stop` returns True. Those of busy nodes come later."""
+        paused, view = await self.paused(), await self._nodes.view()
+        usable = view.keys() - paused
+        open_orders = (replace(one, sources=tuple(filter(usable.__contains__, one.sources))) for one in orders)
+        queue = [one for one in open_orders if one.sources and one.target in usable]
         carried = Carried([], [])
 
         async def work() -> None:
-            for order in queue:
-                if stop():
-                    return
-                await throttle(order).let(order.length)
-                (carried.made if await self._copy(order) else carried.failed).append(order)
+            while queue and not stop():
+                if (order := self._take_free(queue)) is None:
+                    await asyncio.sleep(LOOK_S)
+                    continue
+                source, target = (self._nodes.store(view[node_id]) for node_id in (order.sources[0], order.target))
+                wait = throttle(order).let(order.length)
+                is_made = await self._pace.copy(source, target, order.length, wait, partial(self._copy, order))
+                (carried.made if is_made else carried.failed).append(order)
 
         try:
             async with asyncio.TaskGroup() as workers:
@@ -86,6 +105,19 @@ class ChunkCopier:
         except ExceptionGroup as failures:
             raise failures.exceptions[0] from failures
         return carried
+
+    def _take_free(self, queue: list[CopyOrder]) -> CopyOrder | None:
+        """Remove the first order whose nodes are free, and return it with the free source first."""
+        busy = set()
+        for index, order in enumerate(queue):
+            if (kind := (order.sources, order.target, order.length >= LARGE_BYTES)) in busy:
+                continue
+            for source in [one for one in order.sources if not self._nodes.is_suspect(one)] or order.sources:
+                if self._pace.is_free(source, order.target, order.length):
+                    del queue[index]
+                    return replace(order, sources=tuple(sorted(order.sources, key=source.__ne__)))
+            busy.add(kind)
+        return None
 
     async def _copy(self, order: CopyOrder) -> bool:
         view = await self._nodes.view()

@@ -64,15 +64,17 @@ class ReplicationManager:
             return False
         self._signs, self._is_wanted = signs, False
         await self._repair.look_at_doubts()
-        return await self._maintain(time.monotonic())
+        return await self._maintain()
 
     async def note_drained(self) -> None:
         for node in (await self._nodes.view()).values():
             if node.draining_at is not None:
                 await self._db.run(node_admin.note_drained, node.node_id)
 
-    async def _maintain(self, began: float) -> bool:
-        factor, takers = self._nodes.settings.replication_factor, list(await self._nodes.takers())
+    async def _maintain(self) -> bool:
+        paused = await self._repair.paused()
+        began = time.monotonic()
+        factor, takers = self._nodes.settings.replication_factor, list((await self._nodes.takers()).keys() - paused)
         survey = await self._db.read(spread.look, factor, self._delay_us, takers)
         survey_s = time.monotonic() - began
         self._not_before = time.monotonic() + SURVEYS_APART * survey_s

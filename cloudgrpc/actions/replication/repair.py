@@ -79,6 +79,7 @@ class Repair:
         Chunks whose last attempt just failed come last, and so do chunks whose only copies are on nodes that failed
         recently. They are tried when nothing else is left to do, because their retries would delay the other chunks.
         """
+        survey = survey.without(await self.paused())
         suspects = self._suspects(survey)
         orders = await self._plan(survey.without(suspects), self._backoff.waiting())
         is_last = not orders
@@ -104,6 +105,9 @@ class Repair:
                 break
         return bool(made or (carried.failed and not is_last)), bool(orders)
 
+    async def paused(self) -> set[str]:
+        return await self._copier.paused()
+
     async def look_at_doubts(self) -> None:
         """Read the bad copies of chunks that have no good copy left. If one is readable now, mark it as good.
 
@@ -124,7 +128,8 @@ class Repair:
         online = frozenset(node.node_id for node in view.values() if node.is_online)
         zones = {node.node_id: node.zone for node in view.values()}
         short = await self._db.read(copies.short, survey, BATCH, waiting)
-        takers = await self._nodes.takers()
+        paused = await self.paused()
+        takers = {node_id: one for node_id, one in (await self._nodes.takers()).items() if node_id not in paused}
         return repair.plan(short, takers, online, lambda: random.uniform(1e-9, 1), zones)  # noqa: S311 - no secret
 
     async def _recheck(self, doubt: Doubt) -> None:

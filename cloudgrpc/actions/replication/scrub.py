@@ -9,6 +9,7 @@ from collections import defaultdict
 from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.replication.chunk_copier import Throttle
+from cloudgrpc.actions.replication.node_pace import NodeLimits
 from cloudgrpc.core.replication import scrub
 from cloudgrpc.errors import ChunkCorrupt, ChunkMissing, CloudError, DiskFailed
 from cloudgrpc.meta.replication import scrubs
@@ -37,6 +38,8 @@ class Scrub:
         self._nodes = nodes
         self._span_us = settings.scrub_days * DAY_US
         self._throttles: defaultdict[str, Throttle] = defaultdict(lambda: Throttle(settings.scrub_mib_s, busy))
+        self._mib_s = settings.scrub_mib_s
+        self._limits = NodeLimits(nodes)
         self._meters = meters
 
     async def round(self) -> None:
@@ -45,7 +48,15 @@ class Scrub:
         All nodes read at the same time, so a slow node delays the others no longer than one batch takes.
         """
         passes = await self._db.read(scrubs.due, self._span_us)
-        await asyncio.gather(*(self._continue_pass(one) for one in passes))
+        if passes:
+            await self._limits.refresh()
+        await asyncio.gather(*(self._continue_pass(one) for one in passes if self._may_read(one)))
+
+    def _may_read(self, one: Pass) -> bool:
+        """Apply the node's own limits. An operator's request overrides its hours, but not its rate."""
+        limits, throttle = self._limits.of(one.node_id), self._throttles[one.node_id]
+        throttle.mib_s = min(self._mib_s, limits.scrub_mib_s or self._mib_s)
+        return (one.is_asked or not limits.is_paused) and (not limits.scrub_mib_s or throttle.is_free)
 
     async def _continue_pass(self, one: Pass) -> None:
         began_at = await self._db.run(scrubs.begin, one.node_id)
@@ -60,7 +71,7 @@ class Scrub:
             batch = scrub.batch(claims)
             after = batch[-1].chunk_id
             is_read = await self._read(one.node_id, began_at, batch)
-            if not is_read or not one.is_asked or time.monotonic() > until:
+            if not is_read or not one.is_asked or time.monotonic() > until or not self._may_read(one):
                 return
 
     async def _read(self, node_id: str, began_at: int, batch: Sequence[Claim]) -> bool:

@@ -120,9 +120,7 @@ async def serve(
             readiness, meters = NodeReadyInterceptor(node_id), Meters()
             health = HealthReporter(readiness.look, services_of("NodeService"))
             direct = DirectServer(store, config.node, meters, trust.tls if trust else None)
-            server = _build_server(
-                store, readiness, secret, config.cluster.node_timeout_s, meters, trust=trust, direct=direct
-            )
+            server = _build_server(store, readiness, secret, config, meters, trust=trust, direct=direct)
             health.add_to(server)
             port = _listen(server, direct, host, port, trust)
             http = _http_listener(meters, store, readiness, host, http_port) if http_port else None
@@ -182,7 +180,7 @@ def _build_server(
     store: NodeStore,
     readiness: NodeReadyInterceptor,
     secret: AnySecret,
-    timeout_s: float,
+    config: Config,
     meters: Meters,
     *,
     trust: Trust | None,
@@ -199,9 +197,11 @@ def _build_server(
 
     def reach(node_id: str, host: str, port: int) -> RemoteStore:
         tls, expected = (trust.tls, node_identity(node_id).host) if trust else (None, "")
-        return RemoteStore(node_id, host, port, secret, timeout_s, current_tls=tls, expected=expected)
+        return RemoteStore(
+            node_id, host, port, secret, config.cluster.node_timeout_s, current_tls=tls, expected=expected
+        )
 
-    add_node_disk(NodeDisk(store, reach), server, meters, direct.access)
+    add_node_disk(NodeDisk(store, reach, config.node), server, meters, direct.access)
     return server
 
 

@@ -24,6 +24,7 @@ from cloudgrpc.actions.transfers.storing import Storing
 from cloudgrpc.actions.transfers.upload_sessions import UploadSessions
 from cloudgrpc.actions.transfers.uploads import Uploads
 from cloudgrpc.chunks.line import Line
+from cloudgrpc.core.nodes.upkeep_limits import UpkeepLimits
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.errors import (
     ChunkMissing,
@@ -58,6 +59,7 @@ class FakeNode(MemoryStore):
         self.line = Line("", 0, lambda: asyncio.sleep(0, result=True))
         self.reads: list[str] = []
         self.is_away = False
+        self.limits = UpkeepLimits()
         self.puts_begun = 0
         self.held_puts: asyncio.Event | None = None  # if given, puts wait for this event
         self.held_reads: dict[str, asyncio.Event] = {}
@@ -93,6 +95,9 @@ class FakeNode(MemoryStore):
 
     async def verify(self, claims: Sequence[Claim]) -> Verified:
         raise AssertionError("nobody scrubs here")
+
+    async def upkeep_limits(self) -> UpkeepLimits:
+        return self.limits
 
     async def close(self) -> None:
         pass

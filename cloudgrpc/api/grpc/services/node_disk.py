@@ -98,6 +98,12 @@ class NodeDiskService(NodeServiceServicer):
             success=True, host=access.host, port=access.port, keys=access.keys, clock_ms=access.clock_ms
         )
 
+    async def GetUpkeepLimits(self, request: pb.GetUpkeepLimitsRequest, context: Context) -> pb.GetUpkeepLimitsResponse:
+        limits = self._disk.upkeep_limits()
+        return pb.GetUpkeepLimitsResponse(
+            success=True, paused=limits.is_paused, repair_mib_s=limits.repair_mib_s, scrub_mib_s=limits.scrub_mib_s
+        )
+
     async def DeleteChunk(self, request: pb.DeleteChunkRequest, context: Context) -> pb.DeleteChunkResponse:
         await self._disk.delete_one(request.chunk_id)
         return pb.DeleteChunkResponse(success=True)

@@ -1,0 +1,119 @@
+"""Keep repair within what each node allows, and leave half of a slow line to its other users."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import math
+import time
+from collections import defaultdict
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from cloudgrpc.chunks.lanes import SLOW_BYTES_S
+from cloudgrpc.core.nodes.upkeep_limits import UpkeepLimits
+from cloudgrpc.errors import CloudError
+
+if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable
+
+    from cloudgrpc.actions.nodes.nodes import Nodes, NodeStore
+    from cloudgrpc.chunks.lanes import Lane
+
+FRESH_S = 10.0
+PATIENCE_S = 1.0  # for a node's limits; after that its last ones are used
+LINE_SHARE = 0.5
+LARGE_BYTES = 1 << 20  # the time of a smaller copy says little about a line
+SLOW_COPY_S = 2.0
+
+
+class NodeLimits:
+    """Asks the nodes for their limits. A node knows its own local time, so it says whether its hours have begun."""
+
+    def __init__(self, nodes: Nodes) -> None:
+        self._nodes = nodes
+        self._known: dict[str, UpkeepLimits] = {}
+        self._asked: dict[str, tuple[NodeStore, float, asyncio.Task[None]]] = {}
+
+    def of(self, node_id: str) -> UpkeepLimits:
+        return self._known.get(node_id) or UpkeepLimits()
+
+    def paused(self) -> set[str]:
+        return {node_id for node_id, limits in self._known.items() if limits.is_paused}
+
+    async def refresh(self) -> None:
+        new = []
+        for node in (await self._nodes.view()).values():
+            store, moment = self._nodes.store(node), time.monotonic()
+            before, at, asking = self._asked.get(node.node_id, (None, 0.0, None))
+            if node.is_online and (before is not store or (asking and asking.done() and moment - at >= FRESH_S)):
+                new.append(asyncio.create_task(self._ask(node.node_id, store)))
+                self._asked[node.node_id] = store, moment, new[-1]
+        if new:
+            await asyncio.wait(new, timeout=PATIENCE_S)
+
+    async def _ask(self, node_id: str, store: NodeStore) -> None:
+        with contextlib.suppress(CloudError):  # also of a node that is too old for the call
+            self._known[node_id] = await store.upkeep_limits()
+
+
+@dataclass
+class _Pace:
+    """The copies from one node, or to one node."""
+
+    large: int = 0  # running ones
+    bytes_s: float | None = None  # of the last large one; infinite if it was quick
+    free_at: float = 0.0
+
+
+class NodePace:
+    def __init__(self, nodes: Nodes) -> None:
+        self.limits = NodeLimits(nodes)
+        self._from: defaultdict[str, _Pace] = defaultdict(_Pace)
+        self._to: defaultdict[str, _Pace] = defaultdict(_Pace)
+        self._capped_until: defaultdict[str, float] = defaultdict(float)
+
+    def is_free(self, source: str, target: str, length: int) -> bool:
+        """Return whether a copy may begin now. Large ones go one by one until a node is known to be quick."""
+        moment = time.monotonic()
+        return max(self._capped_until[source], self._capped_until[target]) <= moment and all(
+            pace.free_at <= moment and not (length >= LARGE_BYTES and pace.large and pace.bytes_s != math.inf)
+            for pace in (self._from[source], self._to[target])
+        )
+
+    async def copy(
+        self,
+        source: NodeStore,
+        target: NodeStore,
+        length: int,
+        wait: Awaitable[None],
+        work: Callable[[], Awaitable[bool]],
+    ) -> bool:
+        """Book a copy on both nodes at once, and make it after `wait`. `work` returns whether it succeeded."""
+        began, is_large = time.monotonic(), length >= LARGE_BYTES
+        ends = [(self._from[source.name], source.line.inward), (self._to[target.name], target.line.outward)]
+        for node_id in (source.name, target.name):
+            if mib_s := self.limits.of(node_id).repair_mib_s:
+                self._capped_until[node_id] = max(began, self._capped_until[node_id]) + length / (mib_s * (1 << 20))
+        for pace, lane in ends:
+            pace.large += is_large
+            if not is_large:
+                pace.free_at = max(began, pace.free_at) + length / (LINE_SHARE * _line_bytes_s(pace, lane))
+        try:
+            await wait
+            began = time.monotonic()
+            is_made = await work()
+        finally:
+            for pace, _ in ends:
+                pace.large -= is_large
+        took_s = time.monotonic() - began
+        for pace, lane in ends if is_large and is_made else ():
+            is_quick = took_s < SLOW_COPY_S or lane.bytes_s >= 2 * SLOW_BYTES_S  # then the other end was slow
+            pace.bytes_s = math.inf if is_quick else length / took_s
+            pace.free_at = began + length / (LINE_SHARE * pace.bytes_s)
+        return is_made
+
+
+def _line_bytes_s(pace: _Pace, lane: Lane) -> float:
+    """Return the speed of a slow line, or infinity. A slow disk alone can bring a lane down to SLOW_BYTES_S."""
+    return pace.bytes_s or (lane.bytes_s if 0 < lane.bytes_s < SLOW_BYTES_S / 2 else math.inf)

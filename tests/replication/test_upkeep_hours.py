@@ -1,0 +1,30 @@
+"""Test the hours that a real node sets for repair and scrubbing."""
+
+from __future__ import annotations
+
+import time
+from typing import TYPE_CHECKING
+
+import pytest
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from support.cluster import Cluster
+
+pytestmark = pytest.mark.slow
+
+
+def test_a_node_outside_its_hours_is_neither_repaired_to_nor_scrubbed(make_cluster: Callable[..., Cluster]) -> None:
+    hour = time.localtime().tm_hour
+    cluster = make_cluster(nodes=1, upkeep_scrub_days=1e-5)
+    (chunk_id,) = cluster.chunks_of(cluster.enroll("anna@example.org").upload("note", b"text").file_id)
+    cluster.start_node("node2", node_upkeep_hours=f"{(hour + 2) % 24}-{(hour + 3) % 24}")
+    scrubbed = "SELECT coalesce(scrubbed_at, 0) FROM node ORDER BY node_id"
+    for _ in range(3):
+        before = cluster.rows(scrubbed)[0]
+        cluster.wait(lambda before=before: cluster.rows(scrubbed)[0] != before, what="a scrub of node1")
+    assert (cluster.rows(scrubbed)[1], cluster.holders(chunk_id)) == ((0,), ["node1"])
+    cluster.stop("node2")
+    cluster.start_node("node2", node_upkeep_hours=f"{hour}-{(hour + 2) % 24}")
+    cluster.wait(lambda: len(cluster.holders(chunk_id)) == 2, what="the second copy")
