@@ -25,16 +25,16 @@ def search(session: Session, folder: RemotePlace, request: pb.SearchFilesRequest
     """
     request.session_token, request.folder_id, request.page_size = session.token, folder.entry_id, PAGE
     for page in paging.pages(session, session.gateway.files.SearchFiles, request):
-        yield sorted((_place(folder, found) for found in page.found), key=lambda place: place.path)
+        places = (place_of(found, path_from(folder.path, found.path), folder.permission) for found in page.found)
+        yield sorted(places, key=lambda place: place.path)
 
 
-def _place(folder: RemotePlace, found: pb.FoundEntry) -> RemotePlace:
-    path = path_from(folder.path, found.path)
+def place_of(found: pb.FoundEntry, path: str, permission: str) -> RemotePlace:
     if found.HasField("file"):
         file = found.file
-        return RemotePlace(file.file_id, file.filename, path, file, permission=folder.permission)
+        return RemotePlace(file.file_id, file.filename, path, file, permission=permission)
     inner = found.folder
-    return RemotePlace(inner.folder_id, inner.folder_name, path, folder=inner, permission=folder.permission)
+    return RemotePlace(inner.folder_id, inner.folder_name, path, folder=inner, permission=permission)
 
 
 def path_from(searched: str, told: str) -> str:

@@ -11,7 +11,7 @@ from functools import partial
 from pathlib import Path
 from typing import IO, TYPE_CHECKING, Any, BinaryIO, Literal, Self, TextIO, overload
 
-from cloudgrpc.client import changes, history, sharing, uploads
+from cloudgrpc.client import changes, favourites, history, sharing, uploads
 from cloudgrpc.client.search import search
 from cloudgrpc.client.shared_by_me import shared_by_me
 from cloudgrpc.client.storage import set_auto_free, storage_info
@@ -116,6 +116,14 @@ class Drive:
         request = pb.SearchFilesRequest(name=name, newer_than=_time_text(newer_than))
         pages = search(self._session, self._paths.places.folder(str(parsed(path))), request)
         return (records.entry_of(place) for page in pages for place in page)
+
+    def favourites(self) -> Iterator[Entry]:
+        """Yield your favourites by their paths, also those in shares."""
+        return map(records.entry_of, favourites.favourites(self._session))
+
+    def set_favourite(self, path: StrPath, *, enabled: bool) -> None:
+        """Add a file or folder to your favourites, or remove it from them."""
+        favourites.set_favourite(self._session, self._paths.find(path), is_favourite=enabled)
 
     def storage(self) -> Storage:
         """Return the account's quota and its use."""

@@ -21,7 +21,7 @@ NAMES = {
     "account": ("whoami", "account"),
     "keys": ("keys",),
     "look": ("cd", "pwd", "ls", "list", "tree", "stat", "cat"),
-    "find": ("find", "du"),
+    "find": ("find", "du", "favourites"),
     "overview": ("storage", "history"),
     "transfer": ("upload", "download", "uploads", "sync"),
     "change": ("mkdir", "mv", "cp", "rm", "delete"),

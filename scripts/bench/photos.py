@@ -2,15 +2,20 @@
 
 from __future__ import annotations
 
+import sqlite3
 import time
+import timeit
+from contextlib import closing, contextmanager
+from functools import partial
 from statistics import median
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import psutil
 
 from bench import ops
 from bench.web import BITS_PER_S, LATENCY_MS, Figure
 from cloudgrpc.network.rpc import BATCH_FILES
+from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support import media_files
 from support.clients.browser_tab import Tab, launched
 from support.clients.cookie_client import Browser
@@ -31,6 +36,12 @@ PHOTOS_PER_ROUND = 10
 PHONE_PHOTOS = 3000
 BACKUP_MS = 600_000
 IDLE_S = 5.0
+CPU_SLOWER = 4
+NEW_YEAR_S, YEARS_S = 1_767_225_599, 5 * 365 * 86_400  # the last second of 2025, and the time before it
+ALL_SHOWN = """(selector) => {
+    const pictures = [...document.querySelectorAll(selector)];
+    return pictures.length && pictures.every((one) => one.naturalWidth && one.complete);
+}"""
 
 
 def measure(disk: Path, files: Path, rounds: int) -> list[Figure]:
@@ -38,7 +49,8 @@ def measure(disk: Path, files: Path, rounds: int) -> list[Figure]:
         figures = [*previews(bench, rounds * PHOTOS_PER_ROUND)]
         with launched() as chromium:
             figures += backing_up(chromium, bench.user, files / "Camera", PHONE_PHOTOS)
-    return figures
+    with ops.running(disk / "looking", files, web_port=free_port()) as bench, launched() as chromium:
+        return [*figures, *first_screens(bench, chromium), *looking(bench, chromium)]
 
 
 def previews(bench: Bench, count: int) -> Iterator[Figure]:
@@ -85,7 +97,7 @@ def backing_up(chromium: Chromium, user: User, camera: Path, count: int) -> Iter
             tab.page.goto("/backup")
             tab.page.evaluate("navigator.serviceWorker.ready.then(() => true)")
             tab.slow_down(LATENCY_MS, BITS_PER_S)
-            tab.devtools.send("Emulation.setCPUThrottlingRate", {"rate": 4})
+            tab.devtools.send("Emulation.setCPUThrottlingRate", {"rate": CPU_SLOWER})
             with tab.page.expect_file_chooser() as chooser:
                 tab.press("Choose the camera\u2019s folder")
             before, began = line.up.count + line.down.count, time.monotonic()
@@ -107,6 +119,80 @@ def _list_while(browser: Browser, is_running: Callable[[], object]) -> list[floa
         calls_s.append(time.monotonic() - began)
         time.sleep(0.25)
     return calls_s
+
+
+def first_screens(bench: Bench, chromium: Chromium) -> Iterator[Figure]:
+    """Open Photos with an empty cache. The drive holds copies of 30 photos, spread over five years."""
+    user, cluster = bench.user, bench.cluster
+    folder = user.mkdir("30")
+    for seed in range(30):
+        photo = media_files.jpeg(size=(512, 384), seed=seed, grain=media_files.CAMERA_GRAIN)
+        user.upload(f"IMG_{seed:04}.jpg", photo, folder=folder)
+    cluster.wait(lambda: not cluster.rows("SELECT 1 FROM media WHERE state = 'waiting'"), what="the previews")
+    for count in (300, 3_000, 30_000):
+        larger = user.mkdir(str(count))
+        for number in range(9):
+            copy = pb.CopyFileRequest(file_id=folder, target_folder_id=larger, new_name=str(number))
+            copy.session_token = user.token
+            cluster.files.CopyFile(copy, timeout=120)
+        user.move(folder, larger, "9")
+        folder = larger
+        if count < 3_000:
+            continue
+        with closing(sqlite3.connect(cluster.data / "metadata.sqlite3", timeout=60)) as database, database:
+            database.execute("UPDATE media SET taken_at = (? - abs(random()) % ?) * 1000000", (NEW_YEAR_S, YEARS_S))
+        with _phone(chromium, bench) as (tab, received):
+            tab.page.goto("/photos", wait_until="commit")
+            tab.page.wait_for_function(ALL_SHOWN, arg=".photo img")
+            yield Figure(f"first screen of {count:,} photos: seconds", tab.page.evaluate("performance.now()") / 1000)
+            tab.page.wait_for_load_state("networkidle")
+            yield Figure(f"first screen of {count:,} photos: kB beyond the page", sum(received) / 1000, 300)
+        for method, request in (
+            (cluster.files.ListPhotoMonths, pb.ListPhotoMonthsRequest(session_token=user.token)),
+            (cluster.files.ListPhotos, pb.ListPhotosRequest(session_token=user.token)),
+        ):
+            seconds = min(timeit.repeat(partial(method, request, timeout=60), number=1, repeat=5))
+            yield Figure(f"{request.DESCRIPTOR.name.removesuffix('Request')} of {count:,} photos: ms", seconds * 1000)
+
+
+def looking(bench: Bench, chromium: Chromium) -> Iterator[Figure]:
+    """Open a camera photo from Photos, and wait for its preview."""
+    photo = media_files.jpeg("2026:06:01 12:00:00", size=media_files.CAMERA, grain=media_files.CAMERA_GRAIN)
+    bench.user.upload("camera.jpg", photo)
+    bench.cluster.wait(lambda: not bench.cluster.rows("SELECT 1 FROM media WHERE state = 'waiting'"), what="a preview")
+    with _phone(chromium, bench) as (tab, received):
+        tab.page.goto("/photos", wait_until="networkidle")
+        tab.page.wait_for_function(ALL_SHOWN, arg=".photo img")
+        received.clear()
+        began = time.monotonic()
+        tab.link("camera.jpg").tap()
+        tab.page.wait_for_function(ALL_SHOWN, arg=".frame img")
+        yield Figure(f"looking at a photo of {len(photo) / 1e6:.1f} MB: seconds", time.monotonic() - began)
+        tab.page.wait_for_timeout(2000)  # whatever else the viewer might fetch
+        yield Figure(f"looking at a photo of {len(photo) / 1e6:.1f} MB: kB", sum(received) / 1000, 200)
+
+
+@contextmanager
+def _phone(chromium: Chromium, bench: Bench) -> Iterator[tuple[Tab, list[int]]]:
+    """Yield a slow phone on a slow line, and the sizes of what it receives, without the page's own files."""
+    tab = Tab(chromium, bench.cluster, "phone", service_workers="block", bypass_csp=True)
+    received, of_page = list[int](), set[str]()
+
+    def requested(event: dict[str, Any]) -> None:
+        if event["type"] == "Document" or "/static/" in event["request"]["url"]:
+            of_page.add(event["requestId"])
+
+    def finished(event: dict[str, Any]) -> None:
+        if event["requestId"] not in of_page:
+            received.append(event["encodedDataLength"])
+
+    tab.sign_in_as(bench.user)
+    tab.slow_down(LATENCY_MS, BITS_PER_S)
+    tab.devtools.send("Emulation.setCPUThrottlingRate", {"rate": CPU_SLOWER})
+    tab.devtools.on("Network.requestWillBeSent", requested)
+    tab.devtools.on("Network.loadingFinished", finished)
+    with closing(tab.context):
+        yield tab, received
 
 
 def _cpu_s(servers: list[psutil.Process]) -> float:

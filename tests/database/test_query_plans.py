@@ -21,6 +21,7 @@ from cloudgrpc.meta.files import (
     brief_lists,
     changes,
     copying,
+    favourites,
     files,
     past,
     purging,
@@ -38,6 +39,7 @@ from cloudgrpc.meta.files.trash import RestoreTarget
 from cloudgrpc.meta.models import DATABASE, Entry, new_id
 from cloudgrpc.meta.monitoring import overview
 from cloudgrpc.meta.nodes import certificates, node_admin, nodes
+from cloudgrpc.meta.photos import timeline
 from cloudgrpc.meta.replication import consistency, copies, orphans, reclaiming, scrubs, spread
 from cloudgrpc.meta.replication.spread import Spare
 from cloudgrpc.meta.transfers import beginning, committing, small_downloads, uploads
@@ -284,11 +286,27 @@ def test_no_statement_of_sharing_searching_or_history_reads_a_whole_table_or_sor
         partial(sharing.mine, alice, file_id, None, 10),
         partial(searching.search, alice, "", SearchFilter(None, "", "", None, None), "", 10),
         partial(searching.search, alice, "", everything, "0", 10),
+        partial(searching.recent, alice, (1 << 60, "f"), 10),
+        partial(favourites.mark, alice, file_id, is_favourite=True),
+        partial(searching.favourite, alice, "", 10),
         partial(history.happenings, alice, history.NEWEST, 10),
         partial(sharing.unshare, bob, shared),
         partial(sharing.unshare_with, alice, file_id, "a@b.c"),
         partial(sharing.end_expired, 10),
         sorts=False,
+    )
+
+
+def test_the_timeline_reads_no_whole_table(database: Meta, statements: Statements) -> None:
+    alice = database.enroll()
+    database.put(alice, "a.jpg", 10)
+    narrow = timeline.PhotoFilter(only_favourites=True, since=0, before=1 << 60)
+    check(
+        database,
+        statements,
+        partial(timeline.months, alice, timeline.PhotoFilter()),
+        partial(timeline.page, alice, timeline.PhotoFilter(), None, 10),
+        partial(timeline.page, alice, narrow, (1 << 60, "f"), 10),
     )
 
 

@@ -2,17 +2,23 @@
 
 from __future__ import annotations
 
+import json
 from dataclasses import replace
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from cloudgrpc import Drive
+from cloudgrpc.errors import Exit
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.file_transfers import someone
 from support.clients.grpc_user import refused, small_file
+from support.clients.shell_user import Person
 
 if TYPE_CHECKING:
+    from pathlib import Path
+
     from support.clients.grpc_user import User
 
 pytestmark = pytest.mark.slow
@@ -132,6 +138,20 @@ def test_a_favourite_in_a_share_is_the_readers_own_and_ends_with_the_share(anna:
     assert paths(anna, "ListFavourites") == []
     anna.unshare(share)
     assert paths(ben, "ListFavourites") == []
+
+
+def test_shell_and_library_change_and_list_the_same_favourites(user: User, tmp_path: Path) -> None:
+    person = Person(user.cluster, tmp_path)
+    person.is_signed_in_as(user)
+    add(user, "a.jpg", folder=user.mkdir("best"))
+    assert "/best/a.jpg is a favourite." in person.here("favourites", "best", "best/*.jpg")
+    with Drive(user.cluster.address, key=user.add_key().key) as drive:
+        assert [one.path for one in drive.favourites()] == ["/best", "/best/a.jpg"]
+        drive.set_favourite("/best", enabled=False)
+    assert [one["path"] for one in json.loads(person.here("favourites", "--json"))] == ["/best/a.jpg"]
+    assert "cannot be a favourite" in person.here("favourites", "/", exit_code=Exit.USAGE)
+    person.here("favourites", "--remove", "best/a.jpg")
+    assert person.here("favourites") == ""
 
 
 @pytest.mark.parametrize("fields", [{"since": "March"}, {"before": "2024"}, {"page_token": "x"}, {"page_size": 1001}])

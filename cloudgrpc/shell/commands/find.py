@@ -1,4 +1,4 @@
-"""The shell's commands that search a folder and all folders below it: find, du."""
+"""The shell's commands that look into many folders at once: find, du, favourites."""
 
 from __future__ import annotations
 
@@ -97,6 +97,24 @@ def _du_parser() -> Parser:
     return parser
 
 
+def _favourites_parser() -> Parser:
+    parser = Parser(
+        "favourites",
+        """
+        List your favourites, or add files and folders to them. Nobody else sees them.
+        """,
+        """
+        favourites
+        favourites beach.jpg /work
+        favourites --remove *.jpg
+        """,
+    )
+    REMOTE.on(parser.add_argument("paths", metavar="PATH", nargs="*", help="files and folders to add"))
+    parser.add_argument("--remove", action="store_true", help="remove them from the favourites; the files stay")
+    parser.add_argument("--json", action="store_true", help="print the list as JSON")
+    return parser
+
+
 class FindCommands:
     def __init__(self, session: Callable[[], Session], places: Callable[[], Places]) -> None:
         """Both functions look up the signed-in user at each call, and raise SessionEnded if nobody is signed in."""
@@ -107,6 +125,7 @@ class FindCommands:
         return [
             Command("Find files and folders.", _find_parser(), self._find),
             Command("Show the size of folders.", _du_parser(), self._du),
+            Command("List or change your favourites.", _favourites_parser(), self._favourites),
         ]
 
     def _find(self, args: argparse.Namespace) -> None:
@@ -115,9 +134,26 @@ class FindCommands:
         where, name = split_words(args.words, args.name)
         now = self._session().now() if args.newer else datetime.now(UTC)
         request = wanted(name, args.type or "", args.larger, args.newer, now)
+        self._print(search(self._session(), self._places().folder(where), request), as_json=args.json)
+
+    def _favourites(self, args: argparse.Namespace) -> None:
+        from cloudgrpc.client.favourites import favourites, set_favourite
+
+        if args.remove and not args.paths:
+            raise UsageWrong(reason="--remove needs the files or folders to remove from the favourites")
+        attempts = Attempts()
+        for place in attempts.named(self._places(), args.paths):
+            with attempts.one():
+                set_favourite(self._session(), place, is_favourite=not args.remove)
+                if not args.json:
+                    print(f"{render.printable(place.path)} is {'no longer ' if args.remove else ''}a favourite.")
+        if args.json or not args.paths:
+            self._print(iter([favourites(self._session())]), as_json=args.json)
+        attempts.finish("changed")
+
+    def _print(self, pages: Iterator[list[RemotePlace]], *, as_json: bool) -> None:
         places = self._places()
-        pages = search(self._session(), places.folder(where), request)
-        if args.json:
+        if as_json:
             render.print_json_list(_found_facts(pages))
         elif sys.stdout.isatty():
             _print_table(pages, places)

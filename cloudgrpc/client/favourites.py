@@ -1,0 +1,29 @@
+"""List and mark the person's favourites."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from cloudgrpc.client import paging
+from cloudgrpc.client.search import PAGE, place_of
+from cloudgrpc.errors import UsageWrong
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+
+if TYPE_CHECKING:
+    from cloudgrpc.client.places import RemotePlace
+    from cloudgrpc.client.session import Session
+
+
+def favourites(session: Session) -> list[RemotePlace]:
+    """Return the favourites by their paths, also those in shares."""
+    request = pb.ListFavouritesRequest(session_token=session.token, page_size=PAGE)
+    found = (one for page in paging.pages(session, session.gateway.files.ListFavourites, request) for one in page.found)
+    return sorted((place_of(one, one.path, one.permission) for one in found), key=lambda place: place.path)
+
+
+def set_favourite(session: Session, place: RemotePlace, *, is_favourite: bool) -> None:
+    """Mark a file or folder, or remove the mark. Raises: UsageWrong, Missing."""
+    if place.path == "/" or not place.entry_id:
+        raise UsageWrong(reason=f"{place.path} cannot be a favourite; name a file or folder in it")
+    request = pb.SetFavouriteRequest(session_token=session.token, file_id=place.entry_id, is_favourite=is_favourite)
+    session.call(session.gateway.files.SetFavourite, request)

@@ -1,0 +1,202 @@
+"""Find, look at and select photos in a real browser, mostly on a phone in French."""
+
+from __future__ import annotations
+
+import re
+
+import pytest
+from playwright.sync_api import expect
+
+from support import media_files
+from support.clients.file_transfers import someone
+from support.clients.grpc_user import small_file
+
+pytestmark = pytest.mark.slow
+
+TINY = media_files.jpeg(None, size=(64, 48))  # without a date, so that its name gives one
+
+
+def add(user, *days, each=1):
+    """Store photos of days such as "20240315", and return their names in the order of the timeline."""
+    names = [f"IMG_{day}_12{number // 60:02}{number % 60:02}.jpg" for day in days for number in range(each)]
+    for start in range(0, len(names), 50):
+        user.upload_small(*(small_file(name, TINY, mime_type="image/jpeg") for name in names[start : start + 50]))
+    return sorted(names, reverse=True)
+
+
+@pytest.fixture(scope="module")
+def aicha(calm):
+    """A user whom no test changes: one photo in each of 30 months, and 150 on two days of March 2024."""
+    user = someone(calm)
+    add(user, *(f"{year}{month:02}10" for year in (2022, 2023, 2025) for month in range(1, 11)))
+    add(user, "20240315", "20240302", each=75)
+    return user
+
+
+def touch(tab, kind, *points):
+    fingers = [{"x": x, "y": y, "id": number} for number, (x, y) in enumerate(points)]
+    tab.devtools.send("Input.dispatchTouchEvent", {"type": f"touch{kind}", "touchPoints": fingers})
+
+
+def middle(element):
+    box = element.bounding_box()
+    return box["x"] + box["width"] / 2, box["y"] + box["height"] / 2
+
+
+def selected(tab, count):
+    expect(tab.page.locator(".picked .count")).to_contain_text(re.compile(f"^{count} s"))
+
+
+def test_a_month_is_found_by_its_name_and_by_the_handle_and_a_reload_keeps_the_place(visit, aicha):
+    tab = visit(aicha, "/", "phone", "fr")
+    tab.search("mars 2024")
+    first = tab.link("IMG_20240315_120114.jpg")
+    expect(first).to_be_in_viewport()
+    expect(first.locator("img")).not_to_have_js_property("naturalWidth", 0)
+    assert tab.page.locator("[data-id]").count() < 30
+    tab.is_accessible()
+
+    tab.page.evaluate("scrollBy(0, 5000)")
+    later = tab.link("IMG_20240302_120030.jpg")
+    expect(later).to_be_in_viewport()
+    expect(tab.page).to_have_url(re.compile(r"month=2024-03&skip=11\d"))
+    before = middle(later)
+    tab.page.reload()
+    assert middle(later) == pytest.approx(before, abs=2)
+
+    handle = tab.page.get_by_role("slider")
+    x, y = middle(handle)
+    touch(tab, "Start", (x, y))
+    touch(tab, "Move", (x, y + 50))
+    touch(tab, "Move", (x, 830))
+    expect(handle).to_have_attribute("aria-valuetext", "janvier 2022")
+    touch(tab, "End")
+    expect(tab.link("IMG_20220110_120000.jpg")).to_be_in_viewport()
+
+    tab.page.goto("/search?q=2023")
+    tab.page.get_by_role("link", name="août 2023").tap()
+    expect(tab.link("IMG_20230810_120000.jpg")).to_be_in_viewport()
+
+
+def test_the_viewer_steps_through_photos_that_were_not_listed_and_returns_to_the_last(visit, aicha):
+    last_of_march = aicha.resolve("/IMG_20240302_120000.jpg").file.file_id
+    tab = visit(aicha, f"/preview/{last_of_march}?in=/photos")
+    tab.sees("160 of 180")
+    tab.keys("ArrowRight")
+    tab.sees("10 October 2023")
+    tab.is_accessible()
+    tab.keys("Escape")
+    expect(tab.row("IMG_20231010_120000.jpg")).to_be_in_viewport()
+    tab.keys("Control+a")
+    selected(tab, 180)
+
+
+def test_a_whole_day_is_selected_also_beyond_what_was_listed(visit, user):
+    names = add(user, "20240315", each=250) + add(user, "20240314")
+    tab = visit(user, "/photos")
+    tab.link(names[0]).hover()
+    tab.press("Select all of {date}", date="Fri 15 March 2024")
+    selected(tab, 250)
+    tab.press("Select all of {date}", date="March 2024")
+    selected(tab, 251)
+    tab.is_accessible()
+    tab.press("End the selection")
+
+    tab.page.mouse.move(*middle(tab.link(names[1])))
+    tab.page.mouse.down()
+    tab.page.mouse.move(*middle(tab.link(names[10])), steps=3)
+    tab.page.mouse.up()
+    selected(tab, 10)
+
+
+def test_a_finger_selects_by_dragging_and_the_trash_gives_the_photos_back(visit, user):
+    names = add(user, "20240315", "20240314", each=4)
+    tab = visit(user, "/photos", "phone", "fr", color_scheme="dark")
+    touch(tab, "Start", middle(tab.link(names[1])))
+    selected(tab, 1)
+    for name in (names[4], names[7], names[5]):
+        touch(tab, "Move", middle(tab.link(name)))
+    touch(tab, "End")
+    selected(tab, 5)
+    tab.press("Delete")
+    tab.sees("{n} photos and videos", n=3)
+    assert user.names() == sorted([names[0], *names[6:]])
+
+    tab.page.goto("/trash")
+    expect(tab.link(f"/{names[1]}").locator("img")).not_to_have_js_property("naturalWidth", 0)
+    for chosen, button in ((names[1:3], "Restore"), (names[3:5], "Delete permanently")):
+        for name in chosen:
+            tab.press("Select {name}", "checkbox", name=name)
+        tab.is_accessible()
+        tab.page.get_by_role("toolbar").get_by_role("button", name=tab.say(button)).tap()
+        if button == "Restore":
+            expect(tab.page.locator(".trash li")).to_have_count(3)
+    tab.page.get_by_role("dialog").locator("[type=submit]").tap()
+    expect(tab.page.locator(".trash li")).to_have_count(1)
+    tab.press("Restore all")
+    tab.sees("Nothing is in the trash.")
+    assert user.names() == sorted(names[:3] + names[5:])
+
+
+def test_the_viewer_fetches_the_original_only_for_a_zoom(visit, user):
+    for day in (15, 14):
+        user.upload(f"{day}.jpg", media_files.jpeg(f"2024:03:{day} 18:30:12", size=(2000, 1500), grain=14, seed=day))
+    tab = visit(user, "about:blank", "phone", "fr")
+    originals = []
+    tab.page.on("request", lambda request: originals.extend(re.findall(r"/files/\w+/(\d+)\.jpg", request.url)))
+    tab.page.goto("/photos")
+    expect(tab.page.locator("h2")).to_have_text(["mars 2024"])
+    expect(tab.page.locator(".photo a").first).to_have_attribute("title", "15.jpg")
+    tab.link("15.jpg").tap()
+    expect(tab.page.get_by_alt_text("15.jpg")).to_have_attribute("src", re.compile("^/previews/"))
+    tab.is_accessible()
+    for kind, *points in (("Start", (300, 300)), ("Move", (200, 300)), ("Move", (100, 300)), ("End",)):
+        touch(tab, kind, *points)
+    picture = tab.page.get_by_alt_text("14.jpg")
+    expect(picture).to_have_js_property("naturalWidth", 1440)
+    expect(tab.page.locator("aside")).to_contain_text(re.compile("14 mars 2024 à 18:30.*2000 . 1500"))
+    assert originals == []
+
+    touch(tab, "Start", (170, 400), (220, 400))
+    touch(tab, "Move", (140, 400), (250, 400))
+    touch(tab, "Move", (100, 400), (290, 400))
+    touch(tab, "End")
+    expect(picture).to_have_js_property("naturalWidth", 2000)
+    assert originals == ["14"]
+
+    tab.press("Delete")
+    expect(tab.page.get_by_alt_text("15.jpg")).to_be_visible()
+    tab.press("Undo")
+    tab.press("Next")
+    expect(picture).to_be_visible()
+
+
+def test_a_video_that_the_browser_cannot_play_offers_its_download(visit, user):
+    tab = visit(user, f"/preview/{user.upload('film.avi', b'RIFF no film').file_id}", "phone", "fr")
+    tab.page.evaluate("setInterval(() => document.querySelector('video')?.play().catch(() => {}), 100)")
+    tab.sees("This browser cannot play this video. Download it, and open it in a video app.")
+    assert tab.download(lambda: tab.press("Download"))[0] == "film.avi"
+
+
+def test_favourites_and_recent_files_are_listed_and_new_photos_appear(visit, user):
+    user.upload("a.txt", b"first", folder=user.mkdir("work"))
+    older, newer = add(user, "20240314") + add(user, "20240315")
+    tab = visit(user, "/", "phone", "fr")
+    tab.press("Recent", "link")
+    tab.lists(newer, older, "a.txt")
+    tab.menu("a.txt", "Add to favourites")
+    tab.press("Photos", "link")
+    expect(tab.page.locator(".photo")).to_have_count(2)
+    (newest,) = add(user, "20240401")
+    tab.link(newest).tap()
+    tab.press("Favourite")
+    expect(tab.page.get_by_role("button", name="Favori", exact=True)).to_have_attribute("aria-pressed", "true")
+    tab.press("Back to the photos", "link")
+    tab.press("Favourites")
+    expect(tab.page.locator(".photo")).to_have_count(1)
+
+    tab.page.goto("/favourites")
+    tab.lists("a.txt", newest)
+    tab.is_accessible()
+    tab.menu(newest, "Remove from favourites")
+    tab.lists("a.txt")
