@@ -312,7 +312,8 @@ store, and joins the gateway as soon as that is reachable.""",
     node.add_argument(
         "--host",
         default="127.0.0.1",
-        help="address to listen on, at which the gateway and other nodes reach this node (default: 127.0.0.1)",
+        help="address to listen on, at which the gateway and other nodes reach this node; if the gateway cannot, the"
+        " node serves through connections that it opens itself (default: 127.0.0.1)",
     )
     node.add_argument(
         "--store",

@@ -31,7 +31,6 @@ if TYPE_CHECKING:
     Answer = TypeVar("Answer")
     Watch = Callable[[CloudError | None], object]
 
-NODE_KEY = "cloudgrpc-node"  # metadata key for the ID of the intended node, since another node may use its port now
 IDS_PER_DELETE = 10_000
 IDS_PER_PAGE = 50_000
 SMALL_BYTES = 257 << 10  # smaller puts to the same node are batched; a small file with its header fits
@@ -285,7 +284,7 @@ class RemoteStore:
         return answer
 
     async def _call_with_retries(self, method: Callable[[_Calls], Any], request: object) -> Any:
-        metadata = ((rpc.SECRET_KEY, self._secret.current), (NODE_KEY, self._node_id))
+        metadata = ((rpc.SECRET_KEY, self._secret.current), (rpc.NODE_KEY, self._node_id))
         for tries_left in reversed(range(TRIES)):
             try:
                 return await method(self._channel.calls)(request, metadata=metadata)

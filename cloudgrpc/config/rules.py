@@ -48,6 +48,10 @@ def broken_rules(config: Config) -> list[str]:
             or all(one.strip() and _is_address(one.strip()) for one in config.node.gateways.split(",")),
             "[node] gateways, --gateway: must be HOST:PORT, or several of these with commas between",
         ),
+        (
+            _is_address(config.node.address) and re.fullmatch(r"[A-Za-z0-9.:\[\]-]{0,255}", config.node.address),
+            "[node] address: must be HOST:PORT",
+        ),
         (_is_address(cluster.listen), "[cluster] listen: must be HOST:PORT"),
         (
             bool(config.tls.certificate_file) == bool(config.tls.key_file),

@@ -112,6 +112,7 @@ class Node(Struct, frozen=True, forbid_unknown_fields=True):
     """The disk, zone and ports of a storage node."""
 
     gateways: str = ""
+    address: str = ""
     disk_reserve_mb: Annotated[int, Meta(ge=0, le=1_000_000_000)] = 256
     zone: Annotated[str, Meta(pattern=r"^([A-Za-z0-9][A-Za-z0-9._-]{0,62})?$")] = ""
     http_port: Annotated[int, Meta(ge=0, le=65535)] = 0

@@ -450,6 +450,7 @@ class Node(Table):
     zone = TextField(default="")  # "" if the node counts as its own zone
     read_only_reason = TextField(default="")  # for operators
     metrics_address = TextField(default="")  # "" if the node serves no metrics
+    way = TextField(default="inbound")  # or "tunnel"; found when it registered, and each gateway may change its own
     draining_at = BigIntegerField(null=True)  # when its drain began; null if it is not being drained
     scrub_after = TextField(default="")  # the last chunk ID that the running scrub has read
     scrub_began_at = BigIntegerField(null=True)  # null if no scrub is running

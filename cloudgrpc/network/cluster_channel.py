@@ -95,6 +95,12 @@ class ClusterChannel(Generic[Calls]):
             self._diagnosis = asyncio.ensure_future(diagnosis)
         return await shielded(self._diagnosis)
 
+    async def reconnect(self) -> None:
+        """Cancel the calls in progress, and use a new connection for the next."""
+        old, self._channel = self._channel, self._open_channel()
+        self._calls = self._make_calls(self._channel)
+        await old.close()
+
     async def close(self) -> None:
         """Close the channel and all replaced channels, and cancel their calls."""
         for task in self._closing:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import logging
-from collections import deque
+from collections import Counter, deque
 from typing import TYPE_CHECKING, Any
 
 import grpc
@@ -29,6 +29,9 @@ log = logging.getLogger(__name__)
 
 # Another gateway may answer differently. All other errors come from the database that they share.
 OF_ONE_GATEWAY = (Unavailable, CallTooSlow, Disagreed, NotOffered, Internal, ClusterSecretWrong, AuthorityMissing)
+# Calls in a row without an answer, after which the connection is replaced. The system would try a dead one for a
+# quarter of an hour. One is too few, because a new connection takes long on a line that is merely full.
+MAX_SILENCES = 2
 
 
 class GatewayChannels:
@@ -40,6 +43,7 @@ class GatewayChannels:
             ClusterChannel(host, port, NodeServiceStub, current_tls=current_tls, expected=expected)
             for host, port in rpc.places(addresses)
         )
+        self._silences: Counter[str] = Counter()
 
     async def call(self, method: str, request: object, secret: str, timeout_s: float) -> Any:
         """Call a method of NodeService that may be repeated. `timeout_s`: for each gateway. Raises: CloudError."""
@@ -50,7 +54,9 @@ class GatewayChannels:
             except OF_ONE_GATEWAY as error:
                 errors.append(error)
                 self._channels.rotate(-1)
+                await self._note(channel, is_silent=isinstance(error, CallTooSlow))
             else:
+                await self._note(channel, is_silent=False)
                 if errors:
                     log.warning("changed to the gateway at %s: %s", channel.address, errors[0])
                 return reply
@@ -59,6 +65,12 @@ class GatewayChannels:
     async def close(self) -> None:
         for channel in self._channels:
             await channel.close()
+
+    async def _note(self, channel: ClusterChannel[Any], *, is_silent: bool) -> None:
+        self._silences[channel.address] = self._silences[channel.address] + 1 if is_silent else 0
+        if self._silences[channel.address] >= MAX_SILENCES:
+            self._silences[channel.address] = 0
+            await channel.reconnect()
 
 
 async def _call(channel: ClusterChannel[Any], method: str, request: object, secret: str, timeout_s: float) -> Any:

@@ -38,6 +38,8 @@ CLIENT_KEY = "cloudgrpc-client"
 WAIT_KEY = "cloudgrpc-retry-after"  # seconds until the client may retry
 EVENT_KEY = "cloudgrpc-event-id"  # in the first metadata of an event stream, which sends all events after this one
 SECRET_KEY = "cloudgrpc-cluster-secret"  # noqa: S105 - the name of a metadata key, not a secret
+# The node that a call is meant for, since another node may use its port now. In a tunnel, the node that opens it.
+NODE_KEY = "cloudgrpc-node"
 
 # File data in one message to a client; with 64 KiB, a download would cost three times the CPU time.
 PIECE_BYTES = 1 << 20

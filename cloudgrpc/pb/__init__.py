@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 723952d49a221fc32c616f17ab9d55cfe6c3278137d8f71c9c1165ecda887032
+# sha256 of the proto: 735a6d88d1398b8f5f2e40dbe0155f71f8098d7f918473e7025acd578066aae4

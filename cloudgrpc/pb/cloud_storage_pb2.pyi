@@ -5450,6 +5450,7 @@ class RegisterNodeRequest(_message.Message):
     READ_ONLY_REASON_FIELD_NUMBER: _builtins.int
     ZONE_FIELD_NUMBER: _builtins.int
     METRICS_ADDRESS_FIELD_NUMBER: _builtins.int
+    OPENS_TUNNELS_FIELD_NUMBER: _builtins.int
     node_id: _builtins.str
     host: _builtins.str
     port: _builtins.int
@@ -5468,6 +5469,8 @@ class RegisterNodeRequest(_message.Message):
     """nodes that can fail together, e.g. on one power line; empty: the node is its own zone"""
     metrics_address: _builtins.str
     """of the node's HTTP port for metrics; empty if it has none"""
+    opens_tunnels: _builtins.bool
+    """the gateway then tries host and port before it answers"""
     def __init__(
         self,
         *,
@@ -5484,10 +5487,11 @@ class RegisterNodeRequest(_message.Message):
         read_only_reason: _builtins.str = ...,
         zone: _builtins.str = ...,
         metrics_address: _builtins.str = ...,
+        opens_tunnels: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["chunk_count", b"chunk_count", "cluster_id", b"cluster_id", "cpu_cores", b"cpu_cores", "host", b"host", "instance_id", b"instance_id", "metrics_address", b"metrics_address", "node_id", b"node_id", "port", b"port", "read_only", b"read_only", "read_only_reason", b"read_only_reason", "storage_capacity", b"storage_capacity", "storage_used", b"storage_used", "zone", b"zone"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["chunk_count", b"chunk_count", "cluster_id", b"cluster_id", "cpu_cores", b"cpu_cores", "host", b"host", "instance_id", b"instance_id", "metrics_address", b"metrics_address", "node_id", b"node_id", "opens_tunnels", b"opens_tunnels", "port", b"port", "read_only", b"read_only", "read_only_reason", b"read_only_reason", "storage_capacity", b"storage_capacity", "storage_used", b"storage_used", "zone", b"zone"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -5503,6 +5507,9 @@ class RegisterNodeResponse(_message.Message):
     POOL_CAPACITY_BYTES_FIELD_NUMBER: _builtins.int
     HEARTBEAT_S_FIELD_NUMBER: _builtins.int
     REVOKED_SERIALS_FIELD_NUMBER: _builtins.int
+    WAY_FIELD_NUMBER: _builtins.int
+    PEER_FIELD_NUMBER: _builtins.int
+    OTHER_GATEWAYS_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     message: _builtins.str
     cluster_id: _builtins.str
@@ -5511,10 +5518,15 @@ class RegisterNodeResponse(_message.Message):
     """of all nodes, this one included"""
     heartbeat_s: _builtins.float
     """seconds between the heartbeats that the node must send"""
+    way: _builtins.str
+    """this and the next two: as in HeartbeatResponse"""
+    peer: _builtins.str
     @_builtins.property
     def revoked_serials(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """as in HeartbeatResponse"""
 
+    @_builtins.property
+    def other_gateways(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
     def __init__(
         self,
         *,
@@ -5524,10 +5536,13 @@ class RegisterNodeResponse(_message.Message):
         pool_capacity_bytes: _builtins.int = ...,
         heartbeat_s: _builtins.float = ...,
         revoked_serials: _abc.Iterable[_builtins.str] | None = ...,
+        way: _builtins.str = ...,
+        peer: _builtins.str = ...,
+        other_gateways: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["cluster_id", b"cluster_id", "heartbeat_s", b"heartbeat_s", "message", b"message", "pool_capacity_bytes", b"pool_capacity_bytes", "revoked_serials", b"revoked_serials", "success", b"success"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["cluster_id", b"cluster_id", "heartbeat_s", b"heartbeat_s", "message", b"message", "other_gateways", b"other_gateways", "peer", b"peer", "pool_capacity_bytes", b"pool_capacity_bytes", "revoked_serials", b"revoked_serials", "success", b"success", "way", b"way"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -5595,13 +5610,24 @@ class HeartbeatResponse(_message.Message):
     MESSAGE_FIELD_NUMBER: _builtins.int
     AUTHORITIES_FIELD_NUMBER: _builtins.int
     REVOKED_SERIALS_FIELD_NUMBER: _builtins.int
+    WAY_FIELD_NUMBER: _builtins.int
+    PEER_FIELD_NUMBER: _builtins.int
+    OTHER_GATEWAYS_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     message: _builtins.str
     authorities: _builtins.bytes
     """to trust from now on (PEM); empty if the node already trusts them"""
+    way: _builtins.str
+    """how this gateway reaches the node, as in NodeInfo"""
+    peer: _builtins.str
+    """the address from which this call came; the node registers again when it changes"""
     @_builtins.property
     def revoked_serials(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """serial numbers of revoked certificates, in hex"""
+
+    @_builtins.property
+    def other_gateways(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """HOST:PORT of each, to which the node should open tunnels, too"""
 
     def __init__(
         self,
@@ -5610,14 +5636,67 @@ class HeartbeatResponse(_message.Message):
         message: _builtins.str = ...,
         authorities: _builtins.bytes = ...,
         revoked_serials: _abc.Iterable[_builtins.str] | None = ...,
+        way: _builtins.str = ...,
+        peer: _builtins.str = ...,
+        other_gateways: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["authorities", b"authorities", "message", b"message", "revoked_serials", b"revoked_serials", "success", b"success"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["authorities", b"authorities", "message", b"message", "other_gateways", b"other_gateways", "peer", b"peer", "revoked_serials", b"revoked_serials", "success", b"success", "way", b"way"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___HeartbeatResponse: _TypeAlias = HeartbeatResponse  # noqa: Y015
+
+@_typing.final
+class TunnelRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    DATA_FIELD_NUMBER: _builtins.int
+    INSTANCE_ID_FIELD_NUMBER: _builtins.int
+    DIALED_FIELD_NUMBER: _builtins.int
+    LINE_ID_FIELD_NUMBER: _builtins.int
+    data: _builtins.bytes
+    """empty: the end of this direction; the first message has only the other fields"""
+    instance_id: _builtins.str
+    dialed: _builtins.str
+    """the gateway's address as the node names it"""
+    line_id: _builtins.str
+    """another one than before: the node has given up its earlier tunnels to that address"""
+    def __init__(
+        self,
+        *,
+        data: _builtins.bytes = ...,
+        instance_id: _builtins.str = ...,
+        dialed: _builtins.str = ...,
+        line_id: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["data", b"data", "dialed", b"dialed", "instance_id", b"instance_id", "line_id", b"line_id"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___TunnelRequest: _TypeAlias = TunnelRequest  # noqa: Y015
+
+@_typing.final
+class TunnelResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    DATA_FIELD_NUMBER: _builtins.int
+    data: _builtins.bytes
+    def __init__(
+        self,
+        *,
+        data: _builtins.bytes = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["data", b"data"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___TunnelResponse: _TypeAlias = TunnelResponse  # noqa: Y015
 
 @_typing.final
 class RefusedCall(_message.Message):
@@ -9822,6 +9901,7 @@ class NodeInfo(_message.Message):
     INVENTORY_AT_FIELD_NUMBER: _builtins.int
     INSTANCE_ID_FIELD_NUMBER: _builtins.int
     COPIES_STUCK_FIELD_NUMBER: _builtins.int
+    WAY_FIELD_NUMBER: _builtins.int
     UNREACHABLE_FIELD_NUMBER: _builtins.int
     READ_BYTES_S_FIELD_NUMBER: _builtins.int
     WRITE_BYTES_S_FIELD_NUMBER: _builtins.int
@@ -9864,6 +9944,8 @@ class NodeInfo(_message.Message):
     instance_id: _builtins.str
     copies_stuck: _builtins.int
     """part of copies_left: bad copies of chunks without any good copy"""
+    way: _builtins.str
+    """how this gateway reaches it: "inbound" at host and port, or by a "tunnel" that the node opened"""
     unreachable: _builtins.bool
     """it sends heartbeats, but this gateway cannot read from it; if it is offline, none can"""
     read_bytes_s: _builtins.float
@@ -9901,13 +9983,14 @@ class NodeInfo(_message.Message):
         inventory_at: _builtins.str = ...,
         instance_id: _builtins.str = ...,
         copies_stuck: _builtins.int = ...,
+        way: _builtins.str = ...,
         unreachable: _builtins.bool = ...,
         read_bytes_s: _builtins.float = ...,
         write_bytes_s: _builtins.float = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["chunk_count", b"chunk_count", "collecting", b"collecting", "copies_left", b"copies_left", "copies_stuck", b"copies_stuck", "cpu_cores", b"cpu_cores", "drain_seconds_left", b"drain_seconds_left", "draining_since", b"draining_since", "error_rate", b"error_rate", "health_score", b"health_score", "heartbeat_age_s", b"heartbeat_age_s", "host", b"host", "instance_id", b"instance_id", "inventory_at", b"inventory_at", "last_heartbeat", b"last_heartbeat", "latency_ms", b"latency_ms", "metrics_address", b"metrics_address", "node_id", b"node_id", "offline_since", b"offline_since", "port", b"port", "read_bytes_s", b"read_bytes_s", "reason", b"reason", "registered_at", b"registered_at", "scrub_bad", b"scrub_bad", "scrub_progress", b"scrub_progress", "scrubbed_at", b"scrubbed_at", "status", b"status", "storage_capacity", b"storage_capacity", "storage_used", b"storage_used", "unreachable", b"unreachable", "write_bytes_s", b"write_bytes_s", "zone", b"zone"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["chunk_count", b"chunk_count", "collecting", b"collecting", "copies_left", b"copies_left", "copies_stuck", b"copies_stuck", "cpu_cores", b"cpu_cores", "drain_seconds_left", b"drain_seconds_left", "draining_since", b"draining_since", "error_rate", b"error_rate", "health_score", b"health_score", "heartbeat_age_s", b"heartbeat_age_s", "host", b"host", "instance_id", b"instance_id", "inventory_at", b"inventory_at", "last_heartbeat", b"last_heartbeat", "latency_ms", b"latency_ms", "metrics_address", b"metrics_address", "node_id", b"node_id", "offline_since", b"offline_since", "port", b"port", "read_bytes_s", b"read_bytes_s", "reason", b"reason", "registered_at", b"registered_at", "scrub_bad", b"scrub_bad", "scrub_progress", b"scrub_progress", "scrubbed_at", b"scrubbed_at", "status", b"status", "storage_capacity", b"storage_capacity", "storage_used", b"storage_used", "unreachable", b"unreachable", "way", b"way", "write_bytes_s", b"write_bytes_s", "zone", b"zone"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

@@ -3498,6 +3498,11 @@ class NodeServiceStub:
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RenewCertificateRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RenewCertificateResponse.FromString,
                 _registered_method=True)
+        self.Tunnel = channel.stream_stream(
+                '/cloudstorage.NodeService/Tunnel',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.TunnelRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.TunnelResponse.FromString,
+                _registered_method=True)
         self.StoreChunk = channel.unary_unary(
                 '/cloudstorage.NodeService/StoreChunk',
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.StoreChunkRequest.SerializeToString,
@@ -3573,6 +3578,14 @@ class NodeServiceServicer:
 
     def RenewCertificate(self, request, context):
         """Added, served by the gateway: renew the certificate that the node presents on this connection.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def Tunnel(self, request_iterator, context):
+        """Added, served by the gateway: carry one connection from the gateway to the node's own port, for a gateway that
+        cannot connect to the node. The metadata "cloudgrpc-node" names the node. An unused tunnel ends after five minutes.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -3669,6 +3682,11 @@ def add_NodeServiceServicer_to_server(servicer, server):
                     servicer.RenewCertificate,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RenewCertificateRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RenewCertificateResponse.SerializeToString,
+            ),
+            'Tunnel': grpc.stream_stream_rpc_method_handler(
+                    servicer.Tunnel,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.TunnelRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.TunnelResponse.SerializeToString,
             ),
             'StoreChunk': grpc.unary_unary_rpc_method_handler(
                     servicer.StoreChunk,
@@ -3807,6 +3825,33 @@ class NodeService:
             '/cloudstorage.NodeService/RenewCertificate',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.RenewCertificateRequest.SerializeToString,
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.RenewCertificateResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def Tunnel(request_iterator,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.stream_stream(
+            request_iterator,
+            target,
+            '/cloudstorage.NodeService/Tunnel',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.TunnelRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.TunnelResponse.FromString,
             options,
             channel_credentials,
             insecure,

@@ -988,6 +988,10 @@ class NodeServiceStub:
     Heartbeat: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.HeartbeatRequest, _cloud_storage_pb2.HeartbeatResponse]
     RenewCertificate: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RenewCertificateRequest, _cloud_storage_pb2.RenewCertificateResponse]
     """Added, served by the gateway: renew the certificate that the node presents on this connection."""
+    Tunnel: _grpc.StreamStreamMultiCallable[_cloud_storage_pb2.TunnelRequest, _cloud_storage_pb2.TunnelResponse]
+    """Added, served by the gateway: carry one connection from the gateway to the node's own port, for a gateway that
+    cannot connect to the node. The metadata "cloudgrpc-node" names the node. An unused tunnel ends after five minutes.
+    """
     StoreChunk: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.StoreChunkRequest, _cloud_storage_pb2.StoreChunkResponse]
     """served by a node"""
     RetrieveChunk: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RetrieveChunkRequest, _cloud_storage_pb2.RetrieveChunkResponse]
@@ -1016,6 +1020,10 @@ class NodeServiceAsyncStub(NodeServiceStub):
     Heartbeat: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.HeartbeatRequest, _cloud_storage_pb2.HeartbeatResponse]  # type: ignore[assignment]
     RenewCertificate: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RenewCertificateRequest, _cloud_storage_pb2.RenewCertificateResponse]  # type: ignore[assignment]
     """Added, served by the gateway: renew the certificate that the node presents on this connection."""
+    Tunnel: _aio.StreamStreamMultiCallable[_cloud_storage_pb2.TunnelRequest, _cloud_storage_pb2.TunnelResponse]  # type: ignore[assignment]
+    """Added, served by the gateway: carry one connection from the gateway to the node's own port, for a gateway that
+    cannot connect to the node. The metadata "cloudgrpc-node" names the node. An unused tunnel ends after five minutes.
+    """
     StoreChunk: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.StoreChunkRequest, _cloud_storage_pb2.StoreChunkResponse]  # type: ignore[assignment]
     """served by a node"""
     RetrieveChunk: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RetrieveChunkRequest, _cloud_storage_pb2.RetrieveChunkResponse]  # type: ignore[assignment]
@@ -1059,6 +1067,16 @@ class NodeServiceServicer(metaclass=_abc_1.ABCMeta):
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.RenewCertificateResponse, _abc.Awaitable[_cloud_storage_pb2.RenewCertificateResponse]]:
         """Added, served by the gateway: renew the certificate that the node presents on this connection."""
+
+    @_abc_1.abstractmethod
+    def Tunnel(
+        self,
+        request_iterator: _MaybeAsyncIterator[_cloud_storage_pb2.TunnelRequest],
+        context: _ServicerContext,
+    ) -> _typing.Union[_abc.Iterator[_cloud_storage_pb2.TunnelResponse], _abc.AsyncIterator[_cloud_storage_pb2.TunnelResponse]]:
+        """Added, served by the gateway: carry one connection from the gateway to the node's own port, for a gateway that
+        cannot connect to the node. The metadata "cloudgrpc-node" names the node. An unused tunnel ends after five minutes.
+        """
 
     @_abc_1.abstractmethod
     def StoreChunk(

@@ -484,7 +484,8 @@ def test_with_the_secret_a_machine_gets_what_it_asks_for(
     """
     shown = [(rpc.SECRET_KEY, cluster_secret(cluster))]
     # RenewCertificate needs a certificate, and test_joining.py tests it.
-    others = {"NodeService/RegisterNode", "NodeService/RenewCertificate"}
+    # A tunnel waits until it is used, and test_tunnels.py tests it.
+    others = {"NodeService/RegisterNode", "NodeService/RenewCertificate", "NodeService/Tunnel"}
     working = sorted(set(HALVES) - others, key=lambda name: "Delete" in name)
     for name in working:
         channel = stranger if RPCS[name].needs is Needs.SECRET_OF_GATEWAY else node

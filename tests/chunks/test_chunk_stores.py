@@ -12,7 +12,18 @@ from cloudgrpc.chunks.bucket_store import BucketStore
 from cloudgrpc.chunks.remote import RemoteStore
 from cloudgrpc.chunks.replicated import ReplicatedStore
 from cloudgrpc.errors import ChunkMissing, ChunkRefused, InvalidField
-from support.servers.chunk_stores import GIB, KNOWN, Driven, chunk_of, driving, open_disk, random_chunk, serving, tree
+from support.servers.chunk_stores import (
+    GIB,
+    KNOWN,
+    Driven,
+    chunk_of,
+    driving,
+    open_disk,
+    random_chunk,
+    serving,
+    tree,
+    tunnel_to,
+)
 from support.servers.memory_store import MemoryStore
 
 if TYPE_CHECKING:
@@ -59,12 +70,14 @@ async def open_store(request: pytest.FixtureRequest, folder: Path, stack: contex
     if kind == "replicated":
         return ReplicatedStore(disks, 2, 2, no_trouble)
     port = await stack.enter_async_context(serving(disks[0]))
+    if kind == "tunnel":
+        port = await stack.enter_async_context(tunnel_to(port))
     remote = RemoteStore("node1", "127.0.0.1", port, KNOWN, 10)
     stack.push_async_callback(remote.close)
     return remote
 
 
-@pytest.fixture(params=["memory", "disk", "bucket", "remote", "replicated"])
+@pytest.fixture(params=["memory", "disk", "bucket", "remote", "tunnel", "replicated"])
 def store(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Any]:
     with driving() as (runner, stack):
         yield Driven(runner, runner.run(open_store(request, tmp_path, stack)))

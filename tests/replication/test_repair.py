@@ -69,6 +69,7 @@ class Town:
             database.run(nodes.register, replace(introduction(name), port=port, is_read_only=name != "target"))
         self.target = Target("target", failure)
         self.stores = stores = {"sick": FakeNode("sick"), "well": FakeNode("well"), "target": self.target}
+        stores["sick"].is_away = True  # also for the gateway, which would otherwise pass its chunks on
         settings = config.Cluster(offline_after_s=3600)  # the nodes of these tests send no heartbeats
         self.nodes = Nodes(
             database.database, settings, database.run(cluster_id), NodeWatch(), lambda node: stores[node.node_id]

@@ -473,6 +473,7 @@ RPCS: dict[str, Rpc] = {
     "NodeService/Heartbeat": _gateways(
         lambda p: pb.HeartbeatRequest(node_id="node1", storage_used=1, instance_id=_instance_id(p.cluster))
     ),
+    "NodeService/Tunnel": _gateways(lambda p: pb.TunnelRequest(instance_id=FREE)),
     "NodeService/StoreChunk": _nodes(lambda p: _new_chunk()),
     "NodeService/RetrieveChunk": _nodes(lambda p: pb.RetrieveChunkRequest(chunk_id=p.chunk_id)),
     "NodeService/DeleteChunk": _nodes(lambda p: pb.DeleteChunkRequest(chunk_id=p.chunk_id)),
@@ -690,6 +691,8 @@ def _start(
     """Start the call, and return it. Its replies are bytes."""
     method, path = METHODS[name], f"/cloudstorage.{name}"
     options: dict[str, Any] = {"metadata": tuple(metadata), "timeout": timeout_s}
+    if method.client_streaming and method.server_streaming:
+        return channel.stream_stream(path)(messages, **options)
     if method.client_streaming:
         return channel.stream_unary(path).future(messages, **options)
     only = next(messages)

@@ -49,6 +49,7 @@ class HomeCluster(TlsCluster):
         if "--gateway" in words:  # a node learns the gateway's address when it joins
             at = words.index("--gateway")
             words = words[:at] + words[at + 2 :]
-        program = super()._program(name, ["0.0.0.0" if word == HOST else word for word in words], settings)
+        words[words.index(HOST)] = "0.0.0.0"  # a later --host overrides it
+        program = super()._program(name, words, settings)
         program.prefix = self.hosts[name].inside.prefix
         return program

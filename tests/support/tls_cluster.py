@@ -68,7 +68,7 @@ class TlsCluster(Cluster):
         if node_id not in self.programs and not how.get("data"):
             code = self.folder / f"{node_id}.code"
             code.write_text(self.invite(node_id))
-            how["more_words"] = ["--join", str(code)]
+            how["more_words"] = [*how.get("more_words", ()), "--join", str(code)]
         return super().start_node(node_id, **how)
 
     def wait_ready(self, program: Program, port: int, seconds: float = 20) -> None:

@@ -45,6 +45,7 @@ class NodeView:
     copies_left: int
     drain_seconds_left: float
     speeds: tuple[float, float]
+    way: str
 
     @property
     def status(self) -> str:
@@ -188,10 +189,10 @@ class Overviews:
         return list(filter(None, [*lines, connection.warning(self._settings)]))
 
     def _view(self, record: NodeRecord) -> NodeView:
-        left = record.copies_left
+        left, way = record.copies_left, self._nodes.way(record.state)
         if record.state.draining_at is None:
             self._drains.pop(record.state.node_id, None)
-            return NodeView(record, self._nodes.health(record.state), 0, 0.0, self._nodes.speeds(record.state))
+            return NodeView(record, self._nodes.health(record.state), 0, 0.0, self._nodes.speeds(record.state), way)
         samples = trends.recent(self._drains.get(record.state.node_id, []), Sample(time.monotonic(), left))
         self._drains[record.state.node_id] = samples
         return NodeView(
@@ -200,6 +201,7 @@ class Overviews:
             left,
             trends.seconds_left(samples),
             self._nodes.speeds(record.state),
+            way,
         )
 
 

@@ -10,6 +10,7 @@ import time
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
+from cloudgrpc.core.nodes.node_registration import INBOUND
 from cloudgrpc.errors import CloudError
 
 if TYPE_CHECKING:
@@ -46,8 +47,8 @@ class DirectNodes:
         return [node for node in (await self._nodes.view()).values() if node.is_online]
 
     async def current(self) -> dict[str, DirectAccess]:
-        """Return the online nodes that serve clients, by ID."""
-        online = await self.online()
+        """Return the online nodes that serve clients, by ID. A node that needs a tunnel serves none."""
+        online = [node for node in await self.online() if self._nodes.way(node) == INBOUND]
         found = await asyncio.gather(*map(self._access, online))
         return {node.node_id: access for node, access in zip(online, found, strict=True) if access}
 

@@ -3,17 +3,19 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import logging
 import random
 import time
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Protocol
 
+from cloudgrpc.actions.nodes.node_copies import Copying, NodeCopies
 from cloudgrpc.actions.nodes.reachability import Reachability
 from cloudgrpc.chunks.base import Chunk, ChunkStore, Fetching
 from cloudgrpc.core.nodes import health
 from cloudgrpc.core.nodes.health import Vitals
-from cloudgrpc.core.nodes.node_registration import INSTANCE_ID, could_be_a_node
+from cloudgrpc.core.nodes.node_registration import INBOUND, INSTANCE_ID, could_be_a_node
 from cloudgrpc.core.replication import placement
 from cloudgrpc.core.replication.placement import Candidate
 from cloudgrpc.core.units import format_size
@@ -37,6 +39,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
 
     from cloudgrpc.actions.nodes.node_watch import NodeWatch
+    from cloudgrpc.actions.nodes.ways import Ways
     from cloudgrpc.chunks.line import Line
     from cloudgrpc.config import Cluster
     from cloudgrpc.core.nodes.health import Health
@@ -54,13 +57,11 @@ PROBE_S = 5.0
 SUSPECT_S = 30.0  # for how long after a failure a node is tried last
 
 
-class NodeStore(Fetching, Protocol):
+class NodeStore(Fetching, Copying, Protocol):
     """A chunk store on a node. It can also fetch chunks from other nodes, and verify its own without sending them."""
 
     @property
     def line(self) -> Line: ...
-
-    async def copy_from(self, chunk_id: str, checksum: str, host: str, port: int, source_id: str = "") -> None: ...
 
     async def fetch_each(self, chunk_ids: Sequence[str]) -> list[Chunk | CloudError]: ...
 
@@ -86,7 +87,7 @@ class Nodes:
     """Knows all storage nodes, and chooses among them.
 
     `connect(node)`: opens a chunk store on a node, and lets it report its calls to `watch`; `cluster_id`: the ID that
-    the database has for this cluster.
+    the database has for this cluster; `ways`: None to call every node at its own address.
     """
 
     def __init__(
@@ -96,6 +97,8 @@ class Nodes:
         cluster_id: str,
         watch: NodeWatch,
         connect: Callable[[NodeState], NodeStore],
+        *,
+        ways: Ways | None = None,
     ) -> None:
         self.settings = settings
         self.cluster_id = cluster_id
@@ -104,6 +107,8 @@ class Nodes:
         self._watch = watch
         self._reachability = Reachability(database, settings, watch, self._reach_changed)
         self._connect = connect
+        self._ways = ways
+        self.copy = NodeCopies(self.store, self.way).copy
         self._stores: dict[tuple[str, str, int], NodeStore] = {}
         self._view: dict[str, NodeState] = {}
         self._viewed_at = self._read_at = -VIEW_S
@@ -113,8 +118,13 @@ class Nodes:
         self._placed: dict[str, tuple[int, int]] = {}  # node -> time of a heartbeat, and bytes sent to the node since
         self._background: set[asyncio.Task[None]] = set()
 
-    async def register(self, intro: NodeRegistration, cluster_id: str) -> int:
-        """Register a node, and return the capacity of all nodes. Raises: NodeForeign, NodeIdTaken, NodeRemoved."""
+    async def register(
+        self, intro: NodeRegistration, cluster_id: str, *, opens_tunnels: bool = False
+    ) -> tuple[int, str]:
+        """Register a node. Return the capacity of all nodes, and the way to this one.
+
+        Raises: NodeForeign, NodeIdTaken, NodeRemoved.
+        """
         await self.take_cluster_id()
         if cluster_id != self.cluster_id and INSTANCE_ID.match(cluster_id):
             await self._db.run(restore_mode.await_backup, cluster_id)
@@ -122,18 +132,23 @@ class Nodes:
         if cluster_id and cluster_id != self.cluster_id:
             log.warning("refused %s: its folder belongs to cluster %s", intro.node_id, cluster_id)
             raise NodeForeign(node_id=intro.node_id, theirs=cluster_id, ours=self.cluster_id)
+        if opens_tunnels and self._ways:
+            intro = replace(intro, way=await self._ways.find(intro))
         pool = await self._db.run(nodes.register, intro, int(self.settings.offline_after_s * 1_000_000))
+        if self._ways:
+            self._ways.forget(intro.node_id)
         await self._reconnect(intro.node_id)
         self._welcome_back(intro.node_id)
         log.info(
-            "%s registered at %s:%d with %s; the pool now has %s",
+            "%s registered at %s:%d%s with %s; the pool now has %s",
             intro.node_id,
             intro.host,
             intro.port,
+            "" if intro.way == INBOUND else ", where it does not answer, so it serves through tunnels,",
             format_size(intro.capacity_bytes),
             format_size(pool),
         )
-        return pool
+        return pool, intro.way
 
     async def take_cluster_id(self) -> None:
         """Read the cluster ID from the database. It changes when a backup is restored, perhaps by another gateway."""
@@ -181,10 +196,21 @@ class Nodes:
         self._viewed_at = -VIEW_S
 
     def store(self, node: NodeState) -> NodeStore:
-        key = (node.node_id, node.host, node.port)
+        key = self._key(node)
         if key not in self._stores:
-            self._stores[key] = self._connect(node)
+            self._stores[key] = self._connect(replace(node, host=key[1], port=key[2]))
         return self._stores[key]
+
+    def way(self, node: NodeState) -> str:
+        """Return how this gateway reaches the node: INBOUND or TUNNEL."""
+        return self._ways.of(node) if self._ways else INBOUND
+
+    async def keep_reviewing_ways(self) -> None:
+        """Change the way to nodes when the other one has become better, until cancelled."""
+        while True:
+            await asyncio.sleep(self.settings.heartbeat_s)
+            with contextlib.suppress(CloudError):  # the database is away, which others report
+                await asyncio.gather(*map(self._review_way, (await self.view()).values()))
 
     def candidate(self, node: NodeState) -> Candidate:
         is_crowded = self.store(node).line.outward.is_crowded
@@ -335,6 +361,20 @@ class Nodes:
         staying = sum(node.draining_at is None for node in view.values())
         wanted = placement.wanted_copies(self.settings.replication_factor, staying)
         return wanted, placement.write_quorum(self.settings.write_quorum, wanted)
+
+    def _key(self, node: NodeState) -> tuple[str, str, int]:
+        return node.node_id, *(self._ways.place(node) if self._ways else (node.host, node.port))
+
+    async def _review_way(self, node: NodeState) -> None:
+        if not self._ways or node.heartbeat_age_s >= self.settings.offline_after_s:
+            return
+        is_failing = self._watch.failing_s(node.node_id) > 0 or self.is_suspect(node.node_id)
+        if await self._ways.review(node, is_failing=is_failing):
+            # Calls on the way that was left may finish. A connection from an earlier use of the new way may be dead.
+            stale = self._stores.pop(self._key(node), None)
+            self._welcome_back(node.node_id)
+            if stale:
+                await stale.close()
 
     async def _reconnect(self, node_id: str) -> None:
         """Close the connections to a node that has just started, so that the next call opens a new one.

@@ -123,14 +123,12 @@ class ChunkCopier:
         view = await self._nodes.view()
         if order.target not in view:
             return False
-        target = self._nodes.store(view[order.target])
         heard_at = self._nodes.heard_at(order.target)
         for source in sorted(order.sources, key=self._nodes.is_suspect):
             if source not in view:
                 continue
             try:
-                place = view[source]
-                await target.copy_from(order.chunk_id, order.checksum, place.host, place.port, source)
+                await self._nodes.copy(order.chunk_id, order.checksum, view[source], view[order.target])
             except (ChunkMissing, ChunkCorrupt, ChunkRefused):
                 self._nodes.report(source, order.chunk_id, ChunkCorrupt(chunk_id=order.chunk_id))
             except DiskFull as error:

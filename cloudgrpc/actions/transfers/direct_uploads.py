@@ -135,8 +135,7 @@ class DirectUploads:
                 break
             source, target = holders[0], view[candidate.node_id]
             try:
-                store = self._nodes.store(target)
-                await store.copy_from(chunk.chunk_id, chunk.checksum, source.host, source.port, source.node_id)
+                await self._nodes.copy(chunk.chunk_id, chunk.checksum, source, target)
             except CloudError as error:
                 log.warning(
                     "%s did not get chunk %s from %s: %r", target.node_id, chunk.chunk_id, source.node_id, error

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.views import charts
+from cloudgrpc.core.nodes.node_registration import INBOUND, TUNNEL
 from cloudgrpc.core.units import percent
 from cloudgrpc.terminal.render import local_time, printable
 
@@ -14,16 +15,20 @@ if TYPE_CHECKING:
 
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
-TITLES = ["Node", "State", "Zone", "Health", "Full", "Used", "Chunks", "Latency", "Seen"]
+TITLES = ["Node", "State", "Way", "Zone", "Health", "Full", "Used", "Chunks", "Latency", "Seen"]
 RIGHT = ["Health", "Used", "Chunks", "Latency", "Seen"]
 BAR = 5  # width of the bar that shows how full a node is
 ONLINE, OFFLINE = "online", "offline"
+WAYS = {INBOUND: "inbound: the gateway calls its address", TUNNEL: "tunnel: the node connects to the gateway"}
 
 
 def titles(nodes: Sequence[pb.NodeInfo], bar: int = BAR) -> list[str]:
-    """Return the titles of the table's columns. Omit the zone if no node has one, and the bar if its width is 0."""
-    has_zones = any(node.zone for node in nodes)
-    return [title for title in TITLES if (title != "Zone" or has_zones) and (title != "Full" or bar)]
+    """Return the titles of the table's columns.
+
+    Omit the way if no node needs a tunnel, the zone if no node has one, and the bar if its width is 0.
+    """
+    is_shown = {"Way": any(one.way == TUNNEL for one in nodes), "Zone": any(one.zone for one in nodes), "Full": bar}
+    return [title for title in TITLES if is_shown.get(title, True)]
 
 
 def rows(nodes: Sequence[pb.NodeInfo], bar: int = BAR) -> list[list[str]]:
@@ -64,6 +69,8 @@ def details(node: pb.NodeInfo, now: datetime) -> Iterator[tuple[str, str]]:
     yield "Used", f"{charts.meter(node.storage_used, node.storage_capacity, 10)} {used}"
     yield "Chunks", f"{node.chunk_count:,}"
     yield "Address", f"{printable(node.host)}:{node.port}" + (f", {node.cpu_cores} cores" if node.cpu_cores else "")
+    if node.way:
+        yield "Way", WAYS.get(node.way) or printable(node.way)
     yield "Zone", printable(node.zone) or "none"
     yield "Latency", charts.latency(node.latency_ms) if node.latency_ms >= 0 else "not yet measured"
     yield "Errors", f"{node.error_rate:.1%} of recent requests"
@@ -108,6 +115,7 @@ def _row(node: pb.NodeInfo, bar: int) -> list[str]:
     return [
         printable(node.node_id),
         state(node),
+        printable(node.way),
         printable(node.zone) or "-",
         charts.health(node.health_score),
         charts.meter(node.storage_used, node.storage_capacity, bar),

@@ -50,6 +50,7 @@ def facts(node: pb.NodeInfo) -> dict[str, object]:
     """Return a node as JSON data. Sizes are in bytes, times are in UTC, and null means never.
 
     health, error_rate: 0 to 1.
+    way: "inbound" if the gateway calls the node's address, "tunnel" if it uses connections that the node opened.
     reason: why the node accepts no new chunks, or null if it accepts them.
     unreachable: it sends heartbeats, but this gateway cannot read from it. If it is offline, no gateway can.
     latency_ms: duration of a small call, or null if it has not been measured.
@@ -62,6 +63,7 @@ def facts(node: pb.NodeInfo) -> dict[str, object]:
     return {
         "node_id": node.node_id,
         "address": f"{node.host}:{node.port}",
+        "way": node.way or None,
         "zone": node.zone or None,
         "status": node.status,
         "reason": node.reason or None,

@@ -13,6 +13,7 @@ import grpc
 
 from cloudgrpc.core.nodes.peers import VISITOR, visitor_of
 from cloudgrpc.errors import CertificateOver, IdentityWrong
+from cloudgrpc.network.rpc import NODE_KEY
 from cloudgrpc.trust.ca_bundle import issuer_id
 from cloudgrpc.trust.identity import GATEWAY, NODE, PresentedCertificate, identity_of, serial_of
 
@@ -34,7 +35,9 @@ ANYBODY = frozenset({GATEWAY, NODE})  # every machine of the cluster
 ONLY_GATEWAYS, ONLY_NODES = frozenset({GATEWAY}), frozenset({NODE})
 # The roles that may call methods of NodeService, at gateways and at nodes. At a gateway, a node may speak only for
 # itself. At another node, it may read chunks but change nothing.
-AT_GATEWAYS: Mapping[str, frozenset[str]] = dict.fromkeys(("RegisterNode", "Heartbeat", "RenewCertificate"), ONLY_NODES)
+AT_GATEWAYS: Mapping[str, frozenset[str]] = dict.fromkeys(
+    ("RegisterNode", "Heartbeat", "RenewCertificate", "Tunnel"), ONLY_NODES
+)
 AT_NODES: Mapping[str, frozenset[str]] = {"RetrieveChunk": ANYBODY}
 
 
@@ -90,11 +93,17 @@ class Identities(grpc.aio.ServerInterceptor):
             raise _logged(context, CertificateOver(name=presented.identity.host, serial=presented.serial))
         if error := await self._refusal(presented):
             raise _logged(context, error)
-        named_node = getattr(request, "node_id", "") if roles == ONLY_NODES else ""
+        named_node = node_named(request, context) if roles == ONLY_NODES else ""
         if roles == ONLY_NODES and named_node != presented.identity.name:
             needed = f"node {named_node!r}, which the request names"
             raise _logged(context, IdentityWrong(method=name, needed=needed, shown=presented.identity.host))
         CALLER.set(presented)
+
+
+def node_named(request: object, context: Context) -> str:
+    """Return the node for which a call speaks. A stream of requests names it in the metadata."""
+    in_metadata = next((value for key, value in context.invocation_metadata() or () if key == NODE_KEY), "")
+    return str(getattr(request, "node_id", in_metadata))
 
 
 def shown_by(context: Context) -> PresentedCertificate | None:

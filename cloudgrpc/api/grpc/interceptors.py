@@ -217,7 +217,7 @@ class ClusterSecret(grpc.aio.ServerInterceptor):
                 VISITOR.set(visitor_of(context.peer(), "", "", behind_proxy=False))
             raise ClusterSecretWrong
 
-        return grpc.unary_unary_rpc_method_handler(refuse)  # every RPC of NodeService is unary
+        return grpc.unary_unary_rpc_method_handler(refuse)  # it also fits a stream
 
 
 def _clear_frames(error: BaseException | None) -> None:

@@ -15,6 +15,8 @@ ZONE_RULE = "must be 1 to 63 letters, digits, '.', '_' or '-', and begin with a 
 ADDRESS = re.compile(r"([A-Za-z0-9.:\[\]-]{1,255}:[0-9]{1,5})?\Z")
 MAX_REASON_LENGTH = 300  # characters in a node's reason for being read-only, which tables show in one line
 HOST = re.compile(r"[A-Za-z0-9.:\[\]-]{1,255}\Z")
+# The ways to a node: the gateway connects to its address, or uses connections that the node has opened.
+INBOUND, TUNNEL = "inbound", "tunnel"
 
 
 @dataclass(frozen=True)
@@ -36,6 +38,7 @@ class NodeRegistration:
     read_only_reason: str = ""
     zone: str = ""
     metrics_address: str = ""
+    way: str = INBOUND  # found by the gateway
 
 
 def check_introduction(

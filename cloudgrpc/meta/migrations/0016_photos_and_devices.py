@@ -66,6 +66,7 @@ STATEMENTS: list[str] = [
     "ALTER TABLE access_key ADD COLUMN is_for_device BOOLEAN NOT NULL DEFAULT FALSE",
     #
     # The way to a node.
+    "ALTER TABLE node ADD COLUMN way TEXT NOT NULL DEFAULT 'inbound'",
     #
     # Whether a node can be read.
     "ALTER TABLE node ADD COLUMN answered_at BIGINT NOT NULL DEFAULT 0",

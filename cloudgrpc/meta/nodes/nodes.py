@@ -18,6 +18,8 @@ from cloudgrpc.meta.prepared import Prepared, blank, insert_row, prepared, updat
 if TYPE_CHECKING:
     from cloudgrpc.core.nodes.node_registration import NodeRegistration
 
+GATEWAY_LEASE = "gateway at "
+
 
 @dataclass(frozen=True)
 class NodeState:
@@ -41,6 +43,7 @@ class NodeState:
     zone: str
     read_only_reason: str
     metrics_address: str
+    way: str
     draining_at: int | None
     scrub_after: str
     scrub_began_at: int | None
@@ -102,6 +105,7 @@ def register(intro: NodeRegistration, silence_us: int = 0) -> int:
         "read_only_reason": intro.read_only_reason,
         "zone": intro.zone,
         "metrics_address": intro.metrics_address,
+        "way": intro.way,
         "last_heartbeat_at": moment,
         **({} if is_unreachable else _ONLINE),
     }
@@ -247,6 +251,12 @@ def take_lease(name: str, holder: str, lease_us: int) -> bool:
     return bool(_TAKE_LEASE.run(name=name, holder=holder, now=moment, until_at=moment + lease_us))
 
 
+def list_gateway(address: str, lease_us: int) -> list[str]:
+    """List a gateway's address for nodes for a while, as a lease. Return the addresses of the other gateways."""
+    take_lease(GATEWAY_LEASE + address, address, lease_us)
+    return _OTHER_GATEWAYS.column(address=address, now=now())
+
+
 def _forget_folder(node_id: str) -> None:
     """Mark the copies in a node's old data folder as bad, because it now has another folder.
 
@@ -296,6 +306,11 @@ _AS_BEFORE = Prepared(
         & (Node.instance_id == blank("instance_id"))
         & Node.is_online
         & ~Node.is_read_only
+    )
+)
+_OTHER_GATEWAYS = Prepared(
+    lambda: Lease.select(Lease.holder).where(
+        Lease.name.startswith(GATEWAY_LEASE) & (Lease.holder != blank("address")) & (Lease.until_at >= blank("now"))
     )
 )
 _NEW_LEASE = Prepared(lambda: Lease.insert(name=blank("name"), holder=blank("holder"), until_at=0).on_conflict_ignore())

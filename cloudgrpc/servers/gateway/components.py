@@ -45,9 +45,11 @@ from cloudgrpc.actions.monitoring.speeds import Speeds
 from cloudgrpc.actions.monitoring.traffic import Traffic
 from cloudgrpc.actions.nodes.certificate_expiry import CertificateExpiry
 from cloudgrpc.actions.nodes.direct_nodes import DirectNodes
+from cloudgrpc.actions.nodes.gateway_list import GatewayList
 from cloudgrpc.actions.nodes.node_admin import NodeAdmin
 from cloudgrpc.actions.nodes.node_watch import NodeWatch
 from cloudgrpc.actions.nodes.nodes import Nodes
+from cloudgrpc.actions.nodes.ways import Ways
 from cloudgrpc.actions.payments.payment_admin import PaymentAdmin
 from cloudgrpc.actions.payments.payment_reconciliation import PaymentReconciler
 from cloudgrpc.actions.payments.payments import Payments
@@ -104,14 +106,16 @@ from cloudgrpc.config import MIB
 from cloudgrpc.core.accounts.device_links import DeviceLinks
 from cloudgrpc.core.accounts.site import configured
 from cloudgrpc.core.files.link_secrets import LinkKey
+from cloudgrpc.core.nodes.node_registration import INBOUND
 from cloudgrpc.meta.accounts.mail_budget import MailBudget
 from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.network import rpc
+from cloudgrpc.network.tunnels import Tunnels
 from cloudgrpc.pb import cloud_storage_pb2_grpc as services
-from cloudgrpc.servers.gateway import self_backup
+from cloudgrpc.servers.gateway import callback, self_backup
 from cloudgrpc.servers.gateway.alerting import build_alerts
-from cloudgrpc.servers.gateway.join_endpoint import build_joining
+from cloudgrpc.servers.gateway.join_endpoint import address_for_nodes, build_joining
 from cloudgrpc.servers.gateway.page_address import page_address
 from cloudgrpc.system.machine_clocks import MachineClocks
 from cloudgrpc.system.meters import Meters
@@ -172,6 +176,8 @@ class GatewayComponents:
     payment_admin: PaymentAdmin
     feed: EventFeed
     nodes: Nodes
+    tunnels: Tunnels
+    gateways: GatewayList
     node_care: NodeAdmin
     upkeep: Upkeep
     meters: Meters
@@ -202,6 +208,7 @@ class GatewayComponents:
         await self.preview_scheduler.close()
         await self.audit.close()
         await self.nodes.close()
+        await self.tunnels.close()
 
 
 def build_components(
@@ -217,6 +224,7 @@ def build_components(
     """Create all components. `trust`: the gateway's certificates, or None for plaintext."""
     watch = NodeWatch()
     timeout_s, tls = config.cluster.node_timeout_s, trust.tls if trust else None
+    tunnels = Tunnels()
     nodes = Nodes(
         database,
         config.cluster,
@@ -232,6 +240,7 @@ def build_components(
             expected=node_identity(node.node_id).host,
             watch=partial(watch.note, node.node_id),
         ),
+        ways=Ways(tunnels, partial(callback.answers, current_tls=tls)),
     )
     audit = Audit(database)
     overcommit = OvercommitPolicy(
@@ -298,7 +307,9 @@ def build_components(
         nodes,
         config.upkeep,
         restore_mode=restore_mode,
-        is_here=lambda node: clock.shares_clock(node.node_id) or self_backup.is_own_address(node.host),
+        is_here=lambda node: (
+            clock.shares_clock(node.node_id) or (nodes.way(node) == INBOUND and self_backup.is_own_address(node.host))
+        ),
         trial=partial(self_backup.try_restore, config, config_file),
     )
     overviews = Overviews(
@@ -359,6 +370,8 @@ def build_components(
         payment_admin=PaymentAdmin(database, external.campay, reconciler),
         feed=feed,
         nodes=nodes,
+        tunnels=tunnels,
+        gateways=GatewayList(database, address_for_nodes(config, trust) if config.database.host else ""),
         node_care=NodeAdmin(database, nodes),
         upkeep=Upkeep(
             database,
@@ -523,5 +536,12 @@ def build_cluster_server(components: GatewayComponents, secret: AnySecret) -> gr
 
 def _add_node_service(components: GatewayComponents, server: grpc.aio.Server) -> None:
     # The generated base class answers with UNIMPLEMENTED for methods that NodeService does not implement.
-    service = NodeService(components.nodes, components.joining, components.audit, components.clock)  # type: ignore[abstract]
+    service = NodeService(
+        components.nodes,
+        components.joining,
+        components.audit,
+        components.clock,
+        tunnels=components.tunnels,
+        gateways=components.gateways,
+    )  # type: ignore[abstract]
     services.add_NodeServiceServicer_to_server(service, server)

@@ -1,7 +1,8 @@
-"""Create the component that lets nodes join the cluster with a join code."""
+"""Tell nodes where they reach this gateway, and let them join the cluster with a join code."""
 
 from __future__ import annotations
 
+import socket
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
@@ -16,6 +17,15 @@ if TYPE_CHECKING:
     from cloudgrpc.config import Config
     from cloudgrpc.core.encryption.rotation import AnySecret
     from cloudgrpc.meta.db import Database
+    from cloudgrpc.servers.gateway.credentials import GatewayTrust
+
+
+def address_for_nodes(config: Config, trust: GatewayTrust | None) -> str:
+    """Return the address that a node would get if it joined at this gateway."""
+    host, port = config.cluster_place if trust else (config.gateway.host, config.gateway.port)
+    if host in EVERYWHERE:
+        host = reached_at(config, trust.credentials) if trust else socket.gethostname()
+    return rpc.address(host, port)
 
 
 def build_joining(config: Config, database: Database, secret: AnySecret) -> Joining:

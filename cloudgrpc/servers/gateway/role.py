@@ -8,6 +8,7 @@ import logging
 from typing import TYPE_CHECKING
 
 from cloudgrpc import __version__
+from cloudgrpc.actions.upkeep import lease_us
 from cloudgrpc.core.encryption.rotation import fingerprint
 from cloudgrpc.core.monitoring.cluster_health import SAVE_SECRETS
 from cloudgrpc.core.units import format_size
@@ -118,11 +119,14 @@ async def serve(config: Config, *, exit_with_parent: bool = False, config_file: 
             await cluster_server.start()
         pool = await database.read(nodes.pool_capacity)
         _announce(config, port, http, pool, trust=trust, is_key_unsaved=components.overviews.is_key_unsaved())
-        probing = components.nodes.keep_probing(config.upkeep.round_s)
         work = [
             components.upkeep.run(),
             components.clock.run(),
-            probing,
+            components.nodes.keep_probing(config.upkeep.round_s),
+            components.nodes.keep_reviewing_ways(),
+            components.gateways.run(
+                min(config.upkeep.round_s, config.cluster.heartbeat_s), lease_us(config.upkeep.round_s)
+            ),
             components.speeds.run(),
             components.preview_scheduler.run(),
             components.health.run(),
@@ -139,6 +143,7 @@ async def serve(config: Config, *, exit_with_parent: bool = False, config_file: 
                 mailer.close()  # first, so that the shutdown does not wait for a mail that hangs
             await components.health.stop()
             await components.feed.close()  # end event streams properly before the servers stop and cut them off
+            components.tunnels.stop()
             await http.stop()
             await asyncio.gather(*(one.stop(GRACE_S) for one in (server, cluster_server) if one))
             await components.close()

@@ -1,4 +1,4 @@
-"""Keep a node registered: register it at the gateway, send heartbeats, and register again if the gateway forgot it."""
+"""Keep a node registered: send heartbeats, and register again if its address changed or the gateway forgot it."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ import logging
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
+from cloudgrpc.core.nodes.node_registration import TUNNEL
 from cloudgrpc.errors import (
     BadInput,
     CertificateRevoked,
@@ -21,8 +22,10 @@ from cloudgrpc.errors import (
     NotNow,
     NotOffered,
 )
+from cloudgrpc.network import rpc
 from cloudgrpc.network.gateway_channels import GatewayChannels
 from cloudgrpc.pb import cloud_storage_pb2 as pb
+from cloudgrpc.servers.node.own_address import OwnAddress
 from cloudgrpc.system.machine_clocks import MachineClocks, clock_id
 from cloudgrpc.trust.ca_bundle import bundle_digest
 from cloudgrpc.trust.identity import THE_GATEWAY
@@ -33,7 +36,7 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.nodes.refusals import Refusals
     from cloudgrpc.chunks.base import NodeStore
     from cloudgrpc.core.encryption.rotation import AnySecret
-    from cloudgrpc.network import rpc
+    from cloudgrpc.servers.node.dialing import Dialer
     from cloudgrpc.trust.credentials import Credentials
     from cloudgrpc.trust.identity import PresentedCertificate
 
@@ -41,6 +44,7 @@ log = logging.getLogger(__name__)
 
 FIRST_WAIT_S, LONGEST_WAIT_S = 0.2, 5.0
 CALL_S = 5.0
+REGISTER_S = 10.0  # includes the gateway's attempt to call back
 SHORTEST_HEARTBEAT_S = 0.05  # keeps a node from flooding a gateway that sends no interval
 # Errors that do not go away by waiting: a person has to act, so the node stops.
 FINAL = (ClusterSecretWrong, NodeForeign, NodeRemoved, BadInput, CertificateRevoked, IdentityWrong)
@@ -48,13 +52,14 @@ FINAL = (ClusterSecretWrong, NodeForeign, NodeRemoved, BadInput, CertificateRevo
 
 @dataclass(frozen=True)
 class NodeProfile:
-    """What a node reports about itself: its address, its failure zone and its CPU cores."""
+    """What a node reports about itself: where it listens, its failure zone and its CPU cores."""
 
     host: str
     port: int
     cpu_cores: int
     zone: str = ""
-    metrics_address: str = ""  # address of the node's HTTP port, or "" if it has none
+    http_port: int = 0  # 0 if it has none
+    address: str = ""  # HOST:PORT to report instead of its own, or ""
 
 
 @dataclass
@@ -79,7 +84,7 @@ class Membership:
     """Keep a node registered with its cluster. `gateway_address`: HOST:PORT, or several with commas between.
 
     `on_joined` is called after every registration, with the capacity of the whole cluster in bytes. `trust`: None for
-    plaintext.
+    plaintext. `dialer`: None for a node that opens no tunnels.
     """
 
     def __init__(
@@ -91,6 +96,7 @@ class Membership:
         on_joined: Callable[[int], None],
         *,
         trust: Trust | None = None,
+        dialer: Dialer | None = None,
     ) -> None:
         self._store = store
         self._profile = profile
@@ -98,6 +104,11 @@ class Membership:
         self._secret = secret
         self._on_joined = on_joined
         self._trust = trust
+        self._dialer = dialer
+        self._own = OwnAddress(profile.host, gateway_address)
+        self._host = ""  # the own one when it registered
+        self._peer = ""  # the address that the gateway sees, which is the router's behind NAT
+        self._way = ""
         self._has_joined = False
         self._logged: type[CloudError] | None = None  # the kind of problem that was logged last, to log it only once
 
@@ -108,11 +119,13 @@ class Membership:
         need a person to act.
         """
         channel = GatewayChannels(self._gateway, self._trust.tls if self._trust else None, THE_GATEWAY.host)
+        following = asyncio.create_task(self._own.follow())
         try:
             while True:
                 heartbeat_s = await self._register(channel)
-                await self._heartbeat_until_forgotten(channel, heartbeat_s)
+                await self._heartbeat_while_registered(channel, heartbeat_s)
         finally:
+            following.cancel()
             await channel.close()
 
     async def _register(self, channel: GatewayChannels) -> float:
@@ -120,7 +133,7 @@ class Membership:
         wait_s = FIRST_WAIT_S
         while True:
             try:
-                response = await self._call(channel, "RegisterNode", await self._registration())
+                response = await self._call(channel, "RegisterNode", await self._registration(), REGISTER_S)
                 await self._store.adopt(response.cluster_id)
                 self._set_revoked(response.revoked_serials)
             except FINAL as error:
@@ -135,16 +148,20 @@ class Membership:
             else:
                 self._logged = None
                 self._has_joined = True
+                if self._dialer:
+                    self._dialer.dial_again(has_moved=self._peer not in {"", response.peer})
+                self._peer, self._way = response.peer, ""
                 self._on_joined(response.pool_capacity_bytes)
+                self._learn(response)
                 return max(float(response.heartbeat_s), SHORTEST_HEARTBEAT_S)
             await asyncio.sleep(wait_s)
             wait_s = min(wait_s * 2, LONGEST_WAIT_S)
 
-    async def _heartbeat_until_forgotten(self, channel: GatewayChannels, heartbeat_s: float) -> None:
+    async def _heartbeat_while_registered(self, channel: GatewayChannels, heartbeat_s: float) -> None:
         while True:
             await asyncio.sleep(heartbeat_s)
             try:
-                await self._heartbeat(channel)
+                response = await self._heartbeat(channel)
             except ClusterSecretWrong as error:
                 self._log_once(error)
             except FINAL:
@@ -159,9 +176,15 @@ class Membership:
             else:
                 if self._logged:
                     log.info("the gateway at %s answers again", self._gateway)
-                self._logged = None
+                # Some providers give each connection another address, so that alone does not count.
+                has_moved, self._logged = self._logged and response.peer != self._peer, None
+                if has_moved or self._own.host != self._host:
+                    log.info("registering again: this machine's address has changed")
+                    return
+                self._peer = response.peer
+                self._learn(response)
 
-    async def _heartbeat(self, channel: GatewayChannels) -> None:
+    async def _heartbeat(self, channel: GatewayChannels) -> pb.HeartbeatResponse:
         refused = self._trust.refusals.waiting() if self._trust else []
         request = await self._heartbeat_request()
         request.refused.extend(
@@ -170,24 +193,43 @@ class Membership:
         )
         if self._trust:
             request.authorities_digest = bundle_digest(self._trust.credentials.bundle)
-        response = await self._call(channel, "Heartbeat", request)
+        response: pb.HeartbeatResponse = await self._call(channel, "Heartbeat", request)
         self._set_revoked(response.revoked_serials)
         if self._trust:
             self._trust.refusals.told(refused)
             if response.authorities:
                 self._trust.credentials.learn(response.authorities)
+        return response
+
+    def _learn(self, response: pb.RegisterNodeResponse | pb.HeartbeatResponse) -> None:
+        """Dial the gateways that the response names, and print the way if it is new. An older gateway names neither."""
+        if self._dialer:
+            self._dialer.learn(response.other_gateways)
+        if response.way not in {"", self._way}:
+            self._way, address = response.way, rpc.address(*self._place())
+            if self._way == TUNNEL:
+                words = f"cannot call it at {address}, so it serves through tunnels: connections that it opens itself"
+            else:
+                words = f"calls it at {address}"
+            print(f"  way to {self._store.name}: the gateway {words}", flush=True)
+
+    def _place(self) -> tuple[str, int]:
+        profile = self._profile
+        return rpc.places(profile.address)[0] if profile.address else (self._host, profile.port)
 
     def _set_revoked(self, serials: Iterable[str]) -> None:
         if self._trust:
             self._trust.revoked = frozenset(serials)
 
     async def _registration(self) -> pb.RegisterNodeRequest:
+        await self._own.look()
+        self._host = self._own.host
         usage = await self._store.usage()
-        identity = self._store.identity
+        identity, (host, port), http_port = self._store.identity, self._place(), self._profile.http_port
         return pb.RegisterNodeRequest(
             node_id=identity.node_id,
-            host=self._profile.host,
-            port=self._profile.port,
+            host=host,
+            port=port,
             storage_capacity=self._store.capacity_bytes,
             cpu_cores=self._profile.cpu_cores,
             instance_id=identity.instance_id,
@@ -197,7 +239,8 @@ class Membership:
             read_only=usage.read_only,
             read_only_reason=usage.read_only_reason,
             zone=self._profile.zone,
-            metrics_address=self._profile.metrics_address,
+            metrics_address=rpc.address(self._host, http_port) if http_port else "",
+            opens_tunnels=self._dialer is not None,
         )
 
     async def _heartbeat_request(self) -> pb.HeartbeatRequest:
@@ -213,8 +256,8 @@ class Membership:
             read_only_reason=usage.read_only_reason,
         )
 
-    async def _call(self, channel: GatewayChannels, method: str, request: object) -> Any:
-        return await channel.call(method, request, self._secret.current, CALL_S)
+    async def _call(self, channel: GatewayChannels, method: str, request: object, timeout_s: float = CALL_S) -> Any:
+        return await channel.call(method, request, self._secret.current, timeout_s)
 
     def _log_once(self, error: CloudError) -> None:
         """Log an error, unless the last one was of the same kind. The node retries until it succeeds."""

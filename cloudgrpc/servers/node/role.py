@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import contextlib
 import os
-import socket
 from typing import TYPE_CHECKING
 
 import grpc
@@ -22,6 +20,7 @@ from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import UsageWrong
 from cloudgrpc.network import rpc
 from cloudgrpc.servers.node import joining, storage
+from cloudgrpc.servers.node.dialing import Dialer
 from cloudgrpc.servers.node.direct_server import DirectServer
 from cloudgrpc.servers.node.membership import Membership, NodeProfile, Trust
 from cloudgrpc.servers.process import parent_gone, run_async, stop_event, until_stopped
@@ -130,9 +129,9 @@ async def serve(
             gateway = config.node.gateways or rpc.address(*_gateway_place(config, trust))
             http_address = rpc.address(host, http_port) if http_port else ""
             _announce(store, rpc.address(host, port), gateway, http_address, (await store.usage()).read_only_reason)
-            reachable_host = _reachable_host(host, gateway)
-            profile = NodeProfile(
-                reachable_host, port, cpus, zone, rpc.address(reachable_host, http_port) if http_port else ""
+            profile = NodeProfile(host, port, cpus, zone, http_port, config.node.address)
+            dialer = Dialer(
+                (node_id, store.identity.instance_id), (host, port), gateway, secret, trust.tls if trust else None
             )
 
             def joined(pool_bytes: int) -> None:
@@ -141,11 +140,12 @@ async def serve(
                     f"{node_id} joined the gateway at {gateway}; the pool has {format_size(pool_bytes)} now", flush=True
                 )
 
-            membership = Membership(store, profile, gateway, secret, joined, trust=trust)
+            membership = Membership(store, profile, gateway, secret, joined, trust=trust, dialer=dialer)
             try:
                 await until_stopped(
                     stop,
                     membership.keep(),
+                    dialer.run(),
                     health.run(),
                     *storage.background_work(store, config),
                     *([keep_renewed(credentials, by_gateway(credentials, gateway, secret))] if credentials else []),
@@ -243,22 +243,3 @@ def _gateway_place(config: Config, trust: Trust | None) -> tuple[str, int]:
         return config.gateway.host, config.gateway.port
     joined = read_joined(config.data_folder / FOLDER)
     return (joined.cluster_host, joined.cluster_port) if joined else config.cluster_place
-
-
-def _reachable_host(host: str, gateways: str) -> str:
-    """Return the host name or address at which the gateway can reach this node.
-
-    A node that listens on all addresses reports the address from which it connects to the gateway.
-    """
-    if host not in {"0.0.0.0", "::", "[::]"}:
-        return host
-    for gateway_host, gateway_port in rpc.places(gateways):
-        with contextlib.suppress(OSError):
-            # Connecting a datagram socket sends nothing. It only makes the system choose the local address.
-            family, kind, *_, address = socket.getaddrinfo(
-                gateway_host.strip("[]"), gateway_port, type=socket.SOCK_DGRAM
-            )[0]
-            with socket.socket(family, kind) as probe:
-                probe.connect(address)
-                return str(probe.getsockname()[0])
-    return socket.gethostname()

@@ -7,20 +7,24 @@ import contextlib
 import inspect
 import os
 import secrets
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, cast
 
 import grpc
 
 from cloudgrpc.actions.nodes.node_disk import NodeDisk
 from cloudgrpc.api.grpc.interceptors import ClusterSecret, ErrorsToStatuses
+from cloudgrpc.api.grpc.services.node import NodeService
 from cloudgrpc.api.grpc.services.node_disk import NodeReadyInterceptor, add_node_disk
 from cloudgrpc.chunks.base import Chunk, checksum_of
 from cloudgrpc.chunks.disk import DiskStore
 from cloudgrpc.chunks.remote import RemoteStore
 from cloudgrpc.network import rpc
+from cloudgrpc.network.tunnels import Tunnels
+from cloudgrpc.pb.cloud_storage_pb2_grpc import add_NodeServiceServicer_to_server
+from cloudgrpc.servers.node.dialing import Dialer
 from cloudgrpc.system.meters import Meters
 from cloudgrpc.trust.secrets import Secret
-from support.program import PATIENCE_S
+from support.program import HOST, PATIENCE_S
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Iterator
@@ -49,7 +53,9 @@ def tree(folder: Path) -> dict[str, bytes | None]:
 
 
 @contextlib.asynccontextmanager
-async def serving(store: DiskStore, *, joined: bool = True) -> AsyncIterator[int]:
+async def serving(
+    store: DiskStore, *, joined: bool = True, connection_s: float = rpc.CONNECTION_S
+) -> AsyncIterator[int]:
     """Serve this disk by a real gRPC server, and yield the port.
 
     `joined`: False for a node that is not registered yet.
@@ -58,7 +64,7 @@ async def serving(store: DiskStore, *, joined: bool = True) -> AsyncIterator[int
     if joined:
         readiness.open()
     server = grpc.aio.server(
-        interceptors=[ErrorsToStatuses(), ClusterSecret(KNOWN), readiness], options=rpc.SERVER_OPTIONS
+        interceptors=[ErrorsToStatuses(), ClusterSecret(KNOWN), readiness], options=rpc.cluster_options(connection_s)
     )
     add_node_disk(
         NodeDisk(store, lambda node_id, host, port: RemoteStore(node_id, host, port, KNOWN, PATIENCE_S)),
@@ -71,6 +77,25 @@ async def serving(store: DiskStore, *, joined: bool = True) -> AsyncIterator[int
         yield port
     finally:
         await server.stop(None)
+
+
+@contextlib.asynccontextmanager
+async def tunnel_to(port: int, node_id: str = "node1") -> AsyncIterator[int]:
+    """Let the node at this port dial a gateway's service, and yield the port at the other end of its tunnels."""
+    tunnels, folder, unused = Tunnels(), (node_id, "0" * 32), cast("Any", None)
+    server = grpc.aio.server(interceptors=[ErrorsToStatuses(), ClusterSecret(KNOWN)], options=rpc.SERVER_OPTIONS)
+    service = NodeService(unused, unused, unused, unused, tunnels=tunnels, gateways=unused)  # type: ignore[abstract]
+    add_NodeServiceServicer_to_server(service, server)
+    gateway = rpc.address(HOST, server.add_insecure_port(f"{HOST}:0"))
+    await server.start()
+    dialing = asyncio.create_task(Dialer(folder, (HOST, port), gateway, KNOWN, None).run())
+    try:
+        yield tunnels.place(folder)[1]
+    finally:
+        dialing.cancel()
+        await asyncio.gather(dialing, return_exceptions=True)
+        await server.stop(None)
+        await tunnels.close()
 
 
 class Driven:

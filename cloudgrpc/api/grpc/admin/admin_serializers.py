@@ -97,6 +97,7 @@ def node_info(node: NodeView) -> pb.NodeInfo:
         metrics_address=row.metrics_address,
         inventory_at=rfc3339(row.inventory_at),
         instance_id=row.instance_id,
+        way=node.way,
         unreachable=health.is_unreachable,
         read_bytes_s=node.speeds[0],
         write_bytes_s=node.speeds[1],

@@ -1,36 +1,53 @@
-"""Serve the gateway's half of NodeService: registration, heartbeats and renewal of certificates."""
+"""Serve the gateway's half of NodeService: registration, heartbeats, tunnels and renewal of certificates."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.actions.nodes.refusals import Refused
-from cloudgrpc.api.grpc.identities import CALLER
-from cloudgrpc.core.nodes.node_registration import MAX_BYTES, check_introduction, reason_line
-from cloudgrpc.errors import IdentityWrong
+from cloudgrpc.api.grpc.identities import CALLER, node_named
+from cloudgrpc.core.nodes.node_registration import MAX_BYTES, check_introduction, could_be_a_node, reason_line
+from cloudgrpc.core.nodes.peers import VISITOR
+from cloudgrpc.errors import IdentityWrong, NodeUnknown
+from cloudgrpc.network.tunnels import Origin
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import NodeServiceServicer
 
 if TYPE_CHECKING:
+    from collections.abc import AsyncIterator
+
     import grpc
 
     from cloudgrpc.actions.clock_watch import ClockWatch
     from cloudgrpc.actions.events.audit import Audit
+    from cloudgrpc.actions.nodes.gateway_list import GatewayList
     from cloudgrpc.actions.nodes.joining import Joining
     from cloudgrpc.actions.nodes.nodes import Nodes
+    from cloudgrpc.network.tunnels import Tunnels
 
     Context = grpc.aio.ServicerContext[Any, Any]
 
 
 class NodeService(NodeServiceServicer):
-    def __init__(self, nodes: Nodes, joining: Joining, audit: Audit, clock: ClockWatch) -> None:
+    def __init__(
+        self,
+        nodes: Nodes,
+        joining: Joining,
+        audit: Audit,
+        clock: ClockWatch,
+        *,
+        tunnels: Tunnels,
+        gateways: GatewayList,
+    ) -> None:
+        self._tunnels = tunnels
+        self._gateways = gateways
         self._clock = clock
         self._nodes = nodes
         self._audit = audit
         self._joining = joining
 
     async def RegisterNode(self, request: pb.RegisterNodeRequest, _context: Context) -> pb.RegisterNodeResponse:
-        pool = await self._nodes.register(
+        pool, way = await self._nodes.register(
             check_introduction(
                 node_id=request.node_id,
                 instance_id=request.instance_id,
@@ -46,6 +63,7 @@ class NodeService(NodeServiceServicer):
                 metrics_address=request.metrics_address,
             ),
             request.cluster_id,
+            opens_tunnels=request.opens_tunnels,
         )
         return pb.RegisterNodeResponse(
             success=True,
@@ -53,6 +71,9 @@ class NodeService(NodeServiceServicer):
             cluster_id=self._nodes.cluster_id,
             pool_capacity_bytes=pool,
             heartbeat_s=self._nodes.settings.heartbeat_s,
+            way=way,
+            peer=VISITOR.get().host,
+            other_gateways=self._gateways.others,
             revoked_serials=await self._joining.revoked(),
         )
 
@@ -70,12 +91,28 @@ class NodeService(NodeServiceServicer):
             request.node_id,
             [Refused(one.error_code, one.message, one.method, one.peer) for one in request.refused],
         )
+        node = (await self._nodes.view()).get(request.node_id)
         return pb.HeartbeatResponse(
             success=True,
             message="The heartbeat was recorded.",
             authorities=self._joining.news(request.node_id, request.authorities_digest),
             revoked_serials=await self._joining.revoked(),
+            way=self._nodes.way(node) if node else "",
+            peer=VISITOR.get().host,
+            other_gateways=self._gateways.others,
         )
+
+    async def Tunnel(self, requests: AsyncIterator[pb.TunnelRequest], context: Context) -> None:  # type: ignore[override]
+        node_id, hello = node_named(requests, context), await anext(requests, pb.TunnelRequest())
+        if not could_be_a_node(node_id, hello.instance_id):
+            raise NodeUnknown(node_id=node_id)
+
+        async def receive() -> bytes | None:
+            message = await anext(requests, None)
+            return None if message is None else message.data
+
+        origin = Origin((node_id, hello.instance_id), hello.dialed, hello.line_id)
+        await self._tunnels.serve(origin, receive, lambda data: context.write(pb.TunnelResponse(data=data)))
 
     async def RenewCertificate(
         self, request: pb.RenewCertificateRequest, _context: Context

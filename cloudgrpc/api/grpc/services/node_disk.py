@@ -11,8 +11,8 @@ import grpc
 from cloudgrpc.actions.monitoring.readiness import Ready
 from cloudgrpc.actions.nodes.node_disk import MAX_PUT, MAX_VERIFY
 from cloudgrpc.chunks.base import Chunk
-from cloudgrpc.chunks.remote import NODE_KEY
 from cloudgrpc.errors import NodeUnavailable
+from cloudgrpc.network.rpc import NODE_KEY
 from cloudgrpc.network.wire import pack_retrieve_response, split_data
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import NodeServiceServicer, add_NodeServiceServicer_to_server
@@ -53,6 +53,9 @@ class NodeDiskService(NodeServiceServicer):
         raise NotImplementedError  # the gateway's half
 
     async def RenewCertificate(self, request: pb.RenewCertificateRequest, context: Context) -> NoReturn:
+        raise NotImplementedError  # the gateway's half
+
+    def Tunnel(self, _requests: object, context: Context) -> NoReturn:
         raise NotImplementedError  # the gateway's half
 
     async def StoreChunk(self, request: Any, context: Context) -> pb.StoreChunkResponse:
@@ -146,10 +149,10 @@ class NodeReadyInterceptor(grpc.aio.ServerInterceptor):
     ) -> Handler:
         handler = await continuation(details)
         target_node = next((value for key, value in details.invocation_metadata or () if key == NODE_KEY), "")
+        if handler is not None and target_node not in {"", self._node_id}:
+            return _refusing(NodeUnavailable(node_id=target_node, reason=f"node {self._node_id} is at its address"))
         if handler is None or not str(details.method).startswith(f"/{SERVICE}/"):
             return handler
-        if target_node not in {"", self._node_id}:
-            return _refusing(NodeUnavailable(node_id=target_node, reason=f"node {self._node_id} is at its address"))
         if not await self._is_open():
             return _refusing(NodeUnavailable(node_id=self._node_id, reason="it has not joined its cluster yet"))
         return handler
@@ -199,4 +202,4 @@ def _refusing(error: NodeUnavailable) -> Handler:
     async def refuse(_request: object, _context: Context) -> NoReturn:
         raise error
 
-    return grpc.unary_unary_rpc_method_handler(refuse)  # every RPC of NodeService is unary
+    return grpc.unary_unary_rpc_method_handler(refuse)  # it also fits a stream

@@ -1275,6 +1275,7 @@ export interface NodeInfo {
   inventoryAt?: string;
   instanceId?: string;
   copiesStuck?: string;
+  way?: string;
   unreachable?: boolean;
   readBytesS?: number;
   writeBytesS?: number;

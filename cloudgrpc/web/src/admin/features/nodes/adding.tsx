@@ -19,7 +19,7 @@ export async function addNode(): Promise<unknown> {
   const all = nodes.value;
   const names = [...all, ...certificates, ...await removed()].map((each) => each.nodeId ?? "");
   const number = 1 + Math.max(0, ...names.map((name) => num(/^node(\d+)$/.exec(name)?.[1])));
-  const isHere = all.every((each) => LOOPBACK.test(each.host ?? ""));
+  const isHere = all.every((each) => each.way !== "tunnel" && LOOPBACK.test(each.host ?? ""));
   return question({
     title: t("Add a node"),
     lines: [
@@ -40,7 +40,13 @@ export async function addNode(): Promise<unknown> {
           step="any"
           defaultValue={String(+(num(all.at(-1)?.storageCapacity) / 2 ** 30).toFixed(2) || 100)}
         />
-        <Field label={t("Its address")} name="host" required pattern={HOST} defaultValue={isHere ? "127.0.0.1" : ""} />
+        <Field
+          label={t("Its address")}
+          name="host"
+          required
+          pattern={HOST}
+          defaultValue={isHere ? "127.0.0.1" : authorities ? "0.0.0.0" : ""}
+        />
         <Field
           label={t("Its port")}
           name="port"

@@ -67,6 +67,7 @@ export function NodeTable({ hasActions }: { hasActions?: boolean }): JSX.Element
       columns={[
         [t("Node"), (node) => <Link href={`/admin/nodes/${node.nodeId}`}>{node.nodeId}</Link>],
         [t("State"), (node) => <NodeState node={node} />],
+        [t("Way"), (node) => t(node.way === "tunnel" ? "tunnel" : "inbound")],
         [t("Full"), (node) => <Bar name={node.nodeId} part={node.storageUsed} all={node.storageCapacity} />, "fill"],
         [t("Used"), (node) => sizeOf(node.storageUsed, node.storageCapacity), "num"],
         [t("Round trip"), latency, "num"],
@@ -126,6 +127,14 @@ export function NodePage({ id }: { id: string }): JSX.Element {
           [t("Why"), why(node)],
           [t("Copies that cannot move"), node.copiesStuck],
           [t("Address"), `${node.host}:${node.port}`],
+          [
+            t("Way"),
+            t(
+              node.way === "tunnel"
+                ? "Tunnel: the node connects to the gateway"
+                : "Inbound: the gateway calls its address",
+            ),
+          ],
           [t("Zone"), node.zone],
           [t("Used"), sizeOf(node.storageUsed, node.storageCapacity)],
           [t("Chunks"), count(node.chunkCount)],

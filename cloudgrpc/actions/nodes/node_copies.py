@@ -1,0 +1,59 @@
+"""Copy a chunk from one node to another. If the target cannot call the source, the gateway passes the chunk on."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from typing import TYPE_CHECKING, Protocol
+
+from cloudgrpc.chunks.base import ChunkStore
+from cloudgrpc.core.nodes.node_registration import TUNNEL
+from cloudgrpc.errors import ChunkCorrupt, CloudError, NodeUnavailable
+from cloudgrpc.network import rpc
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from cloudgrpc.meta.nodes.nodes import NodeState
+
+RELAYS_AT_ONCE = 4  # each holds a chunk in the gateway's memory
+APART_S = 600.0  # for how long a target that could not call a source is not asked again
+
+
+class Copying(ChunkStore, Protocol):
+    """A chunk store on a node, which can fetch chunks from other nodes."""
+
+    async def copy_from(self, chunk_id: str, checksum: str, host: str, port: int, source_id: str = "") -> None: ...
+
+
+class NodeCopies:
+    def __init__(self, store: Callable[[NodeState], Copying], way: Callable[[NodeState], str]) -> None:
+        self._store = store
+        self._way = way
+        self._relays = asyncio.Semaphore(RELAYS_AT_ONCE)
+        self._apart_until: dict[tuple[str, str], float] = {}
+
+    async def copy(self, chunk_id: str, checksum: str, source: NodeState, target: NodeState) -> None:
+        """Raises: as `copy_from`. An error has `facts` only if this gateway could not call the target."""
+        pair = source.node_id, target.node_id
+        is_at_gateway = rpc.is_loopback(source.host) and self._way(target) == TUNNEL
+        if self._way(source) == TUNNEL or is_at_gateway or time.monotonic() < self._apart_until.get(pair, 0):
+            await self._relay(chunk_id, checksum, source, target)
+            return
+        try:
+            await self._store(target).copy_from(chunk_id, checksum, source.host, source.port, source.node_id)
+        except NodeUnavailable as error:
+            if error.facts:
+                raise
+            await self._relay(chunk_id, checksum, source, target)
+            self._apart_until[pair] = time.monotonic() + APART_S
+
+    async def _relay(self, chunk_id: str, checksum: str, source: NodeState, target: NodeState) -> None:
+        async with self._relays:
+            try:
+                chunk = await self._store(source).get(chunk_id)
+                if chunk.checksum != checksum:
+                    raise ChunkCorrupt(chunk_id=chunk_id)
+            except CloudError as error:
+                raise type(error).told(str(error)) from error
+            await self._store(target).put(chunk)

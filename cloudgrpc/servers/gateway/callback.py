@@ -1,0 +1,31 @@
+"""Find out whether a certain node answers at an address."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+import grpc
+from grpc_health.v1.health_pb2 import HealthCheckRequest
+from grpc_health.v1.health_pb2_grpc import HealthStub
+
+from cloudgrpc.network import rpc
+from cloudgrpc.network.cluster_channel import ClusterChannel
+from cloudgrpc.trust.identity import node_identity
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+
+async def answers(
+    node_id: str, place: tuple[str, int], timeout_s: float, current_tls: Callable[[], rpc.Tls] | None
+) -> bool:
+    """Call the node over a new connection. It asks for the health, which a node reports before it has joined."""
+    expected = node_identity(node_id).host
+    channel: ClusterChannel[Any] = ClusterChannel(*place, HealthStub, current_tls=current_tls, expected=expected)
+    try:
+        await channel.calls.Check(HealthCheckRequest(), timeout=timeout_s, metadata=((rpc.NODE_KEY, node_id),))
+    except grpc.aio.AioRpcError:
+        return False
+    finally:
+        await channel.close()
+    return True

@@ -1,0 +1,172 @@
+"""Keep an unused tunnel open to every gateway, through which a gateway can call this node. See `network/tunnels.py`."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import logging
+import secrets
+import socket
+import time
+from typing import TYPE_CHECKING, Any
+
+import grpc
+
+from cloudgrpc.errors import CloudError, GatewayUnreachable, NotOffered
+from cloudgrpc.network import rpc, tunnels
+from cloudgrpc.network.cluster_channel import ClusterChannel
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+from cloudgrpc.pb.cloud_storage_pb2_grpc import NodeServiceStub
+from cloudgrpc.servers.node.own_address import LOOPBACK_OF
+from cloudgrpc.trust.identity import THE_GATEWAY
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable
+
+    from cloudgrpc.core.encryption.rotation import AnySecret
+
+    Call = grpc.aio.StreamStreamCall[pb.TunnelRequest, pb.TunnelResponse]
+
+log = logging.getLogger(__name__)
+
+FIRST_WAIT_S, LONGEST_WAIT_S = 0.2, 2.0
+OLDER_WAIT_S = 60.0  # for a gateway that offers no tunnels; a registration ends the wait
+FORGET_S = 600.0  # of a gateway that no heartbeat has reported
+# Pings find a dead line within half a minute, and keep the router from forgetting the connection. Gateways allow one in
+# 10 s.
+OPTIONS = [*rpc.CHANNEL_OPTIONS, *rpc.client_keepalive(12)]
+ENDED = (grpc.aio.AioRpcError, asyncio.InvalidStateError)  # raised by writing to a call that has ended
+
+
+class Dialer:
+    """`folder`: the node's ID and instance ID. `own`: the host and port on which it listens.
+
+    `gateways`: those of the settings, with commas between. `current_tls`: None for plaintext.
+    """
+
+    def __init__(
+        self,
+        folder: tuple[str, str],
+        own: tuple[str, int],
+        gateways: str,
+        secret: AnySecret,
+        current_tls: Callable[[], rpc.Tls] | None,
+    ) -> None:
+        self._node_id, self._instance_id = folder
+        self._own = LOOPBACK_OF.get(own[0], own[0]), own[1]
+        self._named = rpc.addresses(gateways)
+        self._secret = secret
+        self._current_tls = current_tls
+        self._reported_at: dict[str, float] = {}
+        self._lines: dict[str, asyncio.Task[None]] = {}
+        self._retry = asyncio.Event()
+
+    async def run(self) -> None:
+        """Dial until cancelled."""
+        try:
+            self.learn([])
+            await asyncio.get_running_loop().create_future()
+        finally:
+            for line in self._lines.values():
+                line.cancel()
+            await asyncio.gather(*self._lines.values(), return_exceptions=True)
+
+    def learn(self, reported: Iterable[str]) -> None:
+        """Also dial these gateways, of which another gateway has told."""
+        moment, is_here = time.monotonic(), all(map(rpc.are_loopback, self._named))
+        self._reported_at |= {one: moment for one in reported if is_here or not rpc.are_loopback(one)}
+        self._reported_at = {one: at for one, at in self._reported_at.items() if moment - at < FORGET_S}
+        wanted = {*self._named, *self._reported_at}
+        for address in self._lines.keys() - wanted:
+            self._lines.pop(address).cancel()
+        for address in wanted - self._lines.keys():
+            self._lines[address] = asyncio.create_task(self._keep(address))
+
+    def dial_again(self, *, has_moved: bool) -> None:
+        """Try again where a gateway has refused. `has_moved`: all tunnels are dead, because the address changed."""
+        self._retry.set()
+        while has_moved and self._lines:
+            self._lines.popitem()[1].cancel()
+        self.learn([])
+
+    async def _keep(self, address: str) -> None:
+        wait_s = FIRST_WAIT_S
+        while True:
+            began = time.monotonic()
+            try:
+                await self._use_line(address)
+            except Exception:
+                log.exception("opening a tunnel to %s failed and will be retried", address)
+            wait_s = FIRST_WAIT_S if time.monotonic() - began > LONGEST_WAIT_S else min(2 * wait_s, LONGEST_WAIT_S)
+            await asyncio.sleep(wait_s)
+
+    async def _use_line(self, address: str) -> None:
+        """Open one tunnel after the other until the gateway cannot be reached, and then end all of them."""
+        hello = pb.TunnelRequest(instance_id=self._instance_id, dialed=address, line_id=secrets.token_hex(8))
+        used: set[asyncio.Task[None]] = set()
+        try:
+            while True:
+                try:
+                    async with contextlib.AsyncExitStack() as closing:
+                        if opened := await self._open(address, hello, closing):
+                            used.add(task := asyncio.create_task(self._carry(*opened, closing.pop_all())))
+                            task.add_done_callback(used.discard)
+                            continue
+                except GatewayUnreachable:
+                    return
+                except CloudError as error:
+                    log.debug("the gateway at %s takes no tunnel: %s", address, error)
+                    await self._wait_refused(error)
+                await asyncio.sleep(FIRST_WAIT_S)
+        finally:
+            for task in used:
+                task.cancel()
+            await asyncio.gather(*used, return_exceptions=True)
+
+    async def _wait_refused(self, error: CloudError) -> None:
+        self._retry.clear()
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(OLDER_WAIT_S if isinstance(error, NotOffered) else LONGEST_WAIT_S):
+                await self._retry.wait()
+
+    async def _open(
+        self, address: str, hello: pb.TunnelRequest, closing: contextlib.AsyncExitStack
+    ) -> tuple[Call, bytes] | None:
+        """Open a tunnel. Return it with its first bytes when the gateway uses it, or None if it ends unused.
+
+        Each has a connection of its own, so that the pings of the unused one do not wait behind chunks.
+        Raises: CloudError.
+        """
+        ((host, port),) = rpc.places(address)
+        channel: ClusterChannel[Any] = ClusterChannel(
+            host, port, NodeServiceStub, current_tls=self._current_tls, expected=THE_GATEWAY.host, options=OPTIONS
+        )
+        closing.push_async_callback(channel.close)
+        call = channel.calls.Tunnel(metadata=((rpc.SECRET_KEY, self._secret.current), (rpc.NODE_KEY, self._node_id)))
+        try:
+            with contextlib.suppress(*ENDED):  # reading reports the reason
+                await call.write(hello)
+            first = await _receive(call)
+        except grpc.aio.AioRpcError as failure:
+            raise rpc.error_of(failure, address) from failure
+        finally:
+            if (task := asyncio.current_task()) and task.cancelling():
+                raise asyncio.CancelledError  # gRPC swallows it while a call is still connecting
+        return (call, first) if first else None
+
+    async def _carry(self, call: Call, first: bytes, closing: contextlib.AsyncExitStack) -> None:
+        loop, (host, port) = asyncio.get_running_loop(), self._own
+        async with closing:
+            try:
+                family, *_, target = (await loop.getaddrinfo(host.strip("[]"), port, type=socket.SOCK_STREAM))[0]
+                local = closing.enter_context(tunnels.local_socket(family))
+                await loop.sock_connect(local, target)
+                await loop.sock_sendall(local, first)
+                await tunnels.carry(local, lambda: _receive(call), lambda data: call.write(pb.TunnelRequest(data=data)))
+            except (OSError, *ENDED) as error:
+                log.debug("a tunnel broke: %r", error)
+
+
+async def _receive(call: Call) -> bytes | None:
+    message = await call.read()
+    return message.data if isinstance(message, pb.TunnelResponse) else None

@@ -1,0 +1,212 @@
+"""Test nodes that the gateway cannot call. Each announces a port that refuses, or a proxy that stands for a router."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import os
+import shutil
+import time
+from contextlib import closing
+from typing import TYPE_CHECKING, Any
+
+import grpc
+import pytest
+
+from cloudgrpc.chunks.remote import RemoteStore
+from cloudgrpc.errors import CertificateRevoked, ClusterSecretWrong, IdentityWrong, NodeUnknown
+from cloudgrpc.network import rpc
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+from cloudgrpc.pb.cloud_storage_pb2_grpc import NodeServiceStub
+from cloudgrpc.servers.node.dialing import Dialer
+from cloudgrpc.trust.identity import THE_GATEWAY, node_identity
+from support.acknowledged_files import Truth, dice, wait_until_spread
+from support.clients import direct_client
+from support.clients.admin_cli import admin, admin_json, admin_key
+from support.clients.grpc_user import CALL_S
+from support.cluster import PATIENT, Cluster
+from support.program import HOST, PATIENCE_S, free_port
+from support.servers.chunk_stores import KNOWN, open_disk, random_chunk, serving, tunnel_to
+from support.servers.tcp_proxy import Line
+from support.tls_cluster import TlsCluster, tls_channel
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+    from pathlib import Path
+
+    from support.servers.postgres import Postgres
+
+pytestmark = pytest.mark.slow
+
+THROUGH_TUNNELS = "so it serves through tunnels"
+
+
+def nowhere() -> str:
+    return f"{HOST}:{free_port()}"
+
+
+def ways(cluster: Cluster) -> dict[str, str]:
+    listed = cluster.admin.ListAllNodes(pb.ListNodesRequest(admin_key=admin_key(cluster)), timeout=CALL_S)
+    return {node.node_id: node.way for node in listed.nodes}
+
+
+def wait_said(cluster: Cluster, node_id: str, words: str) -> None:
+    cluster.wait(lambda: words in cluster.node(node_id).said, what=f"{node_id} saying {words!r}")
+
+
+@pytest.fixture(scope="module")
+def homes(tmp_path_factory: pytest.TempPathFactory) -> Iterator[TlsCluster]:
+    """A cluster with certificates. The gateway can call node1, but neither home1 nor home2."""
+    with closing(TlsCluster(tmp_path_factory.mktemp("homes"), nodes=1, **PATIENT)) as cluster:
+        cluster.start()
+        for node_id in ("home1", "home2"):
+            cluster.start_node(node_id, node_address=nowhere())
+        yield cluster
+
+
+def operate(homes: TlsCluster, *words: str) -> str:
+    return admin(homes, "--ca", homes.ca, *words)
+
+
+@pytest.mark.sample
+def test_node_and_operator_are_told_the_way(homes: TlsCluster) -> None:
+    wait_said(homes, "home1", THROUGH_TUNNELS)
+    wait_said(homes, "node1", f"the gateway calls it at {HOST}:{homes.node_port('node1')}")
+    listed = json.loads(operate(homes, "--nodes", "--json"))
+    assert {node["node_id"]: node["way"] for node in listed} == {
+        "home1": "tunnel",
+        "home2": "tunnel",
+        "node1": "inbound",
+    }
+    assert [line.split()[2] for line in operate(homes, "--nodes").splitlines()] == [
+        "Way",
+        "tunnel",
+        "tunnel",
+        "inbound",
+    ]
+
+
+@pytest.mark.sample
+def test_drain_repair_scrub_and_check_work_through_tunnels(homes: TlsCluster) -> None:
+    truth = Truth(homes.enroll("anna@example.org"))
+    truth.fill(dice(), 8, 20_000)
+    truth.upload("large.bin", os.urandom(9 << 20))
+    for node_id in ("node1", "home1"):  # so that copies go from tunnel to tunnel, and from tunnel to address
+        operate(homes, "node", "drain", node_id, "--wait", "--yes")
+        operate(homes, "node", "undrain", node_id, "--yes")
+    wait_until_spread(homes)
+    damaged = homes.chunk_files("home2")[chunk_id := homes.chunks_of(truth.files["large.bin"][0])[0]]
+    damaged.write_bytes(damaged.read_bytes()[:-1] + b"\0\0")
+    homes.admin.StartScrub(pb.StartScrubRequest(admin_key=admin_key(homes), node_id="home2"), timeout=CALL_S)
+    homes.wait(lambda: homes.rows("SELECT 1 FROM node WHERE scrub_bad > 0"), what=f"the scrub finding {chunk_id}")
+    wait_until_spread(homes)
+    truth.check()
+    operate(homes, "check")
+
+
+def test_clients_are_not_sent_to_nodes_behind_tunnels(homes: TlsCluster) -> None:
+    listed = direct_client.call(homes.enroll("ben@example.org"), "ListDirectNodes")
+    assert [node.node_id for node in listed.nodes] == ["node1"]
+
+
+def refusal_of_tunnel(homes: TlsCluster, certificate_of: str, node_id: str, secret: str = "") -> type[Exception]:
+    secret = secret or (homes.data / "secrets" / "cluster.key").read_text().split()[0]
+    with closing(tls_channel(homes.cluster_port, homes.tls_of(node_identity(certificate_of)), THE_GATEWAY)) as channel:
+        metadata = ((rpc.SECRET_KEY, secret), (rpc.NODE_KEY, node_id))
+        with pytest.raises(grpc.RpcError) as failed:
+            next(NodeServiceStub(channel).Tunnel(iter([pb.TunnelRequest()]), metadata=metadata, timeout=CALL_S))
+    return type(rpc.error_of(failed.value, "gateway"))  # type: ignore[arg-type]
+
+
+def test_a_tunnel_needs_the_nodes_own_certificate_and_the_secret(homes: TlsCluster) -> None:
+    assert refusal_of_tunnel(homes, "home2", "home1") is IdentityWrong
+    assert refusal_of_tunnel(homes, "home2", "") is IdentityWrong
+    assert refusal_of_tunnel(homes, "home2", "home2", "another secret") is ClusterSecretWrong
+    assert refusal_of_tunnel(homes, "home2", "home2") is NodeUnknown  # accepted, but it names no folder
+
+
+def test_files_can_be_read_as_soon_as_the_gateway_has_restarted(homes: TlsCluster) -> None:
+    truth = Truth(homes.enroll("carla@example.org"))
+    truth.fill(dice(), 12, 1000)
+    homes.stop_gateway()
+    homes.start_gateway()
+    grpc.channel_ready_future(homes.channel).result(PATIENCE_S)
+    assert ways(homes)["home1"] == "tunnel"
+    truth.check()
+
+
+def test_a_revoked_node_opens_no_tunnel(homes: TlsCluster) -> None:
+    homes.start_node("home3", node_address=nowhere())
+    homes.admin.RevokeNode(pb.RevokeNodeRequest(admin_key=admin_key(homes), node_id="home3"), timeout=CALL_S)
+    assert refusal_of_tunnel(homes, "home3", "home3") is CertificateRevoked
+
+
+def test_the_way_follows_a_port_forward_that_ends_and_returns(make_cluster: Callable[..., Cluster]) -> None:
+    cluster = make_cluster(nodes=0, **PATIENT)
+    public_port = free_port()
+    cluster.start_node("home", ready=False, node_address=f"{HOST}:{public_port}")
+    wait_said(cluster, "home", THROUGH_TUNNELS)
+    truth = Truth(cluster.enroll("anna@example.org"))
+    with Line(cluster.node_port("home"), public_port) as router:
+        for number, way in enumerate(["inbound", "tunnel", "inbound"]):
+            router.is_down = way == "tunnel"
+            router.cut()
+            cluster.wait(lambda way=way: ways(cluster) == {"home": way}, what=f"the way {way}")
+            cluster.wait(lambda: cluster.online() == ["home"])
+            before = router.up.count
+            truth.upload(f"{number}.bin", os.urandom(100_000))
+            assert (router.up.count - before > 100_000) == (way == "inbound")
+        truth.check()
+    wait_said(cluster, "home", f"the gateway calls it at {HOST}:{public_port}")
+
+
+def test_another_node_at_the_announced_address_is_not_taken_for_it(make_cluster: Callable[..., Cluster]) -> None:
+    cluster = make_cluster(nodes=1, **PATIENT)
+    cluster.start_node("home", node_address=f"{HOST}:{cluster.node_port('node1')}")
+    assert ways(cluster) == {"home": "tunnel", "node1": "inbound"}
+    cluster.enroll("anna@example.org").upload("a.bin", b"on both")
+    assert cluster.chunk_files("home").keys() == cluster.chunk_files("node1").keys() != set()
+
+
+def test_a_gateway_that_the_node_does_not_name_gets_tunnels_too(postgres: Postgres, tmp_path: Path) -> None:
+    database = postgres.fresh_database()
+    first, second = (Cluster(tmp_path / name, 0, 1, database, **PATIENT) for name in ("first", "second"))
+    with closing(first), closing(second):
+        first.start().start_node("home", node_address=nowhere())
+        file_id = first.enroll("anna@example.org").upload("a.bin", b"kept at home").file_id
+        shutil.copytree(first.data / "secrets", second.data / "secrets")
+        second.start()
+        second.wait(lambda: admin_json(second, "--nodes")[0]["latency_ms"], what="an answer to the second gateway")
+        assert second.login("anna@example.org").download(file_id) == b"kept at home"
+    postgres.drop(database)
+
+
+def test_dialing_ends_when_it_is_cancelled_while_an_older_gateway_refuses() -> None:
+    async def run() -> None:
+        older = grpc.aio.server()
+        address = f"{HOST}:{older.add_insecure_port(f'{HOST}:0')}"
+        await older.start()
+        for steps in range(300):
+            dialing = asyncio.create_task(Dialer(("node1", "0" * 32), (HOST, 1), address, KNOWN, None).run())
+            for _ in range(steps % 30):
+                await asyncio.sleep(0)
+                time.sleep(0.0002)  # lets gRPC's threads deliver the refusal between any two steps
+            dialing.cancel()
+            assert (await asyncio.wait([dialing], timeout=PATIENCE_S))[0], f"after {steps} steps"
+        await older.stop(None)
+
+    asyncio.run(run())
+
+
+def test_no_call_is_lost_when_the_node_ends_connections_for_their_age(tmp_path: Path) -> None:
+    async def run(disk: Any) -> None:
+        async with serving(disk, connection_s=1) as port, tunnel_to(port) as near:
+            store, chunk = RemoteStore("node1", HOST, near, KNOWN, PATIENCE_S), random_chunk(1 << 20)
+            await store.put(chunk)
+            ends_at = time.monotonic() + 2.5
+            while time.monotonic() < ends_at:
+                assert await asyncio.gather(store.get(chunk.chunk_id), store.get(chunk.chunk_id)) == [chunk, chunk]
+            await store.close()
+
+    with closing(open_disk(tmp_path)) as disk:
+        asyncio.run(run(disk))
