@@ -107,12 +107,8 @@ def _names(requirements: Iterable[str]) -> list[str]:
 def _package_licence(package: metadata.Distribution) -> Licence:
     # By the whole path, because the folder `licenses` also has the texts of bundled libraries under their names.
     texts = [file for file in package.files or [] if IS_TEXT.search(str(file)) and ".dist-info" in file.parts[0]]
-    return Licence(
-        package.name,
-        package.version,
-        _short_name(package.metadata),
-        "\n\n".join(_text(Path(str(package.locate_file(file)))) for file in texts),
-    )
+    paths = [Path(str(package.locate_file(file))) for file in texts] or TEXTS.glob(f"{package.name}.txt")
+    return Licence(package.name, package.version, _short_name(package.metadata), "\n\n".join(map(_text, paths)))
 
 
 def _short_name(fields: metadata.PackageMetadata) -> str:
