@@ -300,6 +300,12 @@ class PaymentUnknown(Missing):
     hint = "List payments with: cloudgrpc pay history (yours) or cloudgrpc admin --payments (all)"
 
 
+class VoucherUnknown(Missing):
+    code = "voucher_unknown"
+    words = "There is no such voucher."
+    hint = "Check the code: it has 16 letters and digits."
+
+
 class ChunkMissing(Missing):
     code = "chunk_missing"
     words = "Chunk {chunk_id} is not stored here."
@@ -409,8 +415,10 @@ class QuotaExceeded(Limit):
     )
 
     def __init__(self, **facts: object) -> None:
-        """Only the drive's owner gets the facts `trash`, `versions` and `uploads`, and only if they hold something."""
+        """Only the drive's owner gets the facts `ended`, `trash`, `versions` and `uploads`, and only if they apply."""
         super().__init__(**facts)
+        if "ended" in facts:
+            self.args = (f"{self} Your paid storage ran out on {facts['ended']}. Renew it to add files again.",)
         if "trash" in facts:
             self.args = (f"{self} The trash holds {facts['trash']}, and older versions hold {facts['versions']}.",)
         if "uploads" in facts:
@@ -771,6 +779,12 @@ class BackupUnreadable(NotNow):
     code = "backup_unreadable"
     words = "The backup cannot be used: {reason}. Nothing was changed."
     hint = "Copy the file again, or use another backup."
+
+
+class VoucherUsed(NotNow):
+    code = "voucher_used"
+    words = "This voucher was already redeemed."
+    hint = "Ask the person from whom you got it."
 
 
 class SetupFailed(NotNow):

@@ -46,7 +46,7 @@ REFUSED = frozenset(
         *(f"UploadService/{name}" for name in ("BeginUpload", "PutChunks", "FinishUpload", "CancelUpload")),
         *(f"UploadService/{name}" for name in ("CopyContent", "CheckBackup", "RecordBackup")),
         *(f"DirectService/{name}" for name in ("GetUploadTickets", "RecordReceipts")),
-        *(f"PaymentService/{name}" for name in ("InitiatePayment", "CancelPayment")),
+        *(f"PaymentService/{name}" for name in ("InitiatePayment", "CancelPayment", "RedeemVoucher")),
     }
 )
 # The RPCs that only read, sign in and out, or end a key or link. Below are the services of operators and nodes.

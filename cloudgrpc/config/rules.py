@@ -83,15 +83,28 @@ def tier_faults(tiers: tuple[Tier, ...]) -> list[str]:
 
 def site_faults(site: Site) -> list[str]:
     """Return what is wrong with these settings, each as "key: reason"."""
-    are_domains = all(re.fullmatch(r"(?ai)([a-z0-9-]{1,63}\.){1,9}[a-z0-9-]{2,63}", one) for one in site.domains)
+    are_domains = all(
+        re.fullmatch(r"(?ai)([a-z0-9-]{1,63}\.){1,9}[a-z0-9-]{2,63}", one)
+        for one in (*site.domains, *site.blocked_domains)
+    )
     is_url = not site.terms_url or re.fullmatch(r"https?://[^\s/?#]\S{0,2000}", site.terms_url)
     rules = [
-        (are_domains and len(site.domains) <= 1000, "domains: must be at most 1,000 names such as example.org"),
+        (
+            are_domains and max(len(site.domains), len(site.blocked_domains)) <= 1000,
+            "domains: must be at most 1,000 names such as example.org",
+        ),
         (site.join != "domain" or site.domains, "domains: needs an entry if people join by domain"),
         (len(site.name) <= 40 and is_one_line(site.name), "name: must be at most 40 printable characters"),
         (
             len(site.text) <= 1000 and is_one_line(site.text.replace("\n", "")),
             "text: must be at most 1,000 printable characters",
+        ),
+        *(
+            (
+                len(getattr(site, key)) <= 200 and is_one_line(getattr(site, key)),
+                f"{key}: must be one line of at most 200 characters",
+            )
+            for key in ("seller_name", "seller_address", "seller_tax_id")
         ),
         (is_url and site.terms_url.isprintable(), "terms_url: must be an address such as https://example.org/terms"),
     ]

@@ -180,6 +180,7 @@ class Tier(Struct, frozen=True, forbid_unknown_fields=True):
     storage_mb: Annotated[int, Meta(ge=1, le=1_000_000_000)]
     price_xaf: Annotated[int, Meta(ge=1, le=100_000_000)]
     description: Annotated[str, Meta(max_length=200)] = ""
+    days: Annotated[int, Meta(ge=0, le=3660)] = 0  # how long it lasts; 0 for ever
 
 
 class Payments(Struct, frozen=True, forbid_unknown_fields=True):
@@ -194,6 +195,8 @@ class Payments(Struct, frozen=True, forbid_unknown_fields=True):
     mtn_prefixes: Prefixes = ("67", "650-654", "680-683")
     orange_prefixes: Prefixes = ("69", "655-659", "686-689", "640-649")
     look_s: Pause = 5
+    remove_excess_days: Annotated[float, Meta(ge=0, le=36500)] = 0
+    expire_idle_days: Annotated[float, Meta(ge=0, le=36500)] = 0
 
 
 class Campay(Struct, frozen=True, forbid_unknown_fields=True):
@@ -289,6 +292,10 @@ class Site(Struct, frozen=True, forbid_unknown_fields=True):
     name: str = ""
     text: str = ""
     terms_url: str = ""
+    blocked_domains: Texts = ()
+    seller_name: str = ""
+    seller_address: str = ""
+    seller_tax_id: str = ""
 
 
 class Admin(Struct, frozen=True, forbid_unknown_fields=True):

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from peewee import BigIntegerField, BooleanField, CompositeKey, ForeignKeyField, IntegerField, TextField
 
-from cloudgrpc.meta.models import Table
+from cloudgrpc.meta.models import Account, Table
 
 
 class Payment(Table):
@@ -21,8 +21,10 @@ class Payment(Table):
     tier_name = TextField()
     storage_bytes = BigIntegerField()
     price_xaf = BigIntegerField()
+    days = IntegerField(default=0)  # how long the storage lasts; 0 for ever
+    quantity = IntegerField(default=1)  # storage and price are those of so many of the tier
     amount_xaf = BigIntegerField()  # the amount that is charged; in demo mode it can be less than the price
-    mode = TextField()  # "sandbox", "demo" or "production", see config.Campay.mode
+    mode = TextField()  # "sandbox", "demo" or "production", see config.Campay.mode; or "voucher"
     provider = TextField()
     phone = TextField()  # masked; only Campay gets the whole number
     request_id = TextField(null=True)  # chosen by the client to make retries safe; unique for each account
@@ -37,6 +39,11 @@ class Payment(Table):
     look_at = BigIntegerField(null=True)  # when the gateway asks Campay next; null for never
     created_at = BigIntegerField()
     completed_at = BigIntegerField(null=True)
+    # The receipt. Its period is the one at that time, which a later purchase or refund may have changed.
+    from_at = BigIntegerField(null=True)
+    until_at = BigIntegerField(null=True)
+    receipt_number = BigIntegerField(null=True)  # counts the payments of real money from 1, without gaps
+    seller = TextField(default="")  # name, address and tax number, each on a line
     refunded_at = BigIntegerField(null=True)
     refund_reason = TextField(default="")
 
@@ -70,7 +77,66 @@ class StorageGrant(Table):
     account_id = TextField()
     storage_bytes = BigIntegerField()
     granted_at = BigIntegerField()
+    is_timed = BooleanField(default=False)  # it counts through the account's Plan
     taken_back_at = BigIntegerField(null=True)  # set when a refund lowers the quota again
 
     class Meta:
         table_name = "storage_grant"
+
+
+class Plan(Table):
+    """What an account's purchases with a duration give it now. `payments.plans.settle` derives it from them."""
+
+    account = ForeignKeyField(Account, primary_key=True, on_delete="CASCADE")
+    storage_bytes = BigIntegerField(default=0)  # its part of the account's quota
+    until_at = BigIntegerField(default=0)  # when that storage ends or ended
+    ended_at = BigIntegerField(null=True)  # when storage ran out that no purchase has replaced since
+    settled_at = BigIntegerField(default=0)  # the confirmed time for which this row was derived
+    check_at = BigIntegerField(null=True)  # when to derive it again
+    reminders = IntegerField(default=0)  # how many of them were due for that end
+    provider = TextField(default="")
+    sealed_phone = TextField(default="")  # the number that paid last, to offer it for the renewal
+
+    class Meta:
+        table_name = "plan"
+
+
+class Voucher(Table):
+    """A code that is worth a tier, as the tier was when the code was made."""
+
+    digest = TextField(primary_key=True)
+    tier_id = TextField()
+    tier_name = TextField()
+    storage_bytes = BigIntegerField()
+    days = IntegerField()
+    price_xaf = BigIntegerField()
+    amount_xaf = BigIntegerField()  # what it is sold for; 0 for a gift
+    note = TextField()
+    created_at = BigIntegerField()
+    payment_id = TextField(default="")  # set when it is redeemed
+
+    class Meta:
+        table_name = "voucher"
+
+
+class Mailbox(Table):
+    """A mailbox whose free storage an account has."""
+
+    digest = TextField(primary_key=True)  # by core.accounts.mailboxes
+    account = ForeignKeyField(Account, on_delete="CASCADE")
+
+    class Meta:
+        table_name = "mailbox"
+
+
+class Countdown(Table):
+    """The warnings before an account or its excess is deleted."""
+
+    account = ForeignKeyField(Account, on_delete="CASCADE")
+    kind = TextField()  # of its mails
+    warnings = IntegerField(default=0)
+    stepped_at = BigIntegerField()  # when it began, or the last warning left
+
+    class Meta:
+        table_name = "countdown"
+        primary_key = CompositeKey("account", "kind")

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from playhouse.migrations import Runner
 
 from cloudgrpc.errors import CopyUnfinished, SchemaNewer
-from cloudgrpc.meta.accounts import quota
+from cloudgrpc.meta.accounts import mailboxes, quota
 from cloudgrpc.meta.db import is_postgres, lift_timeouts, now
 from cloudgrpc.meta.files import share_names
 from cloudgrpc.meta.models import DATABASE, Cluster, new_id
@@ -54,6 +54,7 @@ def fill_derived() -> None:
     """
     share_names.name_older_shares()
     quota.recount_items()
+    mailboxes.record_existing()
     media.add_missing()
 
 

@@ -43,7 +43,7 @@ from cloudgrpc.meta.models import (
     Version,
 )
 from cloudgrpc.meta.operator_models import AlertLog, NodeBackup
-from cloudgrpc.meta.payment_models import JoinedRequest, Payment, StorageGrant
+from cloudgrpc.meta.payment_models import Countdown, JoinedRequest, Mailbox, Payment, Plan, StorageGrant, Voucher
 from cloudgrpc.meta.save_models import ScratchFile, VacatedName
 from cloudgrpc.meta.site_models import Invitation, SiteSetting
 from cloudgrpc.meta.webdav_models import DavLock, DavProperties
@@ -99,5 +99,9 @@ TABLES: list[type[Table]] = [
     Payment,
     JoinedRequest,
     StorageGrant,
+    Plan,
+    Voucher,
+    Mailbox,
+    Countdown,
     Event,
 ]

@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 735a6d88d1398b8f5f2e40dbe0155f71f8098d7f918473e7025acd578066aae4
+# sha256 of the proto: 2ac0b4afb084eba0972f5e16ed1cfcfeac03c1b3d439fa994b989766dc660207

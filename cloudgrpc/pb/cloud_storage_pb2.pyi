@@ -4993,6 +4993,8 @@ class GetStorageTiersResponse(_message.Message):
     MODE_FIELD_NUMBER: _builtins.int
     MTN_PREFIXES_FIELD_NUMBER: _builtins.int
     ORANGE_PREFIXES_FIELD_NUMBER: _builtins.int
+    SOURCES_FIELD_NUMBER: _builtins.int
+    PLAN_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     quota_bytes: _builtins.int
     """the caller's"""
@@ -5007,6 +5009,14 @@ class GetStorageTiersResponse(_message.Message):
 
     @_builtins.property
     def orange_prefixes(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    @_builtins.property
+    def sources(self) -> _containers.RepeatedCompositeFieldContainer[Global___StorageSource]:
+        """what the caller's quota consists of, and the periods that follow"""
+
+    @_builtins.property
+    def plan(self) -> Global___StoragePlan:
+        """only if the caller has bought a tier with a duration"""
+
     def __init__(
         self,
         *,
@@ -5017,10 +5027,12 @@ class GetStorageTiersResponse(_message.Message):
         mode: _builtins.str = ...,
         mtn_prefixes: _abc.Iterable[_builtins.str] | None = ...,
         orange_prefixes: _abc.Iterable[_builtins.str] | None = ...,
+        sources: _abc.Iterable[Global___StorageSource] | None = ...,
+        plan: Global___StoragePlan | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["plan", b"plan"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["mode", b"mode", "mtn_prefixes", b"mtn_prefixes", "orange_prefixes", b"orange_prefixes", "quota_bytes", b"quota_bytes", "success", b"success", "tiers", b"tiers", "used_bytes", b"used_bytes"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["mode", b"mode", "mtn_prefixes", b"mtn_prefixes", "orange_prefixes", b"orange_prefixes", "plan", b"plan", "quota_bytes", b"quota_bytes", "sources", b"sources", "success", b"success", "tiers", b"tiers", "used_bytes", b"used_bytes"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -5040,6 +5052,8 @@ class StorageTier(_message.Message):
     BOUGHT_FIELD_NUMBER: _builtins.int
     OPEN_PAYMENT_ID_FIELD_NUMBER: _builtins.int
     TITLE_FIELD_NUMBER: _builtins.int
+    DAYS_FIELD_NUMBER: _builtins.int
+    PLAIN_DESCRIPTION_FIELD_NUMBER: _builtins.int
     tier_id: _builtins.str
     name: _builtins.str
     """the short name, equal to tier_id: "starter" """
@@ -5056,6 +5070,10 @@ class StorageTier(_message.Message):
     """the caller's open payment for this tier"""
     title: _builtins.str
     """display_name without the size: "Starter" """
+    days: _builtins.int
+    """how long it lasts, which `description` also says; 0 for ever"""
+    plain_description: _builtins.str
+    """without the duration"""
     def __init__(
         self,
         *,
@@ -5069,14 +5087,488 @@ class StorageTier(_message.Message):
         bought: _builtins.int = ...,
         open_payment_id: _builtins.str = ...,
         title: _builtins.str = ...,
+        days: _builtins.int = ...,
+        plain_description: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["amount_xaf", b"amount_xaf", "bought", b"bought", "description", b"description", "display_name", b"display_name", "name", b"name", "open_payment_id", b"open_payment_id", "price_xaf", b"price_xaf", "storage_bytes", b"storage_bytes", "tier_id", b"tier_id", "title", b"title"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["amount_xaf", b"amount_xaf", "bought", b"bought", "days", b"days", "description", b"description", "display_name", b"display_name", "name", b"name", "open_payment_id", b"open_payment_id", "plain_description", b"plain_description", "price_xaf", b"price_xaf", "storage_bytes", b"storage_bytes", "tier_id", b"tier_id", "title", b"title"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___StorageTier: _TypeAlias = StorageTier  # noqa: Y015
+
+@_typing.final
+class StorageSource(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    STORAGE_BYTES_FIELD_NUMBER: _builtins.int
+    TIER_NAME_FIELD_NUMBER: _builtins.int
+    PAYMENT_ID_FIELD_NUMBER: _builtins.int
+    VALID_FROM_FIELD_NUMBER: _builtins.int
+    VALID_UNTIL_FIELD_NUMBER: _builtins.int
+    storage_bytes: _builtins.int
+    tier_name: _builtins.str
+    """"" for what the account has without a purchase"""
+    payment_id: _builtins.str
+    valid_from: _builtins.str
+    """both "" if it lasts for ever; periods follow each other, and do not add up"""
+    valid_until: _builtins.str
+    def __init__(
+        self,
+        *,
+        storage_bytes: _builtins.int = ...,
+        tier_name: _builtins.str = ...,
+        payment_id: _builtins.str = ...,
+        valid_from: _builtins.str = ...,
+        valid_until: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["payment_id", b"payment_id", "storage_bytes", b"storage_bytes", "tier_name", b"tier_name", "valid_from", b"valid_from", "valid_until", b"valid_until"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___StorageSource: _TypeAlias = StorageSource  # noqa: Y015
+
+@_typing.final
+class StoragePlan(_message.Message):
+    """What the purchases with a duration give an account. Buying the same size adds to the end, a smaller one begins
+    afterwards, and a larger one begins at once and gets what is left as further days.
+    """
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    STORAGE_BYTES_FIELD_NUMBER: _builtins.int
+    UNTIL_FIELD_NUMBER: _builtins.int
+    ENDED_AT_FIELD_NUMBER: _builtins.int
+    IS_ENDING_FIELD_NUMBER: _builtins.int
+    TIER_ID_FIELD_NUMBER: _builtins.int
+    QUANTITY_FIELD_NUMBER: _builtins.int
+    PROVIDER_FIELD_NUMBER: _builtins.int
+    PHONE_NUMBER_FIELD_NUMBER: _builtins.int
+    storage_bytes: _builtins.int
+    """its part of the quota now"""
+    until: _builtins.str
+    """when that ends; "" if it has none"""
+    ended_at: _builtins.str
+    """when storage ran out that no purchase has replaced since"""
+    is_ending: _builtins.bool
+    """it is time to remind of the end"""
+    tier_id: _builtins.str
+    """these four repeat the last purchase; the tier may be gone, and the number "" """
+    quantity: _builtins.int
+    provider: _builtins.str
+    phone_number: _builtins.str
+    def __init__(
+        self,
+        *,
+        storage_bytes: _builtins.int = ...,
+        until: _builtins.str = ...,
+        ended_at: _builtins.str = ...,
+        is_ending: _builtins.bool = ...,
+        tier_id: _builtins.str = ...,
+        quantity: _builtins.int = ...,
+        provider: _builtins.str = ...,
+        phone_number: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["ended_at", b"ended_at", "is_ending", b"is_ending", "phone_number", b"phone_number", "provider", b"provider", "quantity", b"quantity", "storage_bytes", b"storage_bytes", "tier_id", b"tier_id", "until", b"until"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___StoragePlan: _TypeAlias = StoragePlan  # noqa: Y015
+
+@_typing.final
+class RedeemVoucherRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SESSION_TOKEN_FIELD_NUMBER: _builtins.int
+    CODE_FIELD_NUMBER: _builtins.int
+    session_token: _builtins.str
+    code: _builtins.str
+    def __init__(
+        self,
+        *,
+        session_token: _builtins.str = ...,
+        code: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["code", b"code", "session_token", b"session_token"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___RedeemVoucherRequest: _TypeAlias = RedeemVoucherRequest  # noqa: Y015
+
+@_typing.final
+class RedeemVoucherResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    MESSAGE_FIELD_NUMBER: _builtins.int
+    PAYMENT_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    message: _builtins.str
+    @_builtins.property
+    def payment(self) -> Global___PaymentRecord: ...
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+        message: _builtins.str = ...,
+        payment: Global___PaymentRecord | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["payment", b"payment"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["message", b"message", "payment", b"payment", "success", b"success"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___RedeemVoucherResponse: _TypeAlias = RedeemVoucherResponse  # noqa: Y015
+
+@_typing.final
+class VoucherInfo(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    VOUCHER_ID_FIELD_NUMBER: _builtins.int
+    CODE_FIELD_NUMBER: _builtins.int
+    TIER_ID_FIELD_NUMBER: _builtins.int
+    TIER_NAME_FIELD_NUMBER: _builtins.int
+    STORAGE_BYTES_FIELD_NUMBER: _builtins.int
+    DAYS_FIELD_NUMBER: _builtins.int
+    AMOUNT_XAF_FIELD_NUMBER: _builtins.int
+    NOTE_FIELD_NUMBER: _builtins.int
+    CREATED_AT_FIELD_NUMBER: _builtins.int
+    PAYMENT_ID_FIELD_NUMBER: _builtins.int
+    voucher_id: _builtins.str
+    code: _builtins.str
+    """only when it is created"""
+    tier_id: _builtins.str
+    tier_name: _builtins.str
+    storage_bytes: _builtins.int
+    days: _builtins.int
+    amount_xaf: _builtins.int
+    """counts as revenue when it is redeemed; 0 for a gift"""
+    note: _builtins.str
+    created_at: _builtins.str
+    payment_id: _builtins.str
+    """"" until it is redeemed"""
+    def __init__(
+        self,
+        *,
+        voucher_id: _builtins.str = ...,
+        code: _builtins.str = ...,
+        tier_id: _builtins.str = ...,
+        tier_name: _builtins.str = ...,
+        storage_bytes: _builtins.int = ...,
+        days: _builtins.int = ...,
+        amount_xaf: _builtins.int = ...,
+        note: _builtins.str = ...,
+        created_at: _builtins.str = ...,
+        payment_id: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["amount_xaf", b"amount_xaf", "code", b"code", "created_at", b"created_at", "days", b"days", "note", b"note", "payment_id", b"payment_id", "storage_bytes", b"storage_bytes", "tier_id", b"tier_id", "tier_name", b"tier_name", "voucher_id", b"voucher_id"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___VoucherInfo: _TypeAlias = VoucherInfo  # noqa: Y015
+
+@_typing.final
+class CreateVouchersRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    ADMIN_KEY_FIELD_NUMBER: _builtins.int
+    TIER_ID_FIELD_NUMBER: _builtins.int
+    COUNT_FIELD_NUMBER: _builtins.int
+    NOTE_FIELD_NUMBER: _builtins.int
+    IS_GIFT_FIELD_NUMBER: _builtins.int
+    admin_key: _builtins.str
+    tier_id: _builtins.str
+    count: _builtins.int
+    """1 to 500"""
+    note: _builtins.str
+    is_gift: _builtins.bool
+    """otherwise they are sold for the tier's price"""
+    def __init__(
+        self,
+        *,
+        admin_key: _builtins.str = ...,
+        tier_id: _builtins.str = ...,
+        count: _builtins.int = ...,
+        note: _builtins.str = ...,
+        is_gift: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key", "count", b"count", "is_gift", b"is_gift", "note", b"note", "tier_id", b"tier_id"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___CreateVouchersRequest: _TypeAlias = CreateVouchersRequest  # noqa: Y015
+
+@_typing.final
+class CreateVouchersResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    VOUCHERS_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    @_builtins.property
+    def vouchers(self) -> _containers.RepeatedCompositeFieldContainer[Global___VoucherInfo]: ...
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+        vouchers: _abc.Iterable[Global___VoucherInfo] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["success", b"success", "vouchers", b"vouchers"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___CreateVouchersResponse: _TypeAlias = CreateVouchersResponse  # noqa: Y015
+
+@_typing.final
+class ListVouchersRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    ADMIN_KEY_FIELD_NUMBER: _builtins.int
+    PAGE_TOKEN_FIELD_NUMBER: _builtins.int
+    admin_key: _builtins.str
+    page_token: _builtins.str
+    def __init__(
+        self,
+        *,
+        admin_key: _builtins.str = ...,
+        page_token: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key", "page_token", b"page_token"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ListVouchersRequest: _TypeAlias = ListVouchersRequest  # noqa: Y015
+
+@_typing.final
+class ListVouchersResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    VOUCHERS_FIELD_NUMBER: _builtins.int
+    NEXT_PAGE_TOKEN_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    next_page_token: _builtins.str
+    @_builtins.property
+    def vouchers(self) -> _containers.RepeatedCompositeFieldContainer[Global___VoucherInfo]: ...
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+        vouchers: _abc.Iterable[Global___VoucherInfo] | None = ...,
+        next_page_token: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["next_page_token", b"next_page_token", "success", b"success", "vouchers", b"vouchers"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ListVouchersResponse: _TypeAlias = ListVouchersResponse  # noqa: Y015
+
+@_typing.final
+class RevokeVoucherRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    ADMIN_KEY_FIELD_NUMBER: _builtins.int
+    VOUCHER_ID_FIELD_NUMBER: _builtins.int
+    admin_key: _builtins.str
+    voucher_id: _builtins.str
+    def __init__(
+        self,
+        *,
+        admin_key: _builtins.str = ...,
+        voucher_id: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key", "voucher_id", b"voucher_id"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___RevokeVoucherRequest: _TypeAlias = RevokeVoucherRequest  # noqa: Y015
+
+@_typing.final
+class RevokeVoucherResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["success", b"success"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___RevokeVoucherResponse: _TypeAlias = RevokeVoucherResponse  # noqa: Y015
+
+@_typing.final
+class ShopReportRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    ADMIN_KEY_FIELD_NUMBER: _builtins.int
+    admin_key: _builtins.str
+    def __init__(
+        self,
+        *,
+        admin_key: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ShopReportRequest: _TypeAlias = ShopReportRequest  # noqa: Y015
+
+@_typing.final
+class ShopMonth(_message.Message):
+    """A month in UTC, such as "2027-01". A refund counts in the month in which it was made."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    MONTH_FIELD_NUMBER: _builtins.int
+    REVENUE_XAF_FIELD_NUMBER: _builtins.int
+    PAYMENTS_FIELD_NUMBER: _builtins.int
+    REFUNDED_XAF_FIELD_NUMBER: _builtins.int
+    month: _builtins.str
+    revenue_xaf: _builtins.int
+    payments: _builtins.int
+    refunded_xaf: _builtins.int
+    def __init__(
+        self,
+        *,
+        month: _builtins.str = ...,
+        revenue_xaf: _builtins.int = ...,
+        payments: _builtins.int = ...,
+        refunded_xaf: _builtins.int = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["month", b"month", "payments", b"payments", "refunded_xaf", b"refunded_xaf", "revenue_xaf", b"revenue_xaf"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ShopMonth: _TypeAlias = ShopMonth  # noqa: Y015
+
+@_typing.final
+class EndingPlan(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    EMAIL_FIELD_NUMBER: _builtins.int
+    STORAGE_BYTES_FIELD_NUMBER: _builtins.int
+    UNTIL_FIELD_NUMBER: _builtins.int
+    email: _builtins.str
+    storage_bytes: _builtins.int
+    until: _builtins.str
+    def __init__(
+        self,
+        *,
+        email: _builtins.str = ...,
+        storage_bytes: _builtins.int = ...,
+        until: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["email", b"email", "storage_bytes", b"storage_bytes", "until", b"until"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___EndingPlan: _TypeAlias = EndingPlan  # noqa: Y015
+
+@_typing.final
+class AccountGroup(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    ACCOUNTS_FIELD_NUMBER: _builtins.int
+    QUOTA_BYTES_FIELD_NUMBER: _builtins.int
+    USED_BYTES_FIELD_NUMBER: _builtins.int
+    accounts: _builtins.int
+    quota_bytes: _builtins.int
+    used_bytes: _builtins.int
+    def __init__(
+        self,
+        *,
+        accounts: _builtins.int = ...,
+        quota_bytes: _builtins.int = ...,
+        used_bytes: _builtins.int = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["accounts", b"accounts", "quota_bytes", b"quota_bytes", "used_bytes", b"used_bytes"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___AccountGroup: _TypeAlias = AccountGroup  # noqa: Y015
+
+@_typing.final
+class ShopReportResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    MONTHS_FIELD_NUMBER: _builtins.int
+    ENDING_FIELD_NUMBER: _builtins.int
+    PERIODS_ENDED_FIELD_NUMBER: _builtins.int
+    PERIODS_RENEWED_FIELD_NUMBER: _builtins.int
+    FREE_FIELD_NUMBER: _builtins.int
+    PAYING_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    periods_ended: _builtins.int
+    """in the last year"""
+    periods_renewed: _builtins.int
+    """those that another purchase followed, at the latest 30 days after their end"""
+    @_builtins.property
+    def months(self) -> _containers.RepeatedCompositeFieldContainer[Global___ShopMonth]: ...
+    @_builtins.property
+    def ending(self) -> _containers.RepeatedCompositeFieldContainer[Global___EndingPlan]:
+        """the first 200 that end within 14 days"""
+
+    @_builtins.property
+    def free(self) -> Global___AccountGroup:
+        """never paid, and have no more than new accounts get"""
+
+    @_builtins.property
+    def paying(self) -> Global___AccountGroup:
+        """all others"""
+
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+        months: _abc.Iterable[Global___ShopMonth] | None = ...,
+        ending: _abc.Iterable[Global___EndingPlan] | None = ...,
+        periods_ended: _builtins.int = ...,
+        periods_renewed: _builtins.int = ...,
+        free: Global___AccountGroup | None = ...,
+        paying: Global___AccountGroup | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["free", b"free", "paying", b"paying"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["ending", b"ending", "free", b"free", "months", b"months", "paying", b"paying", "periods_ended", b"periods_ended", "periods_renewed", b"periods_renewed", "success", b"success"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ShopReportResponse: _TypeAlias = ShopReportResponse  # noqa: Y015
 
 @_typing.final
 class InitiatePaymentRequest(_message.Message):
@@ -5088,6 +5580,7 @@ class InitiatePaymentRequest(_message.Message):
     PHONE_NUMBER_FIELD_NUMBER: _builtins.int
     REQUEST_ID_FIELD_NUMBER: _builtins.int
     EXPECTED_AMOUNT_XAF_FIELD_NUMBER: _builtins.int
+    QUANTITY_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     tier_id: _builtins.str
     provider: _builtins.str
@@ -5098,6 +5591,8 @@ class InitiatePaymentRequest(_message.Message):
     """a request with the same ID returns the first one's payment"""
     expected_amount_xaf: _builtins.int
     """the amount that the buyer accepted; any other is refused; 0: not checked"""
+    quantity: _builtins.int
+    """so many times the storage and the price, for the same duration; 0 for one; at most 100"""
     def __init__(
         self,
         *,
@@ -5107,10 +5602,11 @@ class InitiatePaymentRequest(_message.Message):
         phone_number: _builtins.str = ...,
         request_id: _builtins.str = ...,
         expected_amount_xaf: _builtins.int = ...,
+        quantity: _builtins.int = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["expected_amount_xaf", b"expected_amount_xaf", "phone_number", b"phone_number", "provider", b"provider", "request_id", b"request_id", "session_token", b"session_token", "tier_id", b"tier_id"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["expected_amount_xaf", b"expected_amount_xaf", "phone_number", b"phone_number", "provider", b"provider", "quantity", b"quantity", "request_id", b"request_id", "session_token", b"session_token", "tier_id", b"tier_id"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -5305,6 +5801,14 @@ class PaymentRecord(_message.Message):
     REQUEST_ID_FIELD_NUMBER: _builtins.int
     REASON_FIELD_NUMBER: _builtins.int
     JOINED_REQUEST_IDS_FIELD_NUMBER: _builtins.int
+    DAYS_FIELD_NUMBER: _builtins.int
+    QUANTITY_FIELD_NUMBER: _builtins.int
+    VALID_FROM_FIELD_NUMBER: _builtins.int
+    VALID_UNTIL_FIELD_NUMBER: _builtins.int
+    RECEIPT_NUMBER_FIELD_NUMBER: _builtins.int
+    SELLER_NAME_FIELD_NUMBER: _builtins.int
+    SELLER_ADDRESS_FIELD_NUMBER: _builtins.int
+    SELLER_TAX_ID_FIELD_NUMBER: _builtins.int
     payment_id: _builtins.str
     tier_name: _builtins.str
     amount_xaf: _builtins.int
@@ -5343,6 +5847,19 @@ class PaymentRecord(_message.Message):
     """of the request that started it"""
     reason: _builtins.str
     """why it failed, in English; "" in every other state"""
+    days: _builtins.int
+    """0 for ever"""
+    quantity: _builtins.int
+    """storage and price are those of so many of the tier"""
+    valid_from: _builtins.str
+    """the period at the time of the payment, with credited days; "" without a duration"""
+    valid_until: _builtins.str
+    receipt_number: _builtins.int
+    """0 unless real money was paid"""
+    seller_name: _builtins.str
+    """these three as they were at the purchase; "" for payments of earlier versions"""
+    seller_address: _builtins.str
+    seller_tax_id: _builtins.str
     @_builtins.property
     def joined_request_ids(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """of later requests that got it while it was open; only in the history"""
@@ -5376,10 +5893,18 @@ class PaymentRecord(_message.Message):
         request_id: _builtins.str = ...,
         reason: _builtins.str = ...,
         joined_request_ids: _abc.Iterable[_builtins.str] | None = ...,
+        days: _builtins.int = ...,
+        quantity: _builtins.int = ...,
+        valid_from: _builtins.str = ...,
+        valid_until: _builtins.str = ...,
+        receipt_number: _builtins.int = ...,
+        seller_name: _builtins.str = ...,
+        seller_address: _builtins.str = ...,
+        seller_tax_id: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["amount_xaf", b"amount_xaf", "attention", b"attention", "completed_at", b"completed_at", "created_at", b"created_at", "email", b"email", "is_unclear", b"is_unclear", "joined_request_ids", b"joined_request_ids", "looks_again_at", b"looks_again_at", "message", b"message", "mode", b"mode", "payment_id", b"payment_id", "phone_number", b"phone_number", "price_xaf", b"price_xaf", "provider", b"provider", "reason", b"reason", "refund_reason", b"refund_reason", "refunded_at", b"refunded_at", "request_id", b"request_id", "status", b"status", "storage_added", b"storage_added", "storage_bytes", b"storage_bytes", "tier_id", b"tier_id", "tier_name", b"tier_name", "transaction_ref", b"transaction_ref", "user_id", b"user_id", "ussd_code", b"ussd_code"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["amount_xaf", b"amount_xaf", "attention", b"attention", "completed_at", b"completed_at", "created_at", b"created_at", "days", b"days", "email", b"email", "is_unclear", b"is_unclear", "joined_request_ids", b"joined_request_ids", "looks_again_at", b"looks_again_at", "message", b"message", "mode", b"mode", "payment_id", b"payment_id", "phone_number", b"phone_number", "price_xaf", b"price_xaf", "provider", b"provider", "quantity", b"quantity", "reason", b"reason", "receipt_number", b"receipt_number", "refund_reason", b"refund_reason", "refunded_at", b"refunded_at", "request_id", b"request_id", "seller_address", b"seller_address", "seller_name", b"seller_name", "seller_tax_id", b"seller_tax_id", "status", b"status", "storage_added", b"storage_added", "storage_bytes", b"storage_bytes", "tier_id", b"tier_id", "tier_name", b"tier_name", "transaction_ref", b"transaction_ref", "user_id", b"user_id", "ussd_code", b"ussd_code", "valid_from", b"valid_from", "valid_until", b"valid_until"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -7449,6 +7974,10 @@ class SiteSettings(_message.Message):
     TERMS_URL_FIELD_NUMBER: _builtins.int
     TIERS_FIELD_NUMBER: _builtins.int
     LOGO_FIELD_NUMBER: _builtins.int
+    BLOCKED_DOMAINS_FIELD_NUMBER: _builtins.int
+    SELLER_NAME_FIELD_NUMBER: _builtins.int
+    SELLER_ADDRESS_FIELD_NUMBER: _builtins.int
+    SELLER_TAX_ID_FIELD_NUMBER: _builtins.int
     join: _builtins.str
     """"open", "invitation", "domain" (these domains, and invited people) or "closed" """
     name: _builtins.str
@@ -7458,12 +7987,20 @@ class SiteSettings(_message.Message):
     terms_url: _builtins.str
     logo: _builtins.bytes
     """PNG, JPEG, WebP or SVG of at most 128 KiB; empty for none, and in replies"""
+    seller_name: _builtins.str
+    """these three stand on receipts"""
+    seller_address: _builtins.str
+    seller_tax_id: _builtins.str
     @_builtins.property
     def domains(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """such as example.org; a subdomain needs its own entry"""
 
     @_builtins.property
     def tiers(self) -> _containers.RepeatedCompositeFieldContainer[Global___TierSetting]: ...
+    @_builtins.property
+    def blocked_domains(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """with their subdomains; only invited people join from there"""
+
     def __init__(
         self,
         *,
@@ -7474,10 +8011,14 @@ class SiteSettings(_message.Message):
         terms_url: _builtins.str = ...,
         tiers: _abc.Iterable[Global___TierSetting] | None = ...,
         logo: _builtins.bytes = ...,
+        blocked_domains: _abc.Iterable[_builtins.str] | None = ...,
+        seller_name: _builtins.str = ...,
+        seller_address: _builtins.str = ...,
+        seller_tax_id: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["domains", b"domains", "join", b"join", "logo", b"logo", "name", b"name", "terms_url", b"terms_url", "text", b"text", "tiers", b"tiers"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["blocked_domains", b"blocked_domains", "domains", b"domains", "join", b"join", "logo", b"logo", "name", b"name", "seller_address", b"seller_address", "seller_name", b"seller_name", "seller_tax_id", b"seller_tax_id", "terms_url", b"terms_url", "text", b"text", "tiers", b"tiers"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -7492,11 +8033,14 @@ class TierSetting(_message.Message):
     STORAGE_MB_FIELD_NUMBER: _builtins.int
     PRICE_XAF_FIELD_NUMBER: _builtins.int
     DESCRIPTION_FIELD_NUMBER: _builtins.int
+    DAYS_FIELD_NUMBER: _builtins.int
     tier_id: _builtins.str
     name: _builtins.str
     storage_mb: _builtins.int
     price_xaf: _builtins.int
     description: _builtins.str
+    days: _builtins.int
+    """how long it lasts; 0 for ever; if not set, the tier keeps its duration"""
     def __init__(
         self,
         *,
@@ -7505,12 +8049,15 @@ class TierSetting(_message.Message):
         storage_mb: _builtins.int = ...,
         price_xaf: _builtins.int = ...,
         description: _builtins.str = ...,
+        days: _builtins.int | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_days", b"_days", "days", b"days"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["description", b"description", "name", b"name", "price_xaf", b"price_xaf", "storage_mb", b"storage_mb", "tier_id", b"tier_id"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_days", b"_days", "days", b"days", "description", b"description", "name", b"name", "price_xaf", b"price_xaf", "storage_mb", b"storage_mb", "tier_id", b"tier_id"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
-    def WhichOneof(self, oneof_group: _Never) -> None: ...
+    _WhichOneofReturnType__days: _TypeAlias = _typing.Literal["days"]  # noqa: Y015
+    _WhichOneofArgType__days: _TypeAlias = _typing.Literal["_days", b"_days"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__days) -> _WhichOneofReturnType__days | None: ...
 
 Global___TierSetting: _TypeAlias = TierSetting  # noqa: Y015
 

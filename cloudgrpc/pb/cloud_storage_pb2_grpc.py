@@ -3264,6 +3264,11 @@ class PaymentServiceStub:
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.CancelPaymentRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.CancelPaymentResponse.FromString,
                 _registered_method=True)
+        self.RedeemVoucher = channel.unary_unary(
+                '/cloudstorage.PaymentService/RedeemVoucher',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RedeemVoucherRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RedeemVoucherResponse.FromString,
+                _registered_method=True)
 
 
 class PaymentServiceServicer:
@@ -3299,6 +3304,13 @@ class PaymentServiceServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def RedeemVoucher(self, request, context):
+        """Add the storage that a voucher is worth. Repeating it with the same account returns the same payment.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
 
 def add_PaymentServiceServicer_to_server(servicer, server):
     rpc_method_handlers = {
@@ -3326,6 +3338,11 @@ def add_PaymentServiceServicer_to_server(servicer, server):
                     servicer.CancelPayment,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.CancelPaymentRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.CancelPaymentResponse.SerializeToString,
+            ),
+            'RedeemVoucher': grpc.unary_unary_rpc_method_handler(
+                    servicer.RedeemVoucher,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RedeemVoucherRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RedeemVoucherResponse.SerializeToString,
             ),
     }
     generic_handler = grpc.method_handlers_generic_handler(
@@ -3463,6 +3480,33 @@ class PaymentService:
             '/cloudstorage.PaymentService/CancelPayment',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.CancelPaymentRequest.SerializeToString,
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.CancelPaymentResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def RedeemVoucher(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.PaymentService/RedeemVoucher',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.RedeemVoucherRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.RedeemVoucherResponse.FromString,
             options,
             channel_credentials,
             insecure,
@@ -4310,6 +4354,26 @@ class AdminServiceStub:
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ClosePaymentRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ClosePaymentResponse.FromString,
                 _registered_method=True)
+        self.CreateVouchers = channel.unary_unary(
+                '/cloudstorage.AdminService/CreateVouchers',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.CreateVouchersRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.CreateVouchersResponse.FromString,
+                _registered_method=True)
+        self.ListVouchers = channel.unary_unary(
+                '/cloudstorage.AdminService/ListVouchers',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListVouchersRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListVouchersResponse.FromString,
+                _registered_method=True)
+        self.RevokeVoucher = channel.unary_unary(
+                '/cloudstorage.AdminService/RevokeVoucher',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RevokeVoucherRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RevokeVoucherResponse.FromString,
+                _registered_method=True)
+        self.GetShopReport = channel.unary_unary(
+                '/cloudstorage.AdminService/GetShopReport',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ShopReportRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ShopReportResponse.FromString,
+                _registered_method=True)
         self.SetQuota = channel.unary_unary(
                 '/cloudstorage.AdminService/SetQuota',
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetQuotaRequest.SerializeToString,
@@ -4566,6 +4630,32 @@ class AdminServiceServicer:
 
     def ClosePayment(self, request, context):
         """Close a payment that is not expected to complete. If its money still arrives, it is credited.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def CreateVouchers(self, request, context):
+        """Create codes that are each worth a tier. Only this reply contains the codes.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def ListVouchers(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def RevokeVoucher(self, request, context):
+        """Missing associated documentation comment in .proto file."""
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def GetShopReport(self, request, context):
+        """Revenue by month, the plans that end soon, renewals, and free against paid storage.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -4873,6 +4963,26 @@ def add_AdminServiceServicer_to_server(servicer, server):
                     servicer.ClosePayment,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ClosePaymentRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ClosePaymentResponse.SerializeToString,
+            ),
+            'CreateVouchers': grpc.unary_unary_rpc_method_handler(
+                    servicer.CreateVouchers,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.CreateVouchersRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.CreateVouchersResponse.SerializeToString,
+            ),
+            'ListVouchers': grpc.unary_unary_rpc_method_handler(
+                    servicer.ListVouchers,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListVouchersRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListVouchersResponse.SerializeToString,
+            ),
+            'RevokeVoucher': grpc.unary_unary_rpc_method_handler(
+                    servicer.RevokeVoucher,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RevokeVoucherRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.RevokeVoucherResponse.SerializeToString,
+            ),
+            'GetShopReport': grpc.unary_unary_rpc_method_handler(
+                    servicer.GetShopReport,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ShopReportRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ShopReportResponse.SerializeToString,
             ),
             'SetQuota': grpc.unary_unary_rpc_method_handler(
                     servicer.SetQuota,
@@ -5396,6 +5506,114 @@ class AdminService:
             '/cloudstorage.AdminService/ClosePayment',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.ClosePaymentRequest.SerializeToString,
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.ClosePaymentResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def CreateVouchers(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.AdminService/CreateVouchers',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.CreateVouchersRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.CreateVouchersResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ListVouchers(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.AdminService/ListVouchers',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListVouchersRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListVouchersResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def RevokeVoucher(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.AdminService/RevokeVoucher',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.RevokeVoucherRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.RevokeVoucherResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def GetShopReport(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.AdminService/GetShopReport',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ShopReportRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ShopReportResponse.FromString,
             options,
             channel_credentials,
             insecure,

@@ -930,6 +930,8 @@ class PaymentServiceStub:
     CheckPaymentStatus: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.CheckPaymentStatusRequest, _cloud_storage_pb2.CheckPaymentStatusResponse]
     GetPaymentHistory: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetPaymentHistoryRequest, _cloud_storage_pb2.GetPaymentHistoryResponse]
     CancelPayment: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.CancelPaymentRequest, _cloud_storage_pb2.CancelPaymentResponse]
+    RedeemVoucher: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RedeemVoucherRequest, _cloud_storage_pb2.RedeemVoucherResponse]
+    """Add the storage that a voucher is worth. Repeating it with the same account returns the same payment."""
 
 @_typing.type_check_only
 class PaymentServiceAsyncStub(PaymentServiceStub):
@@ -939,6 +941,8 @@ class PaymentServiceAsyncStub(PaymentServiceStub):
     CheckPaymentStatus: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.CheckPaymentStatusRequest, _cloud_storage_pb2.CheckPaymentStatusResponse]  # type: ignore[assignment]
     GetPaymentHistory: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetPaymentHistoryRequest, _cloud_storage_pb2.GetPaymentHistoryResponse]  # type: ignore[assignment]
     CancelPayment: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.CancelPaymentRequest, _cloud_storage_pb2.CancelPaymentResponse]  # type: ignore[assignment]
+    RedeemVoucher: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RedeemVoucherRequest, _cloud_storage_pb2.RedeemVoucherResponse]  # type: ignore[assignment]
+    """Add the storage that a voucher is worth. Repeating it with the same account returns the same payment."""
 
 class PaymentServiceServicer(metaclass=_abc_1.ABCMeta):
     @_abc_1.abstractmethod
@@ -975,6 +979,14 @@ class PaymentServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.CancelPaymentRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.CancelPaymentResponse, _abc.Awaitable[_cloud_storage_pb2.CancelPaymentResponse]]: ...
+
+    @_abc_1.abstractmethod
+    def RedeemVoucher(
+        self,
+        request: _cloud_storage_pb2.RedeemVoucherRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.RedeemVoucherResponse, _abc.Awaitable[_cloud_storage_pb2.RedeemVoucherResponse]]:
+        """Add the storage that a voucher is worth. Repeating it with the same account returns the same payment."""
 
 def add_PaymentServiceServicer_to_server(servicer: PaymentServiceServicer, server: _typing.Union[_grpc.Server, _aio.Server]) -> None: ...
 
@@ -1222,6 +1234,12 @@ class AdminServiceStub:
     """Record that a completed payment was refunded at the mobile operator, and remove the bought storage from the quota."""
     ClosePayment: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ClosePaymentRequest, _cloud_storage_pb2.ClosePaymentResponse]
     """Close a payment that is not expected to complete. If its money still arrives, it is credited."""
+    CreateVouchers: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.CreateVouchersRequest, _cloud_storage_pb2.CreateVouchersResponse]
+    """Create codes that are each worth a tier. Only this reply contains the codes."""
+    ListVouchers: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListVouchersRequest, _cloud_storage_pb2.ListVouchersResponse]
+    RevokeVoucher: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RevokeVoucherRequest, _cloud_storage_pb2.RevokeVoucherResponse]
+    GetShopReport: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ShopReportRequest, _cloud_storage_pb2.ShopReportResponse]
+    """Revenue by month, the plans that end soon, renewals, and free against paid storage."""
     SetQuota: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetQuotaRequest, _cloud_storage_pb2.SetQuotaResponse]
     """Change the quota of an account."""
     SetUserDisabled: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetUserDisabledRequest, _cloud_storage_pb2.SetUserDisabledResponse]
@@ -1312,6 +1330,12 @@ class AdminServiceAsyncStub(AdminServiceStub):
     """Record that a completed payment was refunded at the mobile operator, and remove the bought storage from the quota."""
     ClosePayment: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ClosePaymentRequest, _cloud_storage_pb2.ClosePaymentResponse]  # type: ignore[assignment]
     """Close a payment that is not expected to complete. If its money still arrives, it is credited."""
+    CreateVouchers: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.CreateVouchersRequest, _cloud_storage_pb2.CreateVouchersResponse]  # type: ignore[assignment]
+    """Create codes that are each worth a tier. Only this reply contains the codes."""
+    ListVouchers: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListVouchersRequest, _cloud_storage_pb2.ListVouchersResponse]  # type: ignore[assignment]
+    RevokeVoucher: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RevokeVoucherRequest, _cloud_storage_pb2.RevokeVoucherResponse]  # type: ignore[assignment]
+    GetShopReport: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ShopReportRequest, _cloud_storage_pb2.ShopReportResponse]  # type: ignore[assignment]
+    """Revenue by month, the plans that end soon, renewals, and free against paid storage."""
     SetQuota: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetQuotaRequest, _cloud_storage_pb2.SetQuotaResponse]  # type: ignore[assignment]
     """Change the quota of an account."""
     SetUserDisabled: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetUserDisabledRequest, _cloud_storage_pb2.SetUserDisabledResponse]  # type: ignore[assignment]
@@ -1477,6 +1501,36 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ClosePaymentResponse, _abc.Awaitable[_cloud_storage_pb2.ClosePaymentResponse]]:
         """Close a payment that is not expected to complete. If its money still arrives, it is credited."""
+
+    @_abc_1.abstractmethod
+    def CreateVouchers(
+        self,
+        request: _cloud_storage_pb2.CreateVouchersRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.CreateVouchersResponse, _abc.Awaitable[_cloud_storage_pb2.CreateVouchersResponse]]:
+        """Create codes that are each worth a tier. Only this reply contains the codes."""
+
+    @_abc_1.abstractmethod
+    def ListVouchers(
+        self,
+        request: _cloud_storage_pb2.ListVouchersRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.ListVouchersResponse, _abc.Awaitable[_cloud_storage_pb2.ListVouchersResponse]]: ...
+
+    @_abc_1.abstractmethod
+    def RevokeVoucher(
+        self,
+        request: _cloud_storage_pb2.RevokeVoucherRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.RevokeVoucherResponse, _abc.Awaitable[_cloud_storage_pb2.RevokeVoucherResponse]]: ...
+
+    @_abc_1.abstractmethod
+    def GetShopReport(
+        self,
+        request: _cloud_storage_pb2.ShopReportRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.ShopReportResponse, _abc.Awaitable[_cloud_storage_pb2.ShopReportResponse]]:
+        """Revenue by month, the plans that end soon, renewals, and free against paid storage."""
 
     @_abc_1.abstractmethod
     def SetQuota(

@@ -39,6 +39,7 @@ what differs, and never replaces a secret.
     drive.add_argument("--campay-user", metavar="USER", help="user name of your live app at Campay, to sell storage")
     drive.add_argument("--campay-password-file", metavar="FILE", type=Path, help="file with the app's password")
     drive.add_argument("--campay-webhook-key-file", metavar="FILE", type=Path, help="file with the app's webhook key")
+    drive.add_argument("--photo-prices", choices=["yes", "no"], help="add an example of tiers by month and year")
     drive.add_argument("--postgres", metavar="local|URL", help="install PostgreSQL here, or use the one at this URL")
     drive.add_argument(
         "--acme-url", metavar="URL", help="directory of the certificate authority (default: Let's Encrypt)"

@@ -8,7 +8,10 @@ import socket
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
+import msgspec
+
 from cloudgrpc.config.settings import is_this_machine
+from cloudgrpc.core.accounts.site import EXAMPLE_TIERS
 from cloudgrpc.core.database import database_url
 from cloudgrpc.doctor import checks_database, checks_integrations
 from cloudgrpc.doctor.checks_ports import holder
@@ -115,6 +118,11 @@ class Interview:
             self._secret("campay", "password", "Its password")
             self._secret("campay", "webhook_key", "Its webhook key")
             _judge(checks_integrations.look_at_campay(self._check("[campay]")))
+        if not self._settings.has("payments", "tiers") and (self._flags["photo_prices"] or (user and not earlier)):
+            question = "Also sell 10, 50 and 200 GB by month and year, at example prices that you can change (yes, no)"
+            if self._answer("photo_prices", question, "no").lower() in terminal.YES:
+                tiers = [*self._current().payments.tiers, *EXAMPLE_TIERS]
+                self._settings.put("payments", tiers=msgspec.to_builtins(tiers))
 
     def _database(self) -> None:
         has_data = (HOME / "cloudgrpc-data" / SQLITE_FILE).exists()

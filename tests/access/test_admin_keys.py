@@ -39,6 +39,8 @@ LOOKING = {
     "ListCertificates",
     "CheckCluster",
     "ListNodeBackups",
+    "ListVouchers",
+    "GetShopReport",
     "ReconcileCluster",  # only to show the progress; with `open` it needs the role `operate`
     "ReviewRestoredAccess",  # likewise only without `action`
 }

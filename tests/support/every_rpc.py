@@ -459,6 +459,9 @@ RPCS: dict[str, Rpc] = {
     "PaymentService/CancelPayment": _ones_own(
         lambda p: pb.CancelPaymentRequest(session_token=p.token, payment_id=p.payment_id)
     ),
+    "PaymentService/RedeemVoucher": _session(
+        lambda p: pb.RedeemVoucherRequest(session_token=p.token, code=p.name), "NOT_FOUND"
+    ),
     "JoinService/Join": Rpc(
         Needs.JOIN_CODE, lambda p: [pb.JoinRequest(secret=p.name, node_id="node9", csr=b"no request for a certificate")]
     ),
@@ -522,6 +525,10 @@ RPCS: dict[str, Rpc] = {
     "AdminService/CheckCluster": _admins(lambda p: pb.CheckClusterRequest()),
     "AdminService/BackupMetadata": _admins(lambda p: pb.BackupMetadataRequest()),
     "AdminService/RestoreMetadata": _admins(lambda p: pb.RestoreMetadataRequest(data=CONTENT)),
+    "AdminService/CreateVouchers": _admins(lambda p: pb.CreateVouchersRequest(tier_id="starter", count=1)),
+    "AdminService/ListVouchers": _admins(lambda p: pb.ListVouchersRequest()),
+    "AdminService/RevokeVoucher": _admins(lambda p: pb.RevokeVoucherRequest(voucher_id="0" * 12)),
+    "AdminService/GetShopReport": _admins(lambda p: pb.ShopReportRequest()),
     "AdminService/ListNodeBackups": _admins(lambda p: pb.ListNodeBackupsRequest()),
     "AdminService/ReconcileCluster": _admins(lambda p: pb.ReconcileClusterRequest()),
     "AdminService/ReviewRestoredAccess": _admins(lambda p: pb.ReviewRestoredAccessRequest()),

@@ -13,26 +13,27 @@ from cloudgrpc.actions.page_tokens import read_token, write_token
 from cloudgrpc.config import MIB
 from cloudgrpc.core.accounts.rate_limit import per_hour
 from cloudgrpc.core.accounts.site import configured
+from cloudgrpc.core.encryption.sealing import close_text, open_text
 from cloudgrpc.core.nodes.peers import VISITOR
 from cloudgrpc.core.payments import phone as phones
-from cloudgrpc.core.payments.offers import Offer, charged_xaf
+from cloudgrpc.core.payments.offers import MAX_PRICE_XAF, MAX_QUANTITY, Offer, charged_xaf
 from cloudgrpc.core.payments.payment_states import OFTEN_US, State
 from cloudgrpc.errors import CloudError, InvalidField, ListTooLong, PaymentsOff, PriceChanged, TierUnknown
 from cloudgrpc.integrations.campay.client import Unclear
 from cloudgrpc.meta.accounts import site
-from cloudgrpc.meta.payments import payment_lists, payments
+from cloudgrpc.meta.payments import payment_lists, payments, plans
 from cloudgrpc.meta.payments.payments import Order
 from cloudgrpc.system.shielding import shielded
 
 if TYPE_CHECKING:
     from cloudgrpc.actions.payments.payment_reconciliation import PaymentReconciler
-    from cloudgrpc.config import Config
+    from cloudgrpc.config import Config, Tier
     from cloudgrpc.core.accounts.rate_limit import RateLimit
     from cloudgrpc.integrations.campay.client import Campay
     from cloudgrpc.meta.accounts.accounts import Caller
     from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
     from cloudgrpc.meta.db import Database
-    from cloudgrpc.meta.payment_models import Payment
+    from cloudgrpc.meta.payment_models import Payment, Plan
 
 log = logging.getLogger(__name__)
 
@@ -56,6 +57,10 @@ class Shelf:
     under_way: dict[str, str]
     quota_bytes: int
     used_bytes: int
+    sources: list[plans.Source]
+    plan: Plan
+    renewal: Payment | None  # the purchase that a renewal repeats
+    last_phone: str
 
 
 class Payments:
@@ -90,29 +95,36 @@ class Payments:
 
     async def offers(self) -> list[Offer]:
         settings = await self._db.read(site.current, self._site)
-        return [
-            Offer(
-                tier.tier_id,
-                tier.name,
-                tier.description,
-                tier.storage_mb * MIB,
-                tier.price_xaf,
-                charged_xaf(tier.price_xaf, self.mode, self._demo_max_xaf),
-            )
-            for tier in settings.tiers
-        ]
+        return [self._offer_of(tier, 1) for tier in settings.tiers]
+
+    async def seller(self) -> str:
+        return (await self._db.read(site.current, self._site)).seller
 
     async def shelf(self, caller: Caller) -> Shelf:
         bought, under_way = await self._db.read(payment_lists.bought, caller.account_id)
         quota, used = await self._db.read(payment_lists.quota_and_use, caller.account_id)
-        return Shelf(await self.offers(), bought, under_way, quota, used)
+        sources = await self._db.read(plans.sources, caller.account_id)
+        plan, renewal = (
+            await self._db.read(plans.of, caller.account_id),
+            await self._db.read(plans.to_renew, caller.account_id),
+        )
+        phone = open_text(self._key, caller.account_id, plan.sealed_phone)
+        return Shelf(await self.offers(), bought, under_way, quota, used, sources, plan, renewal, phone)
 
     async def buy(
-        self, caller: Caller, tier_id: str, provider: str, phone: str, request_id: str, *, agreed_xaf: int = 0
+        self,
+        caller: Caller,
+        tier_id: str,
+        provider: str,
+        phone: str,
+        request_id: str,
+        *,
+        agreed_xaf: int = 0,
+        quantity: int = 1,
     ) -> tuple[Payment, bool]:
         """Start a payment. Return the payment, and whether an earlier request with this `request_id` had started it.
 
-        `agreed_xaf`: the price that the buyer agreed to, 0 for any.
+        `agreed_xaf`: the price that the buyer agreed to, 0 for any. `quantity`: how many of the tier.
         Raises: PaymentsOff, TierUnknown, InvalidField, PhoneWrong, OperatorWrong, PriceChanged, RequestIdReused,
         TooManyPayments, SoldOut, and what `Campay.collect` raises except Unclear.
         """
@@ -120,14 +132,22 @@ class Payments:
             raise PaymentsOff
         # A retry must find its payment, even if an operator has changed or removed the tier since.
         accepted = await self._db.read(payments.accepted_offer, caller, tier_id, _checked_request_id(request_id))
-        offer = accepted or await self._offer(tier_id)
+        offer = accepted or await self.offer(tier_id, quantity)
         if provider not in self.prefixes:
             raise InvalidField(field="provider", reason=f"must be {' or '.join(self.prefixes)}")
         number = phones.normalised(phone)
         phones.check_operator(number, provider, self.prefixes)
         if agreed_xaf not in (0, offer.amount_xaf):
             raise PriceChanged(now=f"{offer.amount_xaf:,}", expected=f"{agreed_xaf:,}")
-        order = Order(offer, self.mode, provider, phones.masked(number), _checked_request_id(request_id))
+        order = Order(
+            offer,
+            self.mode,
+            provider,
+            phones.masked(number),
+            _checked_request_id(request_id),
+            close_text(self._key, caller.account_id, number),
+            await self.seller(),
+        )
         rules = self._rate_limits(caller, number)
         payment, is_new = await self._db.run(payments.begin, caller, order, self._promise, rules, VISITOR.get())
         # An existing payment can be pending too, if its caller left or its gateway died before Campay was asked.
@@ -187,11 +207,21 @@ class Payments:
         names = (f"payments of {caller.account_id}", f"payments from {digest}")
         return [per_hour(name, self._per_hour) for name in names]
 
-    async def _offer(self, tier_id: str) -> Offer:
-        offers = {offer.tier_id: offer for offer in await self.offers()}
-        if tier_id not in offers:
-            raise TierUnknown(tier_id=repr(tier_id[:40]), tiers=", ".join(offers) or "none")
-        return offers[tier_id]
+    async def offer(self, tier_id: str, quantity: int = 1) -> Offer:
+        """Return the offer for so many of a tier. Raises: TierUnknown, InvalidField."""
+        tiers = {tier.tier_id: tier for tier in (await self._db.read(site.current, self._site)).tiers}
+        if tier_id not in tiers:
+            raise TierUnknown(tier_id=repr(tier_id[:40]), tiers=", ".join(tiers) or "none")
+        if not 1 <= quantity <= (max_quantity := min(MAX_QUANTITY, MAX_PRICE_XAF // tiers[tier_id].price_xaf)):
+            raise InvalidField(field="quantity", reason=f"must be 1 to {max_quantity}")
+        return self._offer_of(tiers[tier_id], quantity)
+
+    def _offer_of(self, tier: Tier, quantity: int) -> Offer:
+        storage_bytes, price_xaf = tier.storage_mb * MIB * quantity, tier.price_xaf * quantity
+        amount_xaf = charged_xaf(price_xaf, self.mode, self._demo_max_xaf)
+        return Offer(
+            tier.tier_id, tier.name, tier.description, storage_bytes, price_xaf, amount_xaf, tier.days, quantity
+        )
 
     async def _begin_collecting(self, campay: Campay, payment: Payment, phone: str) -> None:
         """Collect the money. Continue even if the caller leaves, because the buyer may still be charged."""

@@ -10,6 +10,7 @@ if TYPE_CHECKING:
 SHARED, RECEIVED = "shared", "received"
 INVITED, CREATED, MOVED, REMOVED = "invited", "created", "moved", "removed"
 MASS_DELETION = "mass_deletion"
+RECEIPT, PLAN_ENDING, PLAN_ENDED, OVER_QUOTA, IDLE = "receipt", "plan_ending", "plan_ended", "over_quota", "idle"
 MAX_LINES = 50
 # Subject, last words and page of each kind. Nothing that people typed goes into a header.
 MAILS = {
@@ -32,6 +33,37 @@ MAILS = {
             "They are in your trash. If you did not want this, open the page and press “Bring them back”.\n"
             "Ils sont dans votre corbeille. Si ce n'était pas voulu, ouvrez la page et appuyez sur « Les récupérer »."
         ),
+        "/",
+    ),
+    RECEIPT: ("Your receipt / Votre reçu", "Thank you.\nMerci.", "/storage"),
+    PLAN_ENDING: (
+        "Your storage ends soon / Votre espace expire bientôt",
+        "Renew it now, and the time is added to the end.\nRenouvelez-le maintenant : la durée s'ajoute à la fin.",
+        "/buy?renew=1",
+    ),
+    PLAN_ENDED: (
+        "Your storage has run out / Votre espace a expiré",
+        (
+            "Your files are still there. If they no longer fit, you can read and delete them, but not add any.\n"
+            "Vos fichiers sont toujours là. S'ils dépassent votre espace, vous pouvez les lire et les supprimer,"
+            " mais pas en ajouter."
+        ),
+        "/buy?renew=1",
+    ),
+    OVER_QUOTA: (
+        "Files will be deleted / Des fichiers seront supprimés",
+        (
+            "You keep this much more than your storage holds. From that day, the excess is deleted for good: the"
+            " trash first, then your newest files. Buy storage, or download and delete files.\n"
+            "Vous dépassez votre espace de cette quantité. À partir de ce jour, l'excédent sera supprimé"
+            " définitivement : la corbeille, puis vos fichiers les plus récents. Achetez de l'espace, ou téléchargez"
+            " et supprimez des fichiers."
+        ),
+        "/storage",
+    ),
+    IDLE: (
+        "Your empty account will be closed / Votre compte vide sera fermé",
+        "Sign in before that day to keep it.\nConnectez-vous avant ce jour pour le garder.",
         "/",
     ),
     INVITED: (

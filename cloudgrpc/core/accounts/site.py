@@ -25,8 +25,15 @@ TIER_RULES = {
     "name": "must be 1 to 40 characters",
     "storage_mb": "must be 1 to 1,000,000,000",
     "price_xaf": "must be 1 to 100,000,000",
+    "days": "must be 0 to 3,660",
     "description": "must be at most 200 characters",
 }
+# A price list for photos. It is an example: an operator's prices follow from what disks and lines cost.
+EXAMPLE_TIERS = tuple(
+    Tier(f"photos{size_gb}{ending}", f"Photos {size_gb}", size_gb << 10, month_xaf * months, days=days)
+    for size_gb, month_xaf in ((10, 500), (50, 1200), (200, 3000))
+    for ending, days, months in (("", 30, 1), ("-year", 365, 10))
+)
 SIGNATURES = {
     "image/png": rb"\x89PNG\r\n\x1a\n",
     "image/jpeg": rb"\xff\xd8\xff",
@@ -46,11 +53,20 @@ class SiteSettings(Site, frozen=True):
         return self.name or "CloudGrpc"
 
     @property
+    def seller(self) -> str:
+        """The seller's name, address and tax number, each on a line."""
+        return "\n".join([self.seller_name or self.title, self.seller_address, self.seller_tax_id])
+
+    @property
     def logo_path(self) -> str:
         return f"{LOGO_PATH}?v={self.logo}" if self.logo else ""
 
     def admits(self, email: str, *, is_invited: bool) -> bool:
         """Return whether the owner of this address may create an account."""
+        if not is_invited and any(
+            email.endswith((f"@{one.lower()}", f".{one.lower()}")) for one in self.blocked_domains
+        ):
+            return False
         if self.join == DOMAIN:
             mailbox, _, domain = email.rpartition("@")
             is_routed = "%" in mailbox or "!" in mailbox  # mail servers may pass a%b@domain and b!a@domain on to a@b

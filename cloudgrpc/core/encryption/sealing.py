@@ -39,6 +39,7 @@ ACCOUNT_KEYS = 4096  # how many unwrapped account keys are kept in memory
 _NONCE_BYTES = 12
 _POSITION = struct.Struct(">q")  # previews have negative positions
 _DIGESTS = b"cloudgrpc digest"
+_TEXTS = b"cloudgrpc text"
 _TAIL = b"tail"
 _THUMBNAIL = b"thumbnail"  # authenticated with a thumbnail, so that it cannot pass for a digest
 
@@ -191,6 +192,19 @@ class Keyring:
         if key_id not in self._keys:
             raise MasterKeyMissing(key_id=key_id)
         return _unwrapped(self._keys[key_id], wrapped.partition(":")[2], "an account")
+
+
+def close_text(secret: bytes, owner_id: str, text: str) -> str:
+    """Encrypt a short text of an account that may get lost, such as a phone number to offer again."""
+    return _encoded(AESSIV(hmac.digest(secret, _TEXTS, "sha512")).encrypt(text.encode(), [owner_id.encode()]))
+
+
+def open_text(secret: bytes, owner_id: str, sealed: str) -> str:
+    """Return the text, or "" if there is none or the secret has changed."""
+    try:
+        return AESSIV(hmac.digest(secret, _TEXTS, "sha512")).decrypt(_decoded(sealed, ""), [owner_id.encode()]).decode()
+    except (InvalidTag, KeyDamaged, ValueError):
+        return ""
 
 
 def master_id(wrapped: str) -> str:

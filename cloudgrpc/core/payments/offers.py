@@ -7,6 +7,10 @@ from dataclasses import dataclass
 from cloudgrpc.core.payments.payment_states import State
 from cloudgrpc.core.units import format_size
 
+VOUCHER = "voucher"  # the mode and the provider of a redeemed voucher
+REAL_MODES = ("production", VOUCHER)
+MAX_QUANTITY, MAX_PRICE_XAF = 100, 100_000_000
+
 
 @dataclass(frozen=True)
 class Offer:
@@ -18,6 +22,14 @@ class Offer:
     storage_bytes: int
     price_xaf: int
     amount_xaf: int  # the amount that is really charged, see `charged_xaf`
+    days: int = 0  # how long it lasts; 0 for ever
+    quantity: int = 1  # storage and price are those of so many of the tier
+
+    @property
+    def full_description(self) -> str:
+        """Return the description with the duration, for clients that know no durations."""
+        duration = f"for {self.days} day{'s' if self.days > 1 else ''}" if self.days else ""
+        return ", ".join(filter(None, [self.description, duration])) if self.description else duration.capitalize()
 
 
 def charged_xaf(price_xaf: int, mode: str, demo_max_xaf: int) -> int:

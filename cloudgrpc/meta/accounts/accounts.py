@@ -16,13 +16,12 @@ from cloudgrpc.errors import (
     AccountDisabled,
     AccountUnknown,
     AlreadyEnrolled,
-    PoolPromised,
     ProofMissing,
     SessionEnded,
     TooManyCodes,
     TooManyTries,
 )
-from cloudgrpc.meta.accounts import invitations, overcommit, rate_limits
+from cloudgrpc.meta.accounts import invitations, mailboxes, overcommit, rate_limits
 from cloudgrpc.meta.accounts.mail_budget import Grant
 from cloudgrpc.meta.clock.confirmed import confirmed_now
 from cloudgrpc.meta.db import locked, now
@@ -209,8 +208,7 @@ def enroll(
         check_enabled(existing["disabled_at"], existing["disabled_reason"])
         raise AlreadyEnrolled(email=email)
     invitations.check_admitted(email, site)
-    overcommit.check(policy.new_account_bytes, policy, PoolPromised)
-    account = create(email, full_name, policy.new_account_bytes)
+    account = create(email, full_name, overcommit.free_storage(email, policy))
     events.record("account.enrolled", f"{email} enrolled", account_id=account.account_id, visitor=session.visitor)
     return _open_session(account, session)
 
@@ -237,6 +235,8 @@ def create(email: str, full_name: str, quota_bytes: int) -> Account:
         created_at=moment,
         modified_at=moment,
     )
+    if quota_bytes:
+        mailboxes.record(email, account_id)
     return account
 
 

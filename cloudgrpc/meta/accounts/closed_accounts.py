@@ -13,6 +13,7 @@ from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.key_models import AccessKey
 from cloudgrpc.meta.models import Account, Entry, Session, Upload
+from cloudgrpc.meta.payment_models import Countdown, Mailbox, Plan
 from cloudgrpc.meta.prepared import blank, prepared
 from cloudgrpc.meta.transfers import uploads
 
@@ -92,6 +93,8 @@ def erase(account: Account, **cause: Any) -> None:
     Entry.update(trashed_at=None, trashed_from_id=None, purged_at=now()).where(tops).execute()
     Session.delete().where(Session.account == account_id).execute()
     AccessKey.delete().where(AccessKey.account == account_id).execute()
+    for table in (Mailbox, Plan, Countdown):
+        table.delete().where(table.account == account_id).execute()
     quota.clear(account_id)
     # Clearing the key makes all encrypted contents of the account unreadable, wherever copies of them remain.
     cleared = {"full_name": "", "root_id": "", "quota_bytes": 0, "wrapped_key": ""}

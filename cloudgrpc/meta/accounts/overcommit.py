@@ -3,19 +3,26 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
-from peewee import SQL, Select, fn
+from peewee import SQL, Case, Select, fn
 
 from cloudgrpc.core.accounts import quota
+from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.units import format_size
-from cloudgrpc.meta.db import locked
-from cloudgrpc.meta.models import DATABASE, Account, Cluster, Node
+from cloudgrpc.errors import PoolPromised, SoldOut
+from cloudgrpc.meta.accounts import mailboxes
+from cloudgrpc.meta.db import locked, now
+from cloudgrpc.meta.key_models import AccessKey
+from cloudgrpc.meta.models import DATABASE, Account, Cluster, Node, Session
 from cloudgrpc.meta.payment_models import Payment
 from cloudgrpc.meta.prepared import prepared
 
 if TYPE_CHECKING:
     from cloudgrpc.errors import Limit
+
+
+IDLE_US = 30 * DAY_US
 
 
 @dataclass(frozen=True)
@@ -25,6 +32,7 @@ class OvercommitPolicy:
     new_account_bytes: int
     copies: int
     overcommit: float
+    sells: bool = False  # then people may enroll without free storage when none is left
 
 
 def take_turn() -> None:
@@ -44,21 +52,68 @@ def check(needed: int, policy: OvercommitPolicy, refusal: type[Limit]) -> None:
         raise refusal(needed=format_size(needed), promised=format_size(promised), limit=format_size(limit))
 
 
+def check_sale(account_id: str, quota_bytes: int, policy: OvercommitPolicy) -> None:
+    """Check that an account may buy its way to this quota. Raises: SoldOut.
+
+    Free accounts that are empty or idle count only with what they store, so that they keep no buyer out.
+    """
+    take_turn()
+    is_dormant = is_free(policy.new_account_bytes) & ((Account.used_bytes == 0) | is_idle(now() - IDLE_US))
+    unused = Account.select(fn.SUM(Account.quota_bytes - Account.used_bytes))
+    unused = unused.where(is_dormant, Account.quota_bytes > Account.used_bytes, Account.account_id != account_id)
+    capacity, promised = capacity_and_promised()
+    buyer = Account.get_by_id(account_id)
+    needed = quota_bytes - max(buyer.quota_bytes, buyer.used_bytes)
+    limit = quota.promise_limit(capacity, policy.copies, policy.overcommit)
+    if promised + needed > limit and (promised := promised - int(unused.scalar() or 0)) + needed > limit:
+        raise SoldOut(needed=format_size(needed), promised=format_size(promised), limit=format_size(limit))
+
+
+def free_storage(email: str, policy: OvercommitPolicy) -> int:
+    """Return the quota of a new account. Raises: PoolPromised if none is left, and none can be bought."""
+    if mailboxes.has_free_storage(email):
+        return 0
+    try:
+        check(policy.new_account_bytes, policy, PoolPromised)
+    except PoolPromised:
+        if not policy.sells or not capacity_and_promised()[0]:
+            raise
+        return 0
+    return policy.new_account_bytes
+
+
+def is_free(free_bytes: int) -> Any:
+    """Return the condition that an account never paid, and got no more than new accounts get."""
+    paid = Payment.select(SQL("1")).where(Payment.account_id == Account.account_id, Payment.completed_at.is_null(False))
+    return (Account.quota_bytes <= free_bytes) & ~fn.EXISTS(paid)
+
+
+def is_idle(since_at: int) -> Any:
+    """Return the condition that nobody has signed in to an account or used it since then."""
+    condition = fn.COALESCE(Account.last_login_at, Account.created_at) < since_at
+    for table in (Session, AccessKey):
+        condition &= ~fn.EXISTS(
+            table.select(SQL("1")).where(table.account == Account.account_id, table.last_used_at >= since_at)
+        )
+    return condition
+
+
 def capacity_and_promised() -> tuple[int, int]:
     """Return the capacity of the online nodes and the sum of all quotas, in bytes.
 
-    The sum includes storage that open payments will add to quotas.
+    The sum includes storage that open payments will add to quotas, and what accounts hold above theirs.
     """
     capacity, quotas, under_way = (int(each or 0) for each in prepared(lambda: _SUMS).one())
     return capacity, quotas + under_way
 
 
+_IS_OVER = Account.used_bytes > Account.quota_bytes
 # One statement, because a payment that completes between two statements would be counted in neither. The states are
 # literals, because SQLite uses a partial index only if the query repeats its condition.
 _SUMS = Select(
     columns=[
         Node.select(fn.SUM(Node.capacity_bytes)).where(Node.is_online),
-        Account.select(fn.SUM(Account.quota_bytes)),
+        Account.select(fn.SUM(Case(None, [(_IS_OVER, Account.used_bytes)], Account.quota_bytes))),
         Payment.select(fn.SUM(Payment.storage_bytes)).where(SQL("state IN ('pending', 'processing')")),
     ]
 ).bind(DATABASE)

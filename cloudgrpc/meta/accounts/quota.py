@@ -13,7 +13,7 @@ from peewee import fn
 from cloudgrpc.core.accounts import items
 from cloudgrpc.core.accounts.items import ItemLimit, Items
 from cloudgrpc.core.accounts.quota import Balance, credit_for
-from cloudgrpc.core.units import format_size
+from cloudgrpc.core.units import day, format_size
 from cloudgrpc.errors import (
     CloudError,
     Missing,
@@ -26,12 +26,12 @@ from cloudgrpc.errors import (
 from cloudgrpc.meta.db import rows
 from cloudgrpc.meta.files import item_counts, past, tree
 from cloudgrpc.meta.models import Account, Upload
+from cloudgrpc.meta.payment_models import Plan
 from cloudgrpc.meta.prepared import Prepared, Records, blank
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from cloudgrpc.meta.files.past import Past
     from cloudgrpc.meta.files.tree import Person
 
 
@@ -143,8 +143,7 @@ def clear(owner_id: str) -> None:
 
 def refusal(person: Person, owner_id: str, name: str, needed: str, left_bytes: int) -> QuotaExceeded:
     """Return the error for content of unknown size that has outgrown `left_bytes`."""
-    held = past.measure(owner_id) if person.account_id == owner_id else None
-    return _error(name, needed, left_bytes, balance_of(owner_id), held)
+    return _error(name, needed, left_bytes, balance_of(owner_id), owner_id if person.account_id == owner_id else "")
 
 
 def admit(additions: Sequence[Addition]) -> list[CloudError | None]:
@@ -207,17 +206,22 @@ def _may_overdraw(balance: Balance, claim: Claim, size_bytes: int) -> bool:
 
 
 def _exceeded(balance: Balance, claim: Claim, needed_bytes: int) -> QuotaExceeded:
-    held = past.measure(claim.owner_id) if claim.is_by_owner else None
-    return _error(claim.name, format_size(needed_bytes), balance.left_bytes, balance, held)
+    owner_id = claim.owner_id if claim.is_by_owner else ""
+    return _error(claim.name, format_size(needed_bytes), balance.left_bytes, balance, owner_id)
 
 
-def _error(name: str, needed: str, left_bytes: int, balance: Balance, held: Past | None) -> QuotaExceeded:
+def _error(name: str, needed: str, left_bytes: int, balance: Balance, owner_id: str) -> QuotaExceeded:
+    """`owner_id`: "" if somebody else gets the error, who learns less."""
+    held = past.measure(owner_id) if owner_id else None
     sizes = {"left": max(0, left_bytes), "quota": balance.quota_bytes}
     if held is not None and balance.reserved_bytes:
         sizes["uploads"] = balance.reserved_bytes
     if held and held.total_bytes:
         sizes |= {"trash": held.trash_bytes, "versions": held.version_bytes}
-    return QuotaExceeded(name=name, needed=needed, **{fact: format_size(size) for fact, size in sizes.items()})
+    facts = {fact: format_size(size) for fact, size in sizes.items()}
+    if held is not None and (ended_at := Plan.select(Plan.ended_at).where(Plan.account == owner_id).scalar()):
+        facts["ended"] = day(ended_at)
+    return QuotaExceeded(name=name, needed=needed, **facts)
 
 
 def _add(owner_id: str, *, used_bytes: int = 0, reserved_bytes: int = 0) -> None:

@@ -13,6 +13,8 @@ do. A test checks that this file names every column that holds a moment. These n
     Cluster.backup_made_at      changes which days are compared with Campay after a restore
     Payment.completed_at        counts the revenue on another day
     Media.due_at                is ignored when it lies further ahead than any wait
+    Payment.from_at, Payment.until_at are what the receipt said.
+    Plan.until_at, Plan.ended_at, Plan.settled_at are derived again at Plan.check_at.
     NodeBackup.began_at         makes the next backup due
     Original.created_at         keeps its row for longer if the account has too many
     ConsoleSignOut.ended_at     keeps its row for longer
@@ -30,7 +32,7 @@ These are only shown, sorted and searched:
 
     Account.created_at, Account.last_login_at, AdminKey.created_at, Cluster.created_at, Entry.created_at,
     Entry.modified_at, Invitation.created_at, Invite.created_at, Media.taken_at, Payment.refunded_at,
-    RemovedNode.removed_at, Session.created_at, Session.last_used_at, StorageGrant.granted_at, Upload.created_at
+    RemovedNode.removed_at, Session.created_at, Session.last_used_at, Voucher.created_at, Upload.created_at
 """
 
 from __future__ import annotations
@@ -66,7 +68,7 @@ from cloudgrpc.meta.models import (
     Stray,
     Upload,
 )
-from cloudgrpc.meta.payment_models import Payment
+from cloudgrpc.meta.payment_models import Countdown, Payment, Plan, StorageGrant
 from cloudgrpc.meta.prepared import Prepared, blank
 from cloudgrpc.meta.webdav_models import DavLock
 
@@ -148,6 +150,7 @@ def _waits(spans: Spans) -> list[Limit]:
     return [
         Limit(Lease.until_at, spans.lease_us, ends=True),  # stops all maintenance
         Limit(Payment.look_at, spans.look_us, ends=True),  # leaves a payment open
+        Limit(Plan.check_at, DAY_US, ends=True),  # keeps storage that has run out
         Limit(Node.last_heartbeat_at),  # keeps a dead node online
         Limit(Node.answered_at),  # keeps an unreachable node online
         Limit(Node.offline_since_at),  # delays repair
@@ -172,6 +175,8 @@ def _lifetimes(spans: Spans) -> list[Limit]:
     """Return the limits of moments whose early end loses data, or that are records as well."""
     uploads = Upload.state.in_(("open", "committed", "abandoned"))  # all of them, but by the index
     return [
+        Limit(StorageGrant.granted_at, rows=StorageGrant.is_timed),  # lets a purchase last longer
+        Limit(Countdown.stepped_at),  # delays the next warning
         Limit(Entry.trashed_at),  # empties the trash late
         Limit(ShareName.check_at, RESERVED_US),  # frees the name of an ended share late
         Limit(Chunk.unreferenced_at),  # this and the next delete unused chunks late

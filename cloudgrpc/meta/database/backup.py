@@ -34,6 +34,7 @@ from cloudgrpc.meta.models import (
     UploadTail,
 )
 from cloudgrpc.meta.operator_models import AlertLog, NodeBackup
+from cloudgrpc.meta.payment_models import Countdown
 from cloudgrpc.meta.tables import TABLES
 
 if TYPE_CHECKING:
@@ -45,6 +46,7 @@ BATCH = 2_000  # how many rows are in memory at once
 # limits. Strays are unknown files on nodes. The next inventory of each node finds them again. Browsers make
 # thumbnails again, which would be most of a backup. What is known about the clock and other backups would be outdated.
 # Waiting mails would be sent twice. An access key may have been ended since the backup, because it was stolen.
+# A countdown to a deletion begins again, because the owner may have paid since.
 # A restore abandons unfinished uploads, so their tails are of no use.
 LEFT_OUT: frozenset[type[Table]] = frozenset(
     {
@@ -65,6 +67,7 @@ LEFT_OUT: frozenset[type[Table]] = frozenset(
         Backup,
         NodeBackup,
         AlertLog,
+        Countdown,
         Notice,
         EntryChange,
     }

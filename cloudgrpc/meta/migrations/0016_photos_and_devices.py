@@ -72,6 +72,32 @@ STATEMENTS: list[str] = [
     "ALTER TABLE node ADD COLUMN answered_at BIGINT NOT NULL DEFAULT 0",
     "ALTER TABLE node ADD COLUMN is_unreachable BOOLEAN NOT NULL DEFAULT FALSE",
     #
+    # Tiers with a duration, receipts and vouchers.
+    "ALTER TABLE payment ADD COLUMN days INTEGER NOT NULL DEFAULT 0",
+    "ALTER TABLE payment ADD COLUMN quantity INTEGER NOT NULL DEFAULT 1",
+    "ALTER TABLE payment ADD COLUMN from_at BIGINT",
+    "ALTER TABLE payment ADD COLUMN until_at BIGINT",
+    "ALTER TABLE payment ADD COLUMN receipt_number BIGINT",
+    "ALTER TABLE payment ADD COLUMN seller TEXT NOT NULL DEFAULT ''",
+    "CREATE UNIQUE INDEX payment_receipt ON payment (receipt_number)",
+    "ALTER TABLE storage_grant ADD COLUMN is_timed BOOLEAN NOT NULL DEFAULT FALSE",
+    "CREATE INDEX storage_grant_granted ON storage_grant (granted_at)",
+    """CREATE TABLE plan (
+        account_id TEXT PRIMARY KEY REFERENCES account (account_id) ON DELETE CASCADE,
+        storage_bytes BIGINT NOT NULL, until_at BIGINT NOT NULL, ended_at BIGINT, settled_at BIGINT NOT NULL,
+        check_at BIGINT, reminders INTEGER NOT NULL, provider TEXT NOT NULL, sealed_phone TEXT NOT NULL)""",
+    "CREATE INDEX plan_check ON plan (check_at)",
+    """CREATE TABLE voucher (
+        digest TEXT PRIMARY KEY, tier_id TEXT NOT NULL, tier_name TEXT NOT NULL, storage_bytes BIGINT NOT NULL,
+        days INTEGER NOT NULL, price_xaf BIGINT NOT NULL, amount_xaf BIGINT NOT NULL, note TEXT NOT NULL,
+        created_at BIGINT NOT NULL, payment_id TEXT NOT NULL)""",
+    """CREATE TABLE mailbox (
+        digest TEXT PRIMARY KEY, account_id TEXT NOT NULL REFERENCES account (account_id) ON DELETE CASCADE)""",
+    "CREATE INDEX mailbox_account ON mailbox (account_id)",
+    """CREATE TABLE countdown (
+        account_id TEXT NOT NULL REFERENCES account (account_id) ON DELETE CASCADE, kind TEXT NOT NULL,
+        warnings INTEGER NOT NULL, stepped_at BIGINT NOT NULL, PRIMARY KEY (account_id, kind))""",
+    #
     # Alerts.
     "CREATE TABLE alert_log (channel TEXT PRIMARY KEY, state TEXT NOT NULL)",
     #
@@ -83,6 +109,10 @@ STATEMENTS: list[str] = [
 ]
 
 FILLS: list[str] = [
+    """UPDATE payment SET receipt_number = paid.place FROM (
+        SELECT payment_id, ROW_NUMBER() OVER (ORDER BY completed_at, payment_id) AS place FROM payment
+        WHERE completed_at IS NOT NULL AND mode = 'production') AS paid
+    WHERE paid.payment_id = payment.payment_id""",
     "UPDATE cluster SET fingerprint = cluster_id",
     "UPDATE entry SET total_bytes = 0 WHERE total_bytes <> 0",
     """INSERT INTO entry_change (entry_id, added_bytes) SELECT parent_id, SUM(size_bytes)

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from peewee import Case
-
 from cloudgrpc.core.payments import payment_states as states
 from cloudgrpc.core.payments.payment_states import State
 from cloudgrpc.errors import NotClosable, NotRefundable
@@ -13,6 +11,7 @@ from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.events.events import OPERATOR
 from cloudgrpc.meta.models import Account
 from cloudgrpc.meta.payment_models import Payment, StorageGrant
+from cloudgrpc.meta.payments import plans
 from cloudgrpc.meta.payments.payment_changes import change, record, thing
 from cloudgrpc.meta.payments.payments import known, unless_cancelled
 
@@ -43,10 +42,10 @@ def refund(payment_id: str, reason: str, visitor: Visitor, operator: str) -> tup
         raise NotRefundable(status=known(payment_id).state)
     payment = Payment.get_by_id(payment_id)
     StorageGrant.update(taken_back_at=payment.refunded_at).where(StorageGrant.payment == payment_id).execute()
-    left = Account.quota_bytes - payment.storage_bytes
-    Account.update(quota_bytes=Case(None, [(left > 0, left)], 0)).where(
-        Account.account_id == payment.account_id
-    ).execute()
+    if payment.days:
+        plans.settle(payment.account_id)
+    else:
+        plans.add_quota(payment.account_id, -payment.storage_bytes)
     account = Account.get_or_none(Account.account_id == payment.account_id)
     return payment, account.quota_bytes if account else 0, account.used_bytes if account else 0
 

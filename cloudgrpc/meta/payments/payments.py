@@ -22,7 +22,8 @@ from cloudgrpc.meta.clock.confirmed import confirmed_now
 from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.events.events import OPERATOR
 from cloudgrpc.meta.models import Account, new_id
-from cloudgrpc.meta.payment_models import JoinedRequest, Payment, StorageGrant
+from cloudgrpc.meta.payment_models import JoinedRequest, Payment
+from cloudgrpc.meta.payments import crediting, plans
 from cloudgrpc.meta.payments.payment_changes import change, record, thing
 from cloudgrpc.meta.prepared import blank, prepared
 
@@ -52,6 +53,8 @@ class Order:
     provider: str
     phone: str
     request_id: str | None
+    sealed_phone: str = ""
+    seller: str = ""
 
 
 def begin(
@@ -73,11 +76,10 @@ def begin(
     if wait := rate_limits.take(rules):
         raise TooManyPayments(seconds=in_seconds(wait))
     offer = order.offer
-    overcommit.check(offer.storage_bytes, promise, SoldOut)
-    quota = Account.get_by_id(caller.account_id).quota_bytes
-    if quota + offer.storage_bytes > MAX_QUOTA:
-        words = (format_size(offer.storage_bytes), format_size(quota), format_size(MAX_QUOTA))
-        raise SoldOut(needed=words[0], promised=words[1], limit=words[2])
+    check_available(caller.account_id, offer.storage_bytes, offer.days, promise)
+    if offer.days:
+        locked(Account.select(Account.account_id).where(Account.account_id == caller.account_id)).execute()
+        plans.remember_payer(caller.account_id, order.provider, order.sealed_phone)
     payment = Payment.create(
         payment_id=new_id(),
         account_id=caller.account_id,
@@ -87,6 +89,9 @@ def begin(
         storage_bytes=offer.storage_bytes,
         price_xaf=offer.price_xaf,
         amount_xaf=offer.amount_xaf,
+        days=offer.days,
+        quantity=offer.quantity,
+        seller=order.seller,
         mode=order.mode,
         provider=order.provider,
         phone=order.phone,
@@ -99,12 +104,32 @@ def begin(
     return payment, True
 
 
+def check_available(account_id: str, storage_bytes: int, days: int, promise: OvercommitPolicy) -> None:
+    """Check that this storage can be sold. A renewal can, and so can what covers stored files. Raises: SoldOut."""
+    account = Account.get_by_id(account_id)
+    quota = account.quota_bytes
+    after = quota + storage_bytes - (plans.of(account_id).storage_bytes if days else 0)
+    if after > max(quota, account.used_bytes):
+        overcommit.check_sale(account_id, after, promise)
+    if after > MAX_QUOTA:
+        raise SoldOut(needed=format_size(storage_bytes), promised=format_size(quota), limit=format_size(MAX_QUOTA))
+
+
 def accepted_offer(caller: Caller, tier_id: str, request_id: str | None) -> Offer | None:
     """Return the offer as it was when this request first bought this tier, or None if it has not."""
     payment = _answered(caller, request_id)
     if payment is None or payment.tier_id != tier_id:
         return None
-    return Offer(tier_id, payment.tier_name, "", payment.storage_bytes, payment.price_xaf, payment.amount_xaf)
+    return Offer(
+        tier_id,
+        payment.tier_name,
+        "",
+        payment.storage_bytes,
+        payment.price_xaf,
+        payment.amount_xaf,
+        payment.days,
+        payment.quantity,
+    )
 
 
 def claim(payment_id: str, wait_us: int) -> bool:
@@ -202,32 +227,7 @@ def complete(payment_id: str) -> bool:
 
     Return False if the storage was added before, or if the account was deleted.
     """
-    # Lock the account first, so that it cannot be removed between the changes of the payment and of the quota.
-    is_owner = (Account.account_id == known(payment_id).account_id) & (Account.root_id != "")
-    if not list(locked(Account.select().where(is_owner))) or not change(
-        payment_id,
-        Payment.state.in_(states.CREDITABLE),
-        "completed",
-        "{thing} was paid for with {amount}",
-        state=State.COMPLETED,
-        is_unclear=False,
-        reason="",
-        attention="",
-        look_at=None,
-        completed_at=now(),
-    ):
-        return False
-    payment = Payment.get_by_id(payment_id)
-    StorageGrant.create(
-        payment=payment_id,
-        account_id=payment.account_id,
-        storage_bytes=payment.storage_bytes,
-        granted_at=payment.completed_at,
-    )
-    Account.update(quota_bytes=Account.quota_bytes + payment.storage_bytes).where(
-        Account.account_id == payment.account_id
-    ).execute()
-    return True
+    return crediting.complete(payment_id, known(payment_id).account_id)
 
 
 def fail(payment_id: str, reason: str) -> bool:

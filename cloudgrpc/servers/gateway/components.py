@@ -54,6 +54,7 @@ from cloudgrpc.actions.payments.payment_admin import PaymentAdmin
 from cloudgrpc.actions.payments.payment_reconciliation import PaymentReconciler
 from cloudgrpc.actions.payments.payments import Payments
 from cloudgrpc.actions.payments.restored_payments import RestoredPayments
+from cloudgrpc.actions.payments.shop import Shop
 from cloudgrpc.actions.photos.making import Making
 from cloudgrpc.actions.photos.previews import Previews
 from cloudgrpc.actions.photos.scheduling import Scheduler
@@ -173,6 +174,7 @@ class GatewayComponents:
     direct: DirectService  # only for gRPC, so that no script of a page gets a data key
     reconciler: PaymentReconciler
     payments: Payments
+    shop: Shop
     payment_admin: PaymentAdmin
     feed: EventFeed
     nodes: Nodes
@@ -244,7 +246,10 @@ def build_components(
     )
     audit = Audit(database)
     overcommit = OvercommitPolicy(
-        config.drive.new_account_mb * MIB, config.cluster.replication_factor, config.drive.overcommit
+        config.drive.new_account_mb * MIB,
+        config.cluster.replication_factor,
+        config.drive.overcommit,
+        sells=external.campay is not None,
     )
     digest_key = shared_secret(config, DIGEST)
     mails = MailBudget(config.limits.codes_per_day, config.limits.code_reserve_percent) if config.mail.is_on else None
@@ -323,8 +328,8 @@ def build_components(
         warners=[clock.warnings, accounts.warnings],
         watchers=[node_backups.concerns],
     )
-    chores.append(node_backups.round)
-    harmless.append(build_alerts(config, database, overviews, accounts, external).round)
+    payments = Payments(database, external.campay, reconciler, config, overcommit, digest_key=digest_key)
+    shop = Shop(database, payments, config, overcommit)
     sessions = UploadSessions(parts, downloads, config.drive)
     path_uploads = PathUploads(database, uploads, groups, config.drive, config.data_folder)
     return GatewayComponents(
@@ -366,7 +371,8 @@ def build_components(
             tls=tls,
         ),
         reconciler=reconciler,
-        payments=Payments(database, external.campay, reconciler, config, overcommit, digest_key=digest_key),
+        payments=payments,
+        shop=shop,
         payment_admin=PaymentAdmin(database, external.campay, reconciler),
         feed=feed,
         nodes=nodes,
@@ -378,8 +384,8 @@ def build_components(
             nodes,
             replication,
             config.upkeep,
-            chores=chores,
-            harmless=harmless,
+            chores=[*chores, node_backups.round, shop.round],
+            harmless=[*harmless, build_alerts(config, database, overviews, accounts, external).round],
             apart={reconciler.lease: reconciler.look_due, restored_payments.lease: restored_payments.catch_up},
             paused=restore_mode.is_paused,
         ),
@@ -442,7 +448,7 @@ def build_services(components: GatewayComponents, config: Config) -> dict[str, A
         "HistoryService": HistoryService(accounts, components.trash, components.versions, components.history),
         "SharingService": SharingService(accounts, components.sharing, components.links),
         "StorageService": StorageService(accounts, components.files),
-        "PaymentService": PaymentService(accounts, components.payments),
+        "PaymentService": PaymentService(accounts, components.payments, components.shop),
     }
 
 
@@ -500,6 +506,7 @@ def build_admin_service(components: GatewayComponents) -> AdminService:
         speeds=components.speeds,
         feed=components.feed,
         node_care=components.node_care,
+        shop=components.shop,
         backups=components.backups,
         node_backups=components.node_backups,
         checking=components.checking,

@@ -12,6 +12,7 @@ from cloudgrpc.api.grpc.admin.links import AdminLinks
 from cloudgrpc.api.grpc.admin.nodes import AdminNodes
 from cloudgrpc.api.grpc.admin.payments import AdminPayments
 from cloudgrpc.api.grpc.admin.secrets import AdminSecrets
+from cloudgrpc.api.grpc.admin.shop import AdminShop
 from cloudgrpc.api.grpc.admin.site import AdminSite
 from cloudgrpc.api.grpc.admin.status import AdminViews
 from cloudgrpc.api.grpc.admin.upkeep import AdminUpkeep
@@ -34,12 +35,14 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.nodes.joining import Joining
     from cloudgrpc.actions.nodes.node_admin import NodeAdmin
     from cloudgrpc.actions.payments.payment_admin import PaymentAdmin
+    from cloudgrpc.actions.payments.shop import Shop
     from cloudgrpc.actions.replication.consistency import ConsistencyCheck
     from cloudgrpc.actions.replication.reclaiming import Reclaiming
 
 
 class AdminService(
     AdminPayments,
+    AdminShop,
     AdminViews,
     AdminUsers,
     AdminSite,
@@ -66,6 +69,7 @@ class AdminService(
         speeds: Speeds,
         feed: EventFeed,
         node_care: NodeAdmin,
+        shop: Shop,
         backups: Backups,
         node_backups: NodeBackups,
         checking: ConsistencyCheck,
@@ -86,6 +90,7 @@ class AdminService(
         self._speeds = speeds
         self._feed = feed
         self._node_care = node_care
+        self._shop = shop
         self._backups = backups
         self._node_backups = node_backups
         self._checking = checking

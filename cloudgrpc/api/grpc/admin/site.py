@@ -31,6 +31,10 @@ class AdminSite(AdminServiceServicer):
 
     async def SetSite(self, request: pb.SetSiteRequest, _context: Context) -> pb.SetSiteResponse:
         operator = await self._admins.check(request.admin_key)
+        days = {tier.tier_id: tier.days for tier in (await self._site.read())[0].tiers}
+        for tier in request.settings.tiers:
+            if not tier.HasField("days"):  # a client that knows no durations must not make a tier last for ever
+                tier.days = days.get(tier.tier_id, 0)
         await self._site.change(_values(request.settings), list(request.change), list(request.reset), operator)
         return pb.SetSiteResponse(success=True, site=await self._site_response())
 
@@ -71,4 +75,6 @@ def _values(settings: pb.SiteSettings) -> dict[str, Any]:
         "terms_url": settings.terms_url.strip(),
         "tiers": [{name: getattr(tier, name) for name in Tier.__struct_fields__} for tier in settings.tiers],
         "logo": settings.logo,
+        "blocked_domains": sorted({domain.strip().removeprefix("@").lower() for domain in settings.blocked_domains}),
+        **{name: getattr(settings, name).strip() for name in ("seller_name", "seller_address", "seller_tax_id")},
     }

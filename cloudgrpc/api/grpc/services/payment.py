@@ -14,13 +14,15 @@ if TYPE_CHECKING:
 
     from cloudgrpc.actions.accounts.accounts import Accounts
     from cloudgrpc.actions.payments.payments import Payments
+    from cloudgrpc.actions.payments.shop import Shop
     from cloudgrpc.core.payments.offers import Offer
 
     Context = grpc.aio.ServicerContext[Any, Any]
 
 
 class PaymentService(PaymentServiceServicer):
-    def __init__(self, accounts: Accounts, payments: Payments) -> None:
+    def __init__(self, accounts: Accounts, payments: Payments, shop: Shop) -> None:
+        self._shop = shop
         self._accounts = accounts
         self._payments = payments
 
@@ -42,6 +44,9 @@ class PaymentService(PaymentServiceServicer):
             for offer in offering.offers
         )
         reply.quota_bytes, reply.used_bytes = offering.quota_bytes, offering.used_bytes
+        reply.sources.extend(map(views.source, offering.sources))
+        if offering.renewal:
+            reply.plan.CopyFrom(views.plan(offering.plan, offering.renewal, offering.last_phone))
         return reply
 
     async def InitiatePayment(
@@ -55,6 +60,7 @@ class PaymentService(PaymentServiceServicer):
             request.phone_number,
             request.request_id,
             agreed_xaf=request.expected_amount_xaf,
+            quantity=request.quantity or 1,
         )
         return pb.InitiatePaymentResponse(
             success=True,
@@ -92,6 +98,10 @@ class PaymentService(PaymentServiceServicer):
             record.joined_request_ids.extend(joined.get(record.payment_id, ()))
         return pb.GetPaymentHistoryResponse(success=True, payments=records, next_page_token=token)
 
+    async def RedeemVoucher(self, request: pb.RedeemVoucherRequest, _context: Context) -> pb.RedeemVoucherResponse:
+        payment = await self._shop.redeem(await self._accounts.caller(request.session_token), request.code)
+        return pb.RedeemVoucherResponse(success=True, message=views.words(payment), payment=views.record(payment))
+
     async def CancelPayment(self, request: pb.CancelPaymentRequest, _context: Context) -> pb.CancelPaymentResponse:
         caller = await self._accounts.caller(request.session_token)
         payment = await self._payments.cancel(caller, views.payment_id(request.payment_id))
@@ -106,7 +116,9 @@ def _tier(offer: Offer, bought: int = 0, open_payment_id: str = "") -> pb.Storag
         display_name=f"{offer.name} ({format_size(offer.storage_bytes)})",
         storage_bytes=offer.storage_bytes,
         price_xaf=offer.price_xaf,
-        description=offer.description,
+        description=offer.full_description,
+        plain_description=offer.description,
+        days=offer.days,
         amount_xaf=offer.amount_xaf,
         bought=bought,
         open_payment_id=open_payment_id,

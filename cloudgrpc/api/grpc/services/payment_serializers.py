@@ -13,7 +13,8 @@ from cloudgrpc.errors import PaymentUnknown
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
-    from cloudgrpc.meta.payment_models import Payment
+    from cloudgrpc.meta.payment_models import Payment, Plan
+    from cloudgrpc.meta.payments.plans import Source
 
 PAYMENT_ID = re.compile(r"[0-9a-f]{32}\Z")
 
@@ -71,6 +72,35 @@ def record(payment: Payment) -> pb.PaymentRecord:
         refund_reason=payment.refund_reason,
         request_id=payment.request_id or "",
         reason=payment.reason if payment.state == State.FAILED else "",
+        days=payment.days,
+        quantity=payment.quantity,
+        valid_from=rfc3339(payment.from_at),
+        valid_until=rfc3339(payment.until_at),
+        receipt_number=payment.receipt_number or 0,
+        **dict(zip(("seller_name", "seller_address", "seller_tax_id"), payment.seller.splitlines(), strict=False)),
+    )
+
+
+def source(part: Source) -> pb.StorageSource:
+    return pb.StorageSource(
+        storage_bytes=part.storage_bytes,
+        tier_name=part.tier_name,
+        payment_id=part.payment_id,
+        valid_from=rfc3339(part.from_at),
+        valid_until=rfc3339(part.until_at),
+    )
+
+
+def plan(row: Plan, renewal: Payment, phone: str) -> pb.StoragePlan:
+    return pb.StoragePlan(
+        storage_bytes=row.storage_bytes,
+        until=rfc3339(row.until_at) if row.storage_bytes else "",
+        ended_at=rfc3339(row.ended_at),
+        is_ending=bool(row.storage_bytes and row.reminders),
+        tier_id=renewal.tier_id,
+        quantity=renewal.quantity,
+        provider=row.provider,
+        phone_number=phone,
     )
 
 

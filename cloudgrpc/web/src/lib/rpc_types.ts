@@ -871,6 +871,8 @@ export interface GetStorageTiersResponse {
   mode?: string;
   mtnPrefixes?: string[];
   orangePrefixes?: string[];
+  sources?: StorageSource[];
+  plan?: StoragePlan;
 }
 
 export interface StorageTier {
@@ -884,6 +886,27 @@ export interface StorageTier {
   bought?: number;
   openPaymentId?: string;
   title?: string;
+  days?: number;
+  plainDescription?: string;
+}
+
+export interface StorageSource {
+  storageBytes?: string;
+  tierName?: string;
+  paymentId?: string;
+  validFrom?: string;
+  validUntil?: string;
+}
+
+export interface StoragePlan {
+  storageBytes?: string;
+  until?: string;
+  endedAt?: string;
+  isEnding?: boolean;
+  tierId?: string;
+  quantity?: number;
+  provider?: string;
+  phoneNumber?: string;
 }
 
 export interface InitiatePaymentRequest {
@@ -892,6 +915,7 @@ export interface InitiatePaymentRequest {
   phoneNumber?: string;
   requestId?: string;
   expectedAmountXaf?: number;
+  quantity?: number;
 }
 
 export interface InitiatePaymentResponse {
@@ -932,6 +956,14 @@ export interface PaymentRecord {
   requestId?: string;
   reason?: string;
   joinedRequestIds?: string[];
+  days?: number;
+  quantity?: number;
+  validFrom?: string;
+  validUntil?: string;
+  receiptNumber?: string;
+  sellerName?: string;
+  sellerAddress?: string;
+  sellerTaxId?: string;
 }
 
 export interface CheckPaymentStatusRequest {
@@ -964,6 +996,16 @@ export interface CancelPaymentRequest {
 }
 
 export interface CancelPaymentResponse {
+  success?: boolean;
+  message?: string;
+  payment?: PaymentRecord;
+}
+
+export interface RedeemVoucherRequest {
+  code?: string;
+}
+
+export interface RedeemVoucherResponse {
   success?: boolean;
   message?: string;
   payment?: PaymentRecord;
@@ -1407,6 +1449,80 @@ export interface ClosePaymentResponse {
   payment?: PaymentRecord;
 }
 
+export interface CreateVouchersRequest {
+  tierId?: string;
+  count?: number;
+  note?: string;
+  isGift?: boolean;
+}
+
+export interface CreateVouchersResponse {
+  success?: boolean;
+  vouchers?: VoucherInfo[];
+}
+
+export interface VoucherInfo {
+  voucherId?: string;
+  code?: string;
+  tierId?: string;
+  tierName?: string;
+  storageBytes?: string;
+  days?: number;
+  amountXaf?: number;
+  note?: string;
+  createdAt?: string;
+  paymentId?: string;
+}
+
+export interface ListVouchersRequest {
+  pageToken?: string;
+}
+
+export interface ListVouchersResponse {
+  success?: boolean;
+  vouchers?: VoucherInfo[];
+  nextPageToken?: string;
+}
+
+export interface RevokeVoucherRequest {
+  voucherId?: string;
+}
+
+export interface RevokeVoucherResponse {
+  success?: boolean;
+}
+
+export type ShopReportRequest = object;
+
+export interface ShopReportResponse {
+  success?: boolean;
+  months?: ShopMonth[];
+  ending?: EndingPlan[];
+  periodsEnded?: string;
+  periodsRenewed?: string;
+  free?: AccountGroup;
+  paying?: AccountGroup;
+}
+
+export interface ShopMonth {
+  month?: string;
+  revenueXaf?: string;
+  payments?: string;
+  refundedXaf?: string;
+}
+
+export interface EndingPlan {
+  email?: string;
+  storageBytes?: string;
+  until?: string;
+}
+
+export interface AccountGroup {
+  accounts?: string;
+  quotaBytes?: string;
+  usedBytes?: string;
+}
+
 export interface SetQuotaRequest {
   user?: string;
   quotaBytes?: string;
@@ -1517,6 +1633,10 @@ export interface SiteSettings {
   termsUrl?: string;
   tiers?: TierSetting[];
   logo?: string;
+  blockedDomains?: string[];
+  sellerName?: string;
+  sellerAddress?: string;
+  sellerTaxId?: string;
 }
 
 export interface TierSetting {
@@ -1525,6 +1645,7 @@ export interface TierSetting {
   storageMb?: number;
   priceXaf?: number;
   description?: string;
+  days?: number;
 }
 
 export interface SetSiteRequest {
@@ -1948,6 +2069,7 @@ export interface Requests {
   "PaymentService/CheckPaymentStatus": CheckPaymentStatusRequest;
   "PaymentService/GetPaymentHistory": GetPaymentHistoryRequest;
   "PaymentService/CancelPayment": CancelPaymentRequest;
+  "PaymentService/RedeemVoucher": RedeemVoucherRequest;
   "UploadService/BeginUpload": BeginUploadRequest;
   "UploadService/GetUpload": GetUploadRequest;
   "UploadService/ListUploads": ListUploadsRequest;
@@ -2021,6 +2143,7 @@ export interface Answers {
   "PaymentService/CheckPaymentStatus": CheckPaymentStatusResponse;
   "PaymentService/GetPaymentHistory": GetPaymentHistoryResponse;
   "PaymentService/CancelPayment": CancelPaymentResponse;
+  "PaymentService/RedeemVoucher": RedeemVoucherResponse;
   "UploadService/BeginUpload": BeginUploadResponse;
   "UploadService/GetUpload": GetUploadResponse;
   "UploadService/ListUploads": ListUploadsResponse;
@@ -2048,6 +2171,10 @@ export interface AdminCalls {
   SetPaymentReference: [SetPaymentReferenceRequest, SetPaymentReferenceResponse];
   RefundPayment: [RefundPaymentRequest, RefundPaymentResponse];
   ClosePayment: [ClosePaymentRequest, ClosePaymentResponse];
+  CreateVouchers: [CreateVouchersRequest, CreateVouchersResponse];
+  ListVouchers: [ListVouchersRequest, ListVouchersResponse];
+  RevokeVoucher: [RevokeVoucherRequest, RevokeVoucherResponse];
+  GetShopReport: [ShopReportRequest, ShopReportResponse];
   SetQuota: [SetQuotaRequest, SetQuotaResponse];
   SetUserDisabled: [SetUserDisabledRequest, SetUserDisabledResponse];
   CreateUser: [CreateUserRequest, CreateUserResponse];

@@ -1,0 +1,94 @@
+"""Run the shop: let plans end, count down to deletions, sell vouchers, and report."""
+
+from __future__ import annotations
+
+import re
+import secrets
+import time
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from cloudgrpc.actions.page_tokens import read_token, write_token
+from cloudgrpc.core.accounts.notices import IDLE, OVER_QUOTA
+from cloudgrpc.core.accounts.parties import wrong_guesses
+from cloudgrpc.core.accounts.rate_limit import in_seconds, per_hour
+from cloudgrpc.core.nodes.peers import VISITOR
+from cloudgrpc.core.payments import voucher_codes
+from cloudgrpc.errors import InvalidField, TooManyTries, VoucherUnknown
+from cloudgrpc.meta.accounts import rate_limits
+from cloudgrpc.meta.payments import countdowns, plans, shop_report, vouchers
+from cloudgrpc.text.letters import is_one_line
+
+if TYPE_CHECKING:
+    from cloudgrpc.actions.payments.payments import Payments
+    from cloudgrpc.config import Config
+    from cloudgrpc.core.accounts.operators import Operator
+    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
+    from cloudgrpc.meta.db import Database
+    from cloudgrpc.meta.payment_models import Payment, Voucher
+
+PLANS_AT_ONCE = 200
+COUNTDOWN_ROUNDS = 120  # countdowns read all accounts, so they run only once in this many rounds
+MAX_VOUCHERS = PAGE = 500
+MAX_NOTE = 200
+GUESSES_PER_HOUR = 10
+
+
+class Shop:
+    def __init__(self, database: Database, payments: Payments, config: Config, promise: OvercommitPolicy) -> None:
+        self._db = database
+        self._payments = payments
+        self._promise = promise
+        self._days = {OVER_QUOTA: config.payments.remove_excess_days, IDLE: config.payments.expire_idle_days}
+        self._countdown_s = COUNTDOWN_ROUNDS * config.upkeep.round_s
+        self._next_countdown_s = 0.0
+
+    async def round(self) -> None:
+        for account_id in await self._db.read(plans.due, PLANS_AT_ONCE):
+            await self._db.run(plans.settle, account_id)
+        if time.monotonic() >= self._next_countdown_s:
+            self._next_countdown_s, free_bytes = time.monotonic() + self._countdown_s, self._promise.new_account_bytes
+            for account_id, kind in await self._db.read(countdowns.candidates, self._days, free_bytes):
+                while await self._db.run(countdowns.advance, account_id, kind, self._days[kind], free_bytes):
+                    pass
+
+    async def redeem(self, caller: Caller, code: str) -> Payment:
+        """Raises: VoucherUnknown, VoucherUsed, TooManyTries, SoldOut."""
+        rules = [
+            per_hour(f"vouchers of {caller.account_id}", GUESSES_PER_HOUR),
+            *wrong_guesses("vouchers", VISITOR.get(), GUESSES_PER_HOUR),
+        ]
+        if wait := await self._db.run(rate_limits.take, rules):  # first, so that simultaneous guesses count
+            raise TooManyTries(seconds=in_seconds(wait))
+        digest, seller = voucher_codes.digest(code), await self._payments.seller()
+        payment = await self._db.run(vouchers.redeem, caller, digest, self._promise, seller)
+        await self._db.run(rate_limits.refund, rules)
+        return payment
+
+    async def make_vouchers(
+        self, operator: Operator, tier_id: str, count: int, note: str, *, is_gift: bool
+    ) -> list[tuple[Voucher, str]]:
+        """Return new vouchers with their codes, which are stored nowhere. Raises: TierUnknown, InvalidField."""
+        if not 1 <= count <= MAX_VOUCHERS:
+            raise InvalidField(field="count", reason=f"must be 1 to {MAX_VOUCHERS}")
+        if len(note) > MAX_NOTE or not is_one_line(note):
+            raise InvalidField(field="note", reason=f"must be at most {MAX_NOTE} printable characters")
+        offer = await self._payments.offer(tier_id)
+        codes = [voucher_codes.written(secrets.token_bytes(voucher_codes.LENGTH)) for _ in range(count)]
+        sold = replace(offer, amount_xaf=0 if is_gift else offer.price_xaf)
+        made = await self._db.run(vouchers.add, [*map(voucher_codes.digest, codes)], sold, note, operator.name)
+        return list(zip(made, codes, strict=True))
+
+    async def vouchers(self, page_token: str) -> tuple[list[Voucher], str]:
+        found = await self._db.read(vouchers.page, read_token(page_token, int, str), PAGE)
+        return found, write_token(found[-1].created_at, found[-1].digest) if len(found) == PAGE else ""
+
+    async def revoke_voucher(self, operator: Operator, voucher_id: str) -> None:
+        """Raises: VoucherUnknown, VoucherUsed."""
+        if not re.fullmatch(f"[0-9a-f]{{{voucher_codes.ID_LENGTH}}}", voucher_id):
+            raise VoucherUnknown
+        await self._db.run(vouchers.revoke, voucher_id, operator.name)
+
+    async def report(self) -> shop_report.Report:
+        return await self._db.read(shop_report.report, self._payments.mode, self._promise.new_account_bytes)

@@ -1,0 +1,75 @@
+"""Serve AdminService's RPCs for vouchers and for the shop's report."""
+
+from __future__ import annotations
+
+from dataclasses import asdict
+from typing import TYPE_CHECKING, Any
+
+from cloudgrpc.core.accounts.operators import Role
+from cloudgrpc.core.payments.voucher_codes import ID_LENGTH
+from cloudgrpc.core.units import rfc3339
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+from cloudgrpc.pb.cloud_storage_pb2_grpc import AdminServiceServicer
+
+if TYPE_CHECKING:
+    import grpc
+
+    from cloudgrpc.actions.accounts.admin_keys import AdminKeys
+    from cloudgrpc.actions.payments.shop import Shop
+    from cloudgrpc.meta.payment_models import Voucher
+
+    Context = grpc.aio.ServicerContext[Any, Any]
+
+
+class AdminShop(AdminServiceServicer):
+    _admins: AdminKeys
+    _shop: Shop
+
+    async def CreateVouchers(self, request: pb.CreateVouchersRequest, _context: Context) -> pb.CreateVouchersResponse:
+        operator = await self._admins.check(request.admin_key)
+        made = await self._shop.make_vouchers(
+            operator, request.tier_id, request.count, request.note, is_gift=request.is_gift
+        )
+        return pb.CreateVouchersResponse(success=True, vouchers=[_voucher(voucher, code) for voucher, code in made])
+
+    async def ListVouchers(self, request: pb.ListVouchersRequest, _context: Context) -> pb.ListVouchersResponse:
+        await self._admins.check(request.admin_key, Role.VIEW)
+        found, token = await self._shop.vouchers(request.page_token)
+        return pb.ListVouchersResponse(success=True, vouchers=map(_voucher, found), next_page_token=token)
+
+    async def RevokeVoucher(self, request: pb.RevokeVoucherRequest, _context: Context) -> pb.RevokeVoucherResponse:
+        await self._shop.revoke_voucher(await self._admins.check(request.admin_key), request.voucher_id)
+        return pb.RevokeVoucherResponse(success=True)
+
+    async def GetShopReport(self, request: pb.ShopReportRequest, _context: Context) -> pb.ShopReportResponse:
+        await self._admins.check(request.admin_key, Role.VIEW)
+        report = await self._shop.report()
+        return pb.ShopReportResponse(
+            success=True,
+            months=[
+                pb.ShopMonth(
+                    month=month,
+                    revenue_xaf=sums["revenue_xaf"],
+                    payments=sums["payments"],
+                    refunded_xaf=sums["refunded_xaf"],
+                )
+                for month, sums in report.months.items()
+            ],
+            ending=[
+                pb.EndingPlan(email=email, storage_bytes=size, until=rfc3339(at)) for email, size, at in report.ending
+            ],
+            periods_ended=report.ended,
+            periods_renewed=report.renewed,
+            free=pb.AccountGroup(**asdict(report.free)),
+            paying=pb.AccountGroup(**asdict(report.paying)),
+        )
+
+
+def _voucher(voucher: Voucher, code: str = "") -> pb.VoucherInfo:
+    names = ("tier_id", "tier_name", "storage_bytes", "days", "amount_xaf", "note", "payment_id")
+    return pb.VoucherInfo(
+        voucher_id=voucher.digest[:ID_LENGTH],
+        code=code,
+        created_at=rfc3339(voucher.created_at),
+        **{name: getattr(voucher, name) for name in names},
+    )

@@ -1,0 +1,76 @@
+"""Work out which storage an account's purchases with a duration give it, and until when. That is its plan.
+
+The plan follows from the purchases that were not refunded, in their order, and from nothing else. So no order of
+renewals, refunds and restores can count a purchase twice.
+
+    the same size again    adds to the end
+    a smaller one          begins when the larger ones end
+    a larger one           begins at once; what is left of smaller ones becomes further days, by its worth
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING
+
+from cloudgrpc.core.clock import DAY_US
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Sequence
+
+REMINDER_DAYS = (7, 1)  # before the end
+
+
+@dataclass(frozen=True)
+class Purchase:
+    payment_id: str
+    storage_bytes: int
+    days: int
+    price_xaf: int
+    granted_at: int
+
+
+@dataclass(frozen=True)
+class Period:
+    """The time that a purchase covers."""
+
+    purchase: Purchase
+    from_at: int
+    until_at: int
+
+    @property
+    def storage_bytes(self) -> int:
+        return self.purchase.storage_bytes
+
+
+def periods(purchases: Iterable[Purchase]) -> list[Period]:
+    """Return the periods in their order, also those that are over. They never overlap."""
+    found: list[Period] = []
+    for new in sorted(purchases, key=lambda one: (one.granted_at, one.payment_id)):
+        at, credit_us, kept = new.granted_at, 0, []
+        for period in found:
+            if period.until_at <= at or period.storage_bytes >= new.storage_bytes:
+                kept.append(period)
+                continue
+            credit_us += _worth_us(period.until_at - max(period.from_at, at), period.purchase, new)
+            if period.from_at < at:
+                kept.append(replace(period, until_at=at))
+        from_at = max([at, *(period.until_at for period in kept[-1:])])
+        found = [*kept, Period(new, from_at, from_at + new.days * DAY_US + credit_us)]
+    return found
+
+
+def current(timeline: Sequence[Period], at: int) -> Period | None:
+    """Return the last period of the largest storage that is not over. Its end is when the quota next falls."""
+    left = [period for period in timeline if period.until_at > at]
+    return max(left, key=lambda period: (period.storage_bytes, period.until_at), default=None)
+
+
+def reminders_at(period: Period) -> list[int]:
+    """Return when to remind of the end. A short period gets no reminder in its first half."""
+    return [period.until_at - days * DAY_US for days in REMINDER_DAYS if 2 * days <= period.purchase.days]
+
+
+def _worth_us(left_us: int, old: Purchase, new: Purchase) -> int:
+    """Convert time by the prices of a day. A cheaper day of a larger tier gives no more time than was left."""
+    return min(left_us, left_us * old.price_xaf * new.days // (old.days * new.price_xaf))

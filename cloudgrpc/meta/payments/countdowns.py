@@ -1,0 +1,110 @@
+"""Warn the owners of accounts that are long over their quota, or empty and idle, and then delete. Both are optional.
+
+Each step waits its full time after the one before, by a confirmed clock, and until that one's mail has left the queue.
+An account that no longer meets the condition begins again.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from peewee import SQL, fn
+
+from cloudgrpc.core.accounts.notices import IDLE, OVER_QUOTA
+from cloudgrpc.core.clock import DAY_US
+from cloudgrpc.core.payments.payment_states import OPEN
+from cloudgrpc.core.units import day, format_size
+from cloudgrpc.meta.accounts import closed_accounts, notices, overcommit
+from cloudgrpc.meta.clock.confirmed import confirmed_now
+from cloudgrpc.meta.db import locked, now, rows
+from cloudgrpc.meta.events import events
+from cloudgrpc.meta.files import changes, past, tree
+from cloudgrpc.meta.link_models import Notice
+from cloudgrpc.meta.models import Account, Entry, Share, Version
+from cloudgrpc.meta.payment_models import Countdown, Payment
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+WARNING_DAYS = (30, 14, 3)  # before the deletion
+FILES_AT_ONCE = 200
+
+
+def candidates(days: Mapping[str, float], free_bytes: int) -> list[tuple[str, str]]:
+    """Return each account and kind for which `advance` has something to do. `days`: by kind, 0 for never."""
+    if not confirmed_now():
+        return []
+    found = set(rows(Countdown.select(Countdown.account, Countdown.kind)))
+    for kind in filter(days.get, days):
+        meeting = Account.select(Account.account_id).where(_condition(kind, days[kind], free_bytes))
+        found |= {(account_id, kind) for (account_id,) in rows(meeting)}
+    return sorted(found)
+
+
+def advance(account_id: str, kind: str, days: float, free_bytes: int) -> bool:
+    """Take the next step if it is due. Return whether there is more to delete at once."""
+    overcommit.take_turn()  # no payment begins or completes meanwhile
+    tree.lock([account_id])
+    if not (moment := confirmed_now()):
+        return False
+    its = (Countdown.account == account_id) & (Countdown.kind == kind)
+    account = locked(
+        Account.select().where(Account.account_id == account_id, _condition(kind, days, free_bytes))
+    ).first()
+    if account is None or not days:
+        Countdown.delete().where(its).execute()
+        return False
+    countdown = Countdown.get_or_none(its) or Countdown.create(account=account_id, kind=kind, stepped_at=moment)
+    left_days = [days + WARNING_DAYS[0] if kind == OVER_QUOTA else WARNING_DAYS[0], *WARNING_DAYS, 0]
+    wait_us = (left_days[countdown.warnings] - left_days[countdown.warnings + 1]) * DAY_US
+    is_paying = Payment.select().where(Payment.account_id == account_id, Payment.state.in_(OPEN)).exists()
+    if Notice.select().where(Notice.email == account.email, Notice.kind == kind).exists():
+        Countdown.update(stepped_at=moment).where(its).execute()  # the time counts from the mail
+    elif moment - countdown.stepped_at < wait_us or is_paying:
+        pass
+    elif countdown.warnings < len(WARNING_DAYS):
+        over = f"{format_size(account.used_bytes - account.quota_bytes)} " if kind == OVER_QUOTA else ""
+        notices.add(account.email, kind, f"{over}→ {day(moment + WARNING_DAYS[countdown.warnings] * DAY_US)}")
+        Countdown.update(warnings=countdown.warnings + 1, stepped_at=moment).where(its).execute()
+    elif kind == IDLE:
+        closed_accounts.erase(account, by="")
+    else:
+        return _delete_excess(account)
+    return False
+
+
+def _condition(kind: str, days: float, free_bytes: int) -> Any:
+    is_open = (Account.root_id != "") & Account.closes_at.is_null() & Account.disabled_at.is_null()  # can sign in
+    if kind == OVER_QUOTA:
+        return is_open & (Account.used_bytes > Account.quota_bytes)
+    is_empty = (Account.entry_count == 0) & (Account.reserved_bytes == 0)
+    is_member = fn.EXISTS(Share.select(SQL("1")).where(Share.email == Account.email))
+    return (
+        is_open
+        & is_empty
+        & ~is_member
+        & overcommit.is_free(free_bytes)
+        & overcommit.is_idle(now() - int(days * DAY_US))
+    )
+
+
+def _delete_excess(account: Account) -> bool:
+    """Delete a part of what is over the quota: trash and older versions first, then the files that came last."""
+    account_id, excess_bytes = account.account_id, account.used_bytes - account.quota_bytes
+    if items := past.oldest(account_id, excess_bytes)[:FILES_AT_ONCE]:
+        freed = sum(changes.discard(account_id, [item.version_id]) for item in items if item.version_id)
+        entry_ids = [item.entry_id for item in items if not item.version_id]
+    else:
+        live = tree.below(Entry.entry_id == account.root_id)
+        files = Entry.select(Entry.entry_id, Version.size_bytes).join(live, on=live.c.entry_id == Entry.entry_id)
+        files = files.join_from(Entry, Version, on=Version.version_id == Entry.version_id).where(Version.size_bytes > 0)
+        freed, entry_ids = 0, []
+        for entry_id, size_bytes in rows(files.order_by(Version.created_at.desc()).limit(FILES_AT_ONCE).with_cte(live)):
+            if excess_bytes > 0:
+                entry_ids.append(entry_id)
+                excess_bytes -= size_bytes
+    freed += sum(changes.take_out(account_id, entry_ids).values())
+    if freed:
+        words = f"{format_size(freed)} were deleted, because the account was long over its quota"
+        events.record("storage.removed", words, account_id=account_id, bytes=freed, by="")
+    return bool(items or entry_ids)

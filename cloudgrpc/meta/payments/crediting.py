@@ -1,0 +1,69 @@
+"""Complete a payment: its storage, its period, its receipt and its mail, once and in one transaction."""
+
+from __future__ import annotations
+
+from peewee import fn
+
+from cloudgrpc.core.accounts.notices import RECEIPT
+from cloudgrpc.core.payments import payment_states as states
+from cloudgrpc.core.payments.offers import REAL_MODES
+from cloudgrpc.core.payments.payment_states import State
+from cloudgrpc.core.units import format_size, minute
+from cloudgrpc.meta.accounts import notices, overcommit
+from cloudgrpc.meta.db import locked, now
+from cloudgrpc.meta.models import Account
+from cloudgrpc.meta.payment_models import Payment, StorageGrant
+from cloudgrpc.meta.payments import plans
+from cloudgrpc.meta.payments.payment_changes import change
+
+
+def complete(payment_id: str, account_id: str) -> bool:
+    """Return False if the storage was added before, or if the account was deleted."""
+    overcommit.take_turn()  # for the receipt's number
+    # Lock the account, so that it cannot be removed between the changes of the payment and of the quota.
+    account = locked(Account.select().where(Account.account_id == account_id, Account.root_id != "")).first()
+    if account is None or not change(
+        payment_id,
+        Payment.state.in_(states.CREDITABLE),
+        "completed",
+        "{thing} was paid for with {amount}",
+        state=State.COMPLETED,
+        is_unclear=False,
+        reason="",
+        attention="",
+        look_at=None,
+        completed_at=now(),
+    ):
+        return False
+    payment = Payment.get_by_id(payment_id)
+    StorageGrant.create(
+        payment=payment_id,
+        account_id=account_id,
+        storage_bytes=payment.storage_bytes,
+        granted_at=plans.next_granted_at(account_id) if payment.days else payment.completed_at,
+        is_timed=bool(payment.days),
+    )
+    if payment.days:
+        period = plans.settle(account_id)[-1]
+        payment.from_at, payment.until_at = period.from_at, period.until_at
+    else:
+        plans.add_quota(account_id, payment.storage_bytes)
+    if payment.amount_xaf and payment.mode in REAL_MODES:
+        payment.receipt_number = (Payment.select(fn.MAX(Payment.receipt_number)).scalar() or 0) + 1
+    payment.save(only=[Payment.from_at, Payment.until_at, Payment.receipt_number])
+    if payment.amount_xaf:
+        notices.add(account.email, RECEIPT, _receipt(payment))
+    return True
+
+
+def _receipt(payment: Payment) -> str:
+    period = f"{minute(payment.from_at or 0)} → {minute(payment.until_at or 0)}" if payment.days else "for ever / à vie"
+    parts = [
+        f"No. {payment.receipt_number}" if payment.receipt_number else "Test / Essai",
+        minute(payment.completed_at or 0),
+        f"{payment.tier_name}, {format_size(payment.storage_bytes)}",
+        period,
+        f"{payment.amount_xaf:,} FCFA".replace(",", " "),
+        *payment.seller.splitlines(),
+    ]
+    return " · ".join(filter(None, parts))

@@ -1,0 +1,150 @@
+"""Keep an account's quota equal to what is valid of its purchases with a duration. See `core.payments.plans`."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from peewee import Case, fn
+
+from cloudgrpc.core.accounts.notices import PLAN_ENDED, PLAN_ENDING
+from cloudgrpc.core.clock import DAY_US
+from cloudgrpc.core.payments import plans
+from cloudgrpc.core.payments.plans import Period, Purchase
+from cloudgrpc.core.units import format_size, minute
+from cloudgrpc.meta.accounts import notices
+from cloudgrpc.meta.clock.confirmed import confirmed_now
+from cloudgrpc.meta.db import locked, now, rows
+from cloudgrpc.meta.events import events
+from cloudgrpc.meta.models import Account
+from cloudgrpc.meta.payment_models import Payment, Plan, StorageGrant
+from cloudgrpc.meta.prepared import Prepared, blank
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+_DUE = Prepared(lambda: Plan.select(Plan.account).where(Plan.check_at <= blank("now")).limit(blank("limit")))
+
+
+@dataclass(frozen=True)
+class Source:
+    """A part of an account's storage. `tier_name`: "" for what it has without a purchase. `until_at`: None for ever."""
+
+    storage_bytes: int
+    tier_name: str = ""
+    payment_id: str = ""
+    from_at: int | None = None
+    until_at: int | None = None
+
+
+def timeline(account_id: str) -> list[Period]:
+    query = (
+        StorageGrant.select(
+            Payment.payment_id, Payment.storage_bytes, Payment.days, Payment.price_xaf, StorageGrant.granted_at
+        )
+        .join(Payment)
+        .where(Payment.account_id == account_id, Payment.days > 0, StorageGrant.taken_back_at.is_null())
+    )
+    return plans.periods(Purchase(*row) for row in rows(query))
+
+
+def of(account_id: str) -> Plan:
+    """Return the account's row, or an empty one that is not stored."""
+    plan: Plan | None = Plan.get_or_none(Plan.account == account_id)
+    return plan or Plan(account=account_id)
+
+
+def remember_payer(account_id: str, provider: str, sealed_phone: str) -> None:
+    _create(account_id)
+    Plan.update(provider=provider, sealed_phone=sealed_phone).where(Plan.account == account_id).execute()
+
+
+def next_granted_at(account_id: str) -> int:
+    """Return the moment of a new purchase. It follows the earlier ones, even if the clock went back."""
+    mine = StorageGrant.select(fn.MAX(StorageGrant.granted_at)).join(Payment).where(Payment.account_id == account_id)
+    return int(max(now(), (mine.where(Payment.days > 0).scalar() or 0) + 1, of(account_id).settled_at))
+
+
+def due(limit: int) -> list[str]:
+    """Return accounts to settle. There are none while the time is unconfirmed."""
+    return _DUE.column(now=confirmed_now(), limit=limit)
+
+
+def settle(account_id: str) -> list[Period]:
+    """Bring the quota up to date, and queue the mails that are due. Return the account's periods.
+
+    While the time is unconfirmed, it stands still for the plan. Purchases count, and nothing runs out.
+    """
+    account = locked(Account.select().where(Account.account_id == account_id, Account.root_id != "")).first()
+    if account is None:
+        Plan.delete().where(Plan.account == account_id).execute()
+        return []
+    _create(account_id)
+    plan, periods = of(account_id), timeline(account_id)
+    at = confirmed_now() or plan.settled_at
+    period = plans.current(periods, at)
+    storage_bytes = period.storage_bytes if period else 0
+    add_quota(account_id, storage_bytes - plan.storage_bytes)
+    if storage_bytes < plan.storage_bytes and plan.until_at <= at:
+        plan.ended_at = plan.until_at
+        _tell_end(account, plan.storage_bytes, plan.until_at)
+    elif storage_bytes > plan.storage_bytes:
+        plan.ended_at = None
+    plan.storage_bytes, plan.settled_at, plan.check_at = storage_bytes, at, None
+    if period:
+        moments = plans.reminders_at(period)
+        passed = sum(moment <= at for moment in moments)
+        if passed > (plan.reminders if abs(plan.until_at - period.until_at) < DAY_US else 0):
+            notices.add(account.email, PLAN_ENDING, f"{format_size(storage_bytes)} → {minute(period.until_at)}")
+        plan.reminders, plan.until_at = passed, period.until_at
+        plan.check_at = min(*moments[passed:], period.until_at, now() + DAY_US)  # daily, for a corrected clock
+    plan.save()
+    return periods
+
+
+def add_quota(account_id: str, size_bytes: int) -> None:
+    """Change a quota. An operator may have lowered it below what is now taken away."""
+    if size_bytes:
+        after = Account.quota_bytes + size_bytes
+        Account.update(quota_bytes=Case(None, [(after > 0, after)], 0)).where(
+            Account.account_id == account_id
+        ).execute()
+
+
+def sources(account_id: str) -> list[Source]:
+    """Return what the quota consists of, and then the periods that are paid for and have not begun."""
+    query = (
+        Payment.select()
+        .join(StorageGrant)
+        .where(Payment.account_id == account_id, StorageGrant.taken_back_at.is_null())
+    )
+    bought = {payment.payment_id: payment for payment in query.order_by(Payment.completed_at)}
+    lasting = [Source(one.storage_bytes, one.tier_name, one.payment_id) for one in bought.values() if not one.days]
+    plan = of(account_id)
+    timed = [
+        Source(one.storage_bytes, bought[one.purchase.payment_id].tier_name, one.purchase.payment_id, *_span(one))
+        for one in timeline(account_id)
+        if one.until_at > plan.settled_at
+    ]
+    rest = Account.get_by_id(account_id).quota_bytes - plan.storage_bytes - sum(one.storage_bytes for one in lasting)
+    return [*([Source(rest)] if rest > 0 else []), *lasting, *timed]
+
+
+def to_renew(account_id: str) -> Payment | None:
+    """Return the purchase that a renewal repeats."""
+    periods = timeline(account_id)
+    return Payment.get_by_id(periods[-1].purchase.payment_id) if periods else None
+
+
+def _span(period: Period) -> Sequence[int]:
+    return period.from_at, period.until_at
+
+
+def _create(account_id: str) -> None:
+    Plan.insert(account=account_id).on_conflict_ignore().execute()
+
+
+def _tell_end(account: Account, storage_bytes: int, until_at: int) -> None:
+    size = format_size(storage_bytes)
+    notices.add(account.email, PLAN_ENDED, f"{size} → {minute(until_at)}")
+    events.record("plan.ended", f"{size} of storage ran out", account_id=account.account_id, bytes=storage_bytes, by="")

@@ -1,0 +1,75 @@
+"""Add up what an operator wants to know of the shop."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from dataclasses import dataclass
+from typing import Any
+
+from peewee import fn
+
+from cloudgrpc.core.clock import DAY_US
+from cloudgrpc.core.payments.offers import REAL_MODES
+from cloudgrpc.core.units import rfc3339
+from cloudgrpc.meta.accounts import overcommit
+from cloudgrpc.meta.db import now, rows
+from cloudgrpc.meta.models import Account
+from cloudgrpc.meta.payment_models import Payment, Plan
+
+SOON_US = 14 * DAY_US
+RENEWAL_US = 30 * DAY_US  # a purchase within this time after an end still counts as a renewal
+YEAR_US = 365 * DAY_US
+MAX_ENDING = 200
+
+
+@dataclass(frozen=True)
+class Group:
+    accounts: int
+    quota_bytes: int
+    used_bytes: int
+
+
+@dataclass(frozen=True)
+class Report:
+    """`months`: by month in UTC, its `revenue_xaf`, `payments` and `refunded_xaf`. A refund counts in its own month.
+
+    `ending`: address, storage and end of the plans that end soon. `ended`, `renewed`: periods of the last year.
+    """
+
+    months: dict[str, Counter[str]]
+    ending: list[tuple[str, int, int]]
+    ended: int
+    renewed: int
+    free: Group
+    paying: Group
+
+
+def report(mode: str, free_bytes: int) -> Report:
+    """`mode`: of the Campay account. Its payments count beside the real ones, so that a trial shows something."""
+    moment, is_free = now(), overcommit.is_free(free_bytes)
+    ending = Plan.select(Account.email, Plan.storage_bytes, Plan.until_at).join(Account)
+    ending = ending.where(Plan.storage_bytes > 0, Plan.until_at < moment + SOON_US).order_by(Plan.until_at)
+    return Report(_months(mode), rows(ending.limit(MAX_ENDING)), *_renewals(moment), _group(is_free), _group(~is_free))
+
+
+def _months(mode: str) -> dict[str, Counter[str]]:
+    months: dict[str, Counter[str]] = defaultdict(Counter)
+    for column, name in ((Payment.completed_at, "revenue_xaf"), (Payment.refunded_at, "refunded_xaf")):
+        day = column / DAY_US * DAY_US
+        query = Payment.select(day, fn.SUM(Payment.amount_xaf), fn.COUNT(Payment.payment_id)).group_by(day)
+        for day_at, amount, count in rows(query.where(column.is_null(False), Payment.mode.in_([*REAL_MODES, mode]))):
+            months[rfc3339(day_at)[:7]].update({name: int(amount), "payments": count if name == "revenue_xaf" else 0})
+    return dict(sorted(months.items()))
+
+
+def _renewals(moment: int) -> tuple[int, int]:
+    later = Payment.alias()
+    follows = (later.completed_at > Payment.completed_at) & (later.completed_at < Payment.until_at + RENEWAL_US)
+    renewal = later.select(later.payment_id).where(later.account_id == Payment.account_id, later.days > 0, follows)
+    ended = Payment.select().where(Payment.until_at.between(moment - YEAR_US, moment), Payment.refunded_at.is_null())
+    return ended.count(), ended.where(fn.EXISTS(renewal.where(later.refunded_at.is_null()))).count()
+
+
+def _group(condition: Any) -> Group:
+    sums = Account.select(fn.COUNT(Account.account_id), fn.SUM(Account.quota_bytes), fn.SUM(Account.used_bytes))
+    return Group(*(int(value or 0) for value in rows(sums.where(Account.root_id != "", condition))[0]))

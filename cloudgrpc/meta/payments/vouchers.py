@@ -1,0 +1,86 @@
+"""Store vouchers. Redeeming one makes a completed payment, so history, receipts and refunds know no difference."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from cloudgrpc.core.payments.offers import VOUCHER
+from cloudgrpc.core.payments.payment_states import State
+from cloudgrpc.errors import VoucherUnknown, VoucherUsed
+from cloudgrpc.meta.accounts import overcommit
+from cloudgrpc.meta.db import now
+from cloudgrpc.meta.events import events
+from cloudgrpc.meta.models import new_id
+from cloudgrpc.meta.payment_models import Payment, Voucher
+from cloudgrpc.meta.payments import crediting, payments
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from cloudgrpc.core.payments.offers import Offer
+    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
+
+
+def add(digests: Sequence[str], offer: Offer, note: str, operator: str) -> list[Voucher]:
+    """Record vouchers for an offer, whose `amount_xaf` is what each is sold for."""
+    facts = {name: getattr(offer, name) for name in ("tier_id", "storage_bytes", "days", "price_xaf", "amount_xaf")}
+    made = [Voucher.create(digest=one, tier_name=offer.name, note=note, created_at=now(), **facts) for one in digests]
+    words = f"vouchers for {offer.name} were created: {len(made)}"
+    events.record("voucher.made", words, by=events.OPERATOR, operator=operator, count=len(made))
+    return made
+
+
+def page(after: tuple[int, str] | None, limit: int) -> list[Voucher]:
+    """Return vouchers, the newest first. `after`: the time and the digest of the last one before."""
+    query = Voucher.select().order_by(Voucher.created_at.desc(), Voucher.digest.desc())
+    if after:
+        same = (Voucher.created_at == after[0]) & (Voucher.digest < after[1])
+        query = query.where((Voucher.created_at < after[0]) | same)
+    return list(query.limit(limit))
+
+
+def revoke(voucher_id: str, operator: str) -> None:
+    """End an unused voucher, by the beginning of its digest. Raises: VoucherUnknown, VoucherUsed."""
+    overcommit.take_turn()
+    voucher = Voucher.get_or_none(Voucher.digest.between(voucher_id, f"{voucher_id}g"))
+    if voucher is None:
+        raise VoucherUnknown
+    if voucher.payment_id:
+        raise VoucherUsed
+    voucher.delete_instance()
+    events.record("voucher.revoked", f"the voucher {voucher_id} was revoked", by=events.OPERATOR, operator=operator)
+
+
+def redeem(caller: Caller, digest: str, promise: OvercommitPolicy, seller: str) -> Payment:
+    """Return the voucher's payment, also if this account has redeemed it before.
+
+    Raises: VoucherUnknown, VoucherUsed; SoldOut, and then the voucher stays valid.
+    """
+    overcommit.take_turn()
+    voucher = Voucher.get_or_none(Voucher.digest == digest)
+    if voucher is None:
+        raise VoucherUnknown
+    if voucher.payment_id:
+        earlier = payments.known(voucher.payment_id)
+        if earlier.account_id != caller.account_id or earlier.state != State.COMPLETED:
+            raise VoucherUsed
+        return earlier
+    payments.check_available(caller.account_id, voucher.storage_bytes, voucher.days, promise)
+    names = ("tier_id", "tier_name", "storage_bytes", "days", "price_xaf", "amount_xaf")
+    payment_id = Payment.create(
+        payment_id=new_id(),
+        account_id=caller.account_id,
+        email=caller.email,
+        mode=VOUCHER,
+        provider=VOUCHER,
+        phone="",
+        seller=seller,
+        state=State.PROCESSING,
+        created_at=now(),
+        **{name: getattr(voucher, name) for name in names},
+    ).payment_id
+    if not crediting.complete(payment_id, caller.account_id):
+        raise VoucherUnknown  # the account was removed just now
+    Voucher.update(payment_id=payment_id).where(Voucher.digest == digest).execute()
+    return payments.known(payment_id)

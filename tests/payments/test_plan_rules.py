@@ -1,0 +1,62 @@
+"""Test how purchases with a duration follow each other."""
+
+from __future__ import annotations
+
+from itertools import pairwise
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from cloudgrpc.core.accounts.mailboxes import mailbox_digest
+from cloudgrpc.core.clock import DAY_US
+from cloudgrpc.core.payments import voucher_codes
+from cloudgrpc.core.payments.plans import Purchase, current, periods
+
+pytestmark = pytest.mark.quick
+
+SMALL, LARGE = (10, 30, 500), (50, 30, 1000)  # storage, days and price
+
+
+def timeline(*purchases):
+    """Return storage, first and last day of each period. `purchases`: each a day and a tier."""
+    found = periods(Purchase(f"{n:03}", *tier, day * DAY_US) for n, (day, tier) in enumerate(purchases))
+    return [(one.storage_bytes, one.from_at / DAY_US, one.until_at / DAY_US) for one in found]
+
+
+@pytest.mark.parametrize(
+    ("purchases", "wanted"),
+    [
+        pytest.param([(0, SMALL), (20, SMALL)], [(10, 0, 30), (10, 30, 60)], id="an early renewal adds to the end"),
+        pytest.param([(0, SMALL), (45, SMALL)], [(10, 0, 30), (10, 45, 75)], id="a late one begins when it is paid"),
+        pytest.param([(0, SMALL), (10, LARGE)], [(10, 0, 10), (50, 10, 50)], id="20 days left are worth 10 larger"),
+        pytest.param([(0, LARGE), (10, SMALL)], [(50, 0, 30), (10, 30, 60)], id="a smaller one waits"),
+        pytest.param([(0, SMALL), (10, (50, 30, 1))], [(10, 0, 10), (50, 10, 60)], id="a bargain multiplies nothing"),
+    ],
+)
+def test_purchases_follow_each_other(purchases, wanted):
+    assert timeline(*purchases) == wanted
+
+
+TIERS = st.tuples(st.integers(1, 4), st.integers(1, 400), st.integers(1, 50_000))
+
+
+@given(st.lists(st.tuples(st.integers(0, 500), TIERS), max_size=8))
+def test_every_purchase_gives_its_storage_at_once_and_no_time_is_made_from_nothing(purchases):
+    bought = [Purchase(str(n), *tier, day * DAY_US) for n, (day, tier) in enumerate(purchases)]
+    found = periods(bought)
+    assert found == periods(reversed(bought))
+    assert all(earlier.until_at <= later.from_at for earlier, later in pairwise(found))
+    assert sum(one.until_at - one.from_at for one in found) <= sum(one.days * DAY_US for one in bought)
+    for one in bought:
+        for at in (one.granted_at, one.granted_at + DAY_US - 1):
+            assert current(found, at).storage_bytes >= one.storage_bytes
+
+
+def test_a_code_is_read_as_people_type_it():
+    assert voucher_codes.digest(" 1o1l abcd–EFGH-jkmn\n") == voucher_codes.digest("1011-ABCD-EFGH-JKMN")  # noqa: RUF001
+
+
+def test_dots_and_plus_signs_lead_to_one_mailbox():
+    assert len({*map(mailbox_digest, ["a.b+1@gmail.com", "ab@googlemail.com", "a.b.@gmail.com"])}) == 1
+    assert mailbox_digest("ab@example.org") != mailbox_digest("ab@example.com")

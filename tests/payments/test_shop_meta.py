@@ -1,0 +1,162 @@
+"""Test plans, vouchers, receipts, free storage and countdowns in the metadata, on both engines."""
+
+from __future__ import annotations
+
+import secrets
+from functools import partial
+
+import pytest
+
+from cloudgrpc.core.accounts.notices import IDLE, OVER_QUOTA
+from cloudgrpc.core.accounts.site import SiteSettings
+from cloudgrpc.core.clock import DAY_US
+from cloudgrpc.core.payments.offers import Offer
+from cloudgrpc.errors import NotInvited, PoolPromised, QuotaExceeded, SoldOut, VoucherUsed
+from cloudgrpc.meta.accounts import accounts, overcommit
+from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
+from cloudgrpc.meta.payments import countdowns, payment_admin, payments, plans, shop_report, vouchers
+from cloudgrpc.meta.payments.payments import Order
+from support.metadata.meta_database import session, visitor
+from support.metadata.payments import PLENTY
+
+MONTH = Offer("month", "Month", "", 1000, 500, 500, days=30)
+MOMENTS = {
+    "storage_grant": ["granted_at"],
+    "plan": ["until_at", "ended_at", "settled_at", "check_at"],
+    "payment": ["completed_at", "until_at"],
+    "countdown": ["stepped_at"],
+    "account": ["created_at", "last_login_at"],
+    "session": ["last_used_at"],
+}
+
+
+def buy(database, buyer, offer=MONTH, policy=PLENTY):
+    order = Order(offer, "production", "mtn_momo", "23767*****01", secrets.token_hex(4), seller="Shop\nKribi\nM0123")
+    payment_id = database.run(payments.begin, buyer, order, policy, [], visitor())[0].payment_id
+    database.run(payments.claim, payment_id, 1)
+    assert database.run(payments.complete, payment_id)
+    return payment_id
+
+
+def pass_days(database, days):
+    for table, columns in MOMENTS.items():
+        for column in columns:
+            database.age(table, column, int(days * DAY_US))
+    for account_id in database.read(plans.due, 100):
+        database.run(plans.settle, account_id)
+
+
+def mails(database, person):
+    """Return and send the kinds of the waiting mails."""
+    found = database.rows(f"SELECT kind FROM notice WHERE email = '{person.email}' ORDER BY kind")
+    database.sql("DELETE FROM notice")
+    return [kind for (kind,) in found]
+
+
+def quota(database, person):
+    return database.read(payments.quota_of, person.account_id)
+
+
+def enroll(database, email, policy, site=None):
+    return database.run(
+        accounts.enroll, email, "A", database.prove(email), session(), policy, site=site or SiteSettings()
+    )
+
+
+def test_a_plan_reminds_runs_out_keeps_the_files_and_comes_back(database):
+    alice = database.enroll(100)
+    buy(database, alice)
+    database.put(alice, "photo", 900)
+    assert (quota(database, alice), mails(database, alice)) == (1100, ["receipt"])
+    for days, wanted in ((22, []), (2, ["plan_ending"]), (2, []), (3.5, ["plan_ending"]), (1, ["plan_ended"]), (9, [])):
+        pass_days(database, days)
+        assert mails(database, alice) == wanted
+    assert (quota(database, alice), database.used(alice.account_id)[0]) == (100, 900)
+    with pytest.raises(QuotaExceeded, match="paid storage ran out on"):
+        database.put(alice, "more", 1)
+
+    buy(database, alice, policy=OvercommitPolicy(100, 1, 1e6))
+    database.put(alice, "more", 1)
+    assert [one.storage_bytes for one in database.read(plans.sources, alice.account_id)] == [100, 1000]
+    report = database.read(shop_report.report, "production", 100)
+    assert (report.ended, report.renewed, report.paying.accounts) == (1, 1, 1)
+    assert sum(month["revenue_xaf"] for month in report.months.values()) == 1000
+
+
+def test_a_refund_takes_back_exactly_its_period(database):
+    alice = database.enroll(100)
+    first, second = buy(database, alice), buy(database, alice)
+    database.run(payment_admin.refund, first, "twice", visitor(), "boss")
+    pass_days(database, 29)
+    assert quota(database, alice) == 1100
+    database.run(payment_admin.refund, second, "sorry", visitor(), "boss")
+    assert quota(database, alice) == 100
+
+
+def test_a_sold_out_pool_still_renews(database):
+    alice, nothing = database.enroll(100), OvercommitPolicy(100, 1, 1e-30)
+    buy(database, alice)
+    buy(database, alice, policy=nothing)
+    with pytest.raises(SoldOut):
+        buy(database, alice, Offer("large", "Large", "", 2000, 900, 900, days=30), nothing)
+
+
+def test_of_many_who_redeem_one_voucher_one_gets_it_and_receipts_have_no_gaps(database):
+    people = [database.enroll(100) for _ in range(4)]
+    database.run(vouchers.add, ["a", "b"], MONTH, "", "boss")
+    results = database.race(partial(vouchers.redeem, one, "a", PLENTY, "") for one in people)
+    assert sum(isinstance(one, VoucherUsed) for one in results) == 3
+    (winner,) = (one for one in people if quota(database, one) == 1100)
+    again = database.run(vouchers.redeem, winner, "a", PLENTY, "")
+    buy(database, people[0])
+    assert again.receipt_number == 1
+    assert database.rows("SELECT receipt_number FROM payment ORDER BY 1") == [(1,), (2,)]
+
+
+def test_a_mailbox_gets_free_storage_once_and_empty_accounts_keep_no_buyer_out(database):
+    database.add_node("pool")
+    capacity, promised = database.read(overcommit.capacity_and_promised)
+    policy = OvercommitPolicy(1000, 1, (promised + 2500) / capacity, sells=True)
+    names = ["a.b@example.org", "ab+2@example.org", "c@example.org", "d@example.org"]
+    people = [enroll(database, email, policy) for email in names]
+    assert [quota(database, one) for one in people] == [1000, 0, 1000, 0]
+    buy(database, people[3], policy=policy)
+    with pytest.raises(PoolPromised):
+        enroll(database, "e@example.org", OvercommitPolicy(1000, 1, policy.overcommit))
+    with pytest.raises(NotInvited):
+        enroll(database, "f@mx.trash.example", policy, SiteSettings(blocked_domains=("trash.example",)))
+
+
+def count_down(database, person, kind, days, *, is_mail_sent=True):
+    """Let days pass one by one, and return those on which the person was warned."""
+    warned = []
+    for day in range(days):
+        for account_id, found in database.read(countdowns.candidates, {kind: 10}, 100):
+            while database.run(countdowns.advance, account_id, found, 10, 100):
+                pass
+        if is_mail_sent and kind in mails(database, person):
+            warned.append(day)
+        pass_days(database, 1)
+    return warned
+
+
+def test_only_the_excess_is_deleted_and_only_after_three_warnings_that_left(database):
+    alice = database.enroll(100)
+    buy(database, alice)
+    for name, size in (("old", 80), ("new", 500), ("newest", 400)):
+        database.put(alice, name, size)
+    pass_days(database, 31)
+    count_down(database, alice, OVER_QUOTA, 45, is_mail_sent=False)
+    assert len(count_down(database, alice, OVER_QUOTA, 29)) == 3
+    assert database.used(alice.account_id)[0] == 980
+    count_down(database, alice, OVER_QUOTA, 3)
+    assert database.used(alice.account_id)[0] == 80
+    database.check_books(alice)
+
+
+def test_only_an_empty_unused_account_that_never_paid_expires(database):
+    idle, keeper, buyer = (database.enroll(100) for _ in range(3))
+    database.put(keeper, "notes", 1)
+    buy(database, buyer, Offer("day", "Day", "", 1, 1, 1, days=1))
+    assert len(count_down(database, idle, IDLE, 45)) == 3
+    assert [quota(database, one) for one in (idle, keeper, buyer)] == [0, 100, 100]
