@@ -27,6 +27,7 @@ from cloudgrpc.meta.files import (
     purging,
     searching,
     sharing,
+    stamps,
     trash,
     tree,
     versions,
@@ -45,6 +46,8 @@ from cloudgrpc.meta.replication.spread import Spare
 from cloudgrpc.meta.transfers import beginning, committing, small_downloads, uploads
 from cloudgrpc.meta.transfers.committing import Sent
 from cloudgrpc.meta.transfers.uploads import Planned, Stored
+from cloudgrpc.meta.webdav import reading
+from cloudgrpc.meta.webdav.places import DavRequest
 from support.metadata import meta_database
 from support.metadata.meta_database import HOUR, KEEP, LIMITS, Meta, fresh_meta, session, upload_request, visitor
 
@@ -202,6 +205,17 @@ def test_no_statement_of_a_file_a_chunk_or_a_round_reads_a_whole_table(database:
         partial(accounts.sweep),
         now,
     )
+
+
+def test_the_poll_of_an_idle_client_reads_nothing_below_its_folder(database: Meta, statements: Statements) -> None:
+    alice, bob = database.enroll(), database.enroll()
+    database.run(sharing.share, bob, database.mkdir(bob, "shared"), alice.email, Terms("read", None))
+    polls = partial(reading.find, DavRequest(alice, ()), with_usage=False), partial(stamps.of_folder, alice, "")
+    check(database, statements, *polls)
+    statements.seen.clear()
+    for poll in polls:
+        database.read(poll)
+    assert not [sql for sql, _ in statements.seen if re.search(r'"parent_id" (=|IN) ', sql)]
 
 
 def test_a_name_is_looked_up_without_reading_its_folder(database: Meta, statements: Statements) -> None:

@@ -98,7 +98,7 @@ def some_change(chance: random.Random, person: Caller, other: Caller, seen: Seen
         partial(set_attributes, person, entry_id, Attributes(chance.randint(1, 9), chance.choice([None, 0o600])), None),
         partial(sharing.unshare_with, person, entry_id, other.email),
         partial(writing.move, request, to, LIMITS),
-        partial(writing.patch, request, {"{x}colour": f"<colour xmlns='x'>{name}</colour>"}, None),
+        partial(writing.patch, request, {"{x}colour": f"<colour xmlns='x'>{name}</colour>"}, None, None),
         partial(account_admin.disable, other.email, "a test", "boss", visitor()),
         *[partial(account_admin.enable, other.email, "boss", visitor())] * 3,
         partial(purging.sweep, 3),

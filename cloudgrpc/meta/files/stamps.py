@@ -11,7 +11,7 @@ import hashlib
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from peewee import JOIN, Value, fn
+from peewee import Value, fn
 
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.files import tree
@@ -62,36 +62,36 @@ def received(person: Person) -> list[Received]:
 
 def _received() -> Any:
     is_active = (Share.until_at.is_null() | (Share.until_at > blank("now"))) & ~Share.is_suspended
-    first = Share.select(Share.share_id, Share.entry, Value(0)).where((Share.email == blank("email")) & is_active)
-    chain = first.cte("chain", recursive=True, columns=("share_id", "entry_id", "step"))
-    parent_id = Entry.select(Entry.parent).where(Entry.entry_id == chain.c.entry_id)
-    goes_on = chain.c.entry_id.is_null(False) & (chain.c.step < tree.MAX_STEPS)
-    chain = chain.union_all(chain.select(chain.c.share_id, parent_id, chain.c.step + 1).where(goes_on))
-    shared, own = Entry.alias(), Version.select(Version.size_bytes)
+    is_open = Account.closes_at.is_null() & Account.disabled_at.is_null()
+    shared, root = Entry.alias(), Entry.alias()
+    size_bytes = Version.select(Version.size_bytes).where(Version.version_id == shared.version_id)
     return (
-        tree.entries_of(
-            chain,
+        Share.select(
             Share.share_id,
             shared.entry_id,
             Share.name.alias("share_name"),
             Share.permission,
             Account.email.alias("owner_email"),
-            Entry.entry_number.alias("owner_number"),
+            root.select(root.entry_number).where(root.entry_id == Account.root_id).alias("owner_number"),
             shared.stamp,
-            fn.COALESCE(own.where(Version.version_id == shared.version_id), shared.total_bytes).alias("size_bytes"),
+            fn.COALESCE(size_bytes, shared.total_bytes).alias("size_bytes"),
         )
-        .join(Account, JOIN.CROSS)
-        .join(Share, JOIN.CROSS)
-        .join(shared, JOIN.CROSS)
-        .where(
-            Account.account_id == Entry.account,
-            Account.root_id == Entry.entry_id,  # so the shared entry is live
-            Account.closes_at.is_null() & Account.disabled_at.is_null(),
-            Share.share_id == chain.c.share_id,
-            shared.entry_id == Share.entry,
-        )
-        .order_by(Share.share_id)
+        .join(Account)
+        .join_from(Share, shared, on=(shared.entry_id == Share.entry))
+        .where(Share.email == blank("email"), is_active, is_open, Share.share_id.in_(_live_shares()))
+        .order_by(Share.created_at, Share.share_id)
     )
+
+
+def _live_shares() -> Any:
+    """Return a query for the IDs of the person's shares whose entries are below their owners' root folders."""
+    root_id = Account.select(Account.root_id).where(Account.account_id == Share.account)
+    first = Share.select(Share.share_id, root_id, Share.entry, Value(0)).where(Share.email == blank("email"))
+    chain = first.cte("chain", recursive=True, columns=("share_id", "root_id", "entry_id", "step"))
+    parent_id = Entry.select(Entry.parent).where(Entry.entry_id == chain.c.entry_id)
+    goes_on = chain.c.entry_id.is_null(False) & (chain.c.step < tree.MAX_STEPS)
+    chain = chain.union_all(chain.select(chain.c.share_id, chain.c.root_id, parent_id, chain.c.step + 1).where(goes_on))
+    return chain.select_from(chain.c.share_id).where(chain.c.entry_id == chain.c.root_id)
 
 
 _FINGERPRINT = Prepared(lambda: FINGERPRINT)

@@ -1,0 +1,258 @@
+"""Two computers and the library change a drive at random, while shares end, gateways die and a backup is restored.
+
+In the end all sides are equal, and each content that nobody knowingly replaced is in a file, a version or the trash.
+"""
+
+from __future__ import annotations
+
+import shutil
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
+from datetime import UTC, datetime
+from itertools import count
+from pathlib import PurePosixPath
+from typing import TYPE_CHECKING
+
+import pytest
+
+from backups.test_lost_gateway import lose_the_gateway
+from cloudgrpc import Drive
+from support.acknowledged_files import dice
+from support.clients.admin_cli import admin, admin_json
+from support.clients.file_transfers import MIB
+from support.clients.sync_folder import SyncFolder
+from support.cluster import UNHURRIED
+from support.program import free_port
+
+if TYPE_CHECKING:
+    import random
+    from collections.abc import Callable, Iterator
+    from pathlib import Path
+
+    from support.cluster import Cluster
+    from support.servers.postgres import Database
+
+pytestmark = pytest.mark.slow
+
+ANN, BOB = "ann@example.org", "bob@example.org"
+TEAM = f"shared/{BOB}/team"  # where Ann's computers have Bob's folder
+ANCHORS = ("anchor", f"{TEAM}/anchor")  # never changed: the app stops to ask if all its files are gone
+FILES, FOLDERS = ("a.txt", "b.txt", "é c.bin"), ("one", "two", "three")
+SETTINGS = {**UNHURRIED, "upkeep_inventory_s": 1, "drive_keep_versions": 1000, "cluster_secret": "of this cluster" * 2}
+
+
+class Computer:
+    """Changes a synced folder, as a person does."""
+
+    def __init__(self, folder: SyncFolder) -> None:
+        self.folder = folder
+        self.files, self.write = folder.files, folder.write
+
+    def move(self, path: str, target: str) -> None:
+        (self.folder.path / target).parent.mkdir(parents=True, exist_ok=True)
+        (self.folder.path / path).rename(self.folder.path / target)
+
+    def remove(self, path: str) -> None:
+        local = self.folder.path / path
+        shutil.rmtree(local) if local.is_dir() else local.unlink()
+
+    def exists(self, path: str) -> bool:
+        return (self.folder.path / path).exists()
+
+
+class Program:
+    """Changes a folder of a drive by the library. `prefix`: what Ann's computers call that folder."""
+
+    def __init__(self, drive: Drive, top: str, prefix: str, mirror: Path) -> None:
+        self.drive, self._top, self._prefix, self._mirror = drive, top, prefix, mirror
+
+    def files(self) -> dict[str, bytes]:
+        """Sync into a local mirror, and read that. A wrong stamp would leave it outdated."""
+        self.drive.download_folder(self._top, self._mirror, delete=True)
+        found = (one for one in self._mirror.rglob("*") if one.is_file())
+        return {self._prefix + one.relative_to(self._mirror).as_posix(): one.read_bytes() for one in found}
+
+    def write(self, path: str, content: bytes) -> None:
+        self.drive.write_bytes(self._path(path), content)
+
+    def move(self, path: str, target: str) -> None:
+        self.drive.mkdir(self._path(target).parent)
+        self.drive.move(self._path(path), self._path(target))
+
+    def remove(self, path: str) -> None:
+        self.drive.remove(self._path(path), recursive=True)
+
+    def exists(self, path: str) -> bool:
+        return self.drive.exists(self._path(path))
+
+    def everything(self) -> set[bytes]:
+        """Restore the trash, and return the contents of all versions."""
+        self.drive.restore_since(datetime.fromtimestamp(1, UTC))
+        paths = [one.path for one in self.drive.find("/") if not one.is_folder]
+        return {self.drive.read_bytes(path, version=one.number) for path in paths for one in self.drive.versions(path)}
+
+    def _path(self, path: str) -> PurePosixPath:
+        return PurePosixPath(self._top, path.removeprefix(self._prefix))
+
+
+class World:
+    """`needed`: the contents that must not be lost. Each step prints itself, for the report of a failure."""
+
+    def __init__(self, cluster: Cluster, chance: random.Random, folder: Path, stack: ExitStack) -> None:
+        self.cluster, self.chance, self._folder, self._stack = cluster, chance, folder, stack
+        self.needed, self._backed_up, self._numbers = set[bytes](), set[bytes](), count()
+        self.is_shared = self._was_shared = False
+        self._users = {email: cluster.enroll(email) for email in (ANN, BOB)}
+        self.computers = [Computer(SyncFolder(self._users[ANN], folder / name)) for name in ("left", "right")]
+        self._sign_in()
+        for program, anchor in zip(self.programs, ANCHORS, strict=True):
+            program.write(anchor, anchor.encode())
+            for _ in range(3):
+                self._write(program, self._new_path(anchor.removesuffix("anchor"), FILES), {})
+        self.toggle_share()
+
+    def change(self) -> None:
+        """Let one side create, edit, move or delete something."""
+        number = self.chance.choice([0, 0, 1, 1, 2, 3])
+        side = [*self.computers, *self.programs][number]
+        seen = side.files()
+        tops = [anchor.removesuffix("anchor") for anchor in ANCHORS if anchor in seen]
+        files = sorted(seen.keys() - ANCHORS)
+        folders = sorted({str(up) for path in files for up in PurePosixPath(path).parents if up.name in FOLDERS})
+        kind = self.chance.choice(["create", "edit", "edit", "move", "move", "remove"]) if files else "create"
+        is_of_folder = kind in {"move", "remove"} and folders and self.chance.random() < 0.35
+        path = self.chance.choice(folders if is_of_folder else files or [""])
+        target = self._new_path(self.chance.choice(tops), FOLDERS if is_of_folder else FILES)
+        print(f"side {number}: {kind} {path * (kind != 'create')} {target * (kind in {'create', 'move'})}")
+        if kind in {"create", "edit"}:
+            self._write(side, target if kind == "create" else path, seen)
+        elif kind == "remove":
+            self.needed -= {content for name, content in seen.items() if f"{name}/".startswith(f"{path}/")}
+            side.remove(path)
+        elif not side.exists(target) and not target.startswith(f"{path}/"):
+            side.move(path, target)
+
+    def sync(self) -> None:
+        """Sync one computer, or both at the same time. The app may report errors, such as a lost race."""
+        numbers = self.chance.choice([[0], [1], [0], [1], [0, 1]])
+        with ThreadPoolExecutor() as threads:
+            print("sync", numbers, list(threads.map(lambda number: self.computers[number].folder.try_sync(), numbers)))
+
+    def toggle_share(self) -> None:
+        bob, self.is_shared = self._users[BOB], not self.is_shared
+        team_id = bob.resolve("/team").folder.folder_id
+        print("shared:", self.is_shared)
+        bob.share(team_id, ANN, "write") if self.is_shared else bob.unshare(file_id=team_id, email=ANN)
+
+    def kill_gateway(self) -> None:
+        """Kill it once a computer has begun to send changes, of which one is large enough for parts."""
+        computer, events = self.chance.choice(self.computers), "SELECT COUNT(*) FROM event"
+        print("kill during the sync of", self.computers.index(computer))
+        for padding in (0, 0, 11 * MIB):
+            self._write(computer, self._new_path("", FILES), computer.files(), padding)
+        before = self.cluster.rows(events)
+        with ThreadPoolExecutor(1) as threads:
+            syncing = threads.submit(computer.folder.try_sync)
+            self.cluster.wait(lambda: syncing.done() or self.cluster.rows(events) != before)
+            self.cluster.kill_gateway()
+            self.cluster.start_gateway()
+            syncing.result()
+
+    def back_up(self) -> None:
+        print("backup")
+        (self._folder / "backup").unlink(missing_ok=True)
+        admin(self.cluster, "backup", self._folder / "backup")
+        self._backed_up = {content for program in self.programs for content in program.files().values()}
+        self._was_shared = self.is_shared
+
+    def restore(self, database: Database | None) -> None:
+        """Lose the database. What is neither in the backup nor on a computer is gone with it."""
+        print("restore")
+        self.needed &= self._backed_up.union(*(computer.files().values() for computer in self.computers))
+        lose_the_gateway(self.cluster, database)
+        admin(self.cluster, "restore", self._folder / "backup", "--yes")
+        self.cluster.start_nodes("node1")
+        self.cluster.wait(lambda: not admin_json(self.cluster, "reconcile")["nodes_waiting"])
+        admin(self.cluster, "reconcile", "--open", "--yes")
+        self.is_shared = self._was_shared
+        self._users = {email: self.cluster.login(email) for email in self._users}
+        self._sign_in()
+        for computer in self.computers:
+            computer.folder.user = self._users[ANN]
+            computer.folder.sign_in()
+
+    def settle(self) -> None:
+        """Sync until all sides are equal."""
+        for _ in range(6):
+            results = [computer.folder.try_sync() for computer in self.computers]
+            in_drives = self.programs[0].files() | (self.programs[1].files() if self.is_shared else {})
+            if all(results) and all(computer.files() == in_drives for computer in self.computers):
+                return
+        for computer in self.computers:
+            assert _shortened(computer.files()) == _shortened(in_drives), computer.folder.log[-6000:]
+            computer.folder.sync()
+
+    def _sign_in(self) -> None:
+        self.programs = []
+        for email, top, prefix in ((ANN, "/", ""), (BOB, "/team", f"{TEAM}/")):
+            key = self._users[email].add_key(f"library {next(self._numbers)}").key
+            drive = self._stack.enter_context(Drive(self.cluster.address, key=key))
+            self.programs.append(Program(drive, top, prefix, self._folder / email))
+
+    def _new_path(self, top: str, names: tuple[str, ...]) -> str:
+        return top + "/".join([*self.chance.choices(FOLDERS, k=self.chance.randint(0, 2)), self.chance.choice(names)])
+
+    def _write(self, side: Computer | Program, path: str, seen: dict[str, bytes], padding: int = 0) -> None:
+        content = f"content {next(self._numbers)}".encode() + bytes(padding + self.chance.randrange(3))
+        print(f"    {path}: {_shortened({path: content})[path]}")
+        self.needed = (self.needed - {seen.get(path)}) | {content}
+        side.write(path, content)
+
+
+def _shortened(files: dict[str, bytes]) -> dict[str, str]:
+    return {path: f"{content[:20].rstrip(bytes(1)).decode()} ({len(content)})" for path, content in files.items()}
+
+
+@pytest.fixture(params=["sqlite", "postgres"])
+def new_database(request: pytest.FixtureRequest) -> Iterator[Callable[[], Database | None]]:
+    with ExitStack() as stack:
+
+        def create() -> Database | None:
+            if request.param == "sqlite":
+                return None
+            database: Database = (postgres := request.getfixturevalue("postgres")).fresh_database()
+            stack.callback(postgres.drop, database)
+            return database
+
+        yield create
+
+
+@pytest.mark.timeout(3600)
+def test_all_sides_end_equal_and_nothing_is_lost(
+    new_database: Callable[[], Database | None],
+    make_cluster: Callable[..., Cluster],
+    tmp_path: Path,
+    pytestconfig: pytest.Config,
+) -> None:
+    is_long = pytestconfig.getoption("--soak")
+    cluster = make_cluster(nodes=1, database=new_database(), web_port=free_port(), **SETTINGS)
+    with ExitStack() as stack:
+        world = World(cluster, dice(None if is_long else 37), tmp_path, stack)
+        world.settle()
+        for _ in range(4 if is_long else 1):
+            troubles = [world.back_up, world.kill_gateway, world.toggle_share, world.toggle_share]
+            troubles += [world.sync] * (20 if is_long else 1)
+            world.chance.shuffle(troubles)
+            for trouble in (*troubles, lambda: world.restore(new_database())):
+                for _ in range(3):
+                    world.change()
+                world.sync()
+                trouble()
+            if not world.is_shared:
+                world.toggle_share()  # what was written into the share meanwhile waits on the computers
+            world.settle()
+        world.toggle_share()
+        world.settle()
+        kept = set[bytes]().union(*(program.everything() for program in world.programs))
+    assert not _shortened({str(number): content for number, content in enumerate(world.needed - kept)})
+    admin(cluster, "check")
