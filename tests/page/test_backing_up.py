@@ -208,6 +208,18 @@ def test_the_page_starts_offline_takes_shared_photos_and_sends_them_when_the_lin
     assert user.names() == ["bill.pdf", "letter.txt"]
 
 
+def test_the_photos_that_were_seen_show_without_a_connection(phone, user, line):
+    user.upload("IMG.jpg", jpeg())
+    is_drawn = "() => document.querySelector('[data-id] img')?.naturalWidth"
+    phone.page.goto("/photos")
+    phone.cluster.wait(lambda: phone.page.evaluate(is_drawn), what="the thumbnail")
+    wait_until_installed(phone)
+    line.drop()
+    phone.page.reload()
+    phone.sees("No connection. What you see may have changed.")
+    phone.cluster.wait(lambda: phone.page.evaluate(is_drawn), what="the kept thumbnail")
+
+
 def test_the_service_worker_answers_only_for_the_page(phone, user):
     file_id = user.upload("note.txt", b"note").file_id
     link = user.link(file_id).url.partition("/s/")[2]
@@ -225,6 +237,7 @@ def test_nothing_of_an_account_stays_in_the_browser(phone, user, line, camera, h
     choose(phone, take(camera, "IMG.jpg", jpeg()))
     phone.press("Back up")
     wait_for_kept(phone, 1)
+    waiting, phone.page = phone.page, phone.context.new_page()
     phone.page.goto("/")
     phone.lists("secret.txt")
     wait_until_installed(phone)
@@ -240,6 +253,7 @@ def test_nothing_of_an_account_stays_in_the_browser(phone, user, line, camera, h
             phone.sign_in_as(someone(user.cluster))
             phone.page.reload()
     wait_for_kept(phone, 0)
+    expect(waiting.get_by_text(phone.say("Waits for Wi-Fi"))).to_have_count(0)
     assert not [word for word in ("secret.txt", user.email) if word in phone.page.evaluate(cached)]
 
 
@@ -266,4 +280,4 @@ def test_any_upload_copies_a_known_content_and_a_backup_knows_its_photos(phone, 
     phone.press("Add")
     phone.press("Back up this phone", "menuitem")
     choose(phone, camera)
-    says(phone, "1 que vous avez supprimée")
+    says(phone, "1 photo que vous avez supprimée")

@@ -4,7 +4,7 @@ import { type JSX, render } from "preact";
 import { askForSignInBy, isOnline, watchConnection } from "../lib/api.ts";
 import { inLanguage, language } from "../lib/language.ts";
 import { withoutMarks } from "../lib/marks.ts";
-import { forgetAnswers, installPage } from "../lib/offline.ts";
+import { forgetAnswers, installPage, watchOwner } from "../lib/offline.ts";
 import { address, followHistory } from "../lib/router.ts";
 import { account, isSignedIn, refreshAccount, refreshSelling, refreshStorage } from "../lib/session.ts";
 import { showLogoInTab, siteName } from "../ui/brand.tsx";
@@ -50,6 +50,7 @@ offerSharing(sharingActions);
 showLogoInTab();
 followHistory(Object.keys(ROUTES));
 watchConnection();
+watchOwner();
 watchListing();
 effect(() => {
   document.documentElement.lang = language.value;

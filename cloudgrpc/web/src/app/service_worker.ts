@@ -3,9 +3,9 @@
  *
  * It answers only for the page's own views and files. Calls, downloads, public links, WebDAV and the console pass it by.
  */
+import { CACHED, DOWNLOAD } from "../lib/addresses.ts";
 import { inKeptFiles, type KeptFile } from "../lib/database.ts";
 import { randomId } from "../lib/random.ts";
-import { DOWNLOAD } from "../lib/addresses.ts";
 
 interface WorkerEvent extends Event {
   request: Request;
@@ -64,6 +64,7 @@ function answerTo(request: Request): Promise<Response> | undefined {
   if (request.mode === "navigate") {
     return PLACES.includes(pathname.split("/")[1]) && !DOWNLOAD.test(pathname) ? page(request) : undefined;
   }
+  if (search.endsWith(CACHED)) return picture(pathname + search.slice(0, -CACHED.length));
   const file = FILES.find((address) => search ? address === pathname + search : address.startsWith(`${pathname}?`));
   if (!file) return;
   // An address with a digest never changes its content. One without may have, in a new release.
@@ -78,6 +79,11 @@ async function page(request: Request): Promise<Response> {
   const late = new Promise<undefined>((resolve) => setTimeout(resolve, PATIENCE_MS));
   const answer = await Promise.race([fresh, late]).catch(() => undefined);
   return answer && answer.status < 500 ? answer : await cached("/") ?? fresh;
+}
+
+/** The browser keeps the pictures that it has shown, but would ask the gateway before it shows them again. */
+function picture(address: string): Promise<Response> {
+  return fetch(address, { cache: "force-cache" });
 }
 
 function cached(address: string): Promise<Response | undefined> {

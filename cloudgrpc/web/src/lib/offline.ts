@@ -1,4 +1,5 @@
 /** What this browser keeps so that the page starts without a connection, and how it forgets that. */
+import { CACHED } from "./addresses.ts";
 import { type Answers, ApiError, call, isOnline, type Method, type Requests } from "./api.ts";
 import { inKeptFiles, inUploads } from "./database.ts";
 import { workerAddress } from "./scripts.ts";
@@ -36,6 +37,11 @@ async function keep(key: string, answer: unknown): Promise<void> {
   await Promise.all((await cache.keys()).slice(0, -MAX_ANSWERS).map((oldest) => cache.delete(oldest)));
 }
 
+/** Return an address under which a picture shows without a connection, if the browser still has it. */
+export function orCached(address: string): string {
+  return !isOnline.value && navigator.serviceWorker?.controller ? address + CACHED : address;
+}
+
 /** Let the page start offline and receive what other apps share. `places`: the first parts of its addresses. */
 export function installPage(places: string[]): void {
   if (!isForgotten) navigator.serviceWorker?.register(workerAddress(`/sw.js?places=${places}`)).catch(() => {});
@@ -47,6 +53,15 @@ export async function keepFor(userId: string): Promise<boolean> {
   if (isOther) await forgetAccount();
   localStorage.setItem(OWNER, userId);
   return isOther;
+}
+
+/** Start anew when another tab signs out or changes the account, or a waiting backup would go to the wrong drive. */
+export function watchOwner(): void {
+  addEventListener("storage", ({ key, oldValue }) => {
+    if (key !== OWNER || !oldValue) return;
+    isForgotten = true;
+    location.reload();
+  });
 }
 
 /** Forget names and lists. The files of a backup stay, so that it goes on when the same person signs in again. */

@@ -180,7 +180,8 @@ function Estimate({ files, safe }: { files: File[]; safe: number }): JSX.Element
   return (
     <div class="stack" role="status">
       <p class="figure">
-        <b>{t("{n} to send", { n: files.length })}</b> {safe > 0 && t("{n} are safe already", { n: safe })}
+        <b>{t("{n} to send", { n: files.length })}</b>
+        {safe > 0 && t("{n} are safe already", { n: safe })}
       </p>
       <dl>
         <dt>{t("Data")}</dt>

@@ -33,7 +33,7 @@ export const t = translator(outer, {
   "{n} added": "{n} ajoutées",
   "{n} are not backed up yet. Choose them again.": "{n} ne sont pas encore sauvegardées. Choisissez-les à nouveau.",
   "{n} that you deleted or replaced in your drive were left out.":
-    "{n} que vous avez supprimées ou remplacées dans vos fichiers n’ont pas été renvoyées.",
+    "{n} photos que vous avez supprimées ou remplacées dans vos fichiers n’ont pas été renvoyées.",
   "Send again": "Renvoyer",
   "{n} are safe only as smaller copies.": "{n} ne sont en sécurité qu’en copie réduite.",
   "Send the originals": "Envoyer les originaux",
@@ -66,7 +66,7 @@ export const t = translator(outer, {
   ],
   "{n} that you deleted or replaced in your drive were left out.": [
     "{n} that you deleted or replaced in your drive was left out.",
-    "{n} que vous avez supprimée ou remplacée dans vos fichiers n’a pas été renvoyée.",
+    "{n} photo que vous avez supprimée ou remplacée dans vos fichiers n’a pas été renvoyée.",
   ],
   "{n} are safe only as smaller copies.": [
     "{n} is safe only as a smaller copy.",

@@ -1,5 +1,6 @@
 /** Files and folders as the page knows them, and their addresses. */
 import { type Kind, kindOf } from "../../lib/kinds.ts";
+import { orCached } from "../../lib/offline.ts";
 import { pathTo } from "../../lib/router.ts";
 import type { FileEntry, FolderEntry, FoundEntry, MediaInfo } from "../../lib/rpc_types.ts";
 
@@ -104,7 +105,7 @@ export function contentUrl({ id, name, version }: Entry): string {
 
 /** Return the address of a small square picture of a file, or of one for the whole screen. */
 export function pictureUrl({ id, version }: Pick<Entry, "id" | "version">, size: "thumbnail" | "preview"): string {
-  return `/${size}s/${id}?version=${version}`;
+  return orCached(`/${size}s/${id}?version=${version}`);
 }
 
 /** Whether to offer renaming, moving and deleting. The server decides. */
