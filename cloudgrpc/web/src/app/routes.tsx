@@ -3,8 +3,7 @@ import type { JSX } from "preact";
 import type { Bilingual } from "../lib/language.ts";
 import { address } from "../lib/router.ts";
 import { lazyView } from "../ui/lazy.tsx";
-import { FavouritesPage, FolderPage, PreviewPage, RecentPage, SearchPage } from "../features/files/index.ts";
-import { FoundPhotos } from "../features/photos/index.ts";
+import { FavouritesPage, FolderPage, RecentPage } from "../features/files/index.ts";
 import { chooseFiles } from "../features/transfers/index.ts";
 
 interface Route {
@@ -31,9 +30,9 @@ export const ROUTES: Record<string, Route> = {
   storage: { title: ["Storage", "Espace"], view: later("StoragePage"), icon: "storage" },
   account: { title: ["Account", "Compte"], view: later("AccountPage"), icon: "person" },
   connect: { title: ["Connect a device", "Connecter un appareil"], view: later("ConnectPage") },
-  search: { title: ["Results", "Résultats"], view: Search },
+  search: { title: ["Results", "Résultats"], view: later("ResultsPage") },
   backup: { title: ["Back up this phone", "Sauvegarder ce téléphone"], view: later("BackupPage") },
-  preview: { title: ["Details", "Détails"], view: PreviewPage, frame: "none" },
+  preview: { title: ["Details", "Détails"], view: later("PreviewPage"), frame: "none" },
   buy: { title: ["Buy storage", "Acheter de l’espace"], view: later("BuyPage"), frame: "purchase" },
   payment: { title: ["Payment", "Paiement"], view: later("PaymentPage"), frame: "purchase" },
 };
@@ -44,14 +43,6 @@ export function currentRoute(): Route {
 
 function Folder(): JSX.Element {
   return <FolderPage addFiles={() => chooseFiles("files")} />;
-}
-
-function Search(): JSX.Element {
-  return (
-    <SearchPage>
-      <FoundPhotos words={address.value.query.get("q") ?? ""} />
-    </SearchPage>
-  );
 }
 
 function Shared(): JSX.Element {

@@ -16,4 +16,3 @@ export { currentDestination } from "./destination.ts";
 export { askAboutEachName, type NameChoices } from "./dialogs/names.tsx";
 export { type Drive, drive, type Existing } from "./drive.ts";
 export { addressOf, type Entry, namesIn } from "./entries.ts";
-export { PreviewPage } from "./preview/preview.tsx";

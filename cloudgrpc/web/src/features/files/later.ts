@@ -1,3 +1,4 @@
 /** Folders, what can be done with files, previews and the trash: what loads on demand. */
 export { MassDeletionPage } from "./trash/mass_deletion.tsx";
+export { PreviewPage } from "./preview/preview.tsx";
 export { TrashPage } from "./trash/trash.tsx";

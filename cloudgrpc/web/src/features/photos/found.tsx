@@ -1,17 +1,25 @@
-/** The months of photos that a search for a date finds. */
+/** The results of a search, and above them the months of photos that its words mean. */
 import type { JSX } from "preact";
 import { useEffect } from "preact/hooks";
 import { call } from "../../lib/api.ts";
 import { useLoaded } from "../../lib/loading.ts";
-import { go } from "../../lib/router.ts";
+import { address, go } from "../../lib/router.ts";
 import { Link } from "../../ui/link.tsx";
 import { Icon } from "../../ui/parts.tsx";
-import { listing } from "../files/index.ts";
+import { listing, SearchPage } from "../files/index.ts";
 import { dateIn, monthName } from "./dates.ts";
 import { t } from "./words.ts";
 
+export function ResultsPage(): JSX.Element {
+  return (
+    <SearchPage>
+      <FoundPhotos words={address.value.query.get("q") ?? ""} />
+    </SearchPage>
+  );
+}
+
 /** If one month is all that the search finds, it opens at once. */
-export function FoundPhotos({ words }: { words: string }): JSX.Element | null {
+function FoundPhotos({ words }: { words: string }): JSX.Element | null {
   const { data: months = [] } = useLoaded(() => monthsFor(words), words);
   const { isComplete, entries } = listing.value;
   const isOnly = months.length === 1 && isComplete && !entries.length;

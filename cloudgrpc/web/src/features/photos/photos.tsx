@@ -14,8 +14,11 @@ export function PhotosPage(): JSX.Element {
   const count = months?.reduce((sum, month) => sum + month.count, 0);
   return (
     <>
-      <div class="head">
-        <h1 class="title">{t("Photos")}</h1>
+      <div class="head photos-head">
+        <div class="between">
+          <h1 class="title">{t("Photos")}</h1>
+          {!!count && <span class="quiet small">{t("{n} photos and videos", { n: count })}</span>}
+        </div>
         <div class="buttons">
           <Link class="button plain" href="/backup">
             <Icon name="upload" />
@@ -41,7 +44,6 @@ export function PhotosPage(): JSX.Element {
         : (
           <div class={`files photos ${selection.value.picked.size ? "picking" : ""}`}>
             <SelectionBar />
-            <p class="photo-count quiet small">{t("{n} photos and videos", { n: count })}</p>
             <Timeline key={path} months={months} path={path} />
           </div>
         )}

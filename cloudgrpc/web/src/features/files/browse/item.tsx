@@ -1,6 +1,7 @@
 /** One file or folder of a list, as a row or as a picture. The list handles its clicks and keys. */
 import type { JSX } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { isOnline } from "../../../lib/api.ts";
 import { errorText } from "../../../lib/errors.ts";
 import { countdown, size, when } from "../../../lib/format.ts";
 import { withoutMarks } from "../../../lib/marks.ts";
@@ -115,6 +116,7 @@ export function Look({ entry }: { entry: Entry }): JSX.Element {
   const url = thumbnailUrl(entry);
   const [isWanted, setWanted] = useState(seen.has(url));
   const [failed, setFailed] = useState("");
+  useLayoutEffect(() => void (isOnline.value && setFailed("")), [isOnline.value]); // the line may have been lost
   useEffect(() => {
     const timer = setTimeout(() => setWanted(true), LINGER_MS);
     return () => clearTimeout(timer);
