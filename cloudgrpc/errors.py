@@ -258,6 +258,12 @@ class ShareUnknown(Missing):
     hint = "List shares with: cloudgrpc shell shares (yours) or cloudgrpc shell shared (from others)"
 
 
+class AlbumUnknown(Missing):
+    code = "album_unknown"
+    words = "There is no such album."
+    hint = "List albums in the page, or with ListAlbums."
+
+
 class LinkUnknown(Missing):
     code = "link_unknown"
     words = "There is no such link."
@@ -538,6 +544,18 @@ class TooManyAccessKeys(Limit):
     code = "too_many_access_keys"
     words = "The account has {most} access keys, which is the limit."
     hint = "End some with: cloudgrpc shell keys end NAME"
+
+
+class TooManyAlbums(Limit):
+    code = "too_many_albums"
+    words = "You have {most} albums and links to several files, which is the limit."
+    hint = "Delete some albums, or end some links."
+
+
+class AlbumFull(Limit):
+    code = "album_full"
+    words = "An album can hold {most} files and folders, and all your albums together {in_all}."
+    hint = "Choose folders instead of the files in them, or delete an album."
 
 
 class TooManyLinks(Limit):
@@ -1108,6 +1126,12 @@ class LinkPasswordWrong(NotAllowed):
     code = "link_password_wrong"
     words = "The password of the link is wrong."
     hint = "Ask the person who sent you the link."
+
+
+class PositionStays(NotAllowed):
+    code = "position_stays"
+    words = "This link gives pictures and videos without their position, which cannot be removed from {name}."
+    hint = "Ask the person who sent the link for this file."
 
 
 class OwnerOnly(NotAllowed):

@@ -1,4 +1,4 @@
-"""Define the tables of public links and of the mails about sharing. `models` explains the conventions."""
+"""Define the tables of public links, of albums and of the mails about sharing. `models` explains the conventions."""
 
 from __future__ import annotations
 
@@ -7,11 +7,41 @@ from peewee import BigIntegerField, BooleanField, Check, CompositeKey, ForeignKe
 from cloudgrpc.meta.models import Account, Entry, Table
 
 
+class Album(Table):
+    """Files and folders from anywhere in one drive."""
+
+    account_id: str
+    album_id = TextField(primary_key=True)
+    account = ForeignKeyField(Account, on_delete="CASCADE", index=False)
+    name = TextField()
+    is_selection = BooleanField()  # it was made for a link, and only its owner sees its name
+    created_at = BigIntegerField()
+
+    class Meta:
+        table_name = "album"
+        indexes = ((("account", "created_at", "album_id"), False),)
+
+
+class AlbumMember(Table):
+    """An entry in an album of its owner."""
+
+    entry_id: str
+    member_id = TextField(primary_key=True)
+    album = ForeignKeyField(Album, on_delete="CASCADE", index=False)
+    entry = ForeignKeyField(Entry, on_delete="CASCADE", index=False)
+    number = IntegerField()  # 1, 2, 3 … with gaps; the order, and what visitors call it
+
+    class Meta:
+        table_name = "album_member"
+        indexes = ((("album", "number"), True), (("entry", "album"), True))
+
+
 class Link(Table):
     """Anybody's permission to use an entry and everything below it. An expired link stays, and can be extended."""
 
     account_id: str
     entry_id: str
+    album_id: str | None
     link_id = TextField(primary_key=True)  # identifies the link in lists and events, but gives no access
     entry = ForeignKeyField(Entry, on_delete="CASCADE")
     account = ForeignKeyField(Account, on_delete="CASCADE")  # owner of the entry
@@ -31,6 +61,9 @@ class Link(Table):
     uploads = BigIntegerField(default=0)
     uploaded_bytes = BigIntegerField(default=0)  # deleting the files does not lower it
     is_suspended = BooleanField(default=False)  # by an operator, after a restore; it gives no access meanwhile
+    # If this is set, the link opens the album's members and nothing else. `entry` is then the owner's root folder.
+    album = ForeignKeyField(Album, null=True, on_delete="CASCADE")
+    hide_position = BooleanField(default=False)  # visitors get pictures and videos without where they were taken
 
     class Meta:
         table_name = "link"

@@ -5,7 +5,7 @@ from __future__ import annotations
 from cloudgrpc.meta.backup_models import Original
 from cloudgrpc.meta.favourite_models import Favourite
 from cloudgrpc.meta.key_models import AccessKey, DeletingKey
-from cloudgrpc.meta.link_models import Link, LinkDownload, Notice
+from cloudgrpc.meta.link_models import Album, AlbumMember, Link, LinkDownload, Notice
 from cloudgrpc.meta.media_models import Media
 from cloudgrpc.meta.models import (
     Account,
@@ -73,6 +73,8 @@ TABLES: list[type[Table]] = [
     Share,
     ShareName,
     Favourite,
+    Album,
+    AlbumMember,
     Link,
     LinkDownload,
     Notice,

@@ -3663,6 +3663,7 @@ class LinkOptions(_message.Message):
     MAX_DOWNLOADS_FIELD_NUMBER: _builtins.int
     MAX_UPLOAD_BYTES_FIELD_NUMBER: _builtins.int
     NOTIFY_FIELD_NUMBER: _builtins.int
+    HIDE_POSITION_FIELD_NUMBER: _builtins.int
     access: _builtins.str
     """"read"; for folders also "upload" (read and upload) and "drop" (upload only)"""
     label: _builtins.str
@@ -3677,6 +3678,8 @@ class LinkOptions(_message.Message):
     """for all visitors together"""
     notify: _builtins.bool
     """mail the owner when files arrive"""
+    hide_position: _builtins.bool
+    """give pictures and videos without where they were taken, or else not at all"""
     def __init__(
         self,
         *,
@@ -3687,13 +3690,16 @@ class LinkOptions(_message.Message):
         max_downloads: _builtins.int | None = ...,
         max_upload_bytes: _builtins.int | None = ...,
         notify: _builtins.bool | None = ...,
+        hide_position: _builtins.bool | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["_access", b"_access", "_label", b"_label", "_max_downloads", b"_max_downloads", "_max_upload_bytes", b"_max_upload_bytes", "_notify", b"_notify", "_password", b"_password", "_until", b"_until", "access", b"access", "label", b"label", "max_downloads", b"max_downloads", "max_upload_bytes", b"max_upload_bytes", "notify", b"notify", "password", b"password", "until", b"until"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_access", b"_access", "_hide_position", b"_hide_position", "_label", b"_label", "_max_downloads", b"_max_downloads", "_max_upload_bytes", b"_max_upload_bytes", "_notify", b"_notify", "_password", b"_password", "_until", b"_until", "access", b"access", "hide_position", b"hide_position", "label", b"label", "max_downloads", b"max_downloads", "max_upload_bytes", b"max_upload_bytes", "notify", b"notify", "password", b"password", "until", b"until"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_access", b"_access", "_label", b"_label", "_max_downloads", b"_max_downloads", "_max_upload_bytes", b"_max_upload_bytes", "_notify", b"_notify", "_password", b"_password", "_until", b"_until", "access", b"access", "label", b"label", "max_downloads", b"max_downloads", "max_upload_bytes", b"max_upload_bytes", "notify", b"notify", "password", b"password", "until", b"until"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_access", b"_access", "_hide_position", b"_hide_position", "_label", b"_label", "_max_downloads", b"_max_downloads", "_max_upload_bytes", b"_max_upload_bytes", "_notify", b"_notify", "_password", b"_password", "_until", b"_until", "access", b"access", "hide_position", b"hide_position", "label", b"label", "max_downloads", b"max_downloads", "max_upload_bytes", b"max_upload_bytes", "notify", b"notify", "password", b"password", "until", b"until"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__access: _TypeAlias = _typing.Literal["access"]  # noqa: Y015
     _WhichOneofArgType__access: _TypeAlias = _typing.Literal["_access", b"_access"]  # noqa: Y015
+    _WhichOneofReturnType__hide_position: _TypeAlias = _typing.Literal["hide_position"]  # noqa: Y015
+    _WhichOneofArgType__hide_position: _TypeAlias = _typing.Literal["_hide_position", b"_hide_position"]  # noqa: Y015
     _WhichOneofReturnType__label: _TypeAlias = _typing.Literal["label"]  # noqa: Y015
     _WhichOneofArgType__label: _TypeAlias = _typing.Literal["_label", b"_label"]  # noqa: Y015
     _WhichOneofReturnType__max_downloads: _TypeAlias = _typing.Literal["max_downloads"]  # noqa: Y015
@@ -3708,6 +3714,8 @@ class LinkOptions(_message.Message):
     _WhichOneofArgType__until: _TypeAlias = _typing.Literal["_until", b"_until"]  # noqa: Y015
     @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__access) -> _WhichOneofReturnType__access | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__hide_position) -> _WhichOneofReturnType__hide_position | None: ...
     @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__label) -> _WhichOneofReturnType__label | None: ...
     @_typing.overload
@@ -3748,6 +3756,8 @@ class LinkInfo(_message.Message):
     DOWNLOADS_FIELD_NUMBER: _builtins.int
     UPLOADS_FIELD_NUMBER: _builtins.int
     UPLOADED_BYTES_FIELD_NUMBER: _builtins.int
+    ALBUM_ID_FIELD_NUMBER: _builtins.int
+    HIDE_POSITION_FIELD_NUMBER: _builtins.int
     link_id: _builtins.str
     """gives no access"""
     url: _builtins.str
@@ -3775,6 +3785,9 @@ class LinkInfo(_message.Message):
     downloads: _builtins.int
     uploads: _builtins.int
     uploaded_bytes: _builtins.int
+    album_id: _builtins.str
+    """set instead of file_id and path, for a link to an album or to several files"""
+    hide_position: _builtins.bool
     def __init__(
         self,
         *,
@@ -3799,10 +3812,12 @@ class LinkInfo(_message.Message):
         downloads: _builtins.int = ...,
         uploads: _builtins.int = ...,
         uploaded_bytes: _builtins.int = ...,
+        album_id: _builtins.str = ...,
+        hide_position: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["access", b"access", "created_at", b"created_at", "downloads", b"downloads", "file_id", b"file_id", "has_password", b"has_password", "is_folder", b"is_folder", "label", b"label", "last_used_at", b"last_used_at", "link_id", b"link_id", "max_downloads", b"max_downloads", "max_upload_bytes", b"max_upload_bytes", "name", b"name", "notify", b"notify", "owner_email", b"owner_email", "path", b"path", "state", b"state", "until", b"until", "uploaded_bytes", b"uploaded_bytes", "uploads", b"uploads", "url", b"url", "visits", b"visits"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["access", b"access", "album_id", b"album_id", "created_at", b"created_at", "downloads", b"downloads", "file_id", b"file_id", "has_password", b"has_password", "hide_position", b"hide_position", "is_folder", b"is_folder", "label", b"label", "last_used_at", b"last_used_at", "link_id", b"link_id", "max_downloads", b"max_downloads", "max_upload_bytes", b"max_upload_bytes", "name", b"name", "notify", b"notify", "owner_email", b"owner_email", "path", b"path", "state", b"state", "until", b"until", "uploaded_bytes", b"uploaded_bytes", "uploads", b"uploads", "url", b"url", "visits", b"visits"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -3815,21 +3830,31 @@ class CreateLinkRequest(_message.Message):
     SESSION_TOKEN_FIELD_NUMBER: _builtins.int
     FILE_ID_FIELD_NUMBER: _builtins.int
     OPTIONS_FIELD_NUMBER: _builtins.int
+    ALBUM_ID_FIELD_NUMBER: _builtins.int
+    FILE_IDS_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     file_id: _builtins.str
     """or a folder's ID"""
+    album_id: _builtins.str
+    """instead of file_id"""
     @_builtins.property
     def options(self) -> Global___LinkOptions: ...
+    @_builtins.property
+    def file_ids(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """instead of file_id: several files and folders, which become a selection"""
+
     def __init__(
         self,
         *,
         session_token: _builtins.str = ...,
         file_id: _builtins.str = ...,
         options: Global___LinkOptions | None = ...,
+        album_id: _builtins.str = ...,
+        file_ids: _abc.Iterable[_builtins.str] | None = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["options", b"options"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["file_id", b"file_id", "options", b"options", "session_token", b"session_token"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["album_id", b"album_id", "file_id", b"file_id", "file_ids", b"file_ids", "options", b"options", "session_token", b"session_token"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -3866,12 +3891,15 @@ class ListLinksRequest(_message.Message):
     FILE_ID_FIELD_NUMBER: _builtins.int
     PAGE_SIZE_FIELD_NUMBER: _builtins.int
     PAGE_TOKEN_FIELD_NUMBER: _builtins.int
+    ALBUM_ID_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     file_id: _builtins.str
     """only the links to this file or folder; "" for all"""
     page_size: _builtins.int
     """at most 500, which 0 means as well"""
     page_token: _builtins.str
+    album_id: _builtins.str
+    """only the links to this album"""
     def __init__(
         self,
         *,
@@ -3879,10 +3907,11 @@ class ListLinksRequest(_message.Message):
         file_id: _builtins.str = ...,
         page_size: _builtins.int = ...,
         page_token: _builtins.str = ...,
+        album_id: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["file_id", b"file_id", "page_size", b"page_size", "page_token", b"page_token", "session_token", b"session_token"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["album_id", b"album_id", "file_id", b"file_id", "page_size", b"page_size", "page_token", b"page_token", "session_token", b"session_token"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -4011,6 +4040,295 @@ class EndLinkResponse(_message.Message):
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___EndLinkResponse: _TypeAlias = EndLinkResponse  # noqa: Y015
+
+@_typing.final
+class AlbumInfo(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    ALBUM_ID_FIELD_NUMBER: _builtins.int
+    NAME_FIELD_NUMBER: _builtins.int
+    IS_SELECTION_FIELD_NUMBER: _builtins.int
+    CREATED_AT_FIELD_NUMBER: _builtins.int
+    HAS_LINK_FIELD_NUMBER: _builtins.int
+    FILE_COUNT_FIELD_NUMBER: _builtins.int
+    FOLDER_COUNT_FIELD_NUMBER: _builtins.int
+    SIZE_BYTES_FIELD_NUMBER: _builtins.int
+    COVER_FILE_ID_FIELD_NUMBER: _builtins.int
+    COVER_VERSION_FIELD_NUMBER: _builtins.int
+    album_id: _builtins.str
+    name: _builtins.str
+    is_selection: _builtins.bool
+    """made by CreateLink; it is not listed, and ends with its last link unless it gets a name"""
+    created_at: _builtins.str
+    has_link: _builtins.bool
+    file_count: _builtins.int
+    folder_count: _builtins.int
+    size_bytes: _builtins.int
+    """including what is in its folders"""
+    cover_file_id: _builtins.str
+    """its first picture or video; "" if it has none"""
+    cover_version: _builtins.int
+    def __init__(
+        self,
+        *,
+        album_id: _builtins.str = ...,
+        name: _builtins.str = ...,
+        is_selection: _builtins.bool = ...,
+        created_at: _builtins.str = ...,
+        has_link: _builtins.bool = ...,
+        file_count: _builtins.int = ...,
+        folder_count: _builtins.int = ...,
+        size_bytes: _builtins.int = ...,
+        cover_file_id: _builtins.str = ...,
+        cover_version: _builtins.int = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["album_id", b"album_id", "cover_file_id", b"cover_file_id", "cover_version", b"cover_version", "created_at", b"created_at", "file_count", b"file_count", "folder_count", b"folder_count", "has_link", b"has_link", "is_selection", b"is_selection", "name", b"name", "size_bytes", b"size_bytes"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___AlbumInfo: _TypeAlias = AlbumInfo  # noqa: Y015
+
+@_typing.final
+class CreateAlbumRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SESSION_TOKEN_FIELD_NUMBER: _builtins.int
+    NAME_FIELD_NUMBER: _builtins.int
+    FILE_IDS_FIELD_NUMBER: _builtins.int
+    session_token: _builtins.str
+    name: _builtins.str
+    @_builtins.property
+    def file_ids(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    def __init__(
+        self,
+        *,
+        session_token: _builtins.str = ...,
+        name: _builtins.str = ...,
+        file_ids: _abc.Iterable[_builtins.str] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["file_ids", b"file_ids", "name", b"name", "session_token", b"session_token"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___CreateAlbumRequest: _TypeAlias = CreateAlbumRequest  # noqa: Y015
+
+@_typing.final
+class AlbumResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    ALBUM_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    @_builtins.property
+    def album(self) -> Global___AlbumInfo: ...
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+        album: Global___AlbumInfo | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["album", b"album"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["album", b"album", "success", b"success"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___AlbumResponse: _TypeAlias = AlbumResponse  # noqa: Y015
+
+@_typing.final
+class ListAlbumsRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SESSION_TOKEN_FIELD_NUMBER: _builtins.int
+    PAGE_SIZE_FIELD_NUMBER: _builtins.int
+    PAGE_TOKEN_FIELD_NUMBER: _builtins.int
+    session_token: _builtins.str
+    page_size: _builtins.int
+    """at most 100, which 0 means as well"""
+    page_token: _builtins.str
+    def __init__(
+        self,
+        *,
+        session_token: _builtins.str = ...,
+        page_size: _builtins.int = ...,
+        page_token: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["page_size", b"page_size", "page_token", b"page_token", "session_token", b"session_token"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ListAlbumsRequest: _TypeAlias = ListAlbumsRequest  # noqa: Y015
+
+@_typing.final
+class ListAlbumsResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    ALBUMS_FIELD_NUMBER: _builtins.int
+    NEXT_PAGE_TOKEN_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    next_page_token: _builtins.str
+    @_builtins.property
+    def albums(self) -> _containers.RepeatedCompositeFieldContainer[Global___AlbumInfo]: ...
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+        albums: _abc.Iterable[Global___AlbumInfo] | None = ...,
+        next_page_token: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["albums", b"albums", "next_page_token", b"next_page_token", "success", b"success"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ListAlbumsResponse: _TypeAlias = ListAlbumsResponse  # noqa: Y015
+
+@_typing.final
+class OpenAlbumRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SESSION_TOKEN_FIELD_NUMBER: _builtins.int
+    ALBUM_ID_FIELD_NUMBER: _builtins.int
+    PAGE_SIZE_FIELD_NUMBER: _builtins.int
+    PAGE_TOKEN_FIELD_NUMBER: _builtins.int
+    session_token: _builtins.str
+    album_id: _builtins.str
+    page_size: _builtins.int
+    """at most 1,000, which 0 means as well"""
+    page_token: _builtins.str
+    def __init__(
+        self,
+        *,
+        session_token: _builtins.str = ...,
+        album_id: _builtins.str = ...,
+        page_size: _builtins.int = ...,
+        page_token: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["album_id", b"album_id", "page_size", b"page_size", "page_token", b"page_token", "session_token", b"session_token"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___OpenAlbumRequest: _TypeAlias = OpenAlbumRequest  # noqa: Y015
+
+@_typing.final
+class OpenAlbumResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    ALBUM_FIELD_NUMBER: _builtins.int
+    FOUND_FIELD_NUMBER: _builtins.int
+    NEXT_PAGE_TOKEN_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    next_page_token: _builtins.str
+    @_builtins.property
+    def album(self) -> Global___AlbumInfo:
+        """only with the first page"""
+
+    @_builtins.property
+    def found(self) -> _containers.RepeatedCompositeFieldContainer[Global___FoundEntry]: ...
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+        album: Global___AlbumInfo | None = ...,
+        found: _abc.Iterable[Global___FoundEntry] | None = ...,
+        next_page_token: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["album", b"album"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["album", b"album", "found", b"found", "next_page_token", b"next_page_token", "success", b"success"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___OpenAlbumResponse: _TypeAlias = OpenAlbumResponse  # noqa: Y015
+
+@_typing.final
+class ChangeAlbumRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SESSION_TOKEN_FIELD_NUMBER: _builtins.int
+    ALBUM_ID_FIELD_NUMBER: _builtins.int
+    NAME_FIELD_NUMBER: _builtins.int
+    ADDED_IDS_FIELD_NUMBER: _builtins.int
+    REMOVED_IDS_FIELD_NUMBER: _builtins.int
+    session_token: _builtins.str
+    album_id: _builtins.str
+    name: _builtins.str
+    @_builtins.property
+    def added_ids(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """appended in the order of their dates; members stay where they are"""
+
+    @_builtins.property
+    def removed_ids(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]: ...
+    def __init__(
+        self,
+        *,
+        session_token: _builtins.str = ...,
+        album_id: _builtins.str = ...,
+        name: _builtins.str | None = ...,
+        added_ids: _abc.Iterable[_builtins.str] | None = ...,
+        removed_ids: _abc.Iterable[_builtins.str] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_name", b"_name", "name", b"name"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_name", b"_name", "added_ids", b"added_ids", "album_id", b"album_id", "name", b"name", "removed_ids", b"removed_ids", "session_token", b"session_token"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    _WhichOneofReturnType__name: _TypeAlias = _typing.Literal["name"]  # noqa: Y015
+    _WhichOneofArgType__name: _TypeAlias = _typing.Literal["_name", b"_name"]  # noqa: Y015
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__name) -> _WhichOneofReturnType__name | None: ...
+
+Global___ChangeAlbumRequest: _TypeAlias = ChangeAlbumRequest  # noqa: Y015
+
+@_typing.final
+class DeleteAlbumRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SESSION_TOKEN_FIELD_NUMBER: _builtins.int
+    ALBUM_ID_FIELD_NUMBER: _builtins.int
+    session_token: _builtins.str
+    album_id: _builtins.str
+    def __init__(
+        self,
+        *,
+        session_token: _builtins.str = ...,
+        album_id: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["album_id", b"album_id", "session_token", b"session_token"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___DeleteAlbumRequest: _TypeAlias = DeleteAlbumRequest  # noqa: Y015
+
+@_typing.final
+class DeleteAlbumResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["success", b"success"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___DeleteAlbumResponse: _TypeAlias = DeleteAlbumResponse  # noqa: Y015
 
 @_typing.final
 class BeginUploadRequest(_message.Message):

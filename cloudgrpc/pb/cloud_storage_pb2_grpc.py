@@ -2304,6 +2304,31 @@ class SharingServiceStub:
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.EndLinkRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.EndLinkResponse.FromString,
                 _registered_method=True)
+        self.CreateAlbum = channel.unary_unary(
+                '/cloudstorage.SharingService/CreateAlbum',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.CreateAlbumRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.AlbumResponse.FromString,
+                _registered_method=True)
+        self.ListAlbums = channel.unary_unary(
+                '/cloudstorage.SharingService/ListAlbums',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListAlbumsRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListAlbumsResponse.FromString,
+                _registered_method=True)
+        self.OpenAlbum = channel.unary_unary(
+                '/cloudstorage.SharingService/OpenAlbum',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.OpenAlbumRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.OpenAlbumResponse.FromString,
+                _registered_method=True)
+        self.ChangeAlbum = channel.unary_unary(
+                '/cloudstorage.SharingService/ChangeAlbum',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ChangeAlbumRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.AlbumResponse.FromString,
+                _registered_method=True)
+        self.DeleteAlbum = channel.unary_unary(
+                '/cloudstorage.SharingService/DeleteAlbum',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.DeleteAlbumRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.DeleteAlbumResponse.FromString,
+                _registered_method=True)
 
 
 class SharingServiceServicer:
@@ -2359,6 +2384,41 @@ class SharingServiceServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def CreateAlbum(self, request, context):
+        """Collect own files and folders under a name. Nothing is copied.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def ListAlbums(self, request, context):
+        """List the caller's albums, the newest first.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def OpenAlbum(self, request, context):
+        """List the members of an album that are not in the trash. A page may be empty although more pages follow.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def ChangeAlbum(self, request, context):
+        """Rename an album, and add or remove members. Its links show the change at once.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def DeleteAlbum(self, request, context):
+        """Delete an album and end its links. Its files stay.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
 
 def add_SharingServiceServicer_to_server(servicer, server):
     rpc_method_handlers = {
@@ -2396,6 +2456,31 @@ def add_SharingServiceServicer_to_server(servicer, server):
                     servicer.EndLink,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.EndLinkRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.EndLinkResponse.SerializeToString,
+            ),
+            'CreateAlbum': grpc.unary_unary_rpc_method_handler(
+                    servicer.CreateAlbum,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.CreateAlbumRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.AlbumResponse.SerializeToString,
+            ),
+            'ListAlbums': grpc.unary_unary_rpc_method_handler(
+                    servicer.ListAlbums,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListAlbumsRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListAlbumsResponse.SerializeToString,
+            ),
+            'OpenAlbum': grpc.unary_unary_rpc_method_handler(
+                    servicer.OpenAlbum,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.OpenAlbumRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.OpenAlbumResponse.SerializeToString,
+            ),
+            'ChangeAlbum': grpc.unary_unary_rpc_method_handler(
+                    servicer.ChangeAlbum,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ChangeAlbumRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.AlbumResponse.SerializeToString,
+            ),
+            'DeleteAlbum': grpc.unary_unary_rpc_method_handler(
+                    servicer.DeleteAlbum,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.DeleteAlbumRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.DeleteAlbumResponse.SerializeToString,
             ),
     }
     generic_handler = grpc.method_handlers_generic_handler(
@@ -2588,6 +2673,141 @@ class SharingService:
             '/cloudstorage.SharingService/EndLink',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.EndLinkRequest.SerializeToString,
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.EndLinkResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def CreateAlbum(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.SharingService/CreateAlbum',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.CreateAlbumRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.AlbumResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ListAlbums(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.SharingService/ListAlbums',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListAlbumsRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListAlbumsResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def OpenAlbum(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.SharingService/OpenAlbum',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.OpenAlbumRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.OpenAlbumResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ChangeAlbum(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.SharingService/ChangeAlbum',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ChangeAlbumRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.AlbumResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def DeleteAlbum(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.SharingService/DeleteAlbum',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.DeleteAlbumRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.DeleteAlbumResponse.FromString,
             options,
             channel_credentials,
             insecure,

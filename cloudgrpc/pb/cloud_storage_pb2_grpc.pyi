@@ -656,6 +656,16 @@ class SharingServiceStub:
     """Change some options of a public link. Its address stays the same."""
     EndLink: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.EndLinkRequest, _cloud_storage_pb2.EndLinkResponse]
     """End a public link permanently."""
+    CreateAlbum: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.CreateAlbumRequest, _cloud_storage_pb2.AlbumResponse]
+    """Collect own files and folders under a name. Nothing is copied."""
+    ListAlbums: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListAlbumsRequest, _cloud_storage_pb2.ListAlbumsResponse]
+    """List the caller's albums, the newest first."""
+    OpenAlbum: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.OpenAlbumRequest, _cloud_storage_pb2.OpenAlbumResponse]
+    """List the members of an album that are not in the trash. A page may be empty although more pages follow."""
+    ChangeAlbum: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ChangeAlbumRequest, _cloud_storage_pb2.AlbumResponse]
+    """Rename an album, and add or remove members. Its links show the change at once."""
+    DeleteAlbum: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.DeleteAlbumRequest, _cloud_storage_pb2.DeleteAlbumResponse]
+    """Delete an album and end its links. Its files stay."""
 
 @_typing.type_check_only
 class SharingServiceAsyncStub(SharingServiceStub):
@@ -676,6 +686,16 @@ class SharingServiceAsyncStub(SharingServiceStub):
     """Change some options of a public link. Its address stays the same."""
     EndLink: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.EndLinkRequest, _cloud_storage_pb2.EndLinkResponse]  # type: ignore[assignment]
     """End a public link permanently."""
+    CreateAlbum: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.CreateAlbumRequest, _cloud_storage_pb2.AlbumResponse]  # type: ignore[assignment]
+    """Collect own files and folders under a name. Nothing is copied."""
+    ListAlbums: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListAlbumsRequest, _cloud_storage_pb2.ListAlbumsResponse]  # type: ignore[assignment]
+    """List the caller's albums, the newest first."""
+    OpenAlbum: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.OpenAlbumRequest, _cloud_storage_pb2.OpenAlbumResponse]  # type: ignore[assignment]
+    """List the members of an album that are not in the trash. A page may be empty although more pages follow."""
+    ChangeAlbum: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ChangeAlbumRequest, _cloud_storage_pb2.AlbumResponse]  # type: ignore[assignment]
+    """Rename an album, and add or remove members. Its links show the change at once."""
+    DeleteAlbum: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.DeleteAlbumRequest, _cloud_storage_pb2.DeleteAlbumResponse]  # type: ignore[assignment]
+    """Delete an album and end its links. Its files stay."""
 
 class SharingServiceServicer(metaclass=_abc_1.ABCMeta):
     """Added: manage shares. See also ShareFile and GetSharedFiles in FileService."""
@@ -735,6 +755,46 @@ class SharingServiceServicer(metaclass=_abc_1.ABCMeta):
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.EndLinkResponse, _abc.Awaitable[_cloud_storage_pb2.EndLinkResponse]]:
         """End a public link permanently."""
+
+    @_abc_1.abstractmethod
+    def CreateAlbum(
+        self,
+        request: _cloud_storage_pb2.CreateAlbumRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.AlbumResponse, _abc.Awaitable[_cloud_storage_pb2.AlbumResponse]]:
+        """Collect own files and folders under a name. Nothing is copied."""
+
+    @_abc_1.abstractmethod
+    def ListAlbums(
+        self,
+        request: _cloud_storage_pb2.ListAlbumsRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.ListAlbumsResponse, _abc.Awaitable[_cloud_storage_pb2.ListAlbumsResponse]]:
+        """List the caller's albums, the newest first."""
+
+    @_abc_1.abstractmethod
+    def OpenAlbum(
+        self,
+        request: _cloud_storage_pb2.OpenAlbumRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.OpenAlbumResponse, _abc.Awaitable[_cloud_storage_pb2.OpenAlbumResponse]]:
+        """List the members of an album that are not in the trash. A page may be empty although more pages follow."""
+
+    @_abc_1.abstractmethod
+    def ChangeAlbum(
+        self,
+        request: _cloud_storage_pb2.ChangeAlbumRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.AlbumResponse, _abc.Awaitable[_cloud_storage_pb2.AlbumResponse]]:
+        """Rename an album, and add or remove members. Its links show the change at once."""
+
+    @_abc_1.abstractmethod
+    def DeleteAlbum(
+        self,
+        request: _cloud_storage_pb2.DeleteAlbumRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.DeleteAlbumResponse, _abc.Awaitable[_cloud_storage_pb2.DeleteAlbumResponse]]:
+        """Delete an album and end its links. Its files stay."""
 
 def add_SharingServiceServicer_to_server(servicer: SharingServiceServicer, server: _typing.Union[_grpc.Server, _aio.Server]) -> None: ...
 

@@ -18,7 +18,7 @@ STATES = {
     "suspended": "suspended after a restore; the owner resumes it with: links change",
     "blocked": "the account is closed or disabled",
 }
-OPTIONAL = ("url", "path", "until", "last_used_at", "max_downloads")
+OPTIONAL = ("url", "album_id", "path", "until", "last_used_at", "max_downloads")
 
 
 def facts(link: pb.LinkInfo) -> dict[str, object]:
@@ -35,7 +35,8 @@ def title(link: pb.LinkInfo) -> str:
 
 def terms(link: pb.LinkInfo) -> str:
     end = f"until {render.local_time(link.until)}" if link.until else "no end"
-    return ", ".join([ACCESS.get(link.access, link.access), end, *(["password"] if link.has_password else [])])
+    more = ["password" if link.has_password else "", "without position" if link.hide_position else ""]
+    return ", ".join(filter(None, [ACCESS.get(link.access, link.access), end, *more]))
 
 
 def use(link: pb.LinkInfo) -> str:

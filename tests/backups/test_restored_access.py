@@ -123,3 +123,24 @@ def test_what_has_ended_in_a_later_backup_stays_ended(drive: Restored) -> None:
     drive.alice.share(drive.alice.mkdir("new"), BOB)
     admin(cluster, "restored-access", "--later", drive.later, "--yes", exit_code=Exit.NOT_NOW)
     assert "new" in drive.shared()
+
+
+def test_what_left_a_linked_album_in_a_later_backup_stays_out(
+    make_cluster: Callable[..., Cluster], database: Database | None
+) -> None:
+    cluster = make_cluster(nodes=1, web_port=free_port(), **SETTINGS)
+    alice, (earlier, later) = cluster.enroll(ALICE), (cluster.folder / name for name in ("earlier", "later"))
+    kept, removed = alice.mkdir("kept"), alice.mkdir("removed")
+    album_id = alice.album("Kribi", kept, removed).album_id
+    link = alice.link_several(album_id=album_id)
+    admin(cluster, "backup", earlier)
+    alice.change_album(album_id, removed_ids=[removed])
+    alice.change_link(link.link_id, hide_position=True)
+    admin(cluster, "backup", later)
+    lose_the_gateway(cluster, database)
+    admin(cluster, "restore", earlier, "--yes")
+    assert "Kribi" in admin(cluster, "restored-access")
+    assert "removed" in requests.get(link.url, timeout=60).text
+    admin(cluster, "restored-access", "--later", later, "--yes")
+    shown = requests.get(link.url, timeout=60).text
+    assert ("kept" in shown, "removed" in shown, cluster.login(ALICE).links()[0].hide_position) == (True, False, True)

@@ -41,7 +41,7 @@ def test_a_share_reaches_another_user_and_a_link_a_stranger_until_it_ends(visit,
     stranger = visit(calm, url, "phone", java_script_enabled=False)
     stranger.field("Password").fill("ndop")
     stranger.keys("Enter")
-    name, saved = stranger.download(lambda: stranger.press("Download", "link"))
+    name, saved = stranger.download(lambda: stranger.page.get_by_role("link", name="Download (6").tap())
     assert (name, saved.read_bytes()) == ("lease.txt", b"signed")
 
     alice.menu("Bills", "Share")

@@ -91,6 +91,7 @@ class Person:
     given_token: str = ""  # shares a folder of another user with this one
     given_id: str = ""
     link_id: str = ""  # a public link to `folder_id`
+    album_id: str = ""  # with `file_id`
     access_key_id: str = ""
     session_id: str = ""  # another session than the one that `user` uses
     payment_id: str = ""  # an open payment
@@ -128,6 +129,7 @@ class Person:
             "a share with them": self.given_token,
             "what is shared with them": self.given_id,
             "a link": self.link_id,
+            "an album": self.album_id,
             "an access key": self.access_key_id,
             "a session": self.session_id,
             "a payment": self.payment_id,
@@ -165,6 +167,7 @@ def settle(cluster: Cluster, name: str, giver: User) -> Person:
     pay_again(person)
     give_key_again(person)
     person.link_id = user.link(person.folder_id, label=f"{name}-link").link_id
+    person.album_id = user.album(f"{name}-album", person.file_id).album_id
     person.access_key_id = user.add_key(f"{name}-key").info.key_id
     return person
 
@@ -399,6 +402,17 @@ RPCS: dict[str, Rpc] = {
         lambda p: pb.ChangeLinkRequest(session_token=p.token, link_id=p.link_id, options=pb.LinkOptions(access="drop"))
     ),
     "SharingService/EndLink": _ones_own(lambda p: pb.EndLinkRequest(session_token=p.token, link_id=p.link_id)),
+    "SharingService/CreateAlbum": _ones_own(
+        lambda p: pb.CreateAlbumRequest(session_token=p.token, name="another", file_ids=[p.file_id])
+    ),
+    "SharingService/ListAlbums": _ones_own(lambda p: pb.ListAlbumsRequest(session_token=p.token)),
+    "SharingService/OpenAlbum": _ones_own(lambda p: pb.OpenAlbumRequest(session_token=p.token, album_id=p.album_id)),
+    "SharingService/ChangeAlbum": _ones_own(
+        lambda p: pb.ChangeAlbumRequest(session_token=p.token, album_id=p.album_id, name="renamed")
+    ),
+    "SharingService/DeleteAlbum": _ones_own(
+        lambda p: pb.DeleteAlbumRequest(session_token=p.token, album_id=p.album_id)
+    ),
     "UploadService/BeginUpload": _ones_own(
         lambda p: pb.BeginUploadRequest(
             metadata=pb.FileMetadata(session_token=p.token, filename="begun", parent_folder_id=p.folder_id)

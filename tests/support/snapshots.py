@@ -28,6 +28,7 @@ UNWATCHED_COLUMNS = {"inventory_at", "last_used_at"}
 CODES = {"AuthService/EndSession": "session_unknown", "HistoryService/RestoreFile": "not_in_trash"}
 CODES |= dict.fromkeys(["SharingService/OpenShare", "SharingService/UnshareFile"], "share_unknown")
 CODES |= dict.fromkeys(["SharingService/ChangeLink", "SharingService/EndLink"], "link_unknown")
+CODES |= {f"SharingService/{verb}Album": "album_unknown" for verb in ("Open", "Change", "Delete")}
 CODES["AuthService/EndAccessKey"] = "access_key_unknown"
 CODES |= {
     f"UploadService/{name}": "upload_unknown" for name in ("PutChunks", "GetUpload", "FinishUpload", "CancelUpload")
@@ -36,6 +37,7 @@ CODES |= dict.fromkeys(["PaymentService/CheckPaymentStatus", "PaymentService/Can
 ID_FIELDS = (
     "file_id",
     "link_id",
+    "album_id",
     "key_id",
     "folder_id",
     "parent_folder_id",

@@ -14,11 +14,11 @@ from cloudgrpc.core.nodes.peers import VISITOR
 from cloudgrpc.core.paging import check_page_size
 from cloudgrpc.errors import InvalidField, LinksOff, LinkUnknown
 from cloudgrpc.meta.links import links
-from cloudgrpc.meta.links.links import LinkFilter
+from cloudgrpc.meta.links.links import LinkFilter, Subject
 from cloudgrpc.meta.transfers import lapsed
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Mapping, Sequence
 
     from cloudgrpc.actions.links.passwords import Passwords
     from cloudgrpc.config import Links as Settings
@@ -41,21 +41,29 @@ class Links:
         self._db = database
         self._key = key
         self._passwords = passwords
-        self._page = page
+        self.page = page
 
     def address(self, link: ListedLink) -> str:
         """Return what visitors open, or "" if the digest key was replaced since the link was created."""
         token = self._key.token(link.sealed_token)
-        return token and f"{self._page}{PATH}{token}"
+        return token and f"{self.page}{PATH}{token}"
 
-    async def create(self, person: Person, entry_id: str, options: Options) -> ListedLink:
-        """Create a link. Raises: LinksOff, and see `links.create`."""
+    async def create(
+        self, person: Person, entry_id: str, options: Options, *, album_id: str = "", entry_ids: Sequence[str] = ()
+    ) -> ListedLink:
+        """Create a link to an entry, an album or several entries. Raises: LinksOff, and see `links.create`."""
         if not self.is_enabled:
             raise LinksOff
         sealed = self._key.seal(secrets.token_bytes(TOKEN_BYTES))
         chosen, digest = await self._chosen(person, options), token_digest(self._key.token(sealed))
         return await self._db.run(
-            links.create, person, entry_id, chosen, self.policy, digest=digest, sealed_token=sealed
+            links.create,
+            person,
+            Subject(entry_id, album_id, entry_ids),
+            chosen,
+            self.policy,
+            digest=digest,
+            sealed_token=sealed,
         )
 
     async def change(self, person: Person, link_id: str, options: Options) -> ListedLink:
@@ -67,10 +75,12 @@ class Links:
         await self._db.run(links.end, person, link_id)
         await self._db.run(lapsed.end, person.account_id)
 
-    async def mine(self, person: Person, entry_id: str, size: int, token: str) -> tuple[list[ListedLink], str]:
+    async def mine(
+        self, person: Person, entry_id: str, size: int, token: str, album_id: str = ""
+    ) -> tuple[list[ListedLink], str]:
         """Return a page of the person's links, and the next page's token ("" after the last)."""
         limit = check_page_size(size, MAX_PAGE_SIZE, MAX_PAGE_SIZE)
-        found, last = await self._db.read(links.mine, person, entry_id, read_token(token, int, str), limit)
+        found, last = await self._db.read(links.mine, person, entry_id, read_token(token, int, str), limit, album_id)
         return found, write_token(*last) if last else ""
 
     async def everybodys(self, user: str, link: str, size: int, token: str) -> tuple[list[ListedLink], str]:

@@ -10,15 +10,15 @@ import secrets
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from cloudgrpc.actions.page_tokens import read_token, write_token
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.files import paths
 from cloudgrpc.core.files.link_secrets import token_digest
 from cloudgrpc.core.files.link_terms import dropped_name
 from cloudgrpc.core.nodes.peers import VISITOR
 from cloudgrpc.errors import LinkEnded, LinkFull, LinkLocked, LinkUsedUp, Missing, QuotaExceeded, TooManyItems
-from cloudgrpc.meta.files import files
 from cloudgrpc.meta.files.files import Folder
-from cloudgrpc.meta.links import visits
+from cloudgrpc.meta.links import contents, visits
 from cloudgrpc.meta.links.visits import Downloader
 from cloudgrpc.meta.transfers.uploads import UploadRequest
 
@@ -33,6 +33,7 @@ if TYPE_CHECKING:
     from cloudgrpc.core.transfers.checksums import Stated
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.files.files import File
+    from cloudgrpc.meta.links.contents import Item
     from cloudgrpc.meta.links.visits import OpenLink
 
 UNLOCKED_DAYS = 7
@@ -49,6 +50,10 @@ class Visit:
     names: list[str]  # of the path below the link
     entry: File | Folder
     browser: str
+
+    @property
+    def is_album(self) -> bool:
+        return self.link.guest.is_of_album and not self.names
 
 
 @dataclass(frozen=True)
@@ -92,9 +97,25 @@ class Visits:
         names = paths.split_path(f"/{path}")
         if names and not link.terms.may_read:
             raise Missing(what=path)
-        located = await self._db.read(files.resolve, link.guest, "", names)
+        entry = await self._db.read(contents.resolve, link.guest, names)
         is_ours = hmac.compare_digest(browser.encode(), self._signed(link, browser[:BROWSER_LETTERS]).encode())
-        return Visit(link, names, located.entry, browser if is_ours else "")
+        return Visit(link, names, entry, browser if is_ours else "")
+
+    async def album_page(self, visit: Visit, page_token: str, limit: int) -> tuple[list[Item], str]:
+        """Return members of the link's album, and the next page's token ("" after the last). Raises: InvalidField."""
+        (after,) = read_token(page_token, int) or (0,)
+        found, last = await self._db.read(contents.album_page, visit.link.guest, after, limit)
+        return found, write_token(last) if last else ""
+
+    async def above(self, visit: Visit) -> str:
+        """Return the name of the folder that contains the entry, or of the link."""
+        if len(visit.names) == 2 and visit.link.guest.is_of_album:
+            return (await self._db.read(contents.resolve, visit.link.guest, visit.names[:1])).name
+        return [visit.link.name, *visit.names][:-1][-1] if visit.names else ""
+
+    async def neighbour(self, visit: Visit, file: File, *, backwards: bool) -> str:
+        """Return the last part of the address of the next or the previous picture or video, or ""."""
+        return await self._db.read(contents.neighbour, visit.link.guest, visit.names, file, backwards=backwards)
 
     def new_browser(self, link: OpenLink) -> str:
         """Return the cookie for a new visitor."""

@@ -50,6 +50,7 @@ LINK_HEADERS = {
     "X-Robots-Tag": "noindex, nofollow",
     "Cache-Control": "private, no-store",
 }
+KEPT_BRIEFLY = "private, max-age=600"  # the exception: a gallery's pictures, so that going back costs no data
 HSTS = "max-age=31536000"
 ROOT_FILES = ("favicon.ico", "robots.txt")
 
@@ -144,7 +145,8 @@ class Guard:
                 for name, value in self._headers.items():
                     headers.setdefault(name, value)
                 if is_link:
-                    headers.update(LINK_HEADERS)
+                    is_kept = headers.get("cache-control") == KEPT_BRIEFLY
+                    headers.update(LINK_HEADERS | ({"Cache-Control": KEPT_BRIEFLY} if is_kept else {}))
                 is_page = headers.get("content-type", "").startswith("text/html")
                 if is_page and (cookie := self._devices.first_header(HTTPConnection(scope))):
                     headers.append("Set-Cookie", cookie)

@@ -20,7 +20,7 @@ from cloudgrpc.api.http.http_calls import body_of
 from cloudgrpc.api.http.streamed_response import StreamedResponse
 from cloudgrpc.core.files import paths
 from cloudgrpc.core.files.attributes import stays_inside
-from cloudgrpc.errors import InvalidField, Missing
+from cloudgrpc.errors import InvalidField, Missing, PositionStays
 from cloudgrpc.meta.files.files import File
 
 if TYPE_CHECKING:
@@ -43,6 +43,10 @@ PATIENCE_S = 30.0  # for the form to arrive
 MAX_SELECTED = 10_000
 ALL = "files"  # the name of an archive with several entries
 ENDING = ".zip"
+LEFT_OUT = (
+    "This file was left out, because the position where it was taken cannot be removed from it.\n"
+    "Ce fichier a été omis, car le lieu de la prise de vue ne peut pas en être retiré.\n"
+)
 PACKET_BYTES = 64 << 10  # less is collected before it is sent
 FILE_MODE, FOLDER_MODE = 0o644, 0o755  # if none is stored
 WINDOWS = 0  # as the system that made an entry
@@ -102,6 +106,10 @@ class ZipDownload:
     async def _add_file(self, caller: Person, archive: ZipFile, member: Member, output: _Output) -> None:
         try:
             opened = await self._downloads.open(caller, member.entry.file_id)  # type: ignore[union-attr]
+        except PositionStays:
+            await self._archiving.check_access(caller)
+            archive.writestr(_info(f"{member.path}.txt", member.entry), LEFT_OUT)
+            return
         except Missing:
             if await self._archiving.is_deleted(caller, member):
                 return

@@ -29,6 +29,8 @@ UPLOADS = ItemLimit(2_000, 256 * KIB)  # unfinished; a client's batches hold up 
 PARTS = ItemLimit(10_000, 256 * KIB)  # of all unfinished uploads in parts
 SHARES = ItemLimit(2_000, 128 * KIB)
 LINKS = ItemLimit(5_000, 256 * KIB)
+ALBUMS = LINKS  # including those of links to several files
+ALBUM_MEMBERS = ItemLimit(50_000, 16 * KIB)
 LOCKS = ItemLimit(2_000, 128 * KIB)  # davfs2 holds one for each file that waits for its upload
 
 

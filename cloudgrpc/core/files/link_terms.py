@@ -25,6 +25,7 @@ class LinkTerms:
     max_upload_bytes: int
     notify: bool
     until_at: int | None
+    hide_position: bool = False
 
     @property
     def may_read(self) -> bool:
@@ -66,6 +67,17 @@ class LinkPolicy:
             raise InvalidField(field="until", reason="must be in the future")
         if self.max_days and (until_at is None or until_at > now + self.max_days * DAY_US):
             raise LinkTooLong(days=self.max_days)
+
+
+def check_album_name(name: str) -> str:
+    """Return the name without spaces around it. Raises: InvalidField."""
+    name = name.strip()
+    paths.check_name(archive_name(name), "name")
+    return name
+
+
+def archive_name(album_name: str) -> str:
+    return album_name.replace("/", "-")
 
 
 def dropped_name(sender: str, name: str) -> str:

@@ -43,6 +43,11 @@ class MediaInfo:
     height: int
     duration_ms: int
 
+    @property
+    def has_tile(self) -> bool:
+        """Whether a gallery shows it."""
+        return self.kind != "pdf" and self.state in {"waiting", "ready"}
+
 
 def kind_of(name: str, mime_type: str) -> str:
     """Return "picture", "video" or "pdf" by the MIME type or else the name, and "" for other files."""

@@ -14,6 +14,7 @@ from cloudgrpc.meta.files import favourites, sharing
 from cloudgrpc.meta.files.ancestry import Ancestry
 from cloudgrpc.meta.files.digests import trusted_digest
 from cloudgrpc.meta.files.tree import Person
+from cloudgrpc.meta.link_models import Album, AlbumMember
 from cloudgrpc.meta.links import links
 from cloudgrpc.meta.models import Account, Entry, Session, Version
 from cloudgrpc.meta.payments import payment_lists
@@ -182,6 +183,24 @@ def favourite_entries(person: Person, after: After, limit: int) -> Page:
     return [{"entry_id": one.entry_id, "path": one.seen_path} for one in found], last or None
 
 
+def own_albums(person: Person, after: After, _limit: int) -> Page:
+    """Return the person's next album or selection, with the IDs of its members. One may have thousands."""
+    is_next = (Album.account == person.account_id) & (Album.album_id > (after or ""))
+    album = Album.select().where(is_next).order_by(Album.album_id).first()
+    if album is None:
+        return [], None
+    members = AlbumMember.select().where(AlbumMember.album == album.album_id).order_by(AlbumMember.number)
+    return [
+        {
+            "id": album.album_id,
+            "name": album.name,
+            "is_selection": album.is_selection,
+            "created_at": rfc3339(album.created_at),
+            "entry_ids": [member.entry_id for member in members],
+        }
+    ], album.album_id
+
+
 def public_links(person: Person, after: After, limit: int) -> Page:
     """Return the person's public links, the newest first, without the addresses that would open their files."""
     found, last = links.mine(person, "", after, limit)
@@ -189,6 +208,7 @@ def public_links(person: Person, after: After, limit: int) -> Page:
         {
             "id": link.link_id,
             "entry_id": link.entry_id,
+            "album_id": link.album_id,
             "path": link.path,
             "state": link.state,
             "access": link.terms.access,
@@ -197,6 +217,7 @@ def public_links(person: Person, after: After, limit: int) -> Page:
             "max_downloads": link.terms.max_downloads,
             "max_upload_bytes": link.terms.max_upload_bytes,
             "notify": link.terms.notify,
+            "hide_position": link.terms.hide_position,
             "created_at": rfc3339(link.created_at),
             "until": rfc3339(link.terms.until_at),
             "last_used_at": rfc3339(link.last_used_at),
@@ -255,6 +276,7 @@ SECTIONS: dict[str, Section] = {
     "shares": shares,
     "shared_with_me": shared_with_me,
     "favourites": favourite_entries,
+    "albums": own_albums,
     "links": public_links,
     "payments": payments,
     "events": events,

@@ -18,7 +18,8 @@ from cloudgrpc.meta.database import restoring
 from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.link_models import Link
+from cloudgrpc.meta.link_models import AlbumMember, Link
+from cloudgrpc.meta.links.links import described
 from cloudgrpc.meta.models import Account, Cluster, Share
 
 if TYPE_CHECKING:
@@ -34,8 +35,9 @@ TERMS = {
     "share": ("share_id", "permission", "until_at", "is_suspended"),
     "link": (
         *("link_id", "access", "password_hash", "max_downloads", "max_upload_bytes", "until_at", "is_suspended"),
-        *("downloads", "uploads", "uploaded_bytes"),
+        *("downloads", "uploads", "uploaded_bytes", "hide_position"),
     ),
+    "album_member": ("member_id",),
     "account": ("account_id", "email", "closes_at", "disabled_at", "disabled_reason"),
 }
 
@@ -99,7 +101,7 @@ def page(selection: Selection, after: tuple[str, str] | None, limit: int) -> lis
             key = getattr(table, TERMS[kind][0])
             query = _listed(kind).where(which, *([key > tree.sound(last_id)] if kind == last_kind else []))
             found += [
-                Access(kind, row_id, owner, bool(is_suspended), entry_id and tree.visible_path(entry_id), *rest)
+                Access(kind, row_id, owner, bool(is_suspended), _path(kind, row_id, entry_id), *rest)
                 for row_id, owner, is_suspended, entry_id, *rest in rows(query.order_by(key).limit(limit - len(found)))
             ]
     return found
@@ -158,6 +160,7 @@ def apply_later(later: Later, operator: str) -> Counts:
         ended = Counts(_disable(later), _correct(Link, "link", later), _correct(Share, "share", later))
     except (*restoring.UNFIT, KeyError) as error:
         raise BackupUnreadable(reason="its rows are inconsistent") from error
+    _remove_members(later)
     events.record(
         "restore.corrected",
         f"a later backup ended what was restored (accounts: {ended.accounts}, links: {ended.links},"
@@ -167,6 +170,10 @@ def apply_later(later: Later, operator: str) -> Counts:
         backup_made_at=later.header.made_at,
     )
     return ended
+
+
+def _path(kind: str, row_id: str, entry_id: str) -> str:
+    return described(Link.get_by_id(row_id)) if kind == "link" else entry_id and tree.visible_path(entry_id)
 
 
 def _correct(table: Any, name: str, later: Later) -> int:
@@ -181,6 +188,13 @@ def _correct(table: Any, name: str, later: Later) -> int:
         if any(row[column] != value for column, value in terms.items()):
             table.update(**terms).where(is_it).execute()
     return ended
+
+
+def _remove_members(later: Later) -> None:
+    """Take out of albums with links what was taken out later. Others stay, as the restore may be meant for them."""
+    linked = AlbumMember.select(AlbumMember.member_id).where(AlbumMember.album.in_(Link.select(Link.album)))
+    for batch in tree.batches([one for (one,) in rows(linked) if one not in later.rows["album_member"]]):
+        AlbumMember.delete().where(AlbumMember.member_id.in_(batch)).execute()
 
 
 def _disable(later: Later) -> int:

@@ -572,6 +572,8 @@ def _shared_ids(entry_ids: Sequence[str]) -> set[str]:
 
 def _lasting(table: type[Share | Link], entry_ids: Sequence[str], moment: int) -> Any:
     is_lasting = table.until_at.is_null() | (table.until_at > moment)
+    if table is Link:
+        is_lasting &= Link.album.is_null()
     return table.select(table.entry).where(table.entry.in_(entry_ids) & is_lasting)
 
 

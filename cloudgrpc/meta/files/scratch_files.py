@@ -10,7 +10,7 @@ from cloudgrpc.meta.db import now
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.files import digests, tree
 from cloudgrpc.meta.files.vacated_names import MOMENT_US
-from cloudgrpc.meta.link_models import Link
+from cloudgrpc.meta.link_models import AlbumMember, Link
 from cloudgrpc.meta.models import Entry, Share, Version
 from cloudgrpc.meta.prepared import Prepared, blank
 from cloudgrpc.meta.save_models import ScratchFile
@@ -83,7 +83,7 @@ def _is_copy(version: Version, owner_id: str, other: Version, person: Person) ->
 
 
 def _is_shared(file_id: str) -> bool:
-    return any(table.select().where(table.entry == file_id).exists() for table in (Share, Link))
+    return any(table.select().where(table.entry == file_id).exists() for table in (Share, Link, AlbumMember))
 
 
 _IS_OF_FILE = ScratchFile.entry == blank("entry_id")

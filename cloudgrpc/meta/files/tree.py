@@ -26,6 +26,7 @@ from cloudgrpc.errors import (
     TooDeep,
 )
 from cloudgrpc.meta.db import is_postgres, locked, now, rows
+from cloudgrpc.meta.link_models import AlbumMember
 from cloudgrpc.meta.models import Account, Entry, Share, Version
 from cloudgrpc.meta.prepared import Prepared, Records, blank
 
@@ -514,9 +515,12 @@ def _best_permission(person: Person, owner_id: str, chain: Sequence[_Step]) -> t
     """
     if owner_id == person.account_id:
         # A link's visitor and a key for one folder have that entry as their root, and reach nothing outside it.
-        return next(
-            (("own", "", step) for step, row in enumerate(chain) if row.entry_id == person.root_id), ("", "", 0)
-        )
+        tops = [step for step, row in enumerate(chain) if row.entry_id == person.root_id]
+        if not tops and not person.email:  # a visitor's root may be an album, whose members they reach
+            is_member = (AlbumMember.album == person.root_id) & AlbumMember.entry.in_([row.entry_id for row in chain])
+            members = rows(AlbumMember.select(AlbumMember.entry).where(is_member))
+            tops = [step for step, row in enumerate(chain) if (row.entry_id,) in members]
+        return ("own", "", tops[-1]) if tops else ("", "", 0)
     shares = [(row.permission == "write", step, row.share_id) for step, row in enumerate(chain) if row.share_id]
     if not shares or is_confined(person):
         return "", "", 0

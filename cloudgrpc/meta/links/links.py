@@ -5,6 +5,8 @@ from __future__ import annotations
 from dataclasses import asdict, dataclass, fields, replace
 from typing import TYPE_CHECKING, Any
 
+from peewee import JOIN
+
 from cloudgrpc.core.accounts import items
 from cloudgrpc.core.files.link_terms import ACCESS, LinkTerms
 from cloudgrpc.core.paging import how_many_fit
@@ -16,7 +18,8 @@ from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.files.ancestry import Ancestry
 from cloudgrpc.meta.files.changes import reach_to_change
-from cloudgrpc.meta.link_models import Link
+from cloudgrpc.meta.link_models import Album, Link
+from cloudgrpc.meta.links import albums
 from cloudgrpc.meta.models import Account, Entry, new_id
 
 if TYPE_CHECKING:
@@ -35,6 +38,7 @@ class ListedLink:
     """A link with its use.
 
     `state`: "active", or why it does not work: "expired", "used_up", "trashed", "blocked", "suspended".
+    A link to an album has an `album_id`, and neither `entry_id` nor `path`.
     """
 
     link_id: str
@@ -52,6 +56,16 @@ class ListedLink:
     downloads: int
     uploads: int
     uploaded_bytes: int
+    album_id: str = ""
+
+
+@dataclass(frozen=True)
+class Subject:
+    """What a link opens: one entry, an album, or several entries. Only one field is set."""
+
+    entry_id: str = ""
+    album_id: str = ""
+    entry_ids: Sequence[str] = ()
 
 
 @dataclass(frozen=True)
@@ -64,19 +78,24 @@ class LinkFilter:
 
 
 def create(
-    person: Person, entry_id: str, chosen: Chosen, policy: LinkPolicy, *, digest: str, sealed_token: str
+    person: Person, subject: Subject, chosen: Chosen, policy: LinkPolicy, *, digest: str, sealed_token: str
 ) -> ListedLink:
-    """Create a link. Raises: Missing, OwnerOnly, InvalidField, LinkTooLong, TooManyLinks."""
-    entry = reach_to_change(person, entry_id).check_own()
-    if entry.is_top:
+    """Create a link. Raises: Missing, OwnerOnly, InvalidField, LinkTooLong, TooManyLinks, and as `albums.create`."""
+    entry, album_id = reach_to_change(person, subject.entry_id).check_own(), None
+    if subject.entry_ids:
+        album_id = albums.create(person, "", subject.entry_ids).album_id
+    elif subject.album_id:
+        album_id = albums.own(person, subject.album_id).album_id
+    elif entry.is_top:
         raise InvalidField(field="file_id", reason="is the root folder; share the files and folders in it")
-    terms = _checked(policy.defaults(now()), chosen, policy, is_folder=entry.is_folder)
+    terms = _checked(policy.defaults(now()), chosen, policy, is_folder=entry.is_folder and not album_id)
     limit = quota.limit_of(person.account_id, items.LINKS)
     if Link.select().where(Link.account == person.account_id).count() >= limit:
         raise TooManyLinks(most=limit)
     link = Link.create(
         link_id=new_id(),
         entry=entry.entry_id,
+        album=album_id,
         account=person.account_id,
         digest=digest,
         sealed_token=sealed_token,
@@ -106,6 +125,15 @@ def end(person: Person, link_id: str) -> None:
     _end(Link.get_by_id(_own(person, link_id).link_id))
 
 
+def delete_album(person: Person, album_id: str) -> None:
+    """Delete an album and end its links. Its files stay. Raises: AlbumUnknown."""
+    tree.lock([person.account_id])
+    album = albums.own(person, album_id)
+    for link in list(Link.select().where(Link.album == album.album_id)):
+        _end(link)
+    album.delete_instance()
+
+
 def end_selected(selected: LinkFilter, operator: str, visitor: Visitor) -> int:
     """End links as an operator, and return their number. Raises: UserUnknown."""
     wanted = _condition(selected)
@@ -116,16 +144,20 @@ def end_selected(selected: LinkFilter, operator: str, visitor: Visitor) -> int:
     return len(found)
 
 
-def mine(person: Person, entry_id: str, after: Place | None, limit: int) -> tuple[list[ListedLink], Place | None]:
+def mine(
+    person: Person, entry_id: str, after: Place | None, limit: int, album_id: str = ""
+) -> tuple[list[ListedLink], Place | None]:
     """Return a page of the person's links, the newest first, and the `after` of the next page or None.
 
-    `entry_id` selects the links to one entry, and "" selects all. Raises: Missing, OwnerOnly.
+    `entry_id` selects the links to one entry, and `album_id` those to an album. Raises: Missing, OwnerOnly.
     """
     wanted = Link.account == person.account_id
     if entry_id:
         if tree.trashed_top(person, entry_id) is None:
             tree.reach(person, entry_id).check_own()
-        wanted &= Link.entry == entry_id
+        wanted &= (Link.entry == entry_id) & Link.album.is_null()
+    if album_id:
+        wanted &= Link.album == albums.own(person, album_id).album_id
     return _page(wanted, after, limit)
 
 
@@ -135,8 +167,14 @@ def everybodys(selected: LinkFilter, after: Place | None, limit: int) -> tuple[l
 
 
 def with_owners() -> Any:
-    """Return a query for links with their `entry` and `account`."""
-    return Link.select(Link, Entry, Account).join(Entry).switch(Link).join(Account)
+    """Return a query for links with their `entry`, `account` and `album`."""
+    query = Link.select(Link, Entry, Account, Album).join(Entry).switch(Link).join(Account)
+    return query.switch(Link).join(Album, JOIN.LEFT_OUTER)
+
+
+def described(link: Link) -> str:
+    """Return what a link opens, as its owner knows it: a path, or the name of an album."""
+    return str(link.album.name) if link.album else tree.visible_path(link.entry_id)
 
 
 def terms_of(link: Link) -> LinkTerms:
@@ -201,10 +239,11 @@ def _view(link: Link, names: Sequence[str] | None, moment: int) -> ListedLink:
     return ListedLink(
         link_id=link.link_id,
         sealed_token=link.sealed_token,
-        entry_id=link.entry_id,
-        name=link.entry.name,
-        path="" if names is None else f"/{'/'.join(names)}",
-        is_folder=link.entry.kind == "folder",
+        entry_id="" if link.album_id else link.entry_id,
+        album_id=link.album_id or "",
+        name=(link.album or link.entry).name,
+        path="" if names is None or link.album_id else f"/{'/'.join(names)}",
+        is_folder=link.entry.kind == "folder" and not link.album_id,
         owner_email=link.account.email,
         terms=terms_of(link),
         state=state_of(link, moment, is_live=names is not None),
@@ -235,12 +274,14 @@ def _recorded(kind: str, what: str, person: Person, link_id: str) -> ListedLink:
 
 
 def _end(link: Link, **details: Any) -> None:
-    link.delete_instance()
     events.record(
         "link.ended",
-        f"a public link to {tree.visible_path(link.entry_id)} was ended",
+        f"a public link to {described(link)} was ended",
         account_id=link.account_id,
         link_id=link.link_id,
-        entry_id=link.entry_id,
+        entry_id="" if link.album_id else link.entry_id,
         **details,
     )
+    link.delete_instance()
+    if link.album_id:
+        albums.drop_unlinked(link.account_id)

@@ -15,7 +15,7 @@ from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.link_models import Link, LinkDownload
-from cloudgrpc.meta.links.links import state_of, terms_of, with_owners
+from cloudgrpc.meta.links.links import described, state_of, terms_of, with_owners
 
 if TYPE_CHECKING:
     from cloudgrpc.core.files.link_downloads import Portion
@@ -28,7 +28,10 @@ COUNTED_PER_HOUR = 1000  # visits or unlimited downloads of one address, so that
 
 @dataclass(frozen=True)
 class Guest:
-    """A visitor as a `Person`: they reach the owner's entry `root_id` with its contents, and no shares."""
+    """A visitor as a `Person`: they reach the owner's entry `root_id` with its contents, and no shares.
+
+    If `root_id` is an album, they reach its members instead.
+    """
 
     account_id: str
     root_id: str
@@ -36,6 +39,8 @@ class Guest:
     password_hash: str = field(default="", repr=False)  # of the link when the visitor was let in
     email: str = ""
     key: None = None
+    is_of_album: bool = False
+    hide_position: bool = False  # as `password_hash`
 
 
 @dataclass(frozen=True)
@@ -51,6 +56,7 @@ class OpenLink:
     uploads: int
     upload_left_bytes: int
     asked_at: int
+    is_selection: bool = False  # it opens several entries, and has no name
 
 
 @dataclass(frozen=True)
@@ -78,6 +84,8 @@ def check_still_open(guest: Guest, *, is_upload: bool) -> None:
     link = find_by_id(guest.link_id)
     is_allowed = link.terms.may_upload if is_upload else link.terms.may_read
     if not is_allowed or link.terms.password_hash not in {"", guest.password_hash}:
+        raise LinkEnded
+    if link.terms.hide_position and not (guest.hide_position or is_upload):
         raise LinkEnded
 
 
@@ -137,7 +145,7 @@ def _count_new(link: OpenLink, who: Downloader) -> None:
         _remember(link_id, who.browser, "", 0)
     Link.update(downloads=Link.downloads + 1, last_used_at=now()).where(Link.link_id == link_id).execute()
     if limit and find_by_id(link_id).is_used_up:
-        message = f"the downloads of a public link to {tree.visible_path(link.guest.root_id)} are used up"
+        message = f"the downloads of a public link to {described(Link.get_by_id(link_id))} are used up"
         events.record("link.used_up", message, account_id=link.guest.account_id, link_id=link_id, by="")
 
 
@@ -146,10 +154,20 @@ def _open(which: Any) -> OpenLink:
     state = link and state_of(link, moment, is_live=tree.is_within(link.account.root_id, link.entry_id))
     if state not in {"active", "used_up"}:
         raise LinkEnded
+    is_of_album = bool(link.album_id)
+    is_selection = is_of_album and link.album.is_selection
     return OpenLink(
         link_id=link.link_id,
-        guest=Guest(link.account_id, link.entry_id, link.link_id, link.password_hash),
-        name=link.entry.name,
+        guest=Guest(
+            link.account_id,
+            link.album_id or link.entry_id,
+            link.link_id,
+            link.password_hash,
+            is_of_album=is_of_album,
+            hide_position=link.hide_position,
+        ),
+        name="" if is_selection else (link.album if is_of_album else link.entry).name,
+        is_selection=is_selection,
         owner_name=link.account.full_name,
         terms=terms_of(link),
         is_used_up=state == "used_up",

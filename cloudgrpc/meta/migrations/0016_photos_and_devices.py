@@ -31,6 +31,18 @@ STATEMENTS: list[str] = [
     "CREATE INDEX original_size ON original (account_id, size_bytes)",
     #
     # Albums.
+    """CREATE TABLE album (
+        album_id TEXT PRIMARY KEY, account_id TEXT NOT NULL REFERENCES account (account_id) ON DELETE CASCADE,
+        name TEXT NOT NULL, is_selection BOOLEAN NOT NULL, created_at BIGINT NOT NULL)""",
+    "CREATE INDEX album_account ON album (account_id, created_at, album_id)",
+    """CREATE TABLE album_member (
+        member_id TEXT PRIMARY KEY, album_id TEXT NOT NULL REFERENCES album (album_id) ON DELETE CASCADE,
+        entry_id TEXT NOT NULL REFERENCES entry (entry_id) ON DELETE CASCADE, number INTEGER NOT NULL)""",
+    "CREATE UNIQUE INDEX album_member_number ON album_member (album_id, number)",
+    "CREATE UNIQUE INDEX album_member_entry ON album_member (entry_id, album_id)",
+    "ALTER TABLE link ADD COLUMN album_id TEXT REFERENCES album (album_id) ON DELETE CASCADE",
+    "CREATE INDEX link_album ON link (album_id)",
+    "ALTER TABLE link ADD COLUMN hide_position BOOLEAN NOT NULL DEFAULT FALSE",
     #
     # Stamps, numbers and sizes of entries.
     "ALTER TABLE cluster ADD COLUMN fingerprint TEXT NOT NULL DEFAULT ''",

@@ -35,6 +35,8 @@ from cloudgrpc.actions.files.searching import Searching
 from cloudgrpc.actions.files.sharing import Sharing
 from cloudgrpc.actions.files.trash import Trash
 from cloudgrpc.actions.files.versions import Versions
+from cloudgrpc.actions.links.albums import Albums
+from cloudgrpc.actions.links.clean_downloads import CleanDownloads
 from cloudgrpc.actions.links.links import Links
 from cloudgrpc.actions.links.passwords import Passwords
 from cloudgrpc.actions.links.visits import Visits
@@ -155,6 +157,8 @@ class GatewayComponents:
     access_keys: AccessKeys
     device_sign_in: DeviceSignIn
     links: Links
+    albums: Albums
+    clean_downloads: CleanDownloads
     visits: Visits
     searching: Searching
     archiving: Archiving
@@ -346,6 +350,8 @@ def build_components(
         device_sign_in=DeviceSignIn(database, DeviceLinks(digest_key), accounts.key_digest, limits_of(config.drive)),
         access_keys=AccessKeys(database, accounts.key_digest, limits_of(config.drive)),
         links=Links(database, config.links, link_key, passwords, page),
+        albums=Albums(database),
+        clean_downloads=CleanDownloads(parts),
         visits=Visits(database, link_key, passwords, uploads, is_enabled=config.links.enabled),
         searching=Searching(database),
         archiving=Archiving(database),
@@ -446,7 +452,7 @@ def build_services(components: GatewayComponents, config: Config) -> dict[str, A
         "FileService": files,
         "UploadService": UploadService(accounts, components.sessions, components.deduplication, config.drive),
         "HistoryService": HistoryService(accounts, components.trash, components.versions, components.history),
-        "SharingService": SharingService(accounts, components.sharing, components.links),
+        "SharingService": SharingService(accounts, components.sharing, components.links, components.albums),
         "StorageService": StorageService(accounts, components.files),
         "PaymentService": PaymentService(accounts, components.payments, components.shop),
     }

@@ -110,6 +110,7 @@ def _page_listener(
     from cloudgrpc.api.http import account_export, downloads, previews, security_txt, tus, uploads, zip_downloads
     from cloudgrpc.api.http.device_cookie import DeviceCookie
     from cloudgrpc.api.http.http_calls import HttpCalls
+    from cloudgrpc.api.http.links.contents import LinkContents
     from cloudgrpc.api.http.links.forms import Receiver
     from cloudgrpc.api.http.links.pages import LinkPages
     from cloudgrpc.api.http.links.routes import LinkRoutes
@@ -131,14 +132,21 @@ def _page_listener(
     )
     abuse_email = config.links.abuse_email or config.mail.sender or config.mail.user
     files = downloads.FileDownload(calls, components.downloads)
+    contents = LinkContents(
+        calls,
+        components.visits,
+        components.archiving,
+        components.previews,
+        whole=components.downloads,
+        clean=components.clean_downloads,
+    )
     links = LinkRoutes(
         calls,
         components.visits,
         site=components.site,
-        pages=LinkPages(components.files, components.downloads, abuse_email),
+        pages=LinkPages(components.files, components.visits, contents, abuse_email, components.links.page),
         receiver=Receiver(components.visits, config.data_folder, config.drive.silence_s),
-        files=files,
-        archives=zip_downloads.ZipDownload(calls, components.archiving, components.downloads),
+        contents=contents,
     )
     app = build_app(
         calls,

@@ -63,6 +63,11 @@ def _add_options(parser: Parser) -> None:
     parser.add_argument(
         "--notify", action=argparse.BooleanOptionalAction, help="mail you when files arrive (default: yes)"
     )
+    parser.add_argument(
+        "--hide-position",
+        action=argparse.BooleanOptionalAction,
+        help="give pictures and videos without where they were taken",
+    )
     parser.add_argument("--name", metavar="TEXT", help="a name for the link, which visitors do not see")
     parser.add_argument("--json", action="store_true", help="print as JSON")
 
@@ -114,6 +119,8 @@ class LinkCommands:
         if not 0 <= (args.downloads or 0) <= MAX_DOWNLOADS:
             raise UsageWrong(reason=f"--downloads must be 0 to {MAX_DOWNLOADS}")
         options = pb.LinkOptions(access=args.access, label=args.name, max_downloads=args.downloads, notify=args.notify)
+        if args.hide_position is not None:
+            options.hide_position = args.hide_position
         if args.until is not None:
             options.until = "" if args.until == "never" else dates.end(args.until, self._session().now())
         if args.upload_limit is not None:

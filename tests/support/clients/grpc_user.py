@@ -134,6 +134,24 @@ class User:
         request = pb.CreateLinkRequest(session_token=self.token, file_id=entry_id, options=pb.LinkOptions(**options))
         return self.cluster.sharing.CreateLink(request, timeout=CALL_S).link
 
+    def link_several(self, *entry_ids: str, album_id: str = "", **options: Any) -> pb.LinkInfo:
+        request = pb.CreateLinkRequest(
+            session_token=self.token, file_ids=entry_ids, album_id=album_id, options=pb.LinkOptions(**options)
+        )
+        return self.cluster.sharing.CreateLink(request, timeout=CALL_S).link
+
+    def album(self, name: str, *entry_ids: str) -> pb.AlbumInfo:
+        request = pb.CreateAlbumRequest(session_token=self.token, name=name, file_ids=entry_ids)
+        return self.cluster.sharing.CreateAlbum(request, timeout=CALL_S).album
+
+    def change_album(self, album_id: str, **changes: Any) -> pb.AlbumInfo:
+        request = pb.ChangeAlbumRequest(session_token=self.token, album_id=album_id, **changes)
+        return self.cluster.sharing.ChangeAlbum(request, timeout=CALL_S).album
+
+    def albums(self) -> list[pb.AlbumInfo]:
+        request = pb.ListAlbumsRequest(session_token=self.token)
+        return list(self.cluster.sharing.ListAlbums(request, timeout=CALL_S).albums)
+
     def change_link(self, link_id: str, **options: Any) -> pb.LinkInfo:
         request = pb.ChangeLinkRequest(session_token=self.token, link_id=link_id, options=pb.LinkOptions(**options))
         return self.cluster.sharing.ChangeLink(request, timeout=CALL_S).link

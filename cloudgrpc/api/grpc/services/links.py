@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.api.grpc.services import serializers
 from cloudgrpc.core.units import rfc3339
+from cloudgrpc.errors import InvalidField
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import SharingServiceServicer
 
@@ -25,7 +26,12 @@ class LinkCalls(SharingServiceServicer):
 
     async def CreateLink(self, request: pb.CreateLinkRequest, _context: Context) -> pb.CreateLinkResponse:
         caller = await self._accounts.caller(request.session_token)
-        link = await self._links.create(caller, serializers.file_id(request.file_id), _options(request.options))
+        album_id, entry_ids = request.album_id, list(map(serializers.file_id, request.file_ids))
+        if sum(map(bool, (request.file_id, album_id, entry_ids))) > 1:
+            raise InvalidField(field="file_id", reason="only one of file_id, file_ids and album_id can be given")
+        entry_id = "" if album_id or entry_ids else serializers.file_id(request.file_id)
+        options = _options(request.options)
+        link = await self._links.create(caller, entry_id, options, album_id=album_id, entry_ids=entry_ids)
         return pb.CreateLinkResponse(success=True, link=link_info(link, self._links.address(link)))
 
     async def ChangeLink(self, request: pb.ChangeLinkRequest, _context: Context) -> pb.ChangeLinkResponse:
@@ -40,7 +46,7 @@ class LinkCalls(SharingServiceServicer):
     async def ListLinks(self, request: pb.ListLinksRequest, _context: Context) -> pb.ListLinksResponse:
         caller = await self._accounts.caller(request.session_token)
         entry_id = serializers.file_id(request.file_id) if request.file_id else ""
-        found, token = await self._links.mine(caller, entry_id, request.page_size, request.page_token)
+        found, token = await self._links.mine(caller, entry_id, request.page_size, request.page_token, request.album_id)
         return pb.ListLinksResponse(
             success=True,
             links=[link_info(link, self._links.address(link)) for link in found],
@@ -66,6 +72,8 @@ def link_info(link: ListedLink, url: str = "") -> pb.LinkInfo:
         has_password=bool(link.terms.password_hash),
         max_downloads=link.terms.max_downloads,
         max_upload_bytes=link.terms.max_upload_bytes,
+        album_id=link.album_id,
+        hide_position=link.terms.hide_position,
         notify=link.terms.notify,
         created_at=rfc3339(link.created_at),
         last_used_at=rfc3339(link.last_used_at),

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.api.grpc.services import serializers
+from cloudgrpc.api.grpc.services.albums import AlbumCalls
 from cloudgrpc.api.grpc.services.links import LinkCalls
 from cloudgrpc.core.units import rfc3339
 from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -14,13 +15,15 @@ if TYPE_CHECKING:
 
     from cloudgrpc.actions.accounts.accounts import Accounts
     from cloudgrpc.actions.files.sharing import Sharing
+    from cloudgrpc.actions.links.albums import Albums
     from cloudgrpc.actions.links.links import Links
 
     Context = grpc.aio.ServicerContext[Any, Any]
 
 
-class SharingService(LinkCalls):
-    def __init__(self, accounts: Accounts, sharing: Sharing, links: Links) -> None:
+class SharingService(LinkCalls, AlbumCalls):
+    def __init__(self, accounts: Accounts, sharing: Sharing, links: Links, albums: Albums) -> None:
+        self._albums = albums
         self._links = links
         self._accounts = accounts
         self._sharing = sharing

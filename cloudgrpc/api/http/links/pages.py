@@ -12,11 +12,13 @@ from starlette.responses import HTMLResponse, JSONResponse
 from cloudgrpc.api.http.compression import Compressed
 from cloudgrpc.api.http.content_headers import SHOWN, SHOWN_AS_TEXT
 from cloudgrpc.api.http.http_calls import error_response
+from cloudgrpc.api.http.links.contents import has_tile
 from cloudgrpc.api.http.links.words import Words
 from cloudgrpc.api.http.static_files import STATIC, StaticFiles
 from cloudgrpc.core.files.link_secrets import PATH
 from cloudgrpc.errors import LinkEnded, LinkLocked, LinkPasswordWrong, LinkUsedUp, TooManyTries
 from cloudgrpc.meta.files.files import Folder
+from cloudgrpc.meta.links.contents import Item
 from cloudgrpc.text.letters import as_seen
 
 if TYPE_CHECKING:
@@ -27,8 +29,8 @@ if TYPE_CHECKING:
     from starlette.responses import Response
 
     from cloudgrpc.actions.files.files import Files
-    from cloudgrpc.actions.links.visits import Visit
-    from cloudgrpc.actions.transfers.downloads import Downloads
+    from cloudgrpc.actions.links.visits import Visit, Visits
+    from cloudgrpc.api.http.links.contents import LinkContents
     from cloudgrpc.errors import CloudError
     from cloudgrpc.meta.files.files import File
 
@@ -47,12 +49,14 @@ ICONS = {
 
 
 class LinkPages:
-    """`abuse_email`: where visitors report a link, "" if nowhere."""
+    """`abuse_email`: where visitors report a link, "" if nowhere. `origin`: the address of the drive's page."""
 
-    def __init__(self, files: Files, downloads: Downloads, abuse_email: str) -> None:
+    def __init__(self, files: Files, visits: Visits, contents: LinkContents, abuse_email: str, origin: str) -> None:
         self._files = files
-        self._downloads = downloads
+        self._visits = visits
+        self._contents = contents
         self._abuse_email = abuse_email
+        self._origin = origin
         self._static = StaticFiles()
 
     async def show(self, request: Request, visit: Visit, sent: int) -> Response:
@@ -62,14 +66,44 @@ class LinkPages:
         facts = {"link": link, "entry": entry, "names": visit.names, "sent": sent, "download": download}
         if not link.terms.may_read:
             return self._render(request, "drop", **facts)
+        facts["above"] = await self._visits.above(visit)
+        # A messenger keeps its card, and shows it to everybody in the chat.
+        facts["origin"] = "" if link.terms.password_hash or link.terms.max_downloads else self._origin
         if isinstance(entry, Folder):
-            after = request.query_params.get("after", "")
-            page, more = await self._files.list(link.guest, entry.folder_id, ROWS, after, with_trash=False)
-            return self._render(request, "folder", page=page, more=more, **facts)
+            return self._render(request, "folder", **await self._of_folder(request, visit, entry), **facts)
+        return self._render(request, "file", **await self._of_file(visit, entry), **facts)
+
+    async def _of_folder(self, request: Request, visit: Visit, folder: Folder) -> dict[str, Any]:
+        after = request.query_params.get("after", "")
+        if visit.is_album:
+            items, more = await self._visits.album_page(visit, after, ROWS)
+        else:
+            page, more = await self._files.list(visit.link.guest, folder.folder_id, ROWS, after, with_trash=False)
+            entries: list[File | Folder] = [*page.folders, *page.files]
+            items = [Item(entry.name, entry) for entry in entries]
+        found: dict[str, list[Item]] = {"folders": [], "tiles": [], "files": []}
+        for item in items:
+            is_folder = isinstance(item.entry, Folder)
+            found["folders" if is_folder else "tiles" if has_tile(visit, item.entry) else "files"].append(item)
+        return {**found, "more": more, "is_whole": not (after or more)}
+
+    async def _of_file(self, visit: Visit, file: File) -> dict[str, Any]:
         # A preview would use up a download, also that of a messenger which only looks at the link.
-        view = "" if link.terms.max_downloads else _view(entry)
-        text = await self._beginning(visit, entry) if view == "text" else ""
-        return self._render(request, "file", view=view, text=text, is_cut=entry.size_bytes > TEXT_BYTES, **facts)
+        view = "" if visit.link.terms.max_downloads else _view(file)
+        is_tile = has_tile(visit, file)
+        # A JPEG can nearly always be cleaned, and a gallery should not read each one to find out.
+        is_given = (is_tile and file.mime_type == "image/jpeg") or await self._contents.is_given(visit, file)
+        is_whole = file.size_bytes <= TEXT_BYTES
+        start = await self._contents.beginning(visit, file, TEXT_BYTES) if is_given and view == "text" else b""
+        return {
+            "view": view if is_given else "",
+            "is_given": is_given,
+            "is_tile": is_tile,
+            "text": _decoded(start, is_whole=is_whole),
+            "is_cut": not is_whole,
+            "previous": is_tile and await self._visits.neighbour(visit, file, backwards=True),
+            "next": is_tile and await self._visits.neighbour(visit, file, backwards=False),
+        }
 
     def failure(self, request: Request, error: CloudError) -> Response:
         """Return an error as a page, or as JSON for a PUT."""
@@ -87,15 +121,6 @@ class LinkPages:
         )
         return response
 
-    async def _beginning(self, visit: Visit, file: File) -> str:
-        content = bytearray()
-
-        async def add(piece: memoryview) -> None:
-            content.extend(piece)
-
-        await self._downloads.send(await self._downloads.open(visit.link.guest, file.file_id, length=TEXT_BYTES), add)
-        return _decoded(bytes(content), is_whole=file.size_bytes <= TEXT_BYTES)
-
     def _render(self, request: Request, template: str, **facts: Any) -> Response:
         link_id = getattr(request.state, "link_id", "")
         report = f"mailto:{quote(self._abuse_email, safe='@')}?subject=Link%20{link_id}"
@@ -106,8 +131,8 @@ class LinkPages:
             report=report if self._abuse_email and link_id else "",
             **facts,
         )
-        # Only a list is long. Its addresses contain the token, but nothing that a request could add to guess it.
-        return Compressed(HTMLResponse(text)) if template == "folder" else HTMLResponse(text)
+        # Their addresses contain the token, but nothing that a request could add to guess it.
+        return Compressed(HTMLResponse(text)) if template in {"folder", "file"} else HTMLResponse(text)
 
     @functools.cached_property
     def _templates(self) -> Environment:
@@ -118,7 +143,7 @@ class LinkPages:
             loader=loader, autoescape=True, undefined=StrictUndefined, trim_blocks=True, lstrip_blocks=True
         )
         templates.globals["static"] = self._static.address
-        templates.filters |= {"icon": _icon, "shown": as_seen}
+        templates.filters |= {"icon": _icon, "duration": _duration, "shown": as_seen}
         return templates
 
 
@@ -129,6 +154,11 @@ def address_of(request: Request, names: Sequence[str] = ()) -> str:
 
 def _icon(file: File) -> str:
     return next((icon for part, icon in ICONS.items() if part in file.mime_type), "other")
+
+
+def _duration(milliseconds: int) -> str:
+    minutes, seconds = divmod(round(milliseconds / 1000), 60)
+    return f"{minutes}:{seconds:02}"
 
 
 def _view(file: File) -> str:

@@ -3,6 +3,7 @@
 GET                 the page
 GET ?download=1     the file, or the folder as zip
 GET ?view=1         the file, to be shown within the page
+GET ?thumbnail=1    a small square picture of the file; ?preview=1 for one that fills a screen
 POST                the password, or a form with files
 PUT ?name=NAME      one file
 
@@ -14,6 +15,7 @@ from __future__ import annotations
 
 import base64
 from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING
 from urllib.parse import parse_qs
 
@@ -22,14 +24,15 @@ from starlette.responses import RedirectResponse, Response
 from starlette.routing import Route
 
 from cloudgrpc.actions.links.visits import UNLOCKED_DAYS
-from cloudgrpc.api.http import conditional, parameters
+from cloudgrpc.api.http import parameters
 from cloudgrpc.api.http.http_calls import body_of
+from cloudgrpc.api.http.links.contents import etags_of
 from cloudgrpc.api.http.links.pages import address_of
 from cloudgrpc.api.http.links.words import LANGUAGES
 from cloudgrpc.api.http.streamed_response import StreamedResponse
 from cloudgrpc.core.files.link_downloads import ARCHIVE, Portion
 from cloudgrpc.core.files.link_secrets import PATH
-from cloudgrpc.core.transfers.preconditions import file_etags
+from cloudgrpc.core.photos.media import POSITIONS
 from cloudgrpc.errors import InvalidField, LinkLocked, Missing
 from cloudgrpc.meta.files.files import Folder
 
@@ -38,11 +41,11 @@ if TYPE_CHECKING:
 
     from cloudgrpc.actions.accounts.site import SiteAdmin
     from cloudgrpc.actions.links.visits import Visit, Visits
-    from cloudgrpc.api.http.downloads import FileDownload
     from cloudgrpc.api.http.http_calls import Endpoint, HttpCalls
+    from cloudgrpc.api.http.links.contents import LinkContents
     from cloudgrpc.api.http.links.forms import Receiver
     from cloudgrpc.api.http.links.pages import LinkPages
-    from cloudgrpc.api.http.zip_downloads import ZipDownload
+    from cloudgrpc.core.photos.media import Size
     from cloudgrpc.meta.links.visits import OpenLink
 
 BROWSER, PROOF = "visitor", "unlocked"  # names of cookies
@@ -61,16 +64,14 @@ class LinkRoutes:
         site: SiteAdmin,
         pages: LinkPages,
         receiver: Receiver,
-        files: FileDownload,
-        archives: ZipDownload,
+        contents: LinkContents,
     ) -> None:
         self._calls = calls
         self._visits = visits
         self._site = site
         self._pages = pages
         self._receiver = receiver
-        self._files = files
-        self._archives = archives
+        self._contents = contents
 
     def routes(self) -> list[Route]:
         return [Route(PATH + path, self, methods=["GET", "POST", "PUT"]) for path in ("{token}", "{token}/{path:path}")]
@@ -90,6 +91,9 @@ class LinkRoutes:
             return ("FileService/UploadFile", self._post) if has_files else ("SharingService/OpenShare", self._unlock)
         if parameters.is_set(request, "download") or parameters.is_set(request, "view"):
             return "FileService/DownloadFile", self._content
+        for size in POSITIONS:
+            if parameters.is_set(request, size):
+                return "FileService/DownloadFile", partial(self._picture, size)
         return "SharingService/OpenShare", self._page
 
     async def _page(self, request: Request) -> Response:
@@ -107,16 +111,13 @@ class LinkRoutes:
 
     async def _content(self, request: Request) -> Response:
         visit = await self._enter(request)
-        guest, entry = visit.link.guest, visit.entry
+        entry = visit.entry
         if not visit.link.terms.may_read:
             raise Missing(what="The file")
         tags = {request.headers.get(name) for name in ("if-range", "if-match")}
-        has_tag = not isinstance(entry, Folder) and not tags.isdisjoint(file_etags(entry.digest, entry.version_id))
+        has_tag = not isinstance(entry, Folder) and not tags.isdisjoint(etags_of(visit, entry))
         await self._visits.check_may_download(visit, has_tag=has_tag)  # before anything about the file is told
-        if isinstance(entry, Folder):
-            response = conditional.generated(request, await self._archives.archive(guest, [entry.folder_id]))
-        else:
-            response = await self._files.content(request, guest, entry.file_id, entry.version)
+        response = await self._contents.download(request, visit)
         if request.method == "GET" and response.status_code in {200, 206}:
             portion = ARCHIVE if isinstance(entry, Folder) else _portion(response, entry.size_bytes)
             is_preview = not parameters.is_set(request, "download")
@@ -126,6 +127,9 @@ class LinkRoutes:
         elif visit.link.terms.max_downloads:
             del response.headers["ETag"]  # it lets a visitor resume the download of another
         return response
+
+    async def _picture(self, size: Size, request: Request) -> Response:
+        return await self._contents.picture(request, await self._enter(request), size)
 
     async def _unlock(self, request: Request) -> Response:
         link = await self._find(request)

@@ -21,6 +21,7 @@ FULL = "There is not enough storage left for this file. Tell the person who sent
 TOO_MANY_FILES = "This folder has too many files for one download. Download the folders in it."
 REFUSED = "The server refuses this. Check the name of the file and try again."
 FAILED = "This did not work. Try again in a moment."
+POSITION = "This file cannot be downloaded, because the position where it was taken cannot be removed from it."
 LOCKED = "This link has a password"
 # Visitors get only these sentences, because the message of an error may name the owner's files or quota.
 ERRORS: dict[type[errors.CloudError], str] = {
@@ -28,6 +29,7 @@ ERRORS: dict[type[errors.CloudError], str] = {
     errors.LinkUsedUp: USED_UP,
     errors.LinkLocked: LOCKED,
     errors.LinkPasswordWrong: WRONG,
+    errors.PositionStays: POSITION,
     errors.LinkFull: FULL,
     errors.BodyTooLarge: FULL,
     errors.ArchiveTooLarge: TOO_MANY_FILES,
@@ -46,9 +48,25 @@ FRENCH = {
     TOO_MANY_FILES: "Ce dossier a trop de fichiers pour un seul téléchargement. Téléchargez ses sous-dossiers.",
     REFUSED: "Le serveur refuse cette demande. Vérifiez le nom du fichier et réessayez.",
     FAILED: "Cela n’a pas fonctionné. Réessayez dans un instant.",
+    POSITION: "Ce fichier ne peut pas être téléchargé, car le lieu de la prise de vue ne peut pas en être retiré.",
     LOCKED: "Ce lien a un mot de passe",
     "{who} shares a file with you": "{who} partage un fichier avec vous",
     "{who} shares a folder with you": "{who} partage un dossier avec vous",
+    "{who} shares an album with you": "{who} partage un album avec vous",
+    "{who} shares photos with you": "{who} partage des photos avec vous",
+    "{who} shares files with you": "{who} partage des fichiers avec vous",
+    "{who} shares a photo with you": "{who} partage une photo avec vous",
+    "{who} shares a video with you": "{who} partage une vidéo avec vous",
+    "{n} photo": "{n} photo",
+    "{n} photos": "{n} photos",
+    "{n} video": "{n} vidéo",
+    "{n} videos": "{n} vidéos",
+    "{n} folder": "{n} dossier",
+    "{n} folders": "{n} dossiers",
+    "Previous": "Précédent",
+    "Next": "Suivant",
+    "All files": "Tous les fichiers",
+    "Nothing is here any more": "Il n’y a plus rien ici",
     "the link ends on {day}": "lien valable jusqu’au {day}",
     "This link allows a limited number of downloads.": "Ce lien permet un nombre limité de téléchargements.",
     "Report this link": "Signaler ce lien",
@@ -97,6 +115,10 @@ class Words:
     def __call__(self, sentence: str, **facts: object) -> str:
         return (FRENCH[sentence] if self.language == "fr" else sentence).format(**facts)
 
+    def count(self, n: int, noun: str) -> str:
+        """Return a number with its noun, such as "2 photos", or "" for none."""
+        return self(f"{{n}} {noun}{'s' if n > 1 else ''}", n=n) if n else ""
+
     def error(self, error: errors.CloudError) -> str:
         sentence = next(sentence for kind, sentence in ERRORS.items() if isinstance(error, kind))
         seconds = error.facts.get("seconds")
@@ -110,7 +132,10 @@ class Words:
             number = number.replace(".", ",")
         return f"{number}\u00a0{UNITS[self.language].split()[power]}"
 
+    def day(self, at: int) -> str:
+        date = time.gmtime(at // 1_000_000)
+        return f"{date.tm_mday} {MONTHS[self.language].split()[date.tm_mon - 1]} {date.tm_year}"
+
     def moment(self, at: int) -> str:
         date = time.gmtime(at // 1_000_000)
-        month = MONTHS[self.language].split()[date.tm_mon - 1]
-        return f"{date.tm_mday} {month} {date.tm_year}, {date.tm_hour:02}:{date.tm_min:02} UTC"
+        return f"{self.day(at)}, {date.tm_hour:02}:{date.tm_min:02} UTC"

@@ -23,6 +23,7 @@ const SharedPage = later("SharedPage");
 export const ROUTES: Record<string, Route> = {
   files: { title: ["Files", "Fichiers"], view: Folder, icon: "folder" },
   photos: { title: ["Photos", "Photos"], view: later("PhotosPage"), icon: "photos" },
+  albums: { title: ["Albums", "Albums"], view: later("AlbumsPage"), icon: "album", isRailOnly: true },
   recent: { title: ["Recent", "Récents"], view: RecentPage, icon: "clock", isRailOnly: true },
   favourites: { title: ["Favourites", "Favoris"], view: FavouritesPage, icon: "star", isRailOnly: true },
   shared: { title: ["Shared", "Partagés"], view: Shared, icon: "people" },

@@ -35,8 +35,12 @@ export const frenchErrors: Record<string, string> = {
 
   // public links
   links_off: "Les liens publics sont désactivés sur ce serveur.",
+  album_unknown: "Cet album n’existe plus.",
   link_unknown: "Ce lien n’existe plus.",
   link_too_long: "Ici, un lien doit se terminer d’ici {days} jours.",
+  too_many_albums: "Vous avez {most} albums et liens vers plusieurs fichiers, ce qui est la limite.",
+  album_full: "Un album peut contenir {most} fichiers et dossiers, et tous vos albums ensemble {in_all}.",
+  position_stays: "Ce lien donne les photos et vidéos sans leur lieu, qui ne peut pas être retiré de {name}.",
   too_many_links: "Vous avez {most} liens publics, ce qui est la limite.",
 
   // files and folders

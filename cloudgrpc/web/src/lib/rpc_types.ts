@@ -746,6 +746,8 @@ export interface OpenShareResponse {
 export interface CreateLinkRequest {
   fileId?: string;
   options?: LinkOptions;
+  albumId?: string;
+  fileIds?: string[];
 }
 
 export interface LinkOptions {
@@ -756,6 +758,7 @@ export interface LinkOptions {
   maxDownloads?: number;
   maxUploadBytes?: string;
   notify?: boolean;
+  hidePosition?: boolean;
 }
 
 export interface CreateLinkResponse {
@@ -785,12 +788,15 @@ export interface LinkInfo {
   downloads?: string;
   uploads?: string;
   uploadedBytes?: string;
+  albumId?: string;
+  hidePosition?: boolean;
 }
 
 export interface ListLinksRequest {
   fileId?: string;
   pageSize?: number;
   pageToken?: string;
+  albumId?: string;
 }
 
 export interface ListLinksResponse {
@@ -816,6 +822,68 @@ export interface EndLinkRequest {
 }
 
 export interface EndLinkResponse {
+  success?: boolean;
+}
+
+export interface CreateAlbumRequest {
+  name?: string;
+  fileIds?: string[];
+}
+
+export interface AlbumResponse {
+  success?: boolean;
+  album?: AlbumInfo;
+}
+
+export interface AlbumInfo {
+  albumId?: string;
+  name?: string;
+  isSelection?: boolean;
+  createdAt?: string;
+  hasLink?: boolean;
+  fileCount?: number;
+  folderCount?: number;
+  sizeBytes?: string;
+  coverFileId?: string;
+  coverVersion?: number;
+}
+
+export interface ListAlbumsRequest {
+  pageSize?: number;
+  pageToken?: string;
+}
+
+export interface ListAlbumsResponse {
+  success?: boolean;
+  albums?: AlbumInfo[];
+  nextPageToken?: string;
+}
+
+export interface OpenAlbumRequest {
+  albumId?: string;
+  pageSize?: number;
+  pageToken?: string;
+}
+
+export interface OpenAlbumResponse {
+  success?: boolean;
+  album?: AlbumInfo;
+  found?: FoundEntry[];
+  nextPageToken?: string;
+}
+
+export interface ChangeAlbumRequest {
+  albumId?: string;
+  name?: string;
+  addedIds?: string[];
+  removedIds?: string[];
+}
+
+export interface DeleteAlbumRequest {
+  albumId?: string;
+}
+
+export interface DeleteAlbumResponse {
   success?: boolean;
 }
 
@@ -2061,6 +2129,11 @@ export interface Requests {
   "SharingService/ListLinks": ListLinksRequest;
   "SharingService/ChangeLink": ChangeLinkRequest;
   "SharingService/EndLink": EndLinkRequest;
+  "SharingService/CreateAlbum": CreateAlbumRequest;
+  "SharingService/ListAlbums": ListAlbumsRequest;
+  "SharingService/OpenAlbum": OpenAlbumRequest;
+  "SharingService/ChangeAlbum": ChangeAlbumRequest;
+  "SharingService/DeleteAlbum": DeleteAlbumRequest;
   "StorageService/GetStorageInfo": StorageInfoRequest;
   "StorageService/GetStorageUsage": StorageUsageRequest;
   "StorageService/SetAutoFree": SetAutoFreeRequest;
@@ -2135,6 +2208,11 @@ export interface Answers {
   "SharingService/ListLinks": ListLinksResponse;
   "SharingService/ChangeLink": ChangeLinkResponse;
   "SharingService/EndLink": EndLinkResponse;
+  "SharingService/CreateAlbum": AlbumResponse;
+  "SharingService/ListAlbums": ListAlbumsResponse;
+  "SharingService/OpenAlbum": OpenAlbumResponse;
+  "SharingService/ChangeAlbum": AlbumResponse;
+  "SharingService/DeleteAlbum": DeleteAlbumResponse;
   "StorageService/GetStorageInfo": StorageInfoResponse;
   "StorageService/GetStorageUsage": StorageUsageResponse;
   "StorageService/SetAutoFree": SetAutoFreeResponse;

@@ -29,6 +29,7 @@ export const t = translator(outer, {
   "Files": "Fichiers",
   "Skip to the content": "Aller au contenu",
   "Photos": "Photos",
+  "Albums": "Albums",
   "Favourites": "Favoris",
   "Recent": "Récents",
   "Shared": "Partagés",

@@ -1,13 +1,33 @@
-/** What the menu of a file or folder offers for sharing it. */
+/** What the menu of files and folders offers for sharing them. */
 import { withLater } from "../../ui/lazy.tsx";
-import type { Action, Entry } from "../files/index.ts";
-import { copyLinkTo } from "./links.ts";
+import { type Action, type Entry, listing } from "../files/index.ts";
+import { copyLinkTo, type Shareable } from "./links.ts";
 import { t } from "./words.ts";
 
-export function sharingActions(entry: Entry): Action[] {
-  const openDialog = () => withLater<typeof import("./later.ts")>(({ share }) => share(entry));
-  return [
-    { icon: "people", text: t("Share"), bar: "wide", run: openDialog },
-    { icon: "link", text: t("Copy a public link"), run: () => copyLinkTo(entry, openDialog) },
+type Later = typeof import("./later.ts");
+
+export function sharingActions(entries: Entry[]): Action[] {
+  const [{ id, name, isFolder }, n] = [entries[0], entries.length];
+  const fileIds = entries.map((entry) => entry.id);
+  const subject: Shareable = n > 1 ? { fileIds, name: t("{n} selected", { n }) } : { fileId: id, name, isFolder };
+  const openDialog = () => withLater<Later>(({ share }) => share(subject));
+  const [, place, albumId] = listing.value.path.split("/");
+  const actions: (Action | false)[] = [
+    { icon: "share", text: t("Share"), bar: "all", run: openDialog },
+    n === 1 && { icon: "link", text: t("Copy a public link"), run: () => copyLinkTo(id, openDialog) },
+    {
+      icon: "album",
+      text: t("Add to an album"),
+      ...place === "photos" && { bar: "all", short: t("Album") },
+      run: () => withLater<Later>(({ addToAlbum }) => addToAlbum(entries)),
+    },
+    place === "albums" && {
+      icon: "minus",
+      text: t("Remove from the album"),
+      bar: "all",
+      short: t("Remove"),
+      run: () => withLater<Later>(({ removeFromAlbum }) => removeFromAlbum(albumId, fileIds)),
+    },
   ];
+  return actions.filter((action) => !!action);
 }

@@ -4,10 +4,26 @@ import { errorText } from "../../lib/errors.ts";
 import { moment, size } from "../../lib/format.ts";
 import type { LinkInfo } from "../../lib/rpc_types.ts";
 import { toast } from "../../ui/dialogs.tsx";
-import { type Entry, refresh } from "../files/index.ts";
+import { refresh, stored } from "../files/index.ts";
 import { type Sentence, t } from "./words.ts";
 
-export type Shareable = Pick<Entry, "id" | "name" | "isFolder">;
+/** One file or folder, an album, or several files and folders. */
+export interface Shareable {
+  name: string;
+  fileId?: string;
+  isFolder?: boolean;
+  albumId?: string;
+  fileIds?: string[];
+}
+
+export interface Links {
+  links: LinkInfo[];
+  enabled: boolean;
+  maxDays: number;
+}
+
+/** The last choice for new links. */
+export const hidesPosition = stored("hidePosition", false);
 
 const STATES: Record<string, Sentence> = {
   expired: "expired",
@@ -16,19 +32,20 @@ const STATES: Record<string, Sentence> = {
   suspended: "suspended after a restore",
 };
 
-/** Return the links to a file, or all for "", and what the server allows. */
-export async function linksOf(fileId: string): Promise<{ links: LinkInfo[]; enabled: boolean; maxDays: number }> {
-  let found = { links: [] as LinkInfo[], enabled: false, maxDays: 0 };
-  for await (const page of pages((pageToken) => call("SharingService/ListLinks", { fileId, pageToken }))) {
+/** Return the links to a file or an album, or else all, and what the server allows. */
+export async function linksOf({ fileId, albumId }: Partial<Shareable>): Promise<Links> {
+  let found: Links = { links: [], enabled: false, maxDays: 0 };
+  for await (const page of pages((pageToken) => call("SharingService/ListLinks", { fileId, albumId, pageToken }))) {
     found = { ...found, ...page, links: found.links.concat(page.links ?? []) };
   }
   return found;
 }
 
 /** Copy a link for downloading, and create it if there is none. `show`: for a browser that refuses to copy. */
-export async function copyLinkTo({ id: fileId }: Shareable, show: () => void): Promise<void> {
-  const link = linksOf(fileId).then(async ({ links, enabled }) =>
-    (enabled && links.find(isPlain)) || (await call("SharingService/CreateLink", { fileId })).link || {}
+export async function copyLinkTo(fileId: string, show: () => void): Promise<void> {
+  const options = { hidePosition: hidesPosition.value };
+  const link = linksOf({ fileId }).then(async ({ links, enabled }) =>
+    (enabled && links.find(isPlain)) || (await call("SharingService/CreateLink", { fileId, options })).link || {}
   );
   try {
     const [isCopied] = await Promise.all([copyLink(link), link]);
@@ -40,7 +57,8 @@ export async function copyLinkTo({ id: fileId }: Shareable, show: () => void): P
 }
 
 /** A link that was made for somebody or allows more is never handed to the next person unseen. */
-function isPlain({ url, state, access, label, hasPassword, maxDownloads }: LinkInfo): boolean {
+function isPlain({ url, state, access, label, hasPassword, maxDownloads, hidePosition }: LinkInfo): boolean {
+  if (hidesPosition.value && !hidePosition) return false;
   return !!url && state === "active" && access === "read" && !label && !hasPassword && !maxDownloads;
 }
 
@@ -69,6 +87,7 @@ export function summaryOf(link: LinkInfo): string {
     access === "drop" && t("upload only"),
     until && t("until {day}", { day: moment(new Date(until)) }),
     link.hasPassword && t("with password"),
+    link.hidePosition && t("without position"),
     t("opened {n} times", { n: Number(link.visits ?? 0) }),
     access !== "drop" &&
     (maxDownloads ? t("{done} of {n} downloads", { done, n: maxDownloads }) : t("{n} downloads", { n: done })),

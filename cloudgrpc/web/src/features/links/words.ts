@@ -5,6 +5,11 @@ import { t as outer } from "../../lib/words.ts";
 export const t = translator(outer, {
   "until {day}": "jusqu’au {day}",
   "Share": "Partager",
+  "{n} selected": "{n} sélectionnés",
+  "Album": "Album",
+  "Add to an album": "Ajouter à un album",
+  "Remove from the album": "Retirer de l’album",
+  "without position": "sans le lieu",
   "Copy a public link": "Copier un lien public",
   "The link is copied.": "Le lien est copié.",
   "suspended after a restore": "suspendu après une restauration",

@@ -20,6 +20,10 @@ export function PhotosPage(): JSX.Element {
           {!!count && <span class="quiet small">{t("{n} photos and videos", { n: count })}</span>}
         </div>
         <div class="buttons">
+          <Link class="button plain" href="/albums">
+            <Icon name="album" />
+            {t("Albums")}
+          </Link>
           <Link class="button plain" href="/backup">
             <Icon name="upload" />
             {t("Back up")}
@@ -28,10 +32,11 @@ export function PhotosPage(): JSX.Element {
             type="button"
             class="button plain"
             aria-pressed={onlyFavourites}
+            aria-label={t("Favourites")}
             onClick={() => go(onlyFavourites ? "/photos" : "/photos/favourites")}
           >
             <Icon name="star" class={onlyFavourites ? "filled" : ""} />
-            {t("Favourites")}
+            <span class="only-wide">{t("Favourites")}</span>
           </button>
         </div>
       </div>

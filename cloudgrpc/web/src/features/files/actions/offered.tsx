@@ -15,18 +15,20 @@ import { copy, move } from "./placing.ts";
 export interface Action extends MenuItem {
   /** On which screens it has a button in the selection's bar. */
   bar?: "all" | "wide";
+  /** What that button says, if `text` is too long for it. */
+  short?: string;
 }
 
-let sharingActions: (entry: Entry) => Action[] = () => [];
+let sharingActions: (entries: Entry[]) => Action[] = () => [];
 
-/** Set the actions that share one of the person's own files or folders. */
+/** Set the actions that share the person's own files and folders. */
 export function offerSharing(actions: typeof sharingActions): void {
   sharingActions = actions;
 }
 
 /** Return the ways to share entries, the usual one first. */
 export function sharingOf(entries: Entry[]): Action[] {
-  return entries.length === 1 && entries[0].parent.permission === "own" ? sharingActions(entries[0]) : [];
+  return entries.every(({ parent }) => parent.permission === "own") ? sharingActions(entries) : [];
 }
 
 export function favouriteOf(entries: Entry[]): Action {
@@ -39,6 +41,7 @@ export function offeredFor(entries: Entry[]): Action[][] {
   const { place } = address.value;
   const one = entries.length === 1 && entries[0];
   const [mayChange, isInList] = [entries.every(isChangeable), place !== "preview"];
+  const isInFolders = place !== "photos" && place !== "albums"; // there, a phone's bar needs the button for albums
   const groups: (Action | false)[][] = [
     [
       { icon: "download", text: t("Download"), bar: "all", run: () => download(entries) },
@@ -49,7 +52,7 @@ export function offeredFor(entries: Entry[]): Action[][] {
     ],
     [
       one && mayChange && { icon: "rename", text: t("Rename"), key: "F2", run: () => beginRenaming(one) },
-      mayChange && { icon: "move", text: t("Move"), bar: "all", run: () => move(entries) },
+      mayChange && { icon: "move", text: t("Move"), bar: isInFolders ? "all" : "wide", run: () => move(entries) },
       { icon: "copy", text: t("Copy"), bar: "wide", run: () => copy(entries) },
       one && !one.isFolder && isInList &&
       {

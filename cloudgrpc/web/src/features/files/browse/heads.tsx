@@ -120,10 +120,10 @@ export function SelectionBar(): JSX.Element | null {
       <span class="count" role="status">
         {t("{n} selected", { n: entries.length })} <span class="quiet">{size(bytes)}</span>
       </span>
-      {offeredFor(entries).flat().filter(({ bar }) => bar).map(({ icon, text, run, bar }) => (
+      {offeredFor(entries).flat().filter(({ bar }) => bar).map(({ icon, text, short, run, bar }) => (
         <button key={text} type="button" class={`button plain ${bar === "wide" ? "later" : ""}`} onClick={run}>
           <Icon name={icon} />
-          <span>{text}</span>
+          <span>{short ?? text}</span>
         </button>
       ))}
       <button

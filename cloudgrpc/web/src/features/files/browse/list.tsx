@@ -17,21 +17,22 @@ import { renaming, selection } from "./selection.ts";
 /** How far each list was scrolled, by its address. */
 const scrolled = new Map<string, number>();
 
-export function List({ name, empty }: { name: string; empty: JSX.Element }): JSX.Element {
+export function List({ name, empty, asTiles }: { name: string; empty: JSX.Element; asTiles?: boolean }): JSX.Element {
   const { entries, isComplete, path } = listing.value;
+  const isTile = asTiles ?? isGrid.value;
   if (!entries.length) return isComplete ? empty : <Waiting />;
   return (
     <div class={`files ${selection.value.picked.size ? "picking" : ""}`}>
       <SelectionBar />
-      {isGrid.value && <p class="row heads tiles-head">{t("{n} items", { n: entries.length })}</p>}
-      <Grid key={`${path} ${isGrid.value}`} name={name} />
+      {isTile && <p class="row heads tiles-head">{t("{n} items", { n: entries.length })}</p>}
+      <Grid key={`${path} ${isTile}`} name={name} isTile={isTile} />
     </div>
   );
 }
 
-function Grid({ name }: { name: string }): JSX.Element {
+function Grid({ name, isTile }: { name: string; isTile: boolean }): JSX.Element {
   const body = useRef<HTMLDivElement>(null);
-  const [entries, isTile] = [shown.value, isGrid.value];
+  const entries = shown.value;
   const { first, end, columns, rowHeight } = useView(body, entries.length);
   const current = Math.max(0, shownIds.value.indexOf(selection.value.current));
   useFocus(body, entries[current]?.id, rowHeight > 0);

@@ -52,6 +52,7 @@ const wanted = computed(() => {
   if (list.place === "search") return `/search?${list.query}`;
   if (list.place === "photos") return list.parts[0] === "favourites" ? "/photos/favourites" : "/photos";
   if (list.place === "recent" || list.place === "favourites") return `/${list.place}`;
+  if (list.place === "albums" && list.parts.length) return `/albums/${list.parts[0]}`;
   if (!isFolderList(list.path)) return "";
   const { names, base } = folderAt(list);
   return pathTo(names, base);
@@ -65,7 +66,7 @@ export function isFolderList(path: string): boolean {
 }
 
 export function isByDate(path: string): boolean {
-  return /^\/(photos|recent)/.test(path);
+  return /^\/(photos|recent|albums)/.test(path);
 }
 
 /** Return the name of a folder as people read it. */

@@ -24,6 +24,7 @@ export function folderAt({ place, parts }: Address): Parent {
 export function readList(address: Address): AsyncGenerator<Part> {
   const { place, query } = address;
   if (place === "search") return readResults(query.get("q") ?? "");
+  if (place === "albums") return readAlbum(address.parts[0]);
   if (place === "photos") return readMonths(address.parts[0] === "favourites");
   return place === "recent" ? readRecent() : place === "favourites" ? readFavourites() : readFolder(address);
 }
@@ -56,6 +57,15 @@ async function* readFolder(address: Address): AsyncGenerator<Part> {
 async function* readMonths(onlyFavourites: boolean): AsyncGenerator<Part> {
   const { months = [], stamp = "" } = await callOrRecall("FileService/ListPhotoMonths", { onlyFavourites });
   yield { entries: [], about: { stamp, months: months.map(({ month = "", count = 0 }) => unreadMonth(month, count)) } };
+}
+
+async function* readAlbum(albumId: string): AsyncGenerator<Part> {
+  const listed = pages((pageToken) =>
+    call("SharingService/OpenAlbum", { albumId, pageToken, pageSize: pageToken ? 0 : FIRST_PAGE })
+  );
+  for await (const { found = [], album } of listed) {
+    yield { entries: found.map(foundEntry), about: album && { top: album.name ?? "" } };
+  }
 }
 
 async function* readRecent(): AsyncGenerator<Part> {

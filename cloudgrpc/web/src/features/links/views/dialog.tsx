@@ -1,15 +1,18 @@
-/** Share a file or folder by public links and with people. */
+/** Share files, folders and albums by public links, and one file or folder also with people. */
 import type { JSX } from "preact";
 import { call } from "../../../lib/api.ts";
 import { useLoaded } from "../../../lib/loading.ts";
+import type { LinkInfo } from "../../../lib/rpc_types.ts";
 import { Shown } from "../../../ui/answers.tsx";
 import { openDialog } from "../../../ui/dialogs.tsx";
 import { useWork } from "../../../ui/forms.ts";
 import { FieldError, FileName, Icon, IconButton } from "../../../ui/parts.tsx";
 import { refresh } from "../../files/index.ts";
-import { linksOf, type Shareable } from "../links.ts";
-import { LinkPart, saved } from "./link.tsx";
+import { hidesPosition, type Links as Known, linksOf, type Shareable } from "../links.ts";
+import { changeMembers, PER_CALL } from "../members.ts";
+import { HidePosition, LinkPart, saved } from "./link.tsx";
 import { People } from "./people.tsx";
+import { Sending } from "./sending.tsx";
 import { t } from "./words.ts";
 
 export async function share(file: Shareable): Promise<void> {
@@ -20,13 +23,13 @@ export async function share(file: Shareable): Promise<void> {
     <>
       <header>
         <h2>
-          <FileName name={file.name} isFolder={file.isFolder} />
+          <FileName name={file.name} isFolder={file.isFolder || !file.fileId} />
         </h2>
         <IconButton icon="close" name={t("Close")} onClick={() => close()} />
       </header>
       <div class="body" onKeyDown={leaveField}>
         <Links file={file} />
-        <People fileId={file.id} />
+        {file.fileId && <People fileId={file.fileId} />}
       </div>
     </>
   ));
@@ -34,15 +37,34 @@ export async function share(file: Shareable): Promise<void> {
   refresh();
 }
 
+/** Several files have no link yet, but the server says what it allows only with a list. */
+async function knownLinks(file: Shareable): Promise<Known> {
+  if (!file.fileIds) return linksOf(file);
+  const { enabled = false, maxDays = 0 } = await call("SharingService/ListLinks", { pageSize: 1 });
+  return { links: [], enabled, maxDays };
+}
+
 function Links({ file }: { file: Shareable }): JSX.Element {
-  const [found, work] = [useLoaded(() => linksOf(file.id)), useWork()];
+  const [found, work] = [useLoaded(() => knownLinks(file)), useWork()];
+  const create = async (access: string) => {
+    const [known, { fileId, fileIds = [] }] = [found.data!, file];
+    const albumId = file.albumId ?? known.links[0]?.albumId;
+    const options = { access, hidePosition: hidesPosition.value };
+    const subject = albumId ? { albumId } : { fileId, fileIds: fileIds.slice(0, PER_CALL) };
+    const { link = {} } = await call("SharingService/CreateLink", { ...subject, options });
+    // Until this has worked the link is not shown, so nobody sends one that lacks files.
+    if (!albumId) await changeMembers(link.albumId ?? "", "addedIds", fileIds.slice(PER_CALL));
+    found.set({ ...known, links: [link, ...known.links] });
+    return link;
+  };
+  const ended = (link: LinkInfo) =>
+    found.set({ ...found.data!, links: found.data!.links.filter((one) => one !== link) });
   const adding = (access: string, icon: string, text: string) => (
     <button
       type="button"
       class="button"
       aria-disabled={work.isBusy}
-      onClick={() =>
-        work.run(() => call("SharingService/CreateLink", { fileId: file.id, options: { access } }).then(found.reload))}
+      onClick={() => work.run(() => create(access))}
     >
       <Icon name={icon} />
       {text}
@@ -61,8 +83,24 @@ function Links({ file }: { file: Shareable }): JSX.Element {
                   : "Public links are turned off on this server.",
               )}
             </p>
+            {enabled && links.length < 2 && (links[0]?.url || !links.length) && (
+              <Sending link={async () => (await saved(), links[0] ?? create("read"))} />
+            )}
+            {enabled && !links.length && (
+              <HidePosition
+                isChecked={hidesPosition.value}
+                change={(value) => hidesPosition.value = value}
+              />
+            )}
             {[...links].reverse().map((link) => (
-              <LinkPart key={link.linkId} first={link} maxDays={maxDays} ended={found.reload} />
+              <LinkPart
+                key={link.linkId}
+                first={link}
+                maxDays={maxDays}
+                ended={() => ended(link)}
+              >
+                {links.length > 1 && link.url && <Sending link={() => link} />}
+              </LinkPart>
             ))}
             {enabled && (
               <div class="buttons">

@@ -1,5 +1,5 @@
 /** One public link in the dialog. Each option is saved when it changes, so that no password is left unsaved. */
-import type { JSX } from "preact";
+import type { ComponentChildren, JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { call } from "../../../lib/api.ts";
 import { errorText } from "../../../lib/errors.ts";
@@ -7,7 +7,7 @@ import type { LinkInfo, LinkOptions } from "../../../lib/rpc_types.ts";
 import { ask, toast } from "../../../ui/dialogs.tsx";
 import { End, Option } from "../../../ui/options.tsx";
 import { FieldError, Icon } from "../../../ui/parts.tsx";
-import { copyLink, summaryOf } from "../links.ts";
+import { copyLink, hidesPosition, summaryOf } from "../links.ts";
 import { t } from "./words.ts";
 
 const MB = 1 << 20;
@@ -20,7 +20,12 @@ export function saved(): Promise<unknown> {
 }
 
 export function LinkPart(
-  { first, maxDays, ended }: { first: LinkInfo; maxDays: number; ended: () => void },
+  { first, maxDays, ended, children }: {
+    first: LinkInfo;
+    maxDays: number;
+    ended: () => void;
+    children: ComponentChildren;
+  },
 ): JSX.Element {
   const [link, setLink] = useState(first);
   const [outcome, setOutcome] = useState<{ done?: string; error?: unknown }>({});
@@ -66,6 +71,14 @@ export function LinkPart(
           {t("Copy")}
         </button>
       </div>
+      {children}
+      {link.access !== "drop" && (
+        <HidePosition
+          key={failures}
+          isChecked={!!link.hidePosition}
+          change={(hidePosition) => save({ hidePosition: hidesPosition.value = hidePosition })}
+        />
+      )}
       <details>
         <summary>{t("Options")}</summary>
         <Fields key={failures} link={link} maxDays={maxDays} save={save} end={end} />
@@ -80,6 +93,20 @@ export function LinkPart(
         {summaryOf(link)} <b role="status">{outcome.done && `· ${outcome.done}`}</b>
       </p>
       <FieldError id={`error-${linkId}`} error={outcome.error} />
+    </div>
+  );
+}
+
+export function HidePosition(
+  { isChecked, change }: { isChecked: boolean; change: (value: boolean) => void },
+): JSX.Element {
+  return (
+    <div>
+      <label class="check">
+        <input type="checkbox" defaultChecked={isChecked} onChange={(e) => change(e.currentTarget.checked)} />
+        {t("Hide where photos were taken")}
+      </label>
+      {isChecked && <p class="hint">{t("A file from which it cannot be removed cannot be downloaded.")}</p>}
     </div>
   );
 }

@@ -96,7 +96,7 @@ function ReceivedRow({ share, leave }: { share: Received; leave: () => void }): 
 
 function ByMe(): JSX.Element {
   const shares = useLoaded(async () => {
-    const [given, { links }] = await Promise.all([sharesOf(""), linksOf("")]);
+    const [given, { links }] = await Promise.all([sharesOf(""), linksOf({})]);
     return byFile(given, links);
   });
   const end = async (share: Given) => {
@@ -131,6 +131,7 @@ function ByMe(): JSX.Element {
 }
 
 interface SharedFile extends Shareable {
+  id: string;
   isTrashed: boolean;
   shares: Given[];
   links: LinkInfo[];
@@ -138,8 +139,10 @@ interface SharedFile extends Shareable {
 
 function byFile(shares: Given[], links: LinkInfo[]): SharedFile[] {
   const files = new Map<string, SharedFile>();
-  const fileOf = ({ fileId: id = "", isFolder = false, path }: Given, name: string) => {
-    const file = files.get(id) ?? { id, name, isFolder, isTrashed: !path, shares: [], links: [] };
+  const fileOf = ({ fileId, albumId, isFolder, path }: Given & { albumId?: string }, name: string) => {
+    const id = fileId ?? albumId ?? "";
+    const file = files.get(id) ??
+      { id, fileId, albumId, name, isFolder, isTrashed: !path && !albumId, shares: [], links: [] };
     files.set(id, file);
     return file;
   };
@@ -152,7 +155,7 @@ function byFile(shares: Given[], links: LinkInfo[]): SharedFile[] {
 function GivenRow(
   { file, end, reload }: { file: SharedFile; end: (share: Given) => void; reload: () => void },
 ): JSX.Element {
-  const { id, name, isFolder, shares, links } = file;
+  const { id, albumId, name, isFolder, shares, links } = file;
   const change = () => share(file).then(reload);
   const resumeButton = (what: string, resume: () => Promise<unknown>) => (
     <button
@@ -167,17 +170,19 @@ function GivenRow(
   const label = (
     <>
       <b class="label-row">
-        <FileName name={name} isFolder={isFolder} />
+        <FileName name={name} isFolder={isFolder || !!albumId} />
       </b>
       {shares.length > 0 && <small>{t("with {n} people", { n: shares.length })}</small>}
     </>
   );
-  const href = isFolder
+  const href = albumId
+    ? `/albums/${albumId}`
+    : isFolder
     ? pathTo(namesIn((links[0] ?? shares[0]).path))
     : `/preview/${id}?in=${encodeURIComponent(BY_ME)}`;
   return (
     <li class="shared-file">
-      <KindIcon kind={isFolder ? "folder" : kindOf(name)} />
+      {albumId ? <Icon name="album" class="kind picture" /> : <KindIcon kind={isFolder ? "folder" : kindOf(name)} />}
       {file.isTrashed ? <div>{label}</div> : <Link href={href}>{label}</Link>}
       <button type="button" class="button plain" aria-label={`${t("Change")}: ${name}`} onClick={change}>
         {t("Change")}

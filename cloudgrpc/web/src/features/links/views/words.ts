@@ -19,6 +19,11 @@ export const t = translator(outer, {
   "Create a link": "Créer un lien",
   "Add another link": "Ajouter un autre lien",
   "Request files": "Demander des fichiers",
+  "Other apps": "Autres applis",
+  "The link is ready. Press the button again.": "Le lien est prêt. Appuyez encore sur le bouton.",
+  "Hide where photos were taken": "Cacher le lieu des photos",
+  "A file from which it cannot be removed cannot be downloaded.":
+    "S’il ne peut pas être retiré d’un fichier, ce fichier ne se télécharge pas.",
   "Options": "Options",
   "Visitors can": "Les visiteurs peuvent",
   "download and upload": "voir et déposer",

@@ -1,0 +1,112 @@
+"""Send copies of pictures and videos without the position where they were taken. Nothing is stored for that."""
+
+from __future__ import annotations
+
+import asyncio
+from collections import OrderedDict
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from cloudgrpc.actions.transfers.downloads import Downloads
+from cloudgrpc.core.photos import position
+from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
+from cloudgrpc.errors import Missing, PositionStays
+from cloudgrpc.meta.files import files
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from cloudgrpc.actions.transfers.downloads import Opened, Write
+    from cloudgrpc.actions.transfers.intake import Parts
+    from cloudgrpc.core.photos.position import Cleaning
+    from cloudgrpc.meta.files.files import File
+    from cloudgrpc.meta.files.tree import Person
+
+REMEMBERED = 256  # versions, because a player asks for many ranges of one video
+AT_ONCE = 3  # each holds up to two chunks outside the memory budget
+MAX_FETCHES = 64  # chunks that finding the position of one file may read
+
+
+class CleanDownloads(Downloads):
+    """Downloads whose every byte passes `core.photos.position`. A copy may be shorter, and has no digest."""
+
+    def __init__(self, parts: Parts) -> None:
+        super().__init__(parts)
+        self._known: OrderedDict[str, Cleaning | None] = OrderedDict()  # by version; None if it cannot be cleaned
+        self._turns = asyncio.Semaphore(AT_ONCE)
+
+    async def open(
+        self, person: Person, file_id: str, version: int = 0, offset: int = 0, length: int | None = None
+    ) -> Opened:
+        """Raises: also PositionStays."""
+        opened = await super().open(person, file_id, version, offset, length)
+        size_bytes = (await self._cleaning(opened.file)).size_bytes
+        copy = replace(opened.file, size_bytes=size_bytes, digest="")
+        return replace(opened, file=copy, length=max(0, min(opened.length, size_bytes - offset)))
+
+    async def send(self, opened: Opened, write: Write, delivered_bytes: Callable[[], int] = lambda: 0) -> None:
+        cleaning, offset = await self._cleaning(opened.file), opened.offset
+
+        async def cleaned(piece: memoryview) -> None:
+            nonlocal offset
+            offset += len(piece)
+            await write(memoryview(cleaning.apply(offset - len(piece), piece)))
+
+        await super().send(opened, cleaned, delivered_bytes)
+
+    async def small(self, opened: Opened) -> None:  # noqa: ARG002 - every file takes the way through `send`
+        return None
+
+    async def _cleaning(self, file: File) -> Cleaning:
+        if file.version_id not in self._known:
+            async with self._turns:
+                self._known[file.version_id] = await self._examine(file)
+        self._known.move_to_end(file.version_id)
+        cleaning = self._known[file.version_id]
+        if len(self._known) > REMEMBERED:
+            self._known.popitem(last=False)
+        if cleaning is None:
+            raise PositionStays(name=file.name)
+        return cleaning
+
+    async def _examine(self, file: File) -> Cleaning | None:
+        held, fetches = dict[int, bytes](), 0
+
+        async def chunk(number: int) -> bytes:
+            nonlocal fetches
+            if number not in held:
+                fetches += 1
+                if fetches > MAX_FETCHES:
+                    raise position.Uncleanable
+                pieces = await self._db.read(files.pieces, file.version_id, number - 1, 1, file.seal)
+                if not pieces:
+                    raise Missing(what=file.name)
+                if len(held) > 1:
+                    del held[next(iter(held))]
+                held[number] = await self.piece(file.name, pieces[0])
+            return held[number]
+
+        async def read(offset: int, length: int) -> bytes:
+            data, end = b"", min(offset + length, file.size_bytes)
+            while offset + len(data) < end:
+                number, start = divmod(offset + len(data), CHUNK_BYTES)
+                data += (await chunk(number))[start : start + end - offset - len(data)]
+            return data
+
+        try:
+            return await position.clean(file.name, file.mime_type, file.size_bytes, read)
+        except position.Uncleanable:
+            return None
+
+
+async def clean_jpeg(picture: bytes) -> bytes:
+    """Return a thumbnail without a position, which one from a client may have. Raises: Missing."""
+
+    async def read(offset: int, length: int) -> bytes:
+        return picture[offset : offset + length]
+
+    try:
+        cleaning = await position.clean("", "image/jpeg", len(picture), read)
+    except position.Uncleanable as error:
+        raise Missing(what="The thumbnail") from error
+    return bytes(cleaning.apply(0, picture[: cleaning.size_bytes]))

@@ -1,0 +1,289 @@
+"""Find the bytes of a picture or video that may say where it was taken, and what to send in their place.
+
+Only the structure of a file is read, and nothing is decoded. What is needed to show the file stays, and all else is
+blanked, because makers put the position in many places. Every byte keeps its offset, so ranges stay simple, and so do
+the tables within a video.
+"""
+
+from __future__ import annotations
+
+import re
+import struct
+import zlib
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
+
+from cloudgrpc.core.photos.media import kind_of
+
+if TYPE_CHECKING:
+    from collections.abc import AsyncIterator, Awaitable, Callable
+
+    ReadAt = Callable[[int, int], Awaitable[bytes]]  # by offset and length; fewer bytes at the end of the file
+
+MAX_READS = 20_000  # so that a crafted file cannot keep the gateway busy
+MAX_BLANKS = 500
+WINDOW_BYTES = 256 << 10
+TABLE_BYTES = 1 << 20
+RAW_ENDINGS = frozenset({"dng", "cr2", "cr3", "nef", "arw", "orf", "rw2", "raf", "pef", "srw", "jxl", "mts", "m2ts"})
+
+_JPEG_MARKER = re.compile(rb"\xff[^\x00\xd0-\xd7\xff]")  # within compressed data
+_JPEG_KEPT = (b"\xe0JFIF\0", b"\xe2ICC_PROFILE\0", b"\xeeAdobe")  # of the segments for applications
+_JPEG_IMAGE = frozenset({*range(0xC0, 0xD0), *range(0xDA, 0xE0)})
+_START_OF_SCAN, _END_OF_IMAGE = 0xDA, 0xD9
+_PNG_KEPT = b"IHDR PLTE IDAT IEND tRNS gAMA cHRM sRGB iCCP cICP sBIT bKGD pHYs acTL fcTL fdAT".split()
+_WEBP_KEPT = (b"VP8 ", b"VP8L", b"VP8X", b"ALPH", b"ANIM", b"ANMF", b"ICCP")
+_BOXES_KEPT = {
+    b"": b"ftyp mdat".split(),
+    b"moov": b"mvhd iods".split(),
+    b"trak": b"tkhd edts tref tapt".split(),
+    b"mdia": b"mdhd hdlr minf elng".split(),
+}
+# Other formats that can hold a position: TIFF and most raw formats, Matroska, AVI, JPEG XL, old QuickTime.
+_OTHERS = re.compile(rb"II[*RU]|MM\0[*+]|FUJIFILM|\x1aE\xdf\xa3|RIFF....AVI |....(?:JXL |moov|mdat|wide)", re.DOTALL)
+_EXIF = b"Exif\0\0"
+_ORIENTATION, _EXIF_DIRECTORY, _TAKEN = 0x0112, 0x8769, 0x9003
+
+
+class Uncleanable(Exception):
+    """The file may hold a position that cannot be found, because its format is unknown or it is damaged."""
+
+
+@dataclass(frozen=True)
+class Blank:
+    """Bytes to replace with `head` and then zeros."""
+
+    start: int
+    stop: int
+    head: bytes = b""
+
+
+@dataclass
+class Cleaning:
+    """How a copy differs from its file. It may be shorter: cameras append videos and further pictures."""
+
+    size_bytes: int
+    blanks: list[Blank] = field(default_factory=list)
+
+    def apply(self, offset: int, data: bytes | memoryview) -> bytes | memoryview:
+        """Return the copy's bytes for those of the file that begin at `offset`."""
+        end, changed = offset + len(data), None
+        for blank in self.blanks:
+            start, stop = max(blank.start, offset), min(blank.stop, end)
+            if start < stop:
+                changed = changed or bytearray(data)
+                head = blank.head[start - blank.start : stop - blank.start]
+                changed[start - offset : stop - offset] = head.ljust(stop - start, b"\0")
+        return data if changed is None else memoryview(changed)
+
+
+async def clean(name: str, mime_type: str, size_bytes: int, read: ReadAt) -> Cleaning:
+    """Return how to copy a file without its position. One that is no picture or video stays. Raises: Uncleanable."""
+    file, head = _File(read, Cleaning(size_bytes)), await read(0, 16)
+    try:
+        if head.startswith(b"\xff\xd8\xff"):
+            await _jpeg(file)
+        elif head.startswith(b"\x89PNG\r\n\x1a\n"):
+            await _png(file)
+        elif head.startswith(b"RIFF") and head[8:12] == b"WEBP":
+            await _webp(file)
+        elif head[4:8] == b"ftyp":
+            await _boxes(file, b"", 0, size_bytes)
+        elif head.startswith((b"GIF87a", b"GIF89a")):
+            await _gif(file)
+        elif _OTHERS.match(head) or (head and not head.startswith(b"BM") and _seems_media(name, mime_type)):
+            raise Uncleanable
+    except (struct.error, IndexError) as error:
+        raise Uncleanable from error
+    return file.copy
+
+
+def _seems_media(name: str, mime_type: str) -> bool:
+    is_typed = mime_type.lower().startswith(("image/", "video/")) and not re.search("svg|icon", mime_type)
+    return is_typed or kind_of(name, "") in {"picture", "video"} or name.rpartition(".")[2].lower() in RAW_ENDINGS
+
+
+@dataclass
+class _File:
+    read_at: ReadAt
+    copy: Cleaning
+    reads: int = 0
+
+    async def read(self, offset: int, length: int) -> bytes:
+        self.reads += 1
+        if self.reads > MAX_READS or length > TABLE_BYTES or offset >= self.copy.size_bytes:
+            raise Uncleanable
+        return await self.read_at(offset, length)
+
+    def blank(self, start: int, stop: int, head: bytes = b"") -> None:
+        if len(self.copy.blanks) >= MAX_BLANKS:
+            raise Uncleanable
+        self.copy.blanks.append(Blank(start, stop, head))
+
+    def end_at(self, offset: int) -> None:
+        self.copy.size_bytes = min(offset, self.copy.size_bytes)
+
+
+async def _jpeg(file: _File) -> None:
+    at = 2
+    while at < file.copy.size_bytes:
+        head = await file.read(at, 16)
+        if head.startswith(b"\xff\xff"):  # padding
+            at += 1
+            continue
+        if not head.startswith(b"\xff"):
+            raise Uncleanable
+        if head[1] == _END_OF_IMAGE:
+            file.end_at(at + 2)
+            return
+        stop = at + 2 + max(2, int.from_bytes(head[2:4]))
+        label = head[1:2] + head[4:]
+        if label.startswith(b"\xe1" + _EXIF) and stop > at + 10:
+            file.blank(at + 10, stop, _plain_exif(await file.read(at + 10, stop - at - 10)))
+        elif head[1] not in _JPEG_IMAGE and not label.startswith(_JPEG_KEPT):
+            file.blank(at, stop, b"\xff\xfe" + head[2:4])  # a comment
+        at = await _next_marker(file, stop) if head[1] == _START_OF_SCAN else stop
+
+
+async def _next_marker(file: _File, at: int) -> int:
+    while at < file.copy.size_bytes:
+        if found := _JPEG_MARKER.search(await file.read(at, WINDOW_BYTES + 1)):
+            return at + found.start()
+        at += WINDOW_BYTES
+    return at
+
+
+def _plain_exif(tiff: bytes) -> bytes:
+    """Return EXIF data with only the orientation and the date of this one, or none if that would be longer."""
+    order = "<" if tiff.startswith(b"II") else ">"
+
+    def values(pointer: bytes) -> dict[int, bytes]:
+        (at,) = struct.unpack(f"{order}I", pointer)
+        (count,) = struct.unpack_from(f"{order}H", tiff, at)
+        return dict(struct.iter_unpack(f"{order}H6x4s", tiff[at + 2 : at + 2 + 12 * count]))
+
+    orientation, taken = 1, b""
+    try:
+        first = values(tiff[4:8])
+        (orientation,) = struct.unpack(f"{order}H2x", first.get(_ORIENTATION, struct.pack(f"{order}H2x", 1)))
+        (at,) = struct.unpack(f"{order}I", values(first[_EXIF_DIRECTORY])[_TAKEN])
+        taken = tiff[at : at + 19]
+    except (struct.error, KeyError):
+        pass  # what was read until then is kept
+    entries, rest = [struct.pack(">HHIH2x", _ORIENTATION, 3, 1, orientation)], b""
+    if re.fullmatch(rb"[0-9: ]{19}", taken):
+        entries.append(struct.pack(">HHII", _EXIF_DIRECTORY, 4, 1, 38))  # the offsets of what follows
+        rest = struct.pack(">HHHII4x20s", 1, _TAKEN, 2, 20, 56, taken)
+    plain = b"MM\0*" + struct.pack(">IH", 8, len(entries)) + b"".join(entries) + bytes(4) + rest
+    return plain if len(plain) <= len(tiff) else b""
+
+
+async def _png(file: _File) -> None:
+    at, kind = 8, b""
+    while kind != b"IEND" and at < file.copy.size_bytes:
+        length, kind = struct.unpack(">I4s", await file.read(at, 8))
+        stop = at + 8 + length
+        if kind not in _PNG_KEPT:
+            data = await file.read(at + 8, length)
+            head = kind + _plain_exif(data) if kind == b"eXIf" else b"blNk"  # a private kind, which readers skip
+            file.blank(at + 4, stop, head)
+            file.blank(stop, stop + 4, zlib.crc32(head.ljust(length + 4, b"\0")).to_bytes(4))
+        at = stop + 4
+    file.end_at(at)
+
+
+async def _webp(file: _File) -> None:
+    at = 12
+    file.end_at(8 + int.from_bytes(await file.read(4, 4), "little"))
+    while at < file.copy.size_bytes:
+        kind, length = struct.unpack("<4sI", await file.read(at, 8))
+        if kind == b"EXIF":
+            file.blank(at + 8, at + 8 + length, _plain_exif((await file.read(at + 8, length)).removeprefix(_EXIF)))
+        elif kind not in _WEBP_KEPT:
+            file.blank(at + 8, at + 8 + length)
+        at += 8 + length + length % 2
+
+
+async def _gif(file: _File) -> None:
+    """Refuse the rare GIF with XMP, the only place where this format has a position."""
+    for at in range(0, file.copy.size_bytes, WINDOW_BYTES):
+        if b"XMP DataXMP" in await file.read(at, WINDOW_BYTES + 16):
+            raise Uncleanable
+
+
+async def _children(file: _File, at: int, end: int) -> AsyncIterator[tuple[bytes, int, int, int]]:
+    """Yield the boxes of MP4, QuickTime or HEIF: the kind, and where each begins, has its content, and stops."""
+    while at + 8 <= end:
+        head = await file.read(at, 16)
+        length, kind = struct.unpack_from(">I4s", head)
+        content = at + (16 if length == 1 else 8)
+        stop = at + (int.from_bytes(head[8:]) if length == 1 else length or end - at)
+        if not content <= stop <= end:
+            raise Uncleanable
+        yield kind, at, content, stop
+        at = stop
+    if at < end:
+        file.blank(at, end)
+
+
+async def _boxes(file: _File, parent: bytes, start: int, end: int) -> None:
+    async for kind, at, content, stop in _children(file, start, end):
+        if kind in {b"moof", b"gps "}:  # tracks in fragments, and a dashcam's positions among the frames
+            raise Uncleanable
+        if (parent, kind) in {(b"", b"moov"), (b"moov", b"trak")}:
+            await _boxes(file, kind, content, stop)
+        elif (parent, kind) == (b"trak", b"mdia"):
+            await _check_track(file, content, stop)
+            await _boxes(file, kind, content, stop)
+        elif (parent, kind) == (b"", b"meta") and b"pict" in await file.read(content, 24):
+            await _heif(file, content + 4, stop)
+        elif kind not in _BOXES_KEPT[parent]:
+            file.blank(at + 4, at + 8, b"free")
+            file.blank(content, stop)
+
+
+async def _content(file: _File, start: int, end: int, kind: bytes, *inner: bytes) -> bytes:
+    """Return the content of the box at a path of kinds."""
+    async for found, _, content, stop in _children(file, start, end):
+        if found == kind:
+            return await (_content(file, content, stop, *inner) if inner else file.read(content, stop - content))
+    raise Uncleanable
+
+
+async def _check_track(file: _File, start: int, end: int) -> None:
+    """Refuse a track of other data than picture and sound, unless it names its data, as those of an iPhone do."""
+    if (await _content(file, start, end, b"hdlr"))[8:12] not in {b"vide", b"soun", b"tmcd", b"pict", b"auxv"}:
+        description = await _content(file, start, end, b"minf", b"stbl", b"stsd")
+        if description[12:16] != b"mebx" or b"location" in description.lower():
+            raise Uncleanable
+
+
+async def _heif(file: _File, start: int, end: int) -> None:
+    """Blank the items with EXIF and XMP. The orientation is a property of the picture, and stays."""
+    listed = await _content(file, start, end, b"iinf")
+    found = re.findall(rb"infe(?:\x02...(..)|\x03...(....))..(Exif|mime|uri )", listed, re.DOTALL)
+    kinds = {int.from_bytes(short or long): kind for short, long, kind in found}
+    if re.search(rb"infe[\0\1]", listed):
+        raise Uncleanable
+    table, at = await _content(file, start, end, b"iloc"), 6
+
+    def number(length: int) -> int:
+        nonlocal at
+        at += length
+        file.reads += not length  # fields without bytes must not make a list endless
+        if at > len(table) or file.reads > MAX_READS * 10:
+            raise Uncleanable
+        return int.from_bytes(table[at - length : at])
+
+    version, (offset_bytes, length_bytes), (base_bytes, index_bytes) = table[0], *(divmod(n, 16) for n in table[4:6])
+    id_bytes = 4 if version > 1 else 2
+    for _ in range(number(id_bytes)):
+        kind, is_indirect = kinds.get(number(id_bytes)), number(2 if version else 0) + number(2)
+        base = number(base_bytes)
+        head = bytes(4) + b"MM\0*\0\0\0\x08" if kind == b"Exif" else b""  # a directory without entries
+        for _ in range(number(2)):
+            number(index_bytes if version else 0)
+            offset, length = base + number(offset_bytes), number(length_bytes)
+            if kind and (is_indirect or not length):
+                raise Uncleanable
+            if kind:
+                file.blank(offset, offset + length, head)

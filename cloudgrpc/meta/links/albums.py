@@ -1,0 +1,210 @@
+"""Collect a person's own files and folders in albums, without copying them.
+
+A member in the trash stays in its albums, but nobody sees it there until it is restored. A link to several entries has
+an album of its own, called a selection, which is not listed and ends with its last link.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any
+
+from peewee import JOIN, Case, fn
+
+from cloudgrpc.core.accounts import items
+from cloudgrpc.errors import AlbumFull, AlbumUnknown, InvalidField, TooManyAlbums
+from cloudgrpc.meta.accounts import quota
+from cloudgrpc.meta.db import now, rows
+from cloudgrpc.meta.files import files, tree
+from cloudgrpc.meta.files.ancestry import Ancestry
+from cloudgrpc.meta.files.searching import Found
+from cloudgrpc.meta.link_models import Album, AlbumMember, Link
+from cloudgrpc.meta.media_models import Media
+from cloudgrpc.meta.models import Entry, Version, new_id
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from cloudgrpc.meta.files.files import File
+    from cloudgrpc.meta.files.tree import Person
+
+MAX_MEMBERS = 10_000  # of one album, whose link adds them all up for its page
+HAS_TILE = Media.kind.in_(("picture", "video")) & Media.state.in_(("waiting", "ready"))  # as `MediaInfo.has_tile`
+
+
+@dataclass
+class ListedAlbum:
+    """An album with the sums of its live members. `cover`: the first picture or video."""
+
+    album_id: str
+    name: str
+    is_selection: bool
+    created_at: int
+    has_link: bool
+    file_count: int = 0
+    folder_count: int = 0
+    size_bytes: int = 0
+    cover: File | None = None
+
+
+def create(person: Person, name: str, entry_ids: Sequence[str]) -> ListedAlbum:
+    """Create an album, or a selection if `name` is "". Raises: as `change`, TooManyAlbums."""
+    tree.lock([person.account_id])
+    limit = quota.limit_of(person.account_id, items.ALBUMS)
+    if Album.select().where(Album.account == person.account_id).count() >= limit:
+        raise TooManyAlbums(most=limit)
+    album_id, others = new_id(), len(set(entry_ids)) - 1
+    shown = name or tree.reach(person, entry_ids[0]).name + (f" + {others}" if others else "")
+    Album.create(album_id=album_id, account=person.account_id, name=shown, is_selection=not name, created_at=now())
+    return change(person, album_id, "", entry_ids, [])
+
+
+def change(person: Person, album_id: str, name: str, added: Sequence[str], removed: Sequence[str]) -> ListedAlbum:
+    """Rename an album unless `name` is "", and change its members. A name turns a selection into an album.
+
+    Raises: AlbumUnknown, Missing, OwnerOnly, InvalidField for the root folder, AlbumFull.
+    """
+    tree.lock([person.account_id])
+    album_id = own(person, album_id).album_id
+    if name:
+        Album.update(name=name, is_selection=False).where(Album.album_id == album_id).execute()
+    for batch in tree.batches(removed):
+        AlbumMember.delete().where(AlbumMember.album == album_id, AlbumMember.entry.in_(batch)).execute()
+    if added:
+        _add(person, album_id, added)
+    return find(person, album_id)
+
+
+def own(person: Person, album_id: str) -> Album:
+    """Return one of the person's albums. Raises: AlbumUnknown."""
+    album: Album | None = Album.get_or_none(Album.album_id == tree.sound(album_id), Album.account == person.account_id)
+    if album is None:
+        raise AlbumUnknown
+    return album
+
+
+def find(person: Person, album_id: str) -> ListedAlbum:
+    """Return an album with its sums. Raises: AlbumUnknown."""
+    return _listed(person, [own(person, album_id)])[0]
+
+
+def page(person: Person, after: tuple[int, str] | None, limit: int) -> tuple[list[ListedAlbum], tuple[int, str] | None]:
+    """Return up to `limit` albums, the newest first, and the `after` of the next page or None."""
+    query = Album.select().where(Album.account == person.account_id, ~Album.is_selection)
+    if after:
+        query = query.where(Album.created_at <= after[0], (Album.created_at < after[0]) | (Album.album_id < after[1]))
+    found = list(query.order_by(Album.created_at.desc(), Album.album_id.desc()).limit(limit + 1))
+    last = found[limit - 1] if len(found) > limit else None
+    return _listed(person, found[:limit]), (last.created_at, last.album_id) if last else None
+
+
+def members(
+    person: Person, album_id: str, after: int, limit: int, *, backwards: bool = False, only_tiles: bool = False
+) -> tuple[dict[int, Found], int]:
+    """Return the live ones among the next `limit` members by their numbers, and the next `after` (0 at the end).
+
+    Raises: AlbumUnknown.
+    """
+    album = own(person, album_id)
+    query = _members(AlbumMember.number, Entry.entry_id, Entry.parent, Entry.name).where(
+        AlbumMember.album == album.album_id, AlbumMember.number < after if backwards else AlbumMember.number > after
+    )
+    query = query.where(HAS_TILE) if only_tiles else query
+    read = rows(query.order_by(AlbumMember.number.desc() if backwards else AlbumMember.number).limit(limit + 1))
+    folders = _live_folders(album, [parent_id for _, _, parent_id, _ in read])
+    live = [
+        (number, one, f"{folders[parent]}/{name}") for number, one, parent, name in read[:limit] if parent in folders
+    ]
+    entries = _entries(person, [entry_id for _, entry_id, _ in live])
+    found = {number: Found(entries[entry_id], path) for number, entry_id, path in live}
+    return found, read[limit - 1][0] if len(read) > limit else 0
+
+
+def member_id(album_id: str, number: int) -> str | None:
+    """Return the ID of the entry with this number in an album, live or not."""
+    is_it = (AlbumMember.album == album_id) & (AlbumMember.number == number)
+    found: str | None = AlbumMember.select(AlbumMember.entry).where(is_it).scalar()
+    return found
+
+
+def drop_unlinked(account_id: str) -> None:
+    """Delete the account's selections that have no link any more."""
+    has_link = fn.EXISTS(Link.select(Link.link_id).where(Link.album == Album.album_id))
+    Album.delete().where(Album.account == account_id, Album.is_selection, ~has_link).execute()
+
+
+def _add(person: Person, album_id: str, entry_ids: Sequence[str]) -> None:
+    """Append the entries that are no members yet: folders first, pictures by date, and others by name."""
+    numbers = dict(rows(AlbumMember.select(AlbumMember.entry, AlbumMember.number).where(AlbumMember.album == album_id)))
+    new_ids = [entry_id for entry_id in dict.fromkeys(entry_ids) if entry_id not in numbers]
+    in_all = AlbumMember.select().join(Album).where(Album.account == person.account_id).count()
+    limit = quota.limit_of(person.account_id, items.ALBUM_MEMBERS)
+    if new_ids and (len(numbers) + len(new_ids) > MAX_MEMBERS or in_all + len(new_ids) > limit):
+        raise AlbumFull(most=MAX_MEMBERS, in_all=limit)
+    found = []
+    for batch in tree.batches(new_ids):
+        query = Entry.select(Entry.kind != "folder", fn.COALESCE(Media.taken_at, 0), Entry.name_key, Entry.entry_id)
+        query = query.select_extend(Entry.parent).join(Media, JOIN.LEFT_OUTER, on=(Media.version == Entry.version_id))
+        found += rows(query.where(Entry.entry_id.in_(batch), Entry.account == person.account_id))
+    folders = _live_folders(own(person, album_id), [parent_id for *_, parent_id in found])
+    for entry_id in set(new_ids) - {entry_id for *_, entry_id, parent_id in found if parent_id in folders}:
+        tree.reach(person, entry_id).check_own()  # raises the exact reason
+        raise InvalidField(field="file_ids", reason="has the root folder; choose the files and folders in it")
+    numbered = enumerate(sorted(found), max(numbers.values(), default=0) + 1)
+    added = [(new_id(), album_id, entry_id, number) for number, (*_, entry_id, _) in numbered]
+    columns = [AlbumMember.member_id, AlbumMember.album, AlbumMember.entry, AlbumMember.number]
+    for start in range(0, len(added), tree.IDS_PER_STATEMENT):
+        AlbumMember.insert_many(added[start : start + tree.IDS_PER_STATEMENT], columns).execute()
+
+
+def _members(*columns: Any) -> Any:
+    query = AlbumMember.select(*columns).join(Entry)
+    return query.join(Media, JOIN.LEFT_OUTER, on=(Media.version == Entry.version_id))
+
+
+def _live_folders(album: Album, folder_ids: Sequence[str | None]) -> dict[str, str]:
+    """Return the paths of those folders that are neither in the trash nor deleted. That of the root folder is ""."""
+    ancestry, wanted = Ancestry(), set(filter(None, folder_ids))
+    ancestry.learn(wanted)
+    found = {folder_id: ancestry.names_below(folder_id, album.account.root_id) for folder_id in wanted}
+    return {one: "".join(f"/{name}" for name in names) for one, names in found.items() if names is not None}
+
+
+def _entries(person: Person, entry_ids: Sequence[str]) -> dict[str, File | files.Folder]:
+    found: dict[str, File | files.Folder] = {}
+    for batch in tree.batches(entry_ids):
+        query = files.listed(with_digests=False).where(Entry.entry_id.in_(batch))
+        folders, its_files = files.views(list(query), person, is_own=bool(person.email))
+        found |= {one.folder_id: one for one in folders}
+        found |= {one.file_id: one for one in its_files}
+    return found
+
+
+def _listed(person: Person, albums: Sequence[Album]) -> list[ListedAlbum]:
+    """Add up the members by their folders, because a folder decides whether all of them are live."""
+    if not albums:
+        return []
+    album_ids = [album.album_id for album in albums]
+    linked = {album_id for (album_id,) in rows(Link.select(Link.album).where(Link.album.in_(album_ids)))}
+    found = {
+        one.album_id: ListedAlbum(one.album_id, one.name, one.is_selection, one.created_at, one.album_id in linked)
+        for one in albums
+    }
+    sums = fn.COUNT(Entry.entry_id), fn.COUNT(Version.version_id), fn.SUM(Entry.total_bytes), fn.SUM(Version.size_bytes)
+    query = _members(AlbumMember.album, Entry.parent, *sums, fn.MIN(Case(None, [(HAS_TILE, AlbumMember.number)])))
+    query = query.join_from(Entry, Version, JOIN.LEFT_OUTER, on=(Version.version_id == Entry.version_id))
+    groups = rows(query.where(AlbumMember.album.in_(album_ids)).group_by(AlbumMember.album, Entry.parent))
+    folders, firsts = _live_folders(albums[0], [group[1] for group in groups]), dict[str, int]()
+    for album_id, parent_id, count, file_count, folder_bytes, file_bytes, first in groups:
+        if parent_id in folders:
+            found[album_id].file_count += file_count
+            found[album_id].folder_count += count - file_count
+            found[album_id].size_bytes += int(folder_bytes) + int(file_bytes or 0)
+            if first:
+                firsts[album_id] = min(first, firsts.get(album_id, first))
+    covers = {album_id: member_id(album_id, number) or "" for album_id, number in firsts.items()}
+    entries = _entries(person, list(covers.values()))
+    for album_id, entry_id in covers.items():
+        if isinstance(cover := entries.get(entry_id), files.File):
+            found[album_id].cover = cover
+    return list(found.values())

@@ -1,0 +1,73 @@
+"""Find what the visitor of a link sees: a folder's entries by their names, and an album's by their numbers."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from cloudgrpc.core.files.paths import name_key
+from cloudgrpc.errors import Missing
+from cloudgrpc.meta.files import files
+from cloudgrpc.meta.files.files import File, Folder
+from cloudgrpc.meta.links import albums
+from cloudgrpc.meta.models import Entry
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from cloudgrpc.meta.links.visits import Guest
+
+NUMBER_DIGITS = 9
+LOOK_AHEAD = 8  # members, of which some may be in the trash
+
+
+@dataclass(frozen=True)
+class Item:
+    """An entry with the last part of its address."""
+
+    step: str
+    entry: File | Folder
+
+
+def resolve(guest: Guest, names: Sequence[str]) -> File | Folder:
+    """Return what is at a path below the link. An album looks like a folder. Raises: Missing."""
+    if not guest.is_of_album:
+        return files.resolve(guest, "", names).entry
+    if not names:
+        album = albums.find(guest, guest.root_id)
+        at, counts = album.created_at, (album.file_count, album.folder_count)
+        return Folder(album.album_id, "", album.name, at, at, *counts, size_bytes=album.size_bytes)
+    number = names[0]
+    is_number = number.isascii() and number.isdigit() and len(number) <= NUMBER_DIGITS
+    if entry_id := is_number and albums.member_id(guest.root_id, int(number)):
+        return files.resolve(guest, entry_id, names[1:]).entry
+    raise Missing(what=number)
+
+
+def album_page(guest: Guest, after: int, limit: int) -> tuple[list[Item], int]:
+    """Return the next live members, at least one unless none is left, and the next `after` (0 at the end)."""
+    while True:
+        found, after = albums.members(guest, guest.root_id, after, limit)
+        if found or not after:
+            return [Item(str(number), one.entry) for number, one in found.items()], after
+
+
+def neighbour(guest: Guest, names: Sequence[str], file: File, *, backwards: bool) -> str:
+    """Return the step of the picture or video after or before the file at this path, or ""."""
+    if guest.is_of_album and len(names) == 1:
+        after = int(names[0])
+        while True:
+            found, after = albums.members(guest, guest.root_id, after, LOOK_AHEAD, backwards=backwards, only_tiles=True)
+            if found or not after:
+                return str(next(iter(found), ""))
+    if not file.parent_id:
+        return ""
+    key = name_key(file.name)
+    query = files.listed(with_digests=False).where(
+        Entry.parent == file.parent_id,
+        Entry.kind == "file",
+        Entry.name_key < key if backwards else Entry.name_key > key,
+        albums.HAS_TILE,
+    )
+    row = query.order_by(Entry.name_key.desc() if backwards else Entry.name_key).first()
+    return row["name"] if row else ""

@@ -1,0 +1,106 @@
+/** The page of all albums, and that of one. */
+import type { JSX } from "preact";
+import { call } from "../../../lib/api.ts";
+import { errorText } from "../../../lib/errors.ts";
+import { useLoaded } from "../../../lib/loading.ts";
+import { withoutMarks } from "../../../lib/marks.ts";
+import { address, go } from "../../../lib/router.ts";
+import { Empty, Failed, Shown } from "../../../ui/answers.tsx";
+import { ask, toast } from "../../../ui/dialogs.tsx";
+import { Link } from "../../../ui/link.tsx";
+import { openMenu } from "../../../ui/menu.tsx";
+import { Icon, IconButton } from "../../../ui/parts.tsx";
+import { askForName, List, listing, refresh } from "../../files/index.ts";
+import { share } from "../views/dialog.tsx";
+import { allAlbums, Summary } from "./parts.tsx";
+import { t } from "./words.ts";
+
+export function AlbumsPage(): JSX.Element {
+  const [albumId] = address.value.parts;
+  return albumId ? <Album albumId={albumId} /> : <All />;
+}
+
+function All(): JSX.Element {
+  const albums = useLoaded(allAlbums);
+  return (
+    <>
+      <div class="head">
+        <h1 class="title">{t("Albums")}</h1>
+      </div>
+      <Shown of={albums}>
+        {(found) =>
+          !found.length ? <Nothing title={t("No albums yet")} /> : (
+            <ul class="albums">
+              {found.map((album) => (
+                <li key={album.albumId}>
+                  <Link href={`/albums/${album.albumId}`}>
+                    <Summary album={album} />
+                  </Link>
+                </li>
+              ))}
+            </ul>
+          )}
+      </Shown>
+    </>
+  );
+}
+
+function Album({ albumId }: { albumId: string }): JSX.Element {
+  const { top: name, error } = listing.value;
+  const rename = () =>
+    askForName({
+      title: t("Rename"),
+      button: t("Rename"),
+      name,
+      use: (name) => call("SharingService/ChangeAlbum", { albumId, name }).then(refresh),
+    });
+  const remove = async () => {
+    const question = { title: t("Delete “{name}”?", { name }), text: t("Its links end. Your files stay.") };
+    if (!await ask({ ...question, button: t("Delete the album") })) return;
+    await call("SharingService/DeleteAlbum", { albumId })
+      .then(() => go("/albums", { replace: true }), (failure) => toast(errorText(failure)));
+  };
+  const more = [[
+    { icon: "plus", text: t("Add photos"), run: () => go("/photos") },
+    { icon: "rename", text: t("Rename"), run: rename },
+  ], [{ icon: "trash", text: t("Delete the album"), run: remove }]];
+  return (
+    <>
+      <div class="head album-head">
+        <Link class="button plain" href="/albums" aria-label={t("Albums")}>
+          <Icon name="back" class="turns" />
+        </Link>
+        <h1 class="title">
+          <bdi>{withoutMarks(name) || t("Album")}</bdi>
+        </h1>
+        {name && !error && (
+          <div class="buttons">
+            <button type="button" class="button main" onClick={() => share({ albumId, name })}>
+              <Icon name="share" />
+              {t("Share")}
+            </button>
+            <IconButton
+              icon="more"
+              name={t("More")}
+              aria-haspopup="menu"
+              onClick={({ currentTarget }) => openMenu(currentTarget, name, more)}
+            />
+          </div>
+        )}
+      </div>
+      {error
+        ? <Failed error={error} retry={refresh} />
+        : <List name={name} empty={<Nothing title={t("This album is empty")} />} asTiles />}
+    </>
+  );
+}
+
+function Nothing({ title }: { title: string }): JSX.Element {
+  return (
+    <Empty icon="album">
+      <h2>{title}</h2>
+      <p>{t("Select photos and choose “Album”. An album copies nothing and takes no storage.")}</p>
+      <Link class="button" href="/photos">{t("Choose photos")}</Link>
+    </Empty>
+  );
+}

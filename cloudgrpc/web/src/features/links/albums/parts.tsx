@@ -1,0 +1,38 @@
+/** Read and show albums in a list. */
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import { call, pages } from "../../../lib/api.ts";
+import { withoutMarks } from "../../../lib/marks.ts";
+import type { AlbumInfo } from "../../../lib/rpc_types.ts";
+import { Icon } from "../../../ui/parts.tsx";
+import { pictureUrl } from "../../files/index.ts";
+import { t } from "./words.ts";
+
+export async function allAlbums(): Promise<AlbumInfo[]> {
+  const found: AlbumInfo[] = [];
+  for await (const { albums = [] } of pages((pageToken) => call("SharingService/ListAlbums", { pageToken }))) {
+    found.push(...albums);
+  }
+  return found;
+}
+
+/** An album's cover, name and size, as the content of a link or a button. */
+export function Summary({ album }: { album: AlbumInfo }): JSX.Element {
+  const { name = "", coverFileId: id, coverVersion: version = 0, fileCount = 0, folderCount = 0, hasLink } = album;
+  const [hasFailed, setFailed] = useState(false);
+  return (
+    <>
+      <span class="cover">
+        {id && !hasFailed
+          ? <img src={pictureUrl({ id, version }, "thumbnail")} alt="" loading="lazy" onError={() => setFailed(true)} />
+          : <Icon name="album" />}
+      </span>
+      <span class="about">
+        <b>
+          <bdi>{withoutMarks(name)}</bdi>
+        </b>
+        <small>{t("{n} items", { n: fileCount + folderCount })}{hasLink && ` · ${t("shared by a link")}`}</small>
+      </span>
+    </>
+  );
+}

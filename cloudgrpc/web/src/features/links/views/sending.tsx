@@ -1,0 +1,47 @@
+/** The buttons that hand a link to another app. */
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import type { LinkInfo } from "../../../lib/rpc_types.ts";
+import { useWork } from "../../../ui/forms.ts";
+import { FieldError, Icon } from "../../../ui/parts.tsx";
+import { t } from "./words.ts";
+
+/**
+ * `link` returns the link, and may create it first. On a slow line the browser then refuses to open another app,
+ * because the press is too long ago. The second press is quick.
+ */
+export function Sending({ link }: { link: () => LinkInfo | Promise<LinkInfo> }): JSX.Element {
+  const [work, [isRefused, setRefused]] = [useWork(), useState(false)];
+  const button = (icon: string, text: string, send: (url: string) => unknown) => (
+    <button
+      type="button"
+      class="button"
+      aria-disabled={work.isBusy}
+      onClick={() => work.run(async () => setRefused(!await send((await link()).url ?? "")))}
+    >
+      <Icon name={icon} />
+      {text}
+    </button>
+  );
+  return (
+    <>
+      <div class="buttons sending">
+        {button("chat", "WhatsApp", toWhatsApp)}
+        {"share" in navigator && button("share", t("Other apps"), toSheet)}
+      </div>
+      {isRefused && <p class="hint" role="status">{t("The link is ready. Press the button again.")}</p>}
+      <FieldError id="sending-error" error={work.error} />
+    </>
+  );
+}
+
+/** Return whether the browser allowed it, like `toSheet`. */
+function toWhatsApp(url: string): boolean {
+  const opened = open(`https://wa.me/?text=${encodeURIComponent(url)}`);
+  if (opened) opened.opener = null;
+  return !!opened;
+}
+
+function toSheet(url: string): Promise<boolean> {
+  return navigator.share({ url }).then(() => true, ({ name }) => name === "AbortError");
+}

@@ -1,0 +1,148 @@
+"""Links that give pictures and videos without the position where they were taken."""
+
+from __future__ import annotations
+
+import asyncio
+import io
+import struct
+import subprocess
+import zipfile
+from contextlib import suppress
+
+import pytest
+import requests
+from hypothesis import given, settings
+from hypothesis import strategies as st
+from PIL import ExifTags, Image, PngImagePlugin
+
+from cloudgrpc.core.photos import position
+from support.clients.file_transfers import CHUNK, content
+from support.installed import installed
+from support.media_files import DOUALA, encoded, jpeg, scene, video
+
+PLACE = b"Bonanjo"
+XMP = b'<x:xmpmeta xmlns:x="adobe:ns:meta/">' + PLACE + b"</x:xmpmeta>"
+PHOTO = jpeg(size=(64, 48), orientation=6, position=DOUALA)
+
+
+def located(kind, **options):
+    exif = Image.open(io.BytesIO(PHOTO)).getexif()
+    exif.get_ifd(ExifTags.IFD.GPSInfo)[ExifTags.GPS.GPSAreaInformation] = PLACE
+    return encoded(scene((64, 48)), kind, exif=exif.tobytes(), **options)
+
+
+def png():
+    texts = PngImagePlugin.PngInfo()
+    texts.add_itxt("XML:com.adobe.xmp", XMP.decode())
+    return located("PNG", pnginfo=texts)
+
+
+PICTURES = {
+    "JPEG": lambda: located("JPEG", xmp=XMP, comment=PLACE),
+    "progressive": lambda: located("JPEG", progressive=True),
+    "two pictures": lambda: located("JPEG") + located("JPEG"),
+    "PNG": png,
+    "WebP": lambda: located("WEBP", xmp=XMP),
+    "AVIF": lambda: located("AVIF", xmp=XMP),
+}
+
+
+def cleaned(data, name="a"):
+    async def read(offset, length):
+        return data[offset : offset + length]
+
+    copy = asyncio.run(position.clean(name, "", len(data), read))
+    return b"".join(copy.apply(at, data[at : min(at + 7, copy.size_bytes)]) for at in range(0, copy.size_bytes, 7))
+
+
+def position_in(picture):
+    return Image.open(io.BytesIO(picture)).getexif().get_ifd(ExifTags.IFD.GPSInfo)
+
+
+def probed(film, tmp_path):
+    (tmp_path / "film").write_bytes(film)
+    words = ["ffmpeg", "-nostdin", "-i", tmp_path / "film", "-f", "md5", "-"]
+    done = subprocess.run(words, capture_output=True, text=True, check=True)
+    return "location" in done.stderr, done.stdout
+
+
+@pytest.mark.parametrize("kind", PICTURES)
+def test_a_picture_loses_its_position_and_keeps_its_pixels_and_its_head(kind):
+    picture = PICTURES[kind]()
+    copy = cleaned(picture)
+    assert (PLACE in picture, bool(position_in(picture))) == (True, True)
+    assert (PLACE in copy, bool(position_in(copy))) == (False, False)
+    before, after = (Image.open(io.BytesIO(one)) for one in (picture, copy))
+    assert before.tobytes() == after.tobytes()
+    assert after.getexif()[ExifTags.Base.Orientation] == 6
+    if kind != "AVIF":
+        assert after.getexif().get_ifd(ExifTags.IFD.Exif) == {ExifTags.Base.DateTimeOriginal: "2024:03:15 18:30:12"}
+
+
+@pytest.mark.parametrize("ending", ["mp4", "mov"])
+def test_a_video_loses_its_position_and_keeps_its_frames(ending, tmp_path):
+    installed("ffmpeg")
+    film = video(size=(64, 48), seconds=0.4, ending=ending, position=DOUALA)
+    has_position, frames = probed(film, tmp_path)
+    assert (has_position, probed(cleaned(film), tmp_path)) == (True, (False, frames))
+    with pytest.raises(position.Uncleanable):  # as if the track were that of an action camera's receiver
+        cleaned(film.replace(b"vide", b"meta"))
+
+
+def test_unknown_pictures_are_refused_and_other_files_stay():
+    for name, data in [("a", located("TIFF")), ("a.dng", b"raw"), ("a.jpg", b"?"), ("a", b"GIF89aXMP DataXMP")]:
+        with pytest.raises(position.Uncleanable):
+            cleaned(data, name)
+    for name, data in [("a.pdf", b"%PDF"), ("a.jpg", b""), ("a.gif", encoded(scene((8, 8)), "GIF"))]:
+        assert cleaned(data, name) == data
+
+
+@settings(max_examples=300, derandomize=True, deadline=None)
+@given(st.sampled_from([make() for make in PICTURES.values()]), st.data())
+def test_a_damaged_picture_is_cleaned_or_refused(picture, draw):
+    damaged = bytearray(picture[: draw.draw(st.integers(16, len(picture)))])
+    for at, value in draw.draw(st.lists(st.tuples(st.integers(0, min(600, len(damaged) - 1)), st.integers(0, 255)))):
+        damaged[at] = value
+    with suppress(position.Uncleanable):
+        assert len(cleaned(bytes(damaged))) <= len(damaged)
+
+
+def test_every_way_to_download_gives_the_same_copy(user):
+    folder, picture = user.mkdir("trip"), PICTURES["JPEG"]()
+    # Its position lies across the border of two chunks.
+    frames = content(CHUNK - 35)
+    film = (
+        b"\0\0\0\x10ftypisom\0\0\0\0"
+        + struct.pack(">I4s", len(frames) + 8, b"mdat")
+        + frames
+        + b"\0\0\0\x0fudta"
+        + PLACE
+    )
+    files = {"a.jpg": picture + film[-15:], "disguised.txt": picture, "film.mp4": film, "raw.tif": located("TIFF")}
+    for name, data in {**files, "notes.txt": PLACE}.items():
+        user.upload(name, data, folder=folder)
+    link = user.link(folder)
+    whole = requests.get(f"{link.url}/a.jpg?download=1")
+    assert whole.content == files["a.jpg"]
+    user.change_link(link.link_id, hide_position=True)
+
+    archive = zipfile.ZipFile(io.BytesIO(requests.get(f"{link.url}?download=1").content))
+    copies = {name.removeprefix("trip/"): archive.read(name) for name in archive.namelist()[1:]}
+    assert (copies.pop("notes.txt"), b"left out" in copies.pop("raw.tif.txt")) == (PLACE, True)
+    assert copies == {
+        "a.jpg": cleaned(picture),
+        "disguised.txt": cleaned(picture),
+        "film.mp4": film[:-11] + b"free" + bytes(7),
+    }
+    for name, copy in copies.items():
+        url, at = f"{link.url}/{name}", files[name].find(PLACE) + 2
+        assert requests.get(f"{url}?download=1").content == requests.get(f"{url}?view=1").content == copy
+        assert requests.get(f"{url}?view=1", headers={"Range": f"bytes={at}-"}).content == copy[at:]
+        assert PLACE not in requests.get(url).content
+    resumed = requests.get(
+        f"{link.url}/a.jpg?download=1", headers={"Range": "bytes=99-", "If-Range": whole.headers["ETag"]}
+    )
+    assert resumed.content == copies["a.jpg"]
+    for way in ("download", "view"):
+        assert requests.get(f"{link.url}/raw.tif?{way}=1").status_code == 403
+    assert "cannot be downloaded" in requests.get(f"{link.url}/raw.tif").text
