@@ -67,9 +67,9 @@ export function NodeTable({ hasActions }: { hasActions?: boolean }): JSX.Element
       columns={[
         [t("Node"), (node) => <Link href={`/admin/nodes/${node.nodeId}`}>{node.nodeId}</Link>],
         [t("State"), (node) => <NodeState node={node} />],
-        [t("Way"), (node) => t(node.way === "tunnel" ? "tunnel" : "inbound")],
         [t("Full"), (node) => <Bar name={node.nodeId} part={node.storageUsed} all={node.storageCapacity} />, "fill"],
         [t("Used"), (node) => sizeOf(node.storageUsed, node.storageCapacity), "num"],
+        [t("Way"), (node) => t(node.way === "tunnel" ? "tunnel" : "inbound")],
         [t("Round trip"), latency, "num"],
         [t("Reading"), (node) => speed(node.readBytesS), "num"],
         [t("Why"), (node) => why(node) || null, "quiet full"],
