@@ -17,8 +17,8 @@ from cloudgrpc.errors import DiskFailed, NodeRemoved, NodesTooFew, PoolFull
 from cloudgrpc.meta import schema
 from cloudgrpc.meta.models import Node, RemovedNode
 from cloudgrpc.network import rpc
-from cloudgrpc.servers.gateway.components import build_components
-from cloudgrpc.servers.gateway.external import ExternalServices, build_server, build_services
+from cloudgrpc.servers.gateway.components import build_components, build_server, build_services
+from cloudgrpc.servers.gateway.external import ExternalServices
 from cloudgrpc.servers.node.membership import Membership, NodeProfile
 from support.metadata.meta_database import Meta, opened, upload_request
 from support.metadata.transfers import cut, reader
