@@ -11,6 +11,7 @@
     --only scale    measure only one gateway against two, and the metadata of --rows 100000 generated files
     --only direct   measure whole commands through the gateway and straight to the nodes, by default in one round
     --only photos   measure only what photos cost in CPU time and on a phone's line
+    --only lines    measure only transfers with nodes on slow lines; needs root
 
 It reads /proc, so it runs on Linux only. In scripts/bench, ops.py and start.py explain what is measured and how, and
 roofline.py explains the comparison with bare gRPC.
@@ -20,6 +21,7 @@ from __future__ import annotations
 
 import argparse
 import json
+import os
 import re
 import shutil
 import signal
@@ -81,7 +83,9 @@ def arguments(words: list[str]) -> argparse.Namespace:
     parser.add_argument("--files", type=positive, default=1000, help="how many small files (1000)")
     parser.add_argument("--rounds", type=positive, help="in turns with the roofline (3; for dav and direct 1)")
     parser.add_argument("--disk", type=Path, default=default_disk(), help="where the nodes' chunks lie (%(default)s)")
-    parser.add_argument("--only", choices=["start", "web", "dav", "scale", "direct", "photos"], help="only this part")
+    parser.add_argument(
+        "--only", choices=["start", "web", "dav", "scale", "direct", "photos", "lines"], help="only this part"
+    )
     parser.add_argument("--rows", type=positive, default=100_000, help="generated files of --only scale (100000)")
     parser.add_argument("--json", action="store_true", help="print the figures as JSON")
     options = parser.parse_args(words)
@@ -107,6 +111,8 @@ def main(words: list[str]) -> int:
         return start_up(options.rounds, is_json=options.json)
     if not options.disk.is_dir():
         return refuse(f"{options.disk}: no such folder")
+    if options.only == "lines":
+        return measure_lines(options)
     return measure_scale(options) if options.only == "scale" else transfers(options)
 
 
@@ -141,6 +147,17 @@ def measure_scale(options: argparse.Namespace) -> int:
     with folder_in(options.disk) as disk:
         figures = scale.measure(disk, options.rows, seconds=options.rounds)
     print(json.dumps(asdict(figures)) if options.json else figures)
+    return 0
+
+
+def measure_lines(options: argparse.Namespace) -> int:
+    from bench import lines
+
+    if os.geteuid():
+        return refuse("slow lines are made of network namespaces, which need root")
+    with folder_in(options.disk) as disk:
+        figures = lines.measure(disk)
+    print(json.dumps({"figures": [asdict(one) for one in figures]}) if options.json else "\n".join(map(str, figures)))
     return 0
 
 

@@ -50,8 +50,8 @@ def cluster(tmp_path: Path, internet: Internet) -> Iterator[HomeCluster]:
 
 
 def test_a_photo_goes_up_and_comes_down_at_the_speed_of_a_line(cluster: HomeCluster, internet: Internet) -> None:
-    for node_id in ("node1", "node2"):
-        cluster.add_node(node_id, internet.host(mbit_s=2))
+    cluster.add_node("node1", internet.host(mbit_s=2))
+    cluster.add_node("node2", internet.host(mbit_s=2, nat=True))
     user = cluster.enroll("anna@example.org")
     file_id = user.upload("photo.jpg", PHOTO).file_id
     began = time.monotonic()

@@ -1,0 +1,59 @@
+"""Measure transfers through the gateway when all three nodes are on slow, distant lines. It needs root."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import sys
+import time
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from environment import ROOT
+
+sys.path.insert(0, str(ROOT / "tests"))
+
+from support.faults.namespaces import Internet
+from support.home_cluster import HomeCluster
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+ROUND_TRIP_MS = 300
+CASES = [(2.0, 3_000_000), (2.0, 8 << 20), (0.5, 2_000_000)]  # Mbit/s of each line, and the size of the file
+
+
+@dataclass(frozen=True)
+class Figure:
+    """`ratio`: of the transfer's speed to that of one node's line."""
+
+    op: str
+    mbit_s: float
+    size_bytes: int
+    seconds: float
+    ratio: float
+
+    def __str__(self) -> str:
+        what = f"{self.op:<8} {self.size_bytes / 1e6:.1f} MB, nodes at {self.mbit_s:g} Mbit/s"
+        return f"{what:<38} {self.seconds:5.1f} s, {self.ratio:.2f} of one line"
+
+
+def measure(disk: Path) -> list[Figure]:
+    figures = []
+    with Internet() as internet, contextlib.closing(HomeCluster(disk, internet, quick=False)) as cluster:
+        cluster.start()
+        hosts = [internet.host(round_trip_ms=ROUND_TRIP_MS) for _ in range(3)]
+        for number, host in enumerate(hosts, 1):
+            cluster.add_node(f"node{number}", host)
+        user = cluster.enroll("bench@example.org")
+        for mbit_s, size in CASES:
+            for host in hosts:
+                host.limit(mbit_s)
+            content, began = os.urandom(size), time.monotonic()
+            file_id = user.upload(f"{size}.bin", content).file_id
+            stored = time.monotonic()
+            if user.download(file_id) != content:
+                raise AssertionError("the file came back changed")
+            for op, seconds in (("upload", stored - began), ("download", time.monotonic() - stored)):
+                figures.append(Figure(op, mbit_s, size, seconds, size * 8 / 1e6 / seconds / mbit_s))
+    return figures
