@@ -7,9 +7,9 @@ from xml.etree import ElementTree
 
 import pytest
 
-from support.clients.app_client import App
+from support.clients.app_client import SPACES, App
 from support.clients.dav_client import Dav
-from support.clients.file_transfers import someone
+from support.clients.file_transfers import MIB, content, someone
 
 if TYPE_CHECKING:
     from support.cluster import Cluster
@@ -53,3 +53,49 @@ def test_ocs_answers_in_xml_unless_json_is_asked_for(app: App) -> None:
     assert (reply.findtext("meta/statuscode"), reply.findtext("data/quota/used")) == ("100", "3")
     reply_json = app.send("GET", "/ocs/v2.php/cloud/user?format=json", 200).json()["ocs"]
     assert (reply_json["meta"]["statuscode"], reply_json["data"]["email"]) == (200, app.user.email)
+
+
+def test_dav_has_none_of_the_apps_properties_and_apps_see_no_stored_ones(app: App) -> None:
+    plain = Dav(app.user)
+    assert "OC-FileId" not in plain("PUT", "/a", 201, b"a").headers
+    assert not [name for name in plain.properties("/a") if "cloud.org" in name]
+    plain("REPORT", "/", 405)
+    forged = f"<oc:id {SPACES}>7</oc:id>"
+    assert (plain.patch("/a", forged), app.patch("/a", forged)) == ([200], [403])
+    assert app.details("/a")["oc:id"] != "7"
+
+
+def test_a_move_replaces_only_if_the_app_says_so_and_may_respell_a_name(app: App) -> None:
+    for path in ("/a", "/e\u0301"):
+        app("PUT", path, 201, path.encode())
+    app("MOVE", "/a", 412, to="/e\u0301")
+    before = app.details("/e\u0301")["oc:id"]
+    app("MOVE", "/e\u0301", 201, to="/\u00e9")
+    assert app.browse("/")["/\u00e9"]["oc:id"] == before
+    app("MOVE", "/a", 204, to="/\u00e9", Overwrite="T")
+
+
+def test_keys_for_reading_and_for_backups_cannot_harm_through_an_app(app: App) -> None:
+    app("PUT", "/a", 201, b"a")
+    assert {one["oc:permissions"] for one in App(app.user, read_only=True).browse("/").values()} == {"G"}
+    App(app.user, for_backups=True)("DELETE", "/a", 403)
+
+
+def test_an_entry_in_two_shares_has_two_ids(app: App) -> None:
+    owner = someone(app.user.cluster)
+    outer = owner.mkdir("outer")
+    owner.share(outer, app.user.email)
+    owner.share(owner.mkdir("inner", outer), app.user.email, "write")
+    top = f"/shared/{owner.email}"
+    sent = app("PUT", f"{top}/inner/a", 201, b"a").headers["OC-FileId"]
+    assert app.details(f"{top}/inner/a")["oc:id"] == sent != app.details(f"{top}/outer/inner/a")["oc:id"]
+    assert [one["oc:permissions"] for _, one in sorted(app.browse(top).items())] == ["SG", "SGCK", "SG"]
+
+
+def test_a_list_does_not_wait_for_checksums_and_a_verified_digest_changes_no_tag(app: App) -> None:
+    file_id = app.user.upload("large", content(MIB)).file_id
+    verified = app.details("/large")
+    assert "oc:checksums" not in verified
+    app.user.cluster.change(f"UPDATE version SET claimed_by = 'somebody' WHERE entry_id = '{file_id}'")
+    assert app.details("/large")["d:getetag"] == verified["d:getetag"]
+    app("PUT", "/large", 204, b"new", If_Match=verified["d:getetag"])

@@ -41,10 +41,14 @@ class Trash:
         self._limits = limits_of(settings)
         self._age_us = int(settings.trash_days * DAY_US)
 
-    async def list(self, person: Person, page_size: int, page_token: str) -> tuple[list[TrashedEntry], str]:
+    async def list(
+        self, person: Person, page_size: int, page_token: str, folder_id: str = ""
+    ) -> tuple[list[TrashedEntry], str]:
         """Return a page, newest first, and the next page's token ("" after the last). Raises: InvalidField."""
         limit = check_page_size(page_size, MAX_PAGE_SIZE, MAX_PAGE_SIZE)
-        found, last = await self._db.read(trash.page, person, read_token(page_token, int, str), limit)
+        found, last = await self._db.read(
+            trash.page, person, read_token(page_token, int, str), limit, folder_id=folder_id
+        )
         entries = [TrashedEntry(one, one.trashed_at + self._age_us) for one in found]
         return entries, write_token(*last) if last else ""
 
@@ -64,6 +68,10 @@ class Trash:
             total += restored
             if after is None:
                 return total
+
+    async def purge(self, person: Person, entry_id: str) -> None:
+        """Permanently delete one entry of the trash. Raises: NotInTrash."""
+        await self._db.run(trash.purge, person, entry_id)
 
     async def empty(self, person: Person) -> Emptied:
         """Permanently delete everything that is in the trash now, in batches."""

@@ -50,6 +50,9 @@ class Resources:
     async def id_by_number(self, person: Caller, number: int) -> str:
         return await self._db.look(app_reading.id_by_number, person, number)
 
+    async def id_at(self, request: DavRequest) -> str:
+        return (await self._db.read(places.locate, request.person, request.names)).existing().entry_id
+
     async def by_ids(self, person: Caller, entry_ids: Sequence[str]) -> list[Resource]:
         return await self._db.read(app_reading.by_ids, person, entry_ids)
 

@@ -84,7 +84,7 @@ def _fill(element: Element, value: object) -> Element:
     if isinstance(value, dict):
         for name, one in value.items():
             _fill(SubElement(element, name), one)
-    elif isinstance(value, list):
+    elif isinstance(value, list | tuple):
         for one in value:
             _fill(SubElement(element, "element"), one)
     elif value is not None and value is not False:

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from starlette.responses import JSONResponse
 from starlette.routing import Route
 
-from cloudgrpc.api.apps import ocs
+from cloudgrpc.api.apps import links, ocs
 from cloudgrpc.config import MIB
 
 if TYPE_CHECKING:
@@ -16,6 +16,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.actions.accounts.site import SiteAdmin
     from cloudgrpc.actions.files.files import Files
+    from cloudgrpc.actions.links.links import Links
     from cloudgrpc.api.webdav.key_calls import KeyCalls
     from cloudgrpc.config import Config
     from cloudgrpc.meta.accounts.accounts import Caller
@@ -25,10 +26,11 @@ PART_BYTES = 8 * MIB  # a broken line loses at most this much of an upload
 
 
 class ServerFacts:
-    def __init__(self, config: Config, site: SiteAdmin, files: Files) -> None:
+    def __init__(self, config: Config, site: SiteAdmin, files: Files, links: Links) -> None:
         self._config = config
         self._site = site
         self._files = files
+        self._links = links
 
     def routes(self, keys: KeyCalls) -> list[Route]:
         return [
@@ -59,10 +61,15 @@ class ServerFacts:
         capabilities = {
             "core": {"pollinterval": POLL_S, "webdav-root": "remote.php/webdav"},
             "dav": {"chunking": "1.0"},
-            "files": {"bigfilechunking": True, "chunked_upload": {"max_size": PART_BYTES, "max_parallel_count": 1}},
+            "files": {
+                "bigfilechunking": True,
+                "chunked_upload": {"max_size": PART_BYTES, "max_parallel_count": 1},
+                "undelete": True,
+                "versioning": True,
+            },
             "checksums": {"supportedTypes": ["SHA1"], "preferredUploadType": "SHA1"},
             "uploadConflictFiles": True,  # otherwise the losing edit exists on one computer only
-            "files_sharing": {"api_enabled": False, "resharing": False},
+            "files_sharing": links.capabilities(self._links),
             "theming": {"name": title, "slogan": "", "color": apps.color, "color-text": _text_on(apps.color)},
         }
         return ocs.answer(request, {"version": {**version, "extendedSupport": True}, "capabilities": capabilities})

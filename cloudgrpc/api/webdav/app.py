@@ -27,14 +27,18 @@ if TYPE_CHECKING:
 
 
 class DavApp:
-    """An ASGI app that serves WebDAV, and passes all other requests on to `others`. `has_apps`: as in [apps]."""
+    """An ASGI app that serves WebDAV, and passes all other requests on to `others`.
 
-    def __init__(self, others: ASGIApp, keys: KeyCalls, methods: Methods, *, has_apps: bool) -> None:
+    `report` answers the REPORT of an app. `has_apps`: as `enabled` in [apps].
+    """
+
+    def __init__(self, others: ASGIApp, keys: KeyCalls, methods: Methods, report: Method, *, has_apps: bool) -> None:
         self._others = others
         self._has_apps = has_apps
         table: dict[str, tuple[Method, str]] = {
             "OPTIONS": (methods.options, "ResolvePath"),
             "PROPFIND": (methods.propfind, "ListFiles"),
+            "REPORT": (report, "SearchFiles"),
             "HEAD": (methods.get, "GetFileMetadata"),
             "GET": (methods.get, "DownloadFile"),
             "PUT": (methods.put, "UploadFile"),
@@ -57,7 +61,7 @@ class DavApp:
             await capabilities()(scope, receive, send)
         elif mount is None or (mount.is_for_apps and not self._has_apps):
             await self._others(scope, receive, send)
-        elif verb not in self._calls:
+        elif verb not in self._calls or (verb == "REPORT" and not mount.is_for_apps):
             await replies.failure(NotOffered(method=verb[:100]))(scope, receive, send)
         else:
             await self._calls[verb](scope, receive, send)

@@ -4,12 +4,15 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from functools import lru_cache
-from typing import NoReturn
+from typing import TYPE_CHECKING, NoReturn
 from xml.etree.ElementTree import Element, TreeBuilder, tostring
 from xml.parsers import expat
 
 from cloudgrpc.core.webdav.locks import LockTerms
 from cloudgrpc.errors import InvalidField
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
 
 MAX_BYTES = 64 << 10
 MAX_LEVELS = 32
@@ -32,13 +35,17 @@ class Wanted:
 def wanted_in(body: bytes) -> Wanted:
     if not body.strip():
         return Wanted(is_all=True)
-    root = _parse(body, "propfind")
+    root = parse(body, "{DAV:}propfind")
     if root.find("{DAV:}propname") is not None:
         return Wanted(is_all=True, has_values=False)
     is_all = root.find("{DAV:}allprop") is not None
     if not is_all and root.find("{DAV:}prop") is None:
         _refuse("must contain prop, allprop or propname")
-    names = tuple(dict.fromkeys(one.tag for one in root.iterfind("{DAV:}include/*" if is_all else "{DAV:}prop/*")))
+    return wanted_by(root.iterfind("{DAV:}include/*" if is_all else "{DAV:}prop/*"), is_all=is_all)
+
+
+def wanted_by(elements: Iterable[Element], *, is_all: bool = False) -> Wanted:
+    names = tuple(dict.fromkeys(one.tag for one in elements))
     if sum(map(len, names)) > ALL_NAMES_LETTERS:
         _refuse("asks for too many properties")
     return Wanted(names, is_all)
@@ -46,7 +53,7 @@ def wanted_in(body: bytes) -> Wanted:
 
 def changes_in(body: bytes) -> dict[str, Element | None]:
     """Return the new value of each property, or None if it is removed. The last instruction for a name counts."""
-    root = _parse(body, "propertyupdate")
+    root = parse(body, "{DAV:}propertyupdate")
     changes = {
         one.tag: one if step.tag == "{DAV:}set" else None
         for step in root
@@ -62,7 +69,7 @@ def changes_in(body: bytes) -> dict[str, Element | None]:
 
 
 def lock_terms_in(body: bytes, seconds: int, *, is_deep: bool) -> LockTerms:
-    root = _parse(body, "lockinfo")
+    root = parse(body, "{DAV:}lockinfo")
     scopes = [one.tag for one in root.iterfind("{DAV:}lockscope/*")]
     if scopes not in (["{DAV:}exclusive"], ["{DAV:}shared"]) or root.find("{DAV:}locktype/{DAV:}write") is None:
         _refuse("must ask for an exclusive or a shared write lock")
@@ -79,7 +86,7 @@ def serialized(element: Element) -> str:
     return tostring(element, encoding="unicode").replace("\r", "&#13;")
 
 
-def _parse(body: bytes, root_name: str) -> Element:
+def parse(body: bytes, root_name: str) -> Element:
     """Parse with expat itself, because ElementTree's parser cannot be stopped before it expands entities."""
     builder, open_names = TreeBuilder(), list[str]()
     elements = 0
@@ -104,8 +111,8 @@ def _parse(body: bytes, root_name: str) -> Element:
     except (expat.ExpatError, LookupError, ValueError) as error:  # the last two for unknown encodings
         raise InvalidField(field="body", reason=f"is not valid XML ({error})") from error
     root = builder.close()
-    if root.tag != f"{{DAV:}}{root_name}":
-        _refuse(f"must be a {root_name} element")
+    if root.tag != root_name:
+        _refuse(f"must be a {root_name.rpartition('}')[2]} element")
     return root
 
 

@@ -103,7 +103,7 @@ class Methods:
         return Response(status_code=201 if is_new else 204, headers={"ETag": etag, **accepted})
 
     async def mkcol(self, request: Request, dav: DavRequest) -> Response:
-        if await _body(request):
+        if await xml_of(request):
             return replies.failure(InvalidField(field="body", reason="must be empty"), 415)
         written = await self._resources.make_folder(dav, headers.attributes_of(request))
         return Response(status_code=201, headers=_id_header(dav, written) if dav.is_by_app else None)
@@ -124,7 +124,7 @@ class Methods:
         return Response(status_code=204 if await self._resources.move(dav, to) else 201)
 
     async def propfind(self, request: Request, dav: DavRequest) -> Response:
-        depth, wanted = headers.depth_of(request, "0", "1", INFINITY), bodies.wanted_in(await _body(request))
+        depth, wanted = headers.depth_of(request, "0", "1", INFINITY), bodies.wanted_in(await xml_of(request))
         place, resource = await self._resources.find(dav, with_usage=not properties.QUOTA.isdisjoint(wanted.names))
         has_members = depth != "0" and not isinstance(resource.entry, File)
         has_checksums = properties.CHECKSUMS in wanted.names and not dav.is_by_app
@@ -177,7 +177,7 @@ class Methods:
             one.checksums = found[version_id]
 
     async def proppatch(self, request: Request, dav: DavRequest) -> Response:
-        changes = bodies.changes_in(await _body(request))
+        changes = bodies.changes_in(await xml_of(request))
         patch = properties.patch_of(dav, changes)
         allowed = properties.Patch() if patch.refused else patch  # the empty one still reports locks and permissions
         try:
@@ -193,7 +193,7 @@ class Methods:
         )
 
     async def lock(self, request: Request, dav: DavRequest) -> Response:
-        body, seconds = await _body(request), headers.timeout_of(request)
+        body, seconds = await xml_of(request), headers.timeout_of(request)
         if not body:
             return replies.granted(dav.root, await self._resources.refresh(dav, seconds), 200)
         terms = bodies.lock_terms_in(body, seconds, is_deep=headers.depth_of(request, "0", INFINITY) == INFINITY)
@@ -229,7 +229,7 @@ async def _keeping_alive(work: Awaitable[T], write: Write) -> T:
         task.cancel()
 
 
-async def _body(request: Request) -> bytes:
+async def xml_of(request: Request) -> bytes:
     return await body_of(request, bodies.MAX_BYTES, BODY_S)
 
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from contextlib import suppress
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
-from peewee import JOIN, fn
+from peewee import JOIN, Value, fn
 
 from cloudgrpc.core.files import paths
 from cloudgrpc.core.paging import how_many_fit
@@ -43,6 +43,9 @@ class Trashed:
     path: str  # its path before it was deleted
     trashed_at: int
     size_bytes: int  # of a file's newest version; 0 for a folder
+    number: int  # see `Entry.entry_number`
+    mime_type: str
+    total_bytes: int  # of the files below a folder
 
 
 @dataclass(frozen=True)
@@ -71,33 +74,52 @@ class Restored:
 
 
 def page(
-    person: Person, after: tuple[int, str] | None, limit: int, key_id: str = ""
+    person: Person, after: tuple[int, str] | None, limit: int, key_id: str = "", folder_id: str = ""
 ) -> tuple[list[Trashed], tuple[int, str] | None]:
     """Return up to `limit` entries of the person's trash, the newest first, beginning after `after`.
 
     The second value is the `after` of the next page: the last entry's time of deletion and ID. It is None at the end.
-    `key_id`: only what this access key deleted.
+    `key_id`: only what this access key deleted. `folder_id`: what is in this deleted folder instead.
+
+    Raises: NotInTrash.
     """
     _check_unconfined(person)
+    place: Any = Entry.trashed_path
+    at: Any = Entry.trashed_at
+    inside = at.is_null(False)
+    if folder_id:
+        if (top_id := tree.trashed_top(person, folder_id)) is None:
+            raise NotInTrash(name=folder_id)
+        place, at = Value(tree.visible_path(folder_id)), Value(Entry.get_by_id(top_id).trashed_at).cast("BIGINT")
+        inside = Entry.parent == folder_id
     query = (
-        Entry.select(Entry.entry_id, Entry.name, Entry.kind, Entry.trashed_path, Entry.trashed_at, Version.size_bytes)
+        Entry.select(Entry.entry_id, Entry.name, Entry.kind, place, at, Version.size_bytes)
+        .select_extend(Entry.entry_number, fn.COALESCE(Version.mime_type, ""), Entry.total_bytes)
         .join(Version, JOIN.LEFT_OUTER, on=(Version.version_id == Entry.version_id))
-        .where((Entry.account == person.account_id) & Entry.trashed_at.is_null(False))
+        .where((Entry.account == person.account_id) & inside)
     )
     if key_id:
         query = query.where(Entry.trashed_by == tree.sound(key_id))
     if after:
         moment, entry_id = after
         # `trashed_at <= moment` is redundant, but only with it can the database use an index.
-        query = query.where((Entry.trashed_at <= moment) & ((Entry.trashed_at < moment) | (Entry.entry_id < entry_id)))
+        query = query.where((at <= moment) & ((at < moment) | (Entry.entry_id < entry_id)))
     found = [
-        Trashed(entry_id, name, kind == "folder", f"{path.rstrip('/')}/{name}", trashed_at, size or 0)
-        for entry_id, name, kind, path, trashed_at, size in rows(
-            query.order_by(Entry.trashed_at.desc(), Entry.entry_id.desc()).limit(limit + 1)
+        Trashed(entry_id, name, kind == "folder", f"{path.rstrip('/')}/{name}", trashed_at, size or 0, *rest)
+        for entry_id, name, kind, path, trashed_at, size, *rest in rows(
+            query.order_by(at.desc(), Entry.entry_id.desc()).limit(limit + 1)
         )
     ]
     shown = found[: min(limit, how_many_fit(len(one.path.encode()) for one in found))]
     return shown, (shown[-1].trashed_at, shown[-1].entry_id) if len(found) > len(shown) else None
+
+
+def purge(person: Person, entry_id: str) -> None:
+    """Permanently delete an entry only if it is still in the trash. Raises: NotInTrash."""
+    tree.lock([person.account_id])
+    if tree.trashed_top(person, entry_id) is None:
+        raise NotInTrash(name=entry_id)
+    changes.purge(person, entry_id)
 
 
 def restore(person: Person, entry_id: str, place: RestoreTarget, limits: Limits) -> str:

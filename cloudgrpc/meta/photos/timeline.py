@@ -32,6 +32,11 @@ class PhotoFilter:
     only_favourites: bool = False
     since: int | None = None
     before: int | None = None
+    is_by_change: bool = False  # by the time of change instead, by which the sync apps page; it has no index
+
+    @property
+    def moment(self) -> Any:
+        return fn.COALESCE(Version.modified_ns / 1000, Entry.modified_at) if self.is_by_change else Media.taken_at
 
 
 def months(person: Person, wanted: PhotoFilter) -> list[tuple[str, int]]:
@@ -52,7 +57,7 @@ def page(
     The second value is the `after` of the next page: the last photo's date and ID. It is None at the end.
     """
     folder = tree.reach_folder(person, wanted.folder_id)
-    query = _photos(person, folder, wanted, Media.taken_at, Entry.entry_id, Entry.parent, Entry.name)
+    query = _photos(person, folder, wanted, wanted.moment, Entry.entry_id, Entry.parent, Entry.name)
     return searching.newest_first(person, folder, query, after, limit)
 
 
@@ -72,5 +77,5 @@ def _photos(person: Person, folder: Reached, wanted: PhotoFilter, *columns: Any)
         marked = Favourite.select(Favourite.entry).where(Favourite.account == person.account_id)
         query = query.where(Version.entry.in_(marked))
     if wanted.since is not None:
-        query = query.where(Media.taken_at >= wanted.since)
-    return query if wanted.before is None else query.where(Media.taken_at < wanted.before)
+        query = query.where(wanted.moment >= wanted.since)
+    return query if wanted.before is None else query.where(wanted.moment < wanted.before)

@@ -1,26 +1,48 @@
-"""Connect the routes of the sync apps to the gateway's components."""
+"""Connect WebDAV and the routes of the sync apps to the gateway's components."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from cloudgrpc.api.apps import empty_answers, links, pictures
+from cloudgrpc.api.apps.app import AppsApp
 from cloudgrpc.api.apps.login import Login
+from cloudgrpc.api.apps.past import TrashFolder, VersionFolders
+from cloudgrpc.api.apps.search import Search
 from cloudgrpc.api.apps.server_facts import ServerFacts
+from cloudgrpc.api.webdav.app import DavApp
 from cloudgrpc.api.webdav.chunking import Chunking
+from cloudgrpc.api.webdav.key_calls import KeyCalls
+from cloudgrpc.api.webdav.methods import Methods
 
 if TYPE_CHECKING:
-    from starlette.routing import Route
+    from starlette.types import ASGIApp
 
-    from cloudgrpc.api.webdav.key_calls import KeyCalls
-    from cloudgrpc.api.webdav.methods import Methods
+    from cloudgrpc.api.http.downloads import FileDownload
+    from cloudgrpc.api.http.http_calls import HttpCalls
     from cloudgrpc.config import Config
     from cloudgrpc.servers.gateway.components import GatewayComponents
 
 
-def app_routes(config: Config, components: GatewayComponents, keys: KeyCalls, dav: Methods) -> list[Route]:
-    """Return the routes below /remote.php, /index.php and /ocs. `KeyCalls.route` and `ocs.route` make them."""
-    return [
-        *Login(components.device_sign_in, components.access_keys, config.web.public_url).routes(keys),
-        *ServerFacts(config, components.site, components.files).routes(keys),
-        *Chunking(components.part_uploads, dav, config.web.public_url).routes(keys),
+def with_webdav(
+    page: ASGIApp, config: Config, components: GatewayComponents, calls: HttpCalls, files: FileDownload
+) -> ASGIApp:
+    """Return an app that takes the requests of WebDAV clients and sync apps, and leaves all others to the page."""
+    keys, resources, public_url = KeyCalls(calls, components.accounts), components.resources, config.web.public_url
+    dav = Methods(
+        resources, components.path_uploads, files, components.checksums, components.previews, public_url=public_url
+    )
+    search = Search(components.searching, resources, dav, public_url)
+    routes = [
+        *Login(components.device_sign_in, components.access_keys, public_url).routes(keys),
+        *ServerFacts(config, components.site, components.files, components.links).routes(keys),
+        *Chunking(components.part_uploads, dav, public_url).routes(keys),
+        *pictures.routes(keys, resources, components.previews),
+        *search.routes(keys),
+        *TrashFolder(components.trash).routes(keys),
+        *VersionFolders(components.versions, resources, files).routes(keys),
+        *links.LinkShares(components.links, resources).routes(keys),
+        *empty_answers.routes(keys),
     ]
+    apps = AppsApp(page, routes if config.apps.enabled else [])
+    return DavApp(apps, keys, dav, search.report, has_apps=config.apps.enabled)

@@ -106,7 +106,6 @@ def _page_listener(
     tls = trust.people if trust and has_tls(config, trust) else None
     if tls is None:
         rpc.check_listen(config.web_host, config.cluster.allow_plaintext)
-    from cloudgrpc.api.apps.app import AppsApp
     from cloudgrpc.api.http import account_export, downloads, previews, security_txt, tus, uploads, zip_downloads
     from cloudgrpc.api.http.device_cookie import DeviceCookie
     from cloudgrpc.api.http.http_calls import HttpCalls
@@ -116,10 +115,7 @@ def _page_listener(
     from cloudgrpc.api.http.links.routes import LinkRoutes
     from cloudgrpc.api.http.session_cookie import SessionCookie
     from cloudgrpc.api.http.web_app import build_app
-    from cloudgrpc.api.webdav.app import DavApp
-    from cloudgrpc.api.webdav.key_calls import KeyCalls
-    from cloudgrpc.api.webdav.methods import Methods
-    from cloudgrpc.servers.gateway.app_routes import app_routes
+    from cloudgrpc.servers.gateway.app_routes import with_webdav
     from cloudgrpc.servers.http_listener import HttpListener
 
     is_secure = page_address(config, trust).startswith("https:")
@@ -168,17 +164,7 @@ def _page_listener(
             *_console_routes(config, components, calls),
         ],
     )
-    dav = Methods(
-        components.resources,
-        components.path_uploads,
-        files,
-        components.checksums,
-        components.previews,
-        public_url=config.web.public_url,
-    )
-    keys = KeyCalls(calls, components.accounts)
-    app = AppsApp(app, app_routes(config, components, keys, dav) if config.apps.enabled else [])
-    app = DavApp(app, keys, dav, has_apps=config.apps.enabled)
+    app = with_webdav(app, config, components, calls, files)
     return HttpListener(app, config.web_host, config.web.port, "[web] port", tls=tls)
 
 

@@ -1,0 +1,179 @@
+"""Let the apps manage public links, which they call shares of type 3. Only the key of a device may do that."""
+
+from __future__ import annotations
+
+from datetime import UTC, date, datetime, time
+from typing import TYPE_CHECKING
+
+from cloudgrpc.api.apps import ocs
+from cloudgrpc.api.webdav.app_properties import LINK_SHARE
+from cloudgrpc.core.files.paths import split_path
+from cloudgrpc.errors import InvalidField, LinkUnknown, SessionNeeded
+from cloudgrpc.meta.webdav.app_reading import id_of
+from cloudgrpc.meta.webdav.places import DavRequest
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from starlette.requests import Request
+    from starlette.routing import Route
+
+    from cloudgrpc.actions.links.links import Links
+    from cloudgrpc.actions.webdav.resources import Resources
+    from cloudgrpc.api.webdav.key_calls import KeyCalls
+    from cloudgrpc.core.webdav.conditions import Names
+    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.meta.links.links import ListedLink
+    from cloudgrpc.meta.webdav.reading import Resource
+
+PATH = "/apps/files_sharing/api/v1/shares"
+READ, CREATE = 1, 4  # bits of `permissions`; no link lets visitors change or delete
+PERMISSIONS = {"read": READ, "upload": READ | CREATE, "drop": CREATE}
+
+
+def capabilities(links: Links) -> object:
+    days = links.policy.max_days  # an app's last day counts whole, so it is offered one less
+    expiry = {"enabled": True, "enforced": True, "days": max(1, days - 1)} if days else {"enabled": False}
+    public = {"password": {"enforced": False}, "expire_date": expiry, "upload": True, "upload_files_drop": True}
+    return {
+        "api_enabled": links.is_enabled,
+        "public": {"enabled": links.is_enabled, "multiple_links": True, **public},
+        "resharing": False,
+        "group_sharing": False,
+        "user": {"send_mail": False},
+        "federation": {"outgoing": False, "incoming": False},
+    }
+
+
+class LinkShares:
+    def __init__(self, links: Links, resources: Resources) -> None:
+        self._links = links
+        self._resources = resources
+
+    def routes(self, keys: KeyCalls) -> list[Route]:
+        return [
+            ocs.route(keys, "GET", PATH, self._list, "SharingService/ListLinks"),
+            ocs.route(keys, "POST", PATH, self._create, "SharingService/CreateLink"),
+            ocs.route(keys, "GET", f"{PATH}/{{share}}", self._get, "SharingService/ListLinks"),
+            ocs.route(keys, "PUT", f"{PATH}/{{share}}", self._change, "SharingService/ChangeLink"),
+            ocs.route(keys, "DELETE", f"{PATH}/{{share}}", self._end, "SharingService/EndLink"),
+        ]
+
+    async def _list(self, request: Request, caller: Caller) -> object:
+        """Return all links, those of a path, or with `subfiles` those of what is directly in it."""
+        given = request.query_params
+        if not _is_device(caller) or given.get("shared_with_me") == "true":
+            return []
+        found = await self._all(caller)
+        if given.get("subfiles") == "true":
+            found = [link for link in found if _names(link.path)[:-1] == _names(given.get("path", ""))]
+        elif given.get("path"):
+            entry_id = id_of(
+                (await self._resources.find(DavRequest(caller, _names(given["path"])), with_usage=False))[1]
+            )
+            found = [link for link in found if link.entry_id == entry_id]
+        return await self._described(caller, [link for link in found if link.state in {"active", "used_up"}])
+
+    async def _create(self, request: Request, caller: Caller) -> object:
+        if not _is_device(caller):
+            raise SessionNeeded
+        fields = await ocs.fields_of(request)
+        if fields.get("shareType") != str(LINK_SHARE):
+            raise InvalidField(field="shareType", reason="must be a link; share with people in the drive's page")
+        entry_id = await self._resources.id_at(DavRequest(caller, _names(fields.get("path", ""))))
+        return await self._one(caller, await self._links.create(caller, entry_id, _options(fields)))
+
+    async def _get(self, request: Request, caller: Caller) -> object:
+        return [await self._one(caller, await self._named(request, caller))]
+
+    async def _change(self, request: Request, caller: Caller) -> object:
+        link, options = await self._named(request, caller), _options(await ocs.fields_of(request))
+        return await self._one(caller, await self._links.change(caller, link.link_id, options))
+
+    async def _end(self, request: Request, caller: Caller) -> object:
+        await self._links.end(caller, (await self._named(request, caller)).link_id)
+        return []
+
+    async def _named(self, request: Request, caller: Caller) -> ListedLink:
+        if not _is_device(caller):
+            raise SessionNeeded
+        found = [link for link in await self._all(caller) if _number(link) == request.path_params["share"]]
+        if len(found) != 1:
+            raise LinkUnknown
+        return found[0]
+
+    async def _all(self, caller: Caller) -> list[ListedLink]:
+        found, token = await self._links.mine(caller, "", 0, "")
+        while token:
+            page, token = await self._links.mine(caller, "", 0, token)
+            found += page
+        return found
+
+    async def _one(self, caller: Caller, link: ListedLink) -> object:
+        for found in await self._described(caller, [link]):
+            return found
+        raise LinkUnknown
+
+    async def _described(self, caller: Caller, links: Sequence[ListedLink]) -> list[object]:
+        entries = {id_of(one): one for one in await self._resources.by_ids(caller, [one.entry_id for one in links])}
+        live = (link for link in links if link.entry_id in entries)
+        return [_share(caller, link, entries[link.entry_id], self._links.address(link)) for link in live]
+
+
+def _is_device(caller: Caller) -> bool:
+    return caller.key is not None and caller.key.is_for_device
+
+
+def _names(path: str) -> Names:
+    return tuple(split_path(f"/{path}"))
+
+
+def _number(link: ListedLink) -> str:
+    """Return the ID for apps, which must fit in 31 bits."""
+    return str(int(link.link_id[:8], 16) >> 1)
+
+
+def _options(fields: Mapping[str, str]) -> dict[str, object]:
+    options: dict[str, object] = {name: fields[name] for name in ("password", "label") if name in fields}
+    if fields.get("hideDownload", "").lower() == "true":
+        raise InvalidField(field="hideDownload", reason="is not offered")
+    if "publicUpload" in fields:
+        options["access"] = "upload" if fields["publicUpload"].lower() == "true" else "read"
+    if (bits := fields.get("permissions", "")) in map(str, range(1, 32)):
+        options["access"] = {value: name for name, value in PERMISSIONS.items()}.get(int(bits) & (READ | CREATE), "")
+    if "expireDate" in fields:
+        options["until"] = fields["expireDate"] and _end_of(fields["expireDate"])
+    return options
+
+
+def _end_of(day: str) -> str:
+    try:
+        return datetime.combine(date.fromisoformat(day[:10]), time(23, 59, 59), UTC).isoformat()
+    except ValueError as error:
+        raise InvalidField(field="expireDate", reason="must be a day such as 2030-01-31") from error
+
+
+def _share(caller: Caller, link: ListedLink, entry: Resource, url: str) -> object:
+    terms, path = link.terms, "/" + "/".join(entry.names)
+    until = terms.until_at and datetime.fromtimestamp(terms.until_at // 10**6, UTC).strftime("%Y-%m-%d 00:00:00")
+    password = "hidden" if terms.password_hash else None  # apps only look whether there is one
+    return {
+        "id": _number(link),
+        "share_type": LINK_SHARE,
+        "url": url,
+        "token": url.rpartition("/")[2],
+        "path": path,
+        "file_target": path,
+        "item_type": "folder" if link.is_folder else "file",
+        **dict.fromkeys(("item_source", "file_source"), entry.number),
+        **dict.fromkeys(("uid_owner", "uid_file_owner"), caller.account_id),
+        **dict.fromkeys(("displayname_owner", "displayname_file_owner"), caller.full_name),
+        **dict.fromkeys(("password", "share_with"), password),
+        **dict.fromkeys(("can_edit", "can_delete"), True),
+        "permissions": PERMISSIONS[terms.access],
+        "stime": link.created_at // 10**6,
+        "expiration": until,
+        "label": terms.label,
+        "note": "",
+        "hide_download": 0,
+    }

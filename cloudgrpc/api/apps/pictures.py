@@ -1,0 +1,43 @@
+"""Send the apps a thumbnail or a preview, of a file that they name by its number or path."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from cloudgrpc.api.http.parameters import to_number
+from cloudgrpc.api.http.previews import picture_response
+from cloudgrpc.core.files.paths import split_path
+from cloudgrpc.meta.webdav.places import DavRequest
+
+if TYPE_CHECKING:
+    from starlette.requests import Request
+    from starlette.responses import Response
+    from starlette.routing import Route
+
+    from cloudgrpc.actions.photos.previews import Previews
+    from cloudgrpc.actions.webdav.resources import Resources
+    from cloudgrpc.api.webdav.key_calls import KeyCalls
+    from cloudgrpc.core.photos.media import Size
+    from cloudgrpc.meta.accounts.accounts import Caller
+
+PATHS = (
+    "/index.php/core/preview",
+    "/index.php/core/preview.png",
+    "/index.php/apps/files_trashbin/preview",
+    "/index.php/apps/files/api/v1/thumbnail/{x}/{y}/{file:path}",
+)
+TILE_PIXELS = 512  # a dense screen asks for this much in a grid, where a preview would cost many times the data
+
+
+def routes(keys: KeyCalls, resources: Resources, previews: Previews) -> list[Route]:
+    async def send(request: Request, caller: Caller) -> Response:
+        given = {**request.query_params, **request.path_params}
+        if "fileId" in given:
+            file_id = await resources.id_by_number(caller, to_number(given["fileId"], "fileId"))
+        else:
+            file_id = await resources.id_at(DavRequest(caller, tuple(split_path(f"/{given.get('file', '')}", "file"))))
+        pixels = max(to_number(given.get(side, "0").removeprefix("-"), side) for side in "xy")  # -1 is any
+        size: Size = "thumbnail" if pixels <= TILE_PIXELS else "preview"
+        return picture_response(request, await previews.read(caller, file_id, 0, size), size)
+
+    return [keys.route("GET", path, send, "FileService/DownloadFile") for path in PATHS]

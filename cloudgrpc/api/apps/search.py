@@ -1,0 +1,176 @@
+"""Find files for the phones: the media tab, favourites, recent files, and names."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from functools import partial
+from typing import TYPE_CHECKING
+from urllib.parse import quote
+
+from starlette.responses import Response
+
+from cloudgrpc.actions.files.searching import Question
+from cloudgrpc.api.apps import ocs
+from cloudgrpc.api.apps.search_query import MAX_RESULTS, Query, report_in, search_in
+from cloudgrpc.api.http import parameters
+from cloudgrpc.api.http.compression import Compressed
+from cloudgrpc.api.http.streamed_response import StreamedResponse
+from cloudgrpc.api.webdav import bodies, mounts, replies
+from cloudgrpc.api.webdav.app_properties import has_preview
+from cloudgrpc.api.webdav.methods import ENTRIES_PER_WRITE, xml_of
+from cloudgrpc.core.files import paths
+from cloudgrpc.errors import Missing
+from cloudgrpc.meta.files.files import File
+from cloudgrpc.meta.photos.timeline import PhotoFilter
+from cloudgrpc.meta.webdav.places import DavRequest
+
+if TYPE_CHECKING:
+    from collections.abc import AsyncIterator, Awaitable, Callable
+
+    from starlette.requests import Request
+    from starlette.routing import Route
+
+    from cloudgrpc.actions.files.searching import Searching
+    from cloudgrpc.actions.webdav.resources import Resources
+    from cloudgrpc.api.http.streamed_response import Write
+    from cloudgrpc.api.webdav.key_calls import KeyCalls
+    from cloudgrpc.api.webdav.methods import Methods
+    from cloudgrpc.meta.accounts.accounts import Caller
+    from cloudgrpc.meta.files.files import Folder
+    from cloudgrpc.meta.files.searching import Found
+    from cloudgrpc.meta.webdav.reading import Resource
+
+    Pages = Callable[[int, str], Awaitable[tuple[list[Found], str]]]  # by size and token
+
+ROOT = "/remote.php/dav"
+RPC = "FileService/SearchFiles"
+PAGE_SIZE, NAMES_AT_ONCE = 500, 25
+
+
+class Search:
+    """`public_url`: as in [web]."""
+
+    def __init__(self, searching: Searching, resources: Resources, methods: Methods, public_url: str) -> None:
+        self._searching = searching
+        self._resources = resources
+        self._methods = methods
+        self._public_url = public_url
+
+    def routes(self, keys: KeyCalls) -> list[Route]:
+        return [
+            *(keys.route(verb, ROOT, _offer, "FileService/ResolvePath") for verb in ("OPTIONS", "GET", "PROPFIND")),
+            keys.route("SEARCH", ROOT, self._search, RPC),
+            ocs.route(keys, "GET", "/search/providers", _providers, RPC),
+            ocs.route(keys, "GET", "/search/providers/files/search", self._by_name, RPC),
+        ]
+
+    async def report(self, request: Request, dav: DavRequest) -> Response:
+        """Answer REPORT for a folder."""
+        return await self._answer(dav, report_in(await xml_of(request)))
+
+    async def _search(self, request: Request, caller: Caller) -> Response:
+        query = search_in(await xml_of(request))
+        _, user, *names = [*paths.split_path(f"/{query.scope.removeprefix(ROOT)}", "scope"), "", ""]  # files/USER/…
+        mounts.check_user(user, caller)
+        root = mounts.files_of(quote(user or caller.account_id, safe="@")).root
+        return await self._answer(DavRequest(caller, tuple(filter(None, names)), root=root, is_by_app=True), query)
+
+    async def _answer(self, dav: DavRequest, query: Query) -> Response:
+        entry_ids = await self._ids(dav, query)
+
+        async def write_body(write: Write) -> None:
+            await write((replies.PROLOG + replies.OPENING).encode())
+            for start in range(0, len(entry_ids), ENTRIES_PER_WRITE):
+                found = await self._resources.by_ids(dav.person, entry_ids[start : start + ENTRIES_PER_WRITE])
+                inside = [one for one in found if _is_inside(one, dav)]
+                await write((await self._methods.describe(dav, inside, query.wanted)).encode())
+            await write(replies.CLOSING.encode())
+
+        return Compressed(StreamedResponse(write_body, replies.HEADERS, 207))
+
+    async def _by_name(self, request: Request, caller: Caller) -> object:
+        """Answer the search field of newer apps."""
+        skipped = min(parameters.number(request, "cursor") or 0, MAX_RESULTS)
+        query = Query(bodies.Wanted(), limit=NAMES_AT_ONCE, skipped=skipped, name=request.query_params.get("term", ""))
+        found = await self._resources.by_ids(caller, await self._ids(DavRequest(caller, ()), query))
+        entries = [_result(one, ocs.origin_of(request, self._public_url)) for one in found]
+        has_more = len(found) == NAMES_AT_ONCE and skipped < MAX_RESULTS
+        return {"name": "Files", "isPaginated": has_more, "entries": entries, "cursor": skipped + len(found)}
+
+    async def _ids(self, dav: DavRequest, query: Query) -> list[str]:
+        if query.number is not None:
+            with suppress(Missing):
+                return [await self._resources.id_by_number(dav.person, query.number)]
+            return []
+        place, _ = await self._resources.find(dav, with_usage=False)
+        pages = self._pages(dav.person, place.entry.entry_id, query) if place.entry else _nothing
+        found = []
+        async for entry in _entries(pages):
+            if not query.types or (isinstance(entry, File) and _type_of(entry).startswith(query.types)):
+                found.append(entry.file_id if isinstance(entry, File) else entry.folder_id)
+            if len(found) == query.skipped + query.limit:
+                break
+        return found[query.skipped :]
+
+    def _pages(self, person: Caller, folder_id: str, query: Query) -> Pages:
+        if query.only_favourites:
+            return partial(self._searching.favourites, person)
+        if query.name:
+            return partial(self._searching.search, person, folder_id, Question(query.name, "", "", 0, ""))
+        if query.types:
+            wanted = PhotoFilter(folder_id, since=query.since, before=query.before, is_by_change=query.is_by_change)
+            return partial(self._searching.photos, person, wanted)
+        return _nothing if query.since is None else partial(self._recent, person, query.since)
+
+    async def _recent(self, person: Caller, since: int, size: int, token: str) -> tuple[list[Found], str]:
+        found, token = await self._searching.recent(person, size, token)
+        recent = [one for one in found if one.entry.modified_at >= since]
+        return recent, token if len(recent) == len(found) else ""
+
+
+async def _entries(pages: Pages) -> AsyncIterator[File | Folder]:
+    token = ""
+    while True:
+        found, token = await pages(PAGE_SIZE, token)
+        for one in found:
+            yield one.entry
+        if not token:
+            return
+
+
+async def _nothing(_size: int, _token: str) -> tuple[list[Found], str]:
+    return [], ""
+
+
+def _type_of(file: File) -> str:
+    """Return the MIME type, or its beginning for a picture or video that only its name makes one."""
+    return {"picture": "image/", "video": "video/"}.get(file.media.kind if file.media else "", file.mime_type.lower())
+
+
+def _is_inside(resource: Resource, dav: DavRequest) -> bool:
+    return list(map(paths.name_key, resource.names[: len(dav.names)])) == list(map(paths.name_key, dav.names))
+
+
+async def _offer(request: Request, _caller: Caller) -> Response:
+    if request.method == "PROPFIND":
+        folder = {200: ["<d:resourcetype><d:collection/></d:resourcetype>"]}
+        return replies.multistatus(replies.response(ROOT, (), folder, is_folder=True))
+    return Response(headers={"DAV": "1", "Allow": "OPTIONS, GET, HEAD, PROPFIND, SEARCH", "DASL": "<DAV:basicsearch>"})
+
+
+async def _providers(_request: Request, _caller: Caller) -> object:
+    return [{"id": "files", "appId": "files", "name": "Files", "order": 0}]
+
+
+def _result(found: Resource, origin: str) -> object:
+    preview = f"{origin}/index.php/core/preview?fileId={found.number}&x=256&y=256"
+    folder = found.names[: -1 if isinstance(found.entry, File) else None]
+    return {
+        "title": found.names[-1],
+        "subline": "/".join(found.names[:-1]),
+        "thumbnailUrl": preview if has_preview(found.entry) else "",
+        "resourceUrl": f"{origin}/files/{quote('/'.join(folder))}",
+        "icon": "" if isinstance(found.entry, File) else "icon-folder",
+        "rounded": False,
+        "attributes": {"fileId": str(found.number), "path": "/" + "/".join(found.names)},
+    }

@@ -1,0 +1,276 @@
+"""The requests of the apps for Android and iOS, repeated from descriptions. No phone takes part."""
+
+from __future__ import annotations
+
+import hashlib
+import io
+import time
+from email.utils import parsedate_to_datetime
+from typing import TYPE_CHECKING
+from xml.etree import ElementTree
+
+import pytest
+from PIL import Image
+
+from cloudgrpc.api.apps.empty_answers import ANSWERS
+from support.clients.app_client import PROPERTIES, SPACES, App
+from support.clients.file_transfers import someone
+from support.media_files import jpeg
+
+if TYPE_CHECKING:
+    from support.cluster import Cluster
+
+SHARES = "/apps/files_sharing/api/v1/shares"
+MEDIA = (
+    "<d:or>"
+    + "".join(
+        f"<d:like><d:prop><d:getcontenttype/></d:prop><d:literal>{kind}/%</d:literal></d:like>"
+        for kind in ("image", "video")
+    )
+    + "</d:or>"
+)
+
+
+@pytest.fixture
+def app(calm: Cluster) -> App:
+    return App(someone(calm), for_device=True)
+
+
+@pytest.fixture
+def either(calm_on_either: Cluster) -> App:
+    return App(someone(calm_on_either), for_device=True)
+
+
+def compare(operator: str, name: str, value: object) -> str:
+    return f"<d:{operator}><d:prop><{name}/></d:prop><d:literal>{value}</d:literal></d:{operator}>"
+
+
+def search(
+    app: App, *conditions: str, scope: str = "", limit: int = 0, order: str = "d:getlastmodified"
+) -> dict[str, dict[str, str]]:
+    body = f"""<d:searchrequest {SPACES}><d:basicsearch><d:select>{PROPERTIES}</d:select>
+      <d:from><d:scope><d:href>/files/{app.user_id}{scope}</d:href><d:depth>infinity</d:depth></d:scope></d:from>
+      <d:where><d:and>{"".join(conditions)}</d:and></d:where>
+      <d:orderby><d:order><d:prop><{order}/></d:prop><d:descending/></d:order></d:orderby>
+      <d:limit><d:nresults>{limit}</d:nresults></d:limit></d:basicsearch></d:searchrequest>"""
+    return app.listed("SEARCH", "/remote.php/dav", body, Content_Type="text/xml")
+
+
+def test_android_finds_what_it_insists_on_before_it_uploads(app: App) -> None:
+    assert app.send("GET", "/index.php/204", 204).content == b""
+    app.send("HEAD", "/remote.php/dav", 200)
+    assert "SEARCH" in app.send("OPTIONS", "/remote.php/dav/", 200).headers["Allow"]
+    offered = app.ocs("GET", "/cloud/capabilities")["capabilities"]
+    needed = {"files_sharing": "resharing", "files": "bigfilechunking", "core": "pollinterval", "theming": "slogan"}
+    assert all(key in offered[section] for section, key in needed.items())
+    app("HEAD", "/Camera", 404)
+    made = app("MKCOL", "/Camera", 201).headers["OC-FileId"]
+    app("HEAD", "/Camera", 200)
+    assert (app.details("/Camera")["oc:id"], app.details("/Camera")["oc:permissions"]) == (made, "GRDNVCK")
+    for path in ANSWERS:
+        app.ocs("GET", path.format(filter="all"))
+        app.send("GET", f"/ocs/v2.php{path.format(filter='all')}", 200)
+    app.send("POST", "/index.php/core/wipe/check", 404, {"token": app.key})
+
+
+def test_android_knows_its_own_upload_after_a_lost_reply(either: App) -> None:
+    photo = jpeg(size=(640, 480))
+    sent = either("PUT", "/a.jpg", 201, photo, X_OC_Mtime="1700000100", X_OC_CTime="1700000000").headers
+    found = either.details("/a.jpg")
+    assert parsedate_to_datetime(found["d:getlastmodified"]).timestamp() == 1700000100
+    assert [found[name] for name in ("d:getcontentlength", "nc:creation_time", "nc:metadata-photos-size")] == [
+        str(len(photo)),
+        "1700000000",
+        "640 480",
+    ]
+    assert sent["OC-ETag"] == sent["ETag"] == found["d:getetag"] == either("GET", "/a.jpg", 200).headers["ETag"]
+    assert (sent["OC-FileId"], found["oc:checksums"].split()[0]) == (
+        found["oc:id"],
+        f"SHA1:{hashlib.sha1(photo).hexdigest()}",
+    )
+    either("COPY", "/a.jpg", 201, to="/b.jpg")
+    assert either.details("/b.jpg")["nc:creation_time"] == "1700000000"
+
+
+def test_no_number_or_date_is_empty(app: App) -> None:
+    owner = someone(app.user.cluster)
+    owner.share(owner.mkdir("theirs"), app.user.email)
+    app.user.upload("plain.txt", b"a")
+    for folder in ("/", "/shared", f"/shared/{owner.email}"):
+        for found in app.browse(folder).values():
+            assert {name for name, value in found.items() if not value} <= {"d:resourcetype", "oc:share-types"}
+            assert int(found["oc:fileid"]) > 0 < parsedate_to_datetime(found["d:getlastmodified"]).timestamp()
+
+
+def test_ios_has_missing_folders_made_also_for_parts(app: App) -> None:
+    app("PUT", "/2026/03/a.txt", 409, b"a")
+    app("PUT", "/2026/03/a.txt", 201, b"a", X_NC_WebDAV_Auto_Mkcol="1", X_OC_MTime="1700000000.25")
+    upload = f"/remote.php/dav/uploads/{app.user_id}/one"
+    to = {"Destination": f"{app.address}/2026/04/b.txt", "X_NC_WebDAV_Auto_Mkcol": "1"}
+    app.send("MKCOL", upload, 201, **to)
+    app.send("PUT", f"{upload}/1", 201, b"b", **to)
+    sent = app.send("MOVE", f"{upload}/.file", 201, X_OC_MTime="1700000009.5", X_OC_CTime="1700000001.5", **to).headers
+    found = app.details("/2026/04/b.txt")
+    assert (found["oc:id"], found["nc:creation_time"]) == (sent["OC-FileId"], "1700000001")
+    assert list(app.browse("/2026")) == ["/2026/", "/2026/03/", "/2026/04/"]
+
+
+def test_tiles_get_the_thumbnail_and_the_viewer_the_preview(app: App) -> None:
+    app("PUT", "/é.jpg", 201, jpeg(size=(800, 600)))
+    app("PUT", "/a.txt", 201, b"a")
+    found = app.browse("/")
+    assert (found["/é.jpg"]["nc:has-preview"], found["/a.txt"]["nc:has-preview"]) == ("true", "false")
+    by_number = f"/index.php/core/preview?fileId={found['/é.jpg']['oc:fileid']}"
+    for target, size in {
+        f"{by_number}&x=384&y=384&a=1&mode=cover": (256, 256),
+        f"{by_number}&x=540&y=1200": (800, 600),
+        "/index.php/apps/files/api/v1/thumbnail/128/128/%C3%A9.jpg": (256, 256),
+        "/index.php/core/preview.png?file=/%C3%A9.jpg&x=1024&y=-1": (800, 600),
+    }.items():
+        assert Image.open(io.BytesIO(app.send("GET", target, 200).content)).size == size
+    app.send("GET", "/index.php/core/preview.png?file=a.txt", 404)
+    app.send("GET", "/index.php/core/preview?fileId=x", 400)
+
+
+def test_a_number_opens_nothing_of_another_person(app: App) -> None:
+    for seed in range(2):
+        app("PUT", "/a.jpg", 204 if seed else 201, jpeg(seed=seed))
+    number, stranger = app.details("/a.jpg")["oc:fileid"], App(someone(app.user.cluster), for_device=True)
+    refusals = [
+        stranger.send("GET", f"/index.php/core/preview?fileId={number}", 404),
+        stranger.send("PROPFIND", f"/remote.php/dav/versions/{stranger.user_id}/versions/{number}", 404),
+    ]
+    assert all(app.user.resolve("/a.jpg").file.file_id not in one.text for one in refusals)
+    assert not search(stranger, compare("eq", "oc:fileid", number))
+    assert list(search(app, compare("eq", "oc:fileid", number))) == ["/a.jpg"]
+
+
+def test_the_media_tab_pages_by_the_times_that_it_is_told(either: App) -> None:
+    either("MKCOL", "/é f", 201)
+    # The dates in the names run the other way.
+    for path, time_s in {
+        "/IMG_20240101_120000.jpg": 1000,
+        "/é f/VID_20230101_120000.mp4": 2000,
+        "/é f/IMG_20220101_120000.png": 3000,
+        "/a.txt": 2500,
+    }.items():
+        either("PUT", path, 201, path.encode(), X_OC_Mtime=str(1700000000 + time_s))
+    newest, middle, oldest = list(found := search(either, MEDIA))
+    assert [one[-3:] for one in found] == ["png", "mp4", "jpg"]
+    assert found[oldest] == either.browse("/")[oldest]
+    assert list(search(either, MEDIA, limit=2)) == [newest, middle]
+    assert list(search(either, MEDIA, compare("lt", "d:getlastmodified", 1700002000))) == [oldest]
+    assert list(search(either, MEDIA, compare("gt", "d:getlastmodified", "2023-11-14T23:46:40+01:00"))) == [newest]
+    assert list(search(either, compare("like", "d:getcontenttype", "image/%"), scope="/é f")) == [newest]
+    assert list(search(either, MEDIA, order="nc:metadata-photos-original_date_time")) == [oldest, middle, newest]
+    assert next(iter(search(either, compare("gt", "d:getlastmodified", int(time.time()) - 86400)))) == "/a.txt"
+
+
+def test_favourites_are_those_of_the_page_also_in_a_share_for_reading(app: App) -> None:
+    owner = someone(app.user.cluster)
+    folder = owner.mkdir("theirs")
+    owner.upload("b", b"b", folder=folder)
+    owner.share(folder, app.user.email)
+    app("PUT", "/a", 201, b"a")
+    shared = f"/shared/{owner.email}/theirs/b"
+    for path in ("/a", shared):
+        assert app.patch(path, f"<oc:favorite {SPACES}>1</oc:favorite>") == [200]
+    assert app.user.resolve("/a").file.is_favourite
+    assert sorted(search(app, compare("eq", "oc:favorite", "yes"))) == ["/a", shared]
+    app.patch("/a", f"<oc:favorite {SPACES}>0</oc:favorite>")
+    rules = "<oc:filter-rules><oc:favorite>1</oc:favorite></oc:filter-rules>"
+    found = app.listed("REPORT", app.root, f"<oc:filter-files {SPACES}>{PROPERTIES}{rules}</oc:filter-files>")
+    assert found == {shared: app.details(shared)}
+    assert (found[shared]["oc:favorite"], found[shared]["oc:permissions"], app.details("/a")["oc:favorite"]) == (
+        "1",
+        "SG",
+        "0",
+    )
+
+
+def test_names_are_found_in_both_ways(app: App) -> None:
+    app("MKCOL", "/Factures", 201)
+    for path in ("/Factures/facture <1>.txt", "/other"):
+        app("PUT", path, 201, b"a")
+    assert sorted(search(app, compare("like", "d:displayname", "%FACT%"))) == [
+        "/Factures/",
+        "/Factures/facture <1>.txt",
+    ]
+    (provider,) = app.ocs("GET", "/search/providers")
+    (found,) = app.ocs("GET", f"/search/providers/{provider['id']}/search?term=.txt")["entries"]
+    assert found["attributes"]["path"] == "/Factures/facture <1>.txt"
+    assert not search(app, compare("eq", "nc:system-tags", "x"))
+    app.send("SEARCH", "/remote.php/dav", 400, "<nonsense/>")
+
+
+def test_the_trash_lists_restores_and_deletes_only_what_is_in_it(either: App) -> None:
+    app, trash = either, f"/remote.php/dav/trashbin/{either.user_id}/trash"
+    app("MKCOL", "/f", 201)
+    for path in ("/f/a & b", "/f/c", "/d"):
+        app("PUT", path, 201, b"abc")
+    app("DELETE", "/d", 204)
+    app("DELETE", "/f", 204)
+    _, (folder, told), (file, _) = app.listed("PROPFIND", trash, Depth="1").items()
+    assert (told["nc:trashbin-filename"], told["oc:size"]) == ("f", "6")
+    inside = {
+        one.get("nc:trashbin-original-location"): href
+        for href, one in app.listed("PROPFIND", folder, Depth="1").items()
+    }
+    assert inside.keys() == {None, "f/a & b", "f/c"}
+    restore = {"Destination": f"{app.origin}/remote.php/dav/trashbin/{app.user_id}/restore/x"}
+    app.send("MOVE", file, 201, **restore)
+    app.send("DELETE", file, 404)  # from a list that is out of date
+    app.send("MOVE", inside["f/a & b"], 201, **restore)
+    assert sorted(app.user.names()) == ["a & b", "d"]
+    app.send("DELETE", inside["f/c"], 204)
+    assert len(app.listed("PROPFIND", folder, Depth="1")) == 1
+    app.send("DELETE", trash, 204)
+    assert len(app.listed("PROPFIND", trash, Depth="1")) == 1
+
+
+def test_versions_of_one_second_are_told_apart_by_their_times(app: App) -> None:
+    for data in (b"1", b"22", b"333"):
+        app("PUT", "/a", 201 if data == b"1" else 204, data)
+    folder = f"/remote.php/dav/versions/{app.user_id}/versions/{app.details('/a')['oc:fileid']}"
+    _, *older = app.listed("PROPFIND", folder, Depth="1").values()
+    second, first = (f"{folder}/{parsedate_to_datetime(one['d:getlastmodified']).timestamp():.0f}" for one in older)
+    assert app.send("GET", second, 200).content == b"22"
+    app.send("MOVE", first, 201, Destination=f"{app.origin}/remote.php/dav/versions/{app.user_id}/restore/target")
+    assert app.read("/a") == b"1"
+
+
+def test_a_link_is_made_changed_and_ended(either: App) -> None:
+    app = either
+    app("PUT", "/é.txt", 201, b"for WhatsApp")
+    form = {"path": "/é.txt", "shareType": "3"}
+    made = ElementTree.fromstring(app.send("POST", f"/ocs/v2.php{SHARES}", 200, form, OCS_APIRequest="true").content)
+    address, one = made.findtext("data/url", "").removeprefix(app.origin), f"{SHARES}/{made.findtext('data/id')}"
+    assert app.send("GET", f"{address}?download=1", 200).content == b"for WhatsApp"
+    assert app.details("/é.txt")["oc:share-types"] == "3"
+    headers = {"Content_Type": "application/json"}
+    app.send("PUT", f"/ocs/v2.php{one}", 200, '{"expireDate": "2099-01-31", "password": "secret"}', **headers)
+    for query in ("", "?path=/é.txt&reshares=true", "?path=/&subfiles=true"):
+        (listed,) = app.ocs("GET", SHARES + query)
+        assert (listed["expiration"], listed["share_with"], listed["path"]) == (
+            "2099-01-31 00:00:00",
+            "hidden",
+            "/é.txt",
+        )
+    assert app.ocs("GET", f"{SHARES}?path=/") == app.ocs("GET", f"{SHARES}?shared_with_me=true") == []
+    app.ocs("PUT", one, 400, expireDate="soon")
+    app.ocs("DELETE", one)
+    app.ocs("GET", one, 404)
+    assert app.details("/é.txt")["oc:share-types"] == ""
+
+
+def test_only_an_app_with_the_key_of_a_device_makes_or_sees_links(app: App) -> None:
+    app("MKCOL", "/f", 201)
+    one = f"{SHARES}/{app.ocs('POST', SHARES, path='/f', shareType=3, permissions=4)['id']}"
+    assert app.ocs("PUT", one, permissions=15)["permissions"] == 5
+    app.ocs("POST", SHARES, 400, path="/f", shareType=0, shareWith="bob")
+    app.send("POST", f"/ocs/v2.php{SHARES}", 403, {"path": "/f", "shareType": "3"})  # as a form of another site would
+    program = App(app.user)
+    assert program.ocs("GET", SHARES) == []
+    program.ocs("POST", SHARES, 403, path="/f", shareType=3)
+    program.ocs("GET", one, 403)
+    assert "R" not in program.details("/f")["oc:permissions"]
