@@ -105,6 +105,9 @@ def test_the_proxy_carries_webdav_and_grpc_and_logs_no_secret(site, run, tmp_pat
         drive.download("/b c", tmp_path / "got")
         drive.upload(tmp_path / "got", "/again")
     assert call("GET", "/dav/again").content == data
+    assert call("POST", "/index.php/login/v2").json()["login"].startswith(f"{site.url}/connect/")
+    assert call("MOVE", "/remote.php/webdav/again", headers={"Destination": f"{site.url}/remote.php/webdav/c"}).ok
+    assert call("SEARCH", "/remote.php/dav", data='<searchrequest xmlns="DAV:"><basicsearch/></searchrequest>').ok
     logged = (site.folder / "access").read_text()
     assert "/dav/a" in logged
     assert "hush" not in logged

@@ -1,6 +1,6 @@
 /** The QR code that signs a phone in. It holds a key, so it is only made on request. */
 import type { JSX } from "preact";
-import { useEffect, useState } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import { call } from "../../../lib/api.ts";
 import { account } from "../../../lib/session.ts";
 import { useWork } from "../../../ui/forms.ts";
@@ -30,9 +30,11 @@ async function newCode(name: string): Promise<Code> {
 export function PhoneCode({ name }: { name: string }): JSX.Element {
   const [code, setCode] = useState<Code | undefined>(undefined);
   const [isUsed, setUsed] = useState(false);
+  const picture = useRef<SVGSVGElement>(null);
   const work = useWork();
   useEffect(() => {
     if (!code) return;
+    picture.current?.scrollIntoView({ block: "center" });
     const look = async () => {
       const { keys } = await call("AuthService/ListAccessKeys", {});
       const key = keys?.find(({ keyId }) => keyId === code.keyId);
@@ -69,7 +71,13 @@ export function PhoneCode({ name }: { name: string }): JSX.Element {
   const side = code.size + 2 * MARGIN;
   return (
     <>
-      <svg class="qr" role="img" aria-label={t("QR code")} viewBox={`${-MARGIN} ${-MARGIN} ${side} ${side}`}>
+      <svg
+        ref={picture}
+        class="qr"
+        role="img"
+        aria-label={t("QR code")}
+        viewBox={`${-MARGIN} ${-MARGIN} ${side} ${side}`}
+      >
         <path d={code.path} />
       </svg>
       <p class="hint">{t("Whoever scans this code gets your files. Unused, it ends after 30 minutes.")}</p>
