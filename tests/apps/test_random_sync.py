@@ -52,7 +52,7 @@ class Computer:
     def sync_with_help(self) -> bool:
         """Sync once, and give a new time to each file whose conflict copy failed.
 
-        The app names such a copy by the file's time, and aborts if that name is taken, as after a second restore.
+        The app names such a copy by the file's time, and aborts if the other computer has uploaded one like it.
         """
         is_done = self.folder.try_sync()
         for path in re.findall(r'propagation of "([^"]*)" .*"Destination file exists"', self.folder.log):
@@ -194,7 +194,7 @@ class World:
 
     def settle(self) -> None:
         """Sync until all sides are equal."""
-        for _ in range(10):
+        for _ in range(40):  # the app may need help with one file after another
             results = [computer.sync_with_help() for computer in self.computers]
             in_drives = self.programs[0].files() | (self.programs[1].files() if self.is_shared else {})
             if all(results) and all(computer.files() == in_drives for computer in self.computers):
