@@ -90,7 +90,7 @@ def backing_up(chromium: Chromium, user: User, camera: Path, count: int) -> Iter
     for start in range(0, count, BATCH_FILES):
         user.upload_small(*renamed[start : start + BATCH_FILES])
     used_bytes = user.storage().used_bytes
-    with Line(user.cluster.settings["web_port"]) as line:
+    with Line(int(str(user.cluster.settings["web_port"]))) as line:
         tab = Tab(chromium, user.cluster, "phone", base_url=f"http://{line.address}")
         tab.sign_in_as(user)
         for when, limit_kb in (("by digest", None), ("again", 500)):
@@ -147,12 +147,10 @@ def first_screens(bench: Bench, chromium: Chromium) -> Iterator[Figure]:
             yield Figure(f"first screen of {count:,} photos: seconds", tab.page.evaluate("performance.now()") / 1000)
             tab.page.wait_for_load_state("networkidle")
             yield Figure(f"first screen of {count:,} photos: kB beyond the page", sum(received) / 1000, 300)
-        for method, request in (
-            (cluster.files.ListPhotoMonths, pb.ListPhotoMonthsRequest(session_token=user.token)),
-            (cluster.files.ListPhotos, pb.ListPhotosRequest(session_token=user.token)),
-        ):
-            seconds = min(timeit.repeat(partial(method, request, timeout=60), number=1, repeat=5))
-            yield Figure(f"{request.DESCRIPTOR.name.removesuffix('Request')} of {count:,} photos: ms", seconds * 1000)
+        for method in ("ListPhotoMonths", "ListPhotos"):
+            request = getattr(pb, f"{method}Request")(session_token=user.token)
+            call = partial(getattr(cluster.files, method), request, timeout=60)
+            yield Figure(f"{method} of {count:,} photos: ms", min(timeit.repeat(call, number=1, repeat=5)) * 1000)
 
 
 def looking(bench: Bench, chromium: Chromium) -> Iterator[Figure]:
