@@ -105,10 +105,10 @@ def _hide_files(readable: Iterable[str], writable: str) -> None:
 
 
 def _refuse_calls(column: int, architecture: int) -> None:
-    load, if_equal, if_at_least, answer = 0x20, 0x15, 0x35, 0x06  # instructions of classic BPF
+    load, if_equal, if_not_below, answer = 0x20, 0x15, 0x35, 0x06  # instructions of classic BPF
     refuse, allow = (answer, 0, 0, 0x50001), (answer, 0, 0, 0x7FFF0000)  # the first with EPERM
     program = [(load, 0, 0, 4), (if_equal, 1, 0, architecture), refuse, (load, 0, 0, 0)]
-    program += [(if_at_least, 0, 1, 1 << 30), refuse]  # the same calls by their numbers for x32
+    program += [(if_not_below, 0, 1, 1 << 30), refuse]  # the same calls by their numbers for x32
     for numbers in _REFUSED.values():
         if (number := numbers[column]) is not None:
             program += [(if_equal, 0, 1, number), refuse]

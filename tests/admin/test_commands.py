@@ -401,7 +401,7 @@ def test_a_restore_says_what_the_file_is_and_what_comes_next(site: Cluster, alic
         asked.expect_exact("account")
         asked.expect_exact("Restore the backup? [y/N]")
         asked.sendline("y")
-        asked.expect_exact("start the earlier nodes")
+        asked.expect_exact("and the earlier nodes")
         asked.expect_exact("admin reconcile")
         assert asked.left() == Exit.OK
         state = admin_json(empty, "reconcile")

@@ -30,6 +30,10 @@ LIBRARIES = {
     **dict.fromkeys(["libgssapi_krb5", "libk5crypto", "libkrb5", "libkrb5support"], "krb5"),
     **dict.fromkeys(["libcrypto", "libssl"], "openssl"),
     **dict.fromkeys(["liblber", "libldap"], "openldap"),
+    # Pillow's own text contains their licences.
+    **dict.fromkeys(["libXau", "libavif", "libbrotlicommon", "libbrotlidec", "libfreetype", "libharfbuzz"], "pillow"),
+    **dict.fromkeys(["libjpeg", "liblcms2", "liblzma", "libopenjp2", "libpng16", "libsharpyuv", "libtiff"], "pillow"),
+    **dict.fromkeys(["libwebp", "libwebpdemux", "libwebpmux", "libxcb", "libzstd"], "pillow"),
     "libcom_err": "libcom_err",
     "libcrypt": "libxcrypt",
     "libkeyutils": "keyutils",
