@@ -405,7 +405,7 @@ RPCS: dict[str, Rpc] = {
     "SharingService/CreateAlbum": _ones_own(
         lambda p: pb.CreateAlbumRequest(session_token=p.token, name="another", file_ids=[p.file_id])
     ),
-    "SharingService/ListAlbums": _ones_own(lambda p: pb.ListAlbumsRequest(session_token=p.token)),
+    "SharingService/ListAlbums": _session(lambda p: pb.ListAlbumsRequest(session_token=p.token)),
     "SharingService/OpenAlbum": _ones_own(lambda p: pb.OpenAlbumRequest(session_token=p.token, album_id=p.album_id)),
     "SharingService/ChangeAlbum": _ones_own(
         lambda p: pb.ChangeAlbumRequest(session_token=p.token, album_id=p.album_id, name="renamed")
