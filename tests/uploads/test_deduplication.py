@@ -10,10 +10,12 @@ import pytest
 
 from cloudgrpc.errors import VersionMoved
 from cloudgrpc.pb import cloud_storage_pb2 as pb
+from support.clients.cookie_client import Browser
 from support.clients.direct_client import DATA, connected, upload_claiming
 from support.clients.file_transfers import digest, someone
 from support.clients.grpc_user import CALL_S, refused
 from support.clients.shell_user import Person
+from support.media_files import jpeg
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -102,6 +104,20 @@ def test_the_shell_says_that_nothing_was_sent_unless_told_to_send(user: User, tm
     assert "all of which was already there" in person.shell("upload", str(person.write("second", PHOTO)))
     person.environment["CLOUDGRPC_DEDUPLICATE"] = "0"
     assert "already" not in person.shell("upload", str(person.write("third", PHOTO)))
+
+
+def test_a_photo_is_copied_whether_its_previews_are_made_or_lost(owner: User) -> None:
+    photo, cluster = jpeg(), owner.cluster
+    source = owner.upload("first.jpg", photo).file_id
+    thumbnail = Browser(owner).get(f"/thumbnails/{source}").content
+    preview_id, _, content_id = cluster.chunks_of(source)
+    for (node_id,) in cluster.rows(f"SELECT node_id FROM copy WHERE chunk_id = '{preview_id}'"):
+        cluster.change(f"UPDATE copy SET state = 'bad' WHERE chunk_id = '{preview_id}' AND node_id = '{node_id}'")
+    assert state(owner, "camera", photo, is_hashed=True) == "safe"
+    second = copy(owner, "second.jpg", photo)
+    assert (owner.download(second), cluster.chunks_of(second)[-1]) == (photo, content_id)
+    assert [Browser(owner).get(f"/thumbnails/{one}").content for one in (source, second)] == [thumbnail] * 2
+    assert Browser(owner).get(f"/previews/{source}").ok
 
 
 def test_a_repeated_copy_adds_no_version(owner: User) -> None:

@@ -15,7 +15,7 @@ from peewee import fn
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.files import digests, tree
 from cloudgrpc.meta.files.ancestry import Ancestry
-from cloudgrpc.meta.models import Copy, Entry, Extent, Node, Version
+from cloudgrpc.meta.models import IS_CONTENT, Copy, Entry, Extent, Node, Version
 from cloudgrpc.meta.prepared import Records, blank, some
 
 if TYPE_CHECKING:
@@ -107,7 +107,8 @@ def _span(second: int) -> dict[str, int]:
 def _lacks(copies: Any) -> Any:
     """Return the condition that a chunk of the version has no good one among these copies."""
     good = copies.where(Copy.chunk == Extent.chunk, Copy.state == "good")
-    return fn.EXISTS(Extent.select(Extent.position).where(Extent.version == Version.version_id, ~fn.EXISTS(good)))
+    content = Extent.select(Extent.position).where(Extent.version == Version.version_id, IS_CONTENT)
+    return fn.EXISTS(content.where(~fn.EXISTS(good)))
 
 
 def _holders() -> Any:

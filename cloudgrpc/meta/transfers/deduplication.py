@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.files.contents import Holders
-from cloudgrpc.meta.models import Extent, Upload, new_id
+from cloudgrpc.meta.models import IS_CONTENT, Extent, Upload, new_id
 from cloudgrpc.meta.prepared import blank, prepared, update_row
 from cloudgrpc.meta.transfers import beginning, committing
 from cloudgrpc.meta.transfers.uploads import Answer, Stored, only
@@ -92,7 +92,7 @@ def _chunks_of(version_id: str) -> list[Stored]:
     extents = prepared(
         lambda: (
             Extent.select(Extent.chunk, Extent.length)
-            .where(Extent.version == blank("version_id"))
+            .where(Extent.version == blank("version_id"), IS_CONTENT)
             .order_by(Extent.position)
         )
     )
