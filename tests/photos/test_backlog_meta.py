@@ -9,6 +9,7 @@ from cloudgrpc.meta import schema
 from cloudgrpc.meta.encryption.plain_data import Sealed
 from cloudgrpc.meta.files import changes, files, versions
 from cloudgrpc.meta.models import new_id
+from cloudgrpc.meta.monitoring import census
 from cloudgrpc.meta.nodes import node_admin
 from cloudgrpc.meta.photos import backlog, previews
 from cloudgrpc.meta.photos.backlog import Facts, Picture
@@ -118,6 +119,8 @@ def test_a_lost_preview_is_no_lost_file_and_waits_again(database, alice):
     assert database.read(previews.lost, "") == ([], "")
     database.lose(chunk_ids[0], "other")
     assert database.read(consistency.lost, 10).files == 0
+    count = database.read(census.count, 1)
+    assert (count.lost, count.unreachable, count.missing) == (0, 0, 0)
     assert database.read(previews.lost, "") == ([file.version_id], "")
     database.run(previews.discard, file.version_id)
     assert states(database) == ["waiting"]

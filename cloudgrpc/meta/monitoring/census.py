@@ -16,7 +16,7 @@ from cloudgrpc.core.replication.pool import DiskUse
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.encryption import plain_data
 from cloudgrpc.meta.files import tree
-from cloudgrpc.meta.models import Chunk, Copy, Entry, Extent, Node, Version
+from cloudgrpc.meta.models import IS_CONTENT, Chunk, Copy, Entry, Extent, Node, Version
 from cloudgrpc.meta.payment_models import Payment
 from cloudgrpc.meta.replication.copies import staying_nodes
 from cloudgrpc.meta.replication.spread import NOT_GOOD
@@ -52,6 +52,10 @@ class Count:
 def count(factor: int) -> Count:
     wanted = wanted_copies(factor, staying_nodes())
     chunks, whole, lost, unreachable, copies_missing, bytes_missing, first_bytes, all_bytes = _tally(wanted)
+    if lost or unreachable:  # every file can be read without its previews, and lost ones are made again
+        previews = Chunk.chunk_id.in_(Extent.select(Extent.chunk).where(~IS_CONTENT))
+        _, _, gone, offline, *_ = map(int, rows(counted(wanted, _online(), previews, Copy.state == "good"))[0])
+        chunks, lost, unreachable = chunks - gone, lost - gone, unreachable - offline
     history_bytes = _history_bytes()
     unsealed_chunks, bytes_unsealed = plain_data.count()
     payments, revenue = _payments()
@@ -81,7 +85,7 @@ def _tally(wanted: int) -> tuple[int, ...]:
     The index of copies by chunk does not contain their state, and reading the rows is slow. So all copies are first
     counted as good. The few chunks with a copy that is not good are then counted again, to correct the result.
     """
-    online = [node_id for (node_id,) in rows(Node.select(Node.node_id).where(Node.is_online))]
+    online = _online()
     doubtful = Chunk.chunk_id.in_(Copy.select(Copy.chunk).where(NOT_GOOD))
     of_doubtful = (counted(wanted, online, doubtful), counted(wanted, online, doubtful, Copy.state == "good"))
     all_copies, doubtful_all, doubtful_good = (rows(query)[0] for query in (counted(wanted, online), *of_doubtful))
@@ -89,6 +93,10 @@ def _tally(wanted: int) -> tuple[int, ...]:
         int(total) - int(wrong) + int(right)
         for total, wrong, right in zip(all_copies, doubtful_all, doubtful_good, strict=True)
     )
+
+
+def _online() -> list[str]:
+    return [node_id for (node_id,) in rows(Node.select(Node.node_id).where(Node.is_online))]
 
 
 def counted(wanted: int, online: list[str], chunks: Any = True, copies: Any = True) -> Any:
