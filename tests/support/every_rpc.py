@@ -19,6 +19,7 @@ import grpc
 
 from cloudgrpc.chunks.base import checksum_of
 from cloudgrpc.core.accounts.device_links import DeviceLinks, DeviceRequest
+from cloudgrpc.core.payments import voucher_codes
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.grpc_user import CALL_S, User, upload_messages
@@ -164,12 +165,21 @@ def settle(cluster: Cluster, name: str, giver: User) -> Person:
     query = f"SELECT checksum FROM chunk WHERE chunk_id = '{person.chunk_id}'"
     person.chunk_checksum = str(cluster.rows(query)[0][0])
     person.proof = cluster.prove(user.email)
+    give_vouchers(person)
     pay_again(person)
     give_key_again(person)
     person.link_id = user.link(person.folder_id, label=f"{name}-link").link_id
     person.album_id = user.album(f"{name}-album", person.file_id).album_id
     person.access_key_id = user.add_key(f"{name}-key").info.key_id
     return person
+
+
+def give_vouchers(person: Person) -> None:
+    """Create two vouchers for one byte. The person redeems the one whose code is their name."""
+    for code in (person.name, f"{person.name}-unused"):
+        digest = voucher_codes.digest(code)
+        person.cluster.change(f"INSERT INTO voucher VALUES ('{digest}', 'gift', 'Gift', 1, 0, 1, 0, '', 1, '')")
+    person.cluster.payments.RedeemVoucher(pb.RedeemVoucherRequest(session_token=person.token, code=person.name))
 
 
 def pay_again(person: Person) -> None:
@@ -474,7 +484,7 @@ RPCS: dict[str, Rpc] = {
         lambda p: pb.CancelPaymentRequest(session_token=p.token, payment_id=p.payment_id)
     ),
     "PaymentService/RedeemVoucher": _session(
-        lambda p: pb.RedeemVoucherRequest(session_token=p.token, code=p.name), "NOT_FOUND"
+        lambda p: pb.RedeemVoucherRequest(session_token=p.token, code=p.name), "FAILED_PRECONDITION"
     ),
     "JoinService/Join": Rpc(
         Needs.JOIN_CODE, lambda p: [pb.JoinRequest(secret=p.name, node_id="node9", csr=b"no request for a certificate")]
@@ -541,7 +551,9 @@ RPCS: dict[str, Rpc] = {
     "AdminService/RestoreMetadata": _admins(lambda p: pb.RestoreMetadataRequest(data=CONTENT)),
     "AdminService/CreateVouchers": _admins(lambda p: pb.CreateVouchersRequest(tier_id="starter", count=1)),
     "AdminService/ListVouchers": _admins(lambda p: pb.ListVouchersRequest()),
-    "AdminService/RevokeVoucher": _admins(lambda p: pb.RevokeVoucherRequest(voucher_id="0" * 12)),
+    "AdminService/RevokeVoucher": _admins(
+        lambda p: pb.RevokeVoucherRequest(voucher_id=voucher_codes.digest(f"{p.name}-unused")[:12])
+    ),
     "AdminService/GetShopReport": _admins(lambda p: pb.ShopReportRequest()),
     "AdminService/ListNodeBackups": _admins(lambda p: pb.ListNodeBackupsRequest()),
     "AdminService/ReconcileCluster": _admins(lambda p: pb.ReconcileClusterRequest()),
