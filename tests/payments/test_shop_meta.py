@@ -113,6 +113,13 @@ def test_of_many_who_redeem_one_voucher_one_gets_it_and_receipts_have_no_gaps(da
     assert database.rows("SELECT receipt_number FROM payment ORDER BY 1") == [(1,), (2,)]
 
 
+def test_a_gift_adds_storage_but_no_revenue_and_no_receipt(database):
+    alice = database.enroll(100)
+    database.run(vouchers.add, ["gift"], Offer("month", "Month", "", 1000, 500, 0, days=30), "", "boss")
+    payment = database.run(vouchers.redeem, alice, "gift", PLENTY, "")
+    assert (quota(database, alice), payment.amount_xaf, payment.receipt_number) == (1100, 0, None)
+
+
 def test_a_mailbox_gets_free_storage_once_and_empty_accounts_keep_no_buyer_out(database):
     database.add_node("pool")
     capacity, promised = database.read(overcommit.capacity_and_promised)

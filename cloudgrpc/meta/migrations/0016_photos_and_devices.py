@@ -214,8 +214,29 @@ def _stamp_triggers(*, is_postgres: bool) -> list[str]:
     return statements
 
 
+def _allowing_gifts(db: Database) -> list[str]:
+    """Return the statements that let a payment's amount be 0. SQLite can change a check only with a new table."""
+    if isinstance(db, PostgresqlDatabase):
+        return ["ALTER TABLE payment DROP CONSTRAINT payment_amount_xaf_check, ADD CHECK (amount_xaf >= 0)"]
+    query = "SELECT sql FROM sqlite_master WHERE tbl_name = 'payment' AND sql IS NOT NULL ORDER BY type <> 'table'"
+    definitions = [sql for (sql,) in db.execute_sql(query).fetchall()]  # type: ignore[no-untyped-call]
+    tables = ("payment", "storage_grant", "joined_request")  # the others refer to the first
+    return [
+        *(f"CREATE TABLE {table}_before AS SELECT * FROM {table}" for table in tables),  # noqa: S608 - our own tables
+        "DELETE FROM storage_grant",
+        "DROP TABLE payment",
+        *(sql.replace("amount_xaf > 0", "amount_xaf >= 0") for sql in definitions),
+        *(f"INSERT INTO {table} SELECT * FROM {table}_before" for table in tables),  # noqa: S608 - our own tables
+        *(f"DROP TABLE {table}_before" for table in tables),
+    ]
+
+
 def up(_migrator: SchemaMigrator, db: Database) -> None:
-    for statement in [*STATEMENTS, *_stamp_triggers(is_postgres=isinstance(db, PostgresqlDatabase))]:
+    for statement in [
+        *_allowing_gifts(db),
+        *STATEMENTS,
+        *_stamp_triggers(is_postgres=isinstance(db, PostgresqlDatabase)),
+    ]:
         db.execute_sql(statement)  # type: ignore[no-untyped-call]
     fill(db)
 
