@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 9908763e91de4f158863342dab0941c0e8795ae6d8d7b27ceacb9e81f1453a41
+# sha256 of the proto: c07c8f2598ef48228c4b89edd165b02183ef5575b76e9f689cd2b86d429a7d5c

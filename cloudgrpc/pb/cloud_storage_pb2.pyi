@@ -603,7 +603,29 @@ class EndAccessKeyResponse(_message.Message):
 Global___EndAccessKeyResponse: _TypeAlias = EndAccessKeyResponse  # noqa: Y015
 
 @_typing.final
-class DeviceLink(_message.Message):
+class AllowDeviceRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SESSION_TOKEN_FIELD_NUMBER: _builtins.int
+    TOKEN_FIELD_NUMBER: _builtins.int
+    session_token: _builtins.str
+    token: _builtins.str
+    def __init__(
+        self,
+        *,
+        session_token: _builtins.str = ...,
+        token: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["session_token", b"session_token", "token", b"token"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___AllowDeviceRequest: _TypeAlias = AllowDeviceRequest  # noqa: Y015
+
+@_typing.final
+class GetDeviceRequestRequest(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
     SESSION_TOKEN_FIELD_NUMBER: _builtins.int
@@ -623,7 +645,7 @@ class DeviceLink(_message.Message):
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-Global___DeviceLink: _TypeAlias = DeviceLink  # noqa: Y015
+Global___GetDeviceRequestRequest: _TypeAlias = GetDeviceRequestRequest  # noqa: Y015
 
 @_typing.final
 class GetDeviceRequestResponse(_message.Message):
@@ -2612,7 +2634,59 @@ class FoundEntry(_message.Message):
 Global___FoundEntry: _TypeAlias = FoundEntry  # noqa: Y015
 
 @_typing.final
-class FoundPage(_message.Message):
+class ListRecentFilesResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    FOUND_FIELD_NUMBER: _builtins.int
+    NEXT_PAGE_TOKEN_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    next_page_token: _builtins.str
+    @_builtins.property
+    def found(self) -> _containers.RepeatedCompositeFieldContainer[Global___FoundEntry]: ...
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+        found: _abc.Iterable[Global___FoundEntry] | None = ...,
+        next_page_token: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["found", b"found", "next_page_token", b"next_page_token", "success", b"success"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ListRecentFilesResponse: _TypeAlias = ListRecentFilesResponse  # noqa: Y015
+
+@_typing.final
+class ListFavouritesResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    FOUND_FIELD_NUMBER: _builtins.int
+    NEXT_PAGE_TOKEN_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    next_page_token: _builtins.str
+    @_builtins.property
+    def found(self) -> _containers.RepeatedCompositeFieldContainer[Global___FoundEntry]: ...
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+        found: _abc.Iterable[Global___FoundEntry] | None = ...,
+        next_page_token: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["found", b"found", "next_page_token", b"next_page_token", "success", b"success"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ListFavouritesResponse: _TypeAlias = ListFavouritesResponse  # noqa: Y015
+
+@_typing.final
+class ListPhotosResponse(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -2637,7 +2711,7 @@ class FoundPage(_message.Message):
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-Global___FoundPage: _TypeAlias = FoundPage  # noqa: Y015
+Global___ListPhotosResponse: _TypeAlias = ListPhotosResponse  # noqa: Y015
 
 @_typing.final
 class ListPhotoMonthsRequest(_message.Message):
@@ -4117,7 +4191,7 @@ class CreateAlbumRequest(_message.Message):
 Global___CreateAlbumRequest: _TypeAlias = CreateAlbumRequest  # noqa: Y015
 
 @_typing.final
-class AlbumResponse(_message.Message):
+class CreateAlbumResponse(_message.Message):
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -4137,7 +4211,30 @@ class AlbumResponse(_message.Message):
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
-Global___AlbumResponse: _TypeAlias = AlbumResponse  # noqa: Y015
+Global___CreateAlbumResponse: _TypeAlias = CreateAlbumResponse  # noqa: Y015
+
+@_typing.final
+class ChangeAlbumResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    ALBUM_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    @_builtins.property
+    def album(self) -> Global___AlbumInfo: ...
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+        album: Global___AlbumInfo | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _typing.Literal["album", b"album"]  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["album", b"album", "success", b"success"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ChangeAlbumResponse: _TypeAlias = ChangeAlbumResponse  # noqa: Y015
 
 @_typing.final
 class ListAlbumsRequest(_message.Message):

@@ -116,12 +116,12 @@ class AuthServiceStub:
                 _registered_method=True)
         self.GetDeviceRequest = channel.unary_unary(
                 '/cloudstorage.AuthService/GetDeviceRequest',
-                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.DeviceLink.SerializeToString,
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetDeviceRequestRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetDeviceRequestResponse.FromString,
                 _registered_method=True)
         self.AllowDevice = channel.unary_unary(
                 '/cloudstorage.AuthService/AllowDevice',
-                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.DeviceLink.SerializeToString,
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.AllowDeviceRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.AllowDeviceResponse.FromString,
                 _registered_method=True)
 
@@ -335,12 +335,12 @@ def add_AuthServiceServicer_to_server(servicer, server):
             ),
             'GetDeviceRequest': grpc.unary_unary_rpc_method_handler(
                     servicer.GetDeviceRequest,
-                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.DeviceLink.FromString,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetDeviceRequestRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetDeviceRequestResponse.SerializeToString,
             ),
             'AllowDevice': grpc.unary_unary_rpc_method_handler(
                     servicer.AllowDevice,
-                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.DeviceLink.FromString,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.AllowDeviceRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.AllowDeviceResponse.SerializeToString,
             ),
     }
@@ -801,7 +801,7 @@ class AuthService:
             request,
             target,
             '/cloudstorage.AuthService/GetDeviceRequest',
-            cloudgrpc_dot_pb_dot_cloud__storage__pb2.DeviceLink.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetDeviceRequestRequest.SerializeToString,
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetDeviceRequestResponse.FromString,
             options,
             channel_credentials,
@@ -828,7 +828,7 @@ class AuthService:
             request,
             target,
             '/cloudstorage.AuthService/AllowDevice',
-            cloudgrpc_dot_pb_dot_cloud__storage__pb2.DeviceLink.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.AllowDeviceRequest.SerializeToString,
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.AllowDeviceResponse.FromString,
             options,
             channel_credentials,
@@ -928,17 +928,17 @@ class FileServiceStub:
         self.ListPhotos = channel.unary_unary(
                 '/cloudstorage.FileService/ListPhotos',
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListPhotosRequest.SerializeToString,
-                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.FoundPage.FromString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListPhotosResponse.FromString,
                 _registered_method=True)
         self.ListRecentFiles = channel.unary_unary(
                 '/cloudstorage.FileService/ListRecentFiles',
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListRecentFilesRequest.SerializeToString,
-                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.FoundPage.FromString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListRecentFilesResponse.FromString,
                 _registered_method=True)
         self.ListFavourites = channel.unary_unary(
                 '/cloudstorage.FileService/ListFavourites',
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListFavouritesRequest.SerializeToString,
-                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.FoundPage.FromString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListFavouritesResponse.FromString,
                 _registered_method=True)
         self.SetFavourite = channel.unary_unary(
                 '/cloudstorage.FileService/SetFavourite',
@@ -1193,17 +1193,17 @@ def add_FileServiceServicer_to_server(servicer, server):
             'ListPhotos': grpc.unary_unary_rpc_method_handler(
                     servicer.ListPhotos,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListPhotosRequest.FromString,
-                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.FoundPage.SerializeToString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListPhotosResponse.SerializeToString,
             ),
             'ListRecentFiles': grpc.unary_unary_rpc_method_handler(
                     servicer.ListRecentFiles,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListRecentFilesRequest.FromString,
-                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.FoundPage.SerializeToString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListRecentFilesResponse.SerializeToString,
             ),
             'ListFavourites': grpc.unary_unary_rpc_method_handler(
                     servicer.ListFavourites,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListFavouritesRequest.FromString,
-                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.FoundPage.SerializeToString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListFavouritesResponse.SerializeToString,
             ),
             'SetFavourite': grpc.unary_unary_rpc_method_handler(
                     servicer.SetFavourite,
@@ -1657,7 +1657,7 @@ class FileService:
             target,
             '/cloudstorage.FileService/ListPhotos',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListPhotosRequest.SerializeToString,
-            cloudgrpc_dot_pb_dot_cloud__storage__pb2.FoundPage.FromString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListPhotosResponse.FromString,
             options,
             channel_credentials,
             insecure,
@@ -1684,7 +1684,7 @@ class FileService:
             target,
             '/cloudstorage.FileService/ListRecentFiles',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListRecentFilesRequest.SerializeToString,
-            cloudgrpc_dot_pb_dot_cloud__storage__pb2.FoundPage.FromString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListRecentFilesResponse.FromString,
             options,
             channel_credentials,
             insecure,
@@ -1711,7 +1711,7 @@ class FileService:
             target,
             '/cloudstorage.FileService/ListFavourites',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListFavouritesRequest.SerializeToString,
-            cloudgrpc_dot_pb_dot_cloud__storage__pb2.FoundPage.FromString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListFavouritesResponse.FromString,
             options,
             channel_credentials,
             insecure,
@@ -2307,7 +2307,7 @@ class SharingServiceStub:
         self.CreateAlbum = channel.unary_unary(
                 '/cloudstorage.SharingService/CreateAlbum',
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.CreateAlbumRequest.SerializeToString,
-                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.AlbumResponse.FromString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.CreateAlbumResponse.FromString,
                 _registered_method=True)
         self.ListAlbums = channel.unary_unary(
                 '/cloudstorage.SharingService/ListAlbums',
@@ -2322,7 +2322,7 @@ class SharingServiceStub:
         self.ChangeAlbum = channel.unary_unary(
                 '/cloudstorage.SharingService/ChangeAlbum',
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ChangeAlbumRequest.SerializeToString,
-                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.AlbumResponse.FromString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ChangeAlbumResponse.FromString,
                 _registered_method=True)
         self.DeleteAlbum = channel.unary_unary(
                 '/cloudstorage.SharingService/DeleteAlbum',
@@ -2460,7 +2460,7 @@ def add_SharingServiceServicer_to_server(servicer, server):
             'CreateAlbum': grpc.unary_unary_rpc_method_handler(
                     servicer.CreateAlbum,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.CreateAlbumRequest.FromString,
-                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.AlbumResponse.SerializeToString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.CreateAlbumResponse.SerializeToString,
             ),
             'ListAlbums': grpc.unary_unary_rpc_method_handler(
                     servicer.ListAlbums,
@@ -2475,7 +2475,7 @@ def add_SharingServiceServicer_to_server(servicer, server):
             'ChangeAlbum': grpc.unary_unary_rpc_method_handler(
                     servicer.ChangeAlbum,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ChangeAlbumRequest.FromString,
-                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.AlbumResponse.SerializeToString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ChangeAlbumResponse.SerializeToString,
             ),
             'DeleteAlbum': grpc.unary_unary_rpc_method_handler(
                     servicer.DeleteAlbum,
@@ -2699,7 +2699,7 @@ class SharingService:
             target,
             '/cloudstorage.SharingService/CreateAlbum',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.CreateAlbumRequest.SerializeToString,
-            cloudgrpc_dot_pb_dot_cloud__storage__pb2.AlbumResponse.FromString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.CreateAlbumResponse.FromString,
             options,
             channel_credentials,
             insecure,
@@ -2780,7 +2780,7 @@ class SharingService:
             target,
             '/cloudstorage.SharingService/ChangeAlbum',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.ChangeAlbumRequest.SerializeToString,
-            cloudgrpc_dot_pb_dot_cloud__storage__pb2.AlbumResponse.FromString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ChangeAlbumResponse.FromString,
             options,
             channel_credentials,
             insecure,

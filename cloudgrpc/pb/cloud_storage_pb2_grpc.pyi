@@ -67,9 +67,9 @@ class AuthServiceStub:
     """Added: list the caller's access keys, the newest first."""
     EndAccessKey: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.EndAccessKeyRequest, _cloud_storage_pb2.EndAccessKeyResponse]
     """Added: end an access key, and the transfers that use it."""
-    GetDeviceRequest: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.DeviceLink, _cloud_storage_pb2.GetDeviceRequestResponse]
+    GetDeviceRequest: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetDeviceRequestRequest, _cloud_storage_pb2.GetDeviceRequestResponse]
     """Added: describe the sync app that asks to be allowed by this link."""
-    AllowDevice: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.DeviceLink, _cloud_storage_pb2.AllowDeviceResponse]
+    AllowDevice: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.AllowDeviceRequest, _cloud_storage_pb2.AllowDeviceResponse]
     """Added: give that app an access key for the whole drive."""
 
 @_typing.type_check_only
@@ -102,9 +102,9 @@ class AuthServiceAsyncStub(AuthServiceStub):
     """Added: list the caller's access keys, the newest first."""
     EndAccessKey: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.EndAccessKeyRequest, _cloud_storage_pb2.EndAccessKeyResponse]  # type: ignore[assignment]
     """Added: end an access key, and the transfers that use it."""
-    GetDeviceRequest: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.DeviceLink, _cloud_storage_pb2.GetDeviceRequestResponse]  # type: ignore[assignment]
+    GetDeviceRequest: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetDeviceRequestRequest, _cloud_storage_pb2.GetDeviceRequestResponse]  # type: ignore[assignment]
     """Added: describe the sync app that asks to be allowed by this link."""
-    AllowDevice: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.DeviceLink, _cloud_storage_pb2.AllowDeviceResponse]  # type: ignore[assignment]
+    AllowDevice: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.AllowDeviceRequest, _cloud_storage_pb2.AllowDeviceResponse]  # type: ignore[assignment]
     """Added: give that app an access key for the whole drive."""
 
 class AuthServiceServicer(metaclass=_abc_1.ABCMeta):
@@ -234,7 +234,7 @@ class AuthServiceServicer(metaclass=_abc_1.ABCMeta):
     @_abc_1.abstractmethod
     def GetDeviceRequest(
         self,
-        request: _cloud_storage_pb2.DeviceLink,
+        request: _cloud_storage_pb2.GetDeviceRequestRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.GetDeviceRequestResponse, _abc.Awaitable[_cloud_storage_pb2.GetDeviceRequestResponse]]:
         """Added: describe the sync app that asks to be allowed by this link."""
@@ -242,7 +242,7 @@ class AuthServiceServicer(metaclass=_abc_1.ABCMeta):
     @_abc_1.abstractmethod
     def AllowDevice(
         self,
-        request: _cloud_storage_pb2.DeviceLink,
+        request: _cloud_storage_pb2.AllowDeviceRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.AllowDeviceResponse, _abc.Awaitable[_cloud_storage_pb2.AllowDeviceResponse]]:
         """Added: give that app an access key for the whole drive."""
@@ -278,11 +278,11 @@ class FileServiceStub:
     """Added: find files and folders at any depth below a folder. The trash is not searched."""
     ListPhotoMonths: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListPhotoMonthsRequest, _cloud_storage_pb2.ListPhotoMonthsResponse]
     """Added: count the pictures and videos at any depth below a folder, by the month in which they were taken."""
-    ListPhotos: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListPhotosRequest, _cloud_storage_pb2.FoundPage]
+    ListPhotos: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListPhotosRequest, _cloud_storage_pb2.ListPhotosResponse]
     """Added: list these pictures and videos by the date when they were taken, the newest first, without checksums."""
-    ListRecentFiles: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListRecentFilesRequest, _cloud_storage_pb2.FoundPage]
+    ListRecentFiles: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListRecentFilesRequest, _cloud_storage_pb2.ListRecentFilesResponse]
     """Added: list the caller's own files by modified_at, the newest first, without checksums."""
-    ListFavourites: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListFavouritesRequest, _cloud_storage_pb2.FoundPage]
+    ListFavourites: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListFavouritesRequest, _cloud_storage_pb2.ListFavouritesResponse]
     """Added: list the caller's favourites, unsorted. Those in the trash or in an ended share are left out."""
     SetFavourite: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetFavouriteRequest, _cloud_storage_pb2.SetFavouriteResponse]
     """Added: mark a file or folder that the caller can read as a favourite, or remove the mark. Nobody else sees it."""
@@ -320,11 +320,11 @@ class FileServiceAsyncStub(FileServiceStub):
     """Added: find files and folders at any depth below a folder. The trash is not searched."""
     ListPhotoMonths: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListPhotoMonthsRequest, _cloud_storage_pb2.ListPhotoMonthsResponse]  # type: ignore[assignment]
     """Added: count the pictures and videos at any depth below a folder, by the month in which they were taken."""
-    ListPhotos: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListPhotosRequest, _cloud_storage_pb2.FoundPage]  # type: ignore[assignment]
+    ListPhotos: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListPhotosRequest, _cloud_storage_pb2.ListPhotosResponse]  # type: ignore[assignment]
     """Added: list these pictures and videos by the date when they were taken, the newest first, without checksums."""
-    ListRecentFiles: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListRecentFilesRequest, _cloud_storage_pb2.FoundPage]  # type: ignore[assignment]
+    ListRecentFiles: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListRecentFilesRequest, _cloud_storage_pb2.ListRecentFilesResponse]  # type: ignore[assignment]
     """Added: list the caller's own files by modified_at, the newest first, without checksums."""
-    ListFavourites: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListFavouritesRequest, _cloud_storage_pb2.FoundPage]  # type: ignore[assignment]
+    ListFavourites: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListFavouritesRequest, _cloud_storage_pb2.ListFavouritesResponse]  # type: ignore[assignment]
     """Added: list the caller's favourites, unsorted. Those in the trash or in an ended share are left out."""
     SetFavourite: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetFavouriteRequest, _cloud_storage_pb2.SetFavouriteResponse]  # type: ignore[assignment]
     """Added: mark a file or folder that the caller can read as a favourite, or remove the mark. Nobody else sees it."""
@@ -455,7 +455,7 @@ class FileServiceServicer(metaclass=_abc_1.ABCMeta):
         self,
         request: _cloud_storage_pb2.ListPhotosRequest,
         context: _ServicerContext,
-    ) -> _typing.Union[_cloud_storage_pb2.FoundPage, _abc.Awaitable[_cloud_storage_pb2.FoundPage]]:
+    ) -> _typing.Union[_cloud_storage_pb2.ListPhotosResponse, _abc.Awaitable[_cloud_storage_pb2.ListPhotosResponse]]:
         """Added: list these pictures and videos by the date when they were taken, the newest first, without checksums."""
 
     @_abc_1.abstractmethod
@@ -463,7 +463,7 @@ class FileServiceServicer(metaclass=_abc_1.ABCMeta):
         self,
         request: _cloud_storage_pb2.ListRecentFilesRequest,
         context: _ServicerContext,
-    ) -> _typing.Union[_cloud_storage_pb2.FoundPage, _abc.Awaitable[_cloud_storage_pb2.FoundPage]]:
+    ) -> _typing.Union[_cloud_storage_pb2.ListRecentFilesResponse, _abc.Awaitable[_cloud_storage_pb2.ListRecentFilesResponse]]:
         """Added: list the caller's own files by modified_at, the newest first, without checksums."""
 
     @_abc_1.abstractmethod
@@ -471,7 +471,7 @@ class FileServiceServicer(metaclass=_abc_1.ABCMeta):
         self,
         request: _cloud_storage_pb2.ListFavouritesRequest,
         context: _ServicerContext,
-    ) -> _typing.Union[_cloud_storage_pb2.FoundPage, _abc.Awaitable[_cloud_storage_pb2.FoundPage]]:
+    ) -> _typing.Union[_cloud_storage_pb2.ListFavouritesResponse, _abc.Awaitable[_cloud_storage_pb2.ListFavouritesResponse]]:
         """Added: list the caller's favourites, unsorted. Those in the trash or in an ended share are left out."""
 
     @_abc_1.abstractmethod
@@ -656,13 +656,13 @@ class SharingServiceStub:
     """Change some options of a public link. Its address stays the same."""
     EndLink: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.EndLinkRequest, _cloud_storage_pb2.EndLinkResponse]
     """End a public link permanently."""
-    CreateAlbum: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.CreateAlbumRequest, _cloud_storage_pb2.AlbumResponse]
+    CreateAlbum: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.CreateAlbumRequest, _cloud_storage_pb2.CreateAlbumResponse]
     """Collect own files and folders under a name. Nothing is copied."""
     ListAlbums: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListAlbumsRequest, _cloud_storage_pb2.ListAlbumsResponse]
     """List the caller's albums, the newest first."""
     OpenAlbum: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.OpenAlbumRequest, _cloud_storage_pb2.OpenAlbumResponse]
     """List the members of an album that are not in the trash. A page may be empty although more pages follow."""
-    ChangeAlbum: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ChangeAlbumRequest, _cloud_storage_pb2.AlbumResponse]
+    ChangeAlbum: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ChangeAlbumRequest, _cloud_storage_pb2.ChangeAlbumResponse]
     """Rename an album, and add or remove members. Its links show the change at once."""
     DeleteAlbum: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.DeleteAlbumRequest, _cloud_storage_pb2.DeleteAlbumResponse]
     """Delete an album and end its links. Its files stay."""
@@ -686,13 +686,13 @@ class SharingServiceAsyncStub(SharingServiceStub):
     """Change some options of a public link. Its address stays the same."""
     EndLink: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.EndLinkRequest, _cloud_storage_pb2.EndLinkResponse]  # type: ignore[assignment]
     """End a public link permanently."""
-    CreateAlbum: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.CreateAlbumRequest, _cloud_storage_pb2.AlbumResponse]  # type: ignore[assignment]
+    CreateAlbum: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.CreateAlbumRequest, _cloud_storage_pb2.CreateAlbumResponse]  # type: ignore[assignment]
     """Collect own files and folders under a name. Nothing is copied."""
     ListAlbums: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListAlbumsRequest, _cloud_storage_pb2.ListAlbumsResponse]  # type: ignore[assignment]
     """List the caller's albums, the newest first."""
     OpenAlbum: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.OpenAlbumRequest, _cloud_storage_pb2.OpenAlbumResponse]  # type: ignore[assignment]
     """List the members of an album that are not in the trash. A page may be empty although more pages follow."""
-    ChangeAlbum: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ChangeAlbumRequest, _cloud_storage_pb2.AlbumResponse]  # type: ignore[assignment]
+    ChangeAlbum: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ChangeAlbumRequest, _cloud_storage_pb2.ChangeAlbumResponse]  # type: ignore[assignment]
     """Rename an album, and add or remove members. Its links show the change at once."""
     DeleteAlbum: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.DeleteAlbumRequest, _cloud_storage_pb2.DeleteAlbumResponse]  # type: ignore[assignment]
     """Delete an album and end its links. Its files stay."""
@@ -761,7 +761,7 @@ class SharingServiceServicer(metaclass=_abc_1.ABCMeta):
         self,
         request: _cloud_storage_pb2.CreateAlbumRequest,
         context: _ServicerContext,
-    ) -> _typing.Union[_cloud_storage_pb2.AlbumResponse, _abc.Awaitable[_cloud_storage_pb2.AlbumResponse]]:
+    ) -> _typing.Union[_cloud_storage_pb2.CreateAlbumResponse, _abc.Awaitable[_cloud_storage_pb2.CreateAlbumResponse]]:
         """Collect own files and folders under a name. Nothing is copied."""
 
     @_abc_1.abstractmethod
@@ -785,7 +785,7 @@ class SharingServiceServicer(metaclass=_abc_1.ABCMeta):
         self,
         request: _cloud_storage_pb2.ChangeAlbumRequest,
         context: _ServicerContext,
-    ) -> _typing.Union[_cloud_storage_pb2.AlbumResponse, _abc.Awaitable[_cloud_storage_pb2.AlbumResponse]]:
+    ) -> _typing.Union[_cloud_storage_pb2.ChangeAlbumResponse, _abc.Awaitable[_cloud_storage_pb2.ChangeAlbumResponse]]:
         """Rename an album, and add or remove members. Its links show the change at once."""
 
     @_abc_1.abstractmethod

@@ -36,8 +36,8 @@ class Flow:
         self.secret, self.endpoint = begun["poll"]["token"], begun["poll"]["endpoint"].removeprefix(self.app.origin)
         self.token = begun["login"].removeprefix(f"{self.app.origin}/connect/")
 
-    def link(self, user: User | None = None) -> pb.DeviceLink:
-        return pb.DeviceLink(session_token=(user or self.app.user).token, token=self.token)
+    def link(self, user: User | None = None) -> pb.AllowDeviceRequest:
+        return pb.AllowDeviceRequest(session_token=(user or self.app.user).token, token=self.token)
 
     def allow(self, user: User | None = None) -> None:
         self.app.user.cluster.auth.AllowDevice(self.link(user))
@@ -54,7 +54,7 @@ def test_an_app_gets_its_key_once_it_is_allowed_and_until_it_has_used_it(calm_on
     user = someone(calm_on_either)
     flow = Flow(user)
     flow.poll(404)
-    asked = user.cluster.auth.GetDeviceRequest(flow.link())
+    asked = user.cluster.auth.GetDeviceRequest(pb.GetDeviceRequestRequest(session_token=user.token, token=flow.token))
     assert (asked.name, asked.peer, asked.is_same_peer) == ("Büro (Desktop Client - Linux)", "127.0.0.1", True)
     flow.poll(404)
     flow.allow()
@@ -77,7 +77,7 @@ def test_an_app_gets_its_key_once_it_is_allowed_and_until_it_has_used_it(calm_on
 def test_a_link_serves_one_account_and_yields_no_key_by_itself(calm: Cluster) -> None:
     flow = Flow(someone(calm))
     with refused("PERMISSION_DENIED"):
-        calm.auth.AllowDevice(pb.DeviceLink(session_token=flow.app.user.add_key().key, token=flow.token))
+        calm.auth.AllowDevice(pb.AllowDeviceRequest(session_token=flow.app.user.add_key().key, token=flow.token))
     flow.allow()
     with refused("NOT_FOUND"):
         flow.allow(someone(calm))

@@ -268,10 +268,10 @@ def _nodes(make: Callable[[Person], Message]) -> Rpc:
     return Rpc(Needs.SECRET_OF_NODE, lambda person: [make(person)])
 
 
-def _device_link(person: Person) -> pb.DeviceLink:
+def _device_link(person: Person) -> dict[str, str]:
     links = DeviceLinks((person.cluster.data / "secrets" / "digest.key").read_text().strip())
     request = DeviceRequest(secrets.token_hex(32), "a laptop", "", time.time_ns() // 1000)
-    return pb.DeviceLink(session_token=person.token, token=links.token(request))
+    return {"session_token": person.token, "token": links.token(request)}
 
 
 RPCS: dict[str, Rpc] = {
@@ -306,8 +306,8 @@ RPCS: dict[str, Rpc] = {
     "AuthService/EndAccessKey": _ones_own(
         lambda p: pb.EndAccessKeyRequest(session_token=p.token, key_id=p.access_key_id)
     ),
-    "AuthService/GetDeviceRequest": _session(_device_link),
-    "AuthService/AllowDevice": _session(_device_link),
+    "AuthService/GetDeviceRequest": _session(lambda p: pb.GetDeviceRequestRequest(**_device_link(p))),
+    "AuthService/AllowDevice": _session(lambda p: pb.AllowDeviceRequest(**_device_link(p))),
     "FileService/UploadFile": Rpc(
         Needs.SESSION,
         lambda p: list(upload_messages(p.token, "new", CONTENT, folder=p.folder_id, request_id="new")),

@@ -43,7 +43,9 @@ class AccessKeyCalls(AuthServiceServicer):
         await self._access_keys.end(caller.account_id, request.key_id)
         return pb.EndAccessKeyResponse(success=True)
 
-    async def GetDeviceRequest(self, request: pb.DeviceLink, _context: Context) -> pb.GetDeviceRequestResponse:
+    async def GetDeviceRequest(
+        self, request: pb.GetDeviceRequestRequest, _context: Context
+    ) -> pb.GetDeviceRequestResponse:
         await self._accounts.caller(request.session_token)
         asked = await self._devices.read(request.token)
         return pb.GetDeviceRequestResponse(
@@ -54,7 +56,7 @@ class AccessKeyCalls(AuthServiceServicer):
             is_same_peer=asked.peer == VISITOR.get().host,
         )
 
-    async def AllowDevice(self, request: pb.DeviceLink, _context: Context) -> pb.AllowDeviceResponse:
+    async def AllowDevice(self, request: pb.AllowDeviceRequest, _context: Context) -> pb.AllowDeviceResponse:
         caller = await self._accounts.caller(request.session_token)
         await self._devices.allow(caller, await self._devices.read(request.token))
         return pb.AllowDeviceResponse(success=True)

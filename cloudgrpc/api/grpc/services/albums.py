@@ -23,17 +23,17 @@ class AlbumCalls(SharingServiceServicer):
     _accounts: Accounts
     _albums: Albums
 
-    async def CreateAlbum(self, request: pb.CreateAlbumRequest, _context: Context) -> pb.AlbumResponse:
+    async def CreateAlbum(self, request: pb.CreateAlbumRequest, _context: Context) -> pb.CreateAlbumResponse:
         caller = await self._accounts.caller(request.session_token)
         album = await self._albums.create(caller, request.name, list(map(serializers.file_id, request.file_ids)))
-        return pb.AlbumResponse(success=True, album=_info(album))
+        return pb.CreateAlbumResponse(success=True, album=_info(album))
 
-    async def ChangeAlbum(self, request: pb.ChangeAlbumRequest, _context: Context) -> pb.AlbumResponse:
+    async def ChangeAlbum(self, request: pb.ChangeAlbumRequest, _context: Context) -> pb.ChangeAlbumResponse:
         caller = await self._accounts.caller(request.session_token)
         added, removed = (list(map(serializers.file_id, ids)) for ids in (request.added_ids, request.removed_ids))
         name = request.name if request.HasField("name") else None
         album = await self._albums.change(caller, request.album_id, name, added, removed)
-        return pb.AlbumResponse(success=True, album=_info(album))
+        return pb.ChangeAlbumResponse(success=True, album=_info(album))
 
     async def DeleteAlbum(self, request: pb.DeleteAlbumRequest, _context: Context) -> pb.DeleteAlbumResponse:
         await self._albums.delete(await self._accounts.caller(request.session_token), request.album_id)

@@ -229,7 +229,7 @@ class FileService(FileServiceServicer):
             success=True, stamp=stamp, months=[pb.PhotoMonth(month=month, count=count) for month, count in months]
         )
 
-    async def ListPhotos(self, request: pb.ListPhotosRequest, _context: Context) -> pb.FoundPage:
+    async def ListPhotos(self, request: pb.ListPhotosRequest, _context: Context) -> pb.ListPhotosResponse:
         caller = await self._accounts.reader(request.session_token)
         wanted = PhotoFilter(
             serializers.folder_id(request.folder_id),
@@ -237,15 +237,23 @@ class FileService(FileServiceServicer):
             since=micros_of(request.since, "since") if request.since else None,
             before=micros_of(request.before, "before") if request.before else None,
         )
-        return _found_page(*await self._searching.photos(caller, wanted, request.page_size, request.page_token))
+        return pb.ListPhotosResponse(
+            **_found_page(*await self._searching.photos(caller, wanted, request.page_size, request.page_token))
+        )
 
-    async def ListRecentFiles(self, request: pb.ListRecentFilesRequest, _context: Context) -> pb.FoundPage:
+    async def ListRecentFiles(
+        self, request: pb.ListRecentFilesRequest, _context: Context
+    ) -> pb.ListRecentFilesResponse:
         caller = await self._accounts.reader(request.session_token)
-        return _found_page(*await self._searching.recent(caller, request.page_size, request.page_token))
+        return pb.ListRecentFilesResponse(
+            **_found_page(*await self._searching.recent(caller, request.page_size, request.page_token))
+        )
 
-    async def ListFavourites(self, request: pb.ListFavouritesRequest, _context: Context) -> pb.FoundPage:
+    async def ListFavourites(self, request: pb.ListFavouritesRequest, _context: Context) -> pb.ListFavouritesResponse:
         caller = await self._accounts.reader(request.session_token)
-        return _found_page(*await self._searching.favourites(caller, request.page_size, request.page_token))
+        return pb.ListFavouritesResponse(
+            **_found_page(*await self._searching.favourites(caller, request.page_size, request.page_token))
+        )
 
     async def SetFavourite(self, request: pb.SetFavouriteRequest, _context: Context) -> pb.SetFavouriteResponse:
         caller = await self._accounts.writer(request.session_token)
@@ -291,8 +299,8 @@ def add_file_service(service: FileService, server: grpc.aio.Server) -> None:
     server.add_registered_method_handlers("cloudstorage.FileService", handlers)
 
 
-def _found_page(found: list[Found], token: str) -> pb.FoundPage:
-    return pb.FoundPage(success=True, found=map(serializers.found_entry, found), next_page_token=token)
+def _found_page(found: list[Found], token: str) -> dict[str, Any]:
+    return {"success": True, "found": map(serializers.found_entry, found), "next_page_token": token}
 
 
 def _deletion_message(is_trashed: bool) -> str:

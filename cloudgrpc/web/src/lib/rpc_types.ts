@@ -192,7 +192,7 @@ export interface EndAccessKeyResponse {
   success?: boolean;
 }
 
-export interface DeviceLink {
+export interface GetDeviceRequestRequest {
   token?: string;
 }
 
@@ -202,6 +202,10 @@ export interface GetDeviceRequestResponse {
   peer?: string;
   askedAt?: string;
   isSamePeer?: boolean;
+}
+
+export interface AllowDeviceRequest {
+  token?: string;
 }
 
 export interface AllowDeviceResponse {
@@ -469,7 +473,7 @@ export interface ListPhotosRequest {
   pageToken?: string;
 }
 
-export interface FoundPage {
+export interface ListPhotosResponse {
   success?: boolean;
   found?: FoundEntry[];
   nextPageToken?: string;
@@ -480,9 +484,21 @@ export interface ListRecentFilesRequest {
   pageToken?: string;
 }
 
+export interface ListRecentFilesResponse {
+  success?: boolean;
+  found?: FoundEntry[];
+  nextPageToken?: string;
+}
+
 export interface ListFavouritesRequest {
   pageSize?: number;
   pageToken?: string;
+}
+
+export interface ListFavouritesResponse {
+  success?: boolean;
+  found?: FoundEntry[];
+  nextPageToken?: string;
 }
 
 export interface SetFavouriteRequest {
@@ -830,7 +846,7 @@ export interface CreateAlbumRequest {
   fileIds?: string[];
 }
 
-export interface AlbumResponse {
+export interface CreateAlbumResponse {
   success?: boolean;
   album?: AlbumInfo;
 }
@@ -877,6 +893,11 @@ export interface ChangeAlbumRequest {
   name?: string;
   addedIds?: string[];
   removedIds?: string[];
+}
+
+export interface ChangeAlbumResponse {
+  success?: boolean;
+  album?: AlbumInfo;
 }
 
 export interface DeleteAlbumRequest {
@@ -2091,8 +2112,8 @@ export interface Requests {
   "AuthService/AddAccessKey": AddAccessKeyRequest;
   "AuthService/ListAccessKeys": ListAccessKeysRequest;
   "AuthService/EndAccessKey": EndAccessKeyRequest;
-  "AuthService/GetDeviceRequest": DeviceLink;
-  "AuthService/AllowDevice": DeviceLink;
+  "AuthService/GetDeviceRequest": GetDeviceRequestRequest;
+  "AuthService/AllowDevice": AllowDeviceRequest;
   "FileService/ListFiles": ListFilesRequest;
   "FileService/DeleteFile": DeleteFileRequest;
   "FileService/GetFileMetadata": FileMetadataRequest;
@@ -2185,9 +2206,9 @@ export interface Answers {
   "FileService/DeleteFolder": DeleteFolderResponse;
   "FileService/SearchFiles": SearchFilesResponse;
   "FileService/ListPhotoMonths": ListPhotoMonthsResponse;
-  "FileService/ListPhotos": FoundPage;
-  "FileService/ListRecentFiles": FoundPage;
-  "FileService/ListFavourites": FoundPage;
+  "FileService/ListPhotos": ListPhotosResponse;
+  "FileService/ListRecentFiles": ListRecentFilesResponse;
+  "FileService/ListFavourites": ListFavouritesResponse;
   "FileService/SetFavourite": SetFavouriteResponse;
   "FileService/UploadFiles": UploadFilesResponse;
   "FileService/DownloadFiles": DownloadFilesResponse;
@@ -2208,10 +2229,10 @@ export interface Answers {
   "SharingService/ListLinks": ListLinksResponse;
   "SharingService/ChangeLink": ChangeLinkResponse;
   "SharingService/EndLink": EndLinkResponse;
-  "SharingService/CreateAlbum": AlbumResponse;
+  "SharingService/CreateAlbum": CreateAlbumResponse;
   "SharingService/ListAlbums": ListAlbumsResponse;
   "SharingService/OpenAlbum": OpenAlbumResponse;
-  "SharingService/ChangeAlbum": AlbumResponse;
+  "SharingService/ChangeAlbum": ChangeAlbumResponse;
   "SharingService/DeleteAlbum": DeleteAlbumResponse;
   "StorageService/GetStorageInfo": StorageInfoResponse;
   "StorageService/GetStorageUsage": StorageUsageResponse;
