@@ -74,7 +74,7 @@ def collections(campay):
 
 def pay(tab, phone):
     tab.field("MTN MoMo or Orange Money").fill(phone)
-    tab.press("Pay {amount}", amount="10 XAF")
+    tab.press("Pay {amount}", amount="10 FCFA" if tab.language == "fr" else "10 XAF")
 
 
 def payment_id(tab):
@@ -188,7 +188,7 @@ def test_a_full_queue_leads_to_a_purchase_and_a_receipt_and_then_goes_on(visit, 
     tab.press("Storage", "link")
     tab.press("Receipt", "link")
     tab.page.emulate_media(media="print")
-    for fact in (buyer.email, payment_id(tab), "10 XAF", "Orange Money", "Reçu", "simulés"):
+    for fact in (buyer.email, payment_id(tab), "10 FCFA", "Orange Money", "Reçu", "simulés"):
         expect(tab.page.locator("main")).to_contain_text(fact, use_inner_text=True)
     expect(tab.page.get_by_role("button")).to_have_count(0)
     assert tab.page.evaluate("getComputedStyle(document.body).color") == "rgb(24, 33, 47)"  # dark ink, also at night
@@ -197,6 +197,28 @@ def test_a_full_queue_leads_to_a_purchase_and_a_receipt_and_then_goes_on(visit, 
     tab.page.reload()
     tab.sees("This payment was refunded")
     expect(tab.page.locator("main")).to_contain_text("<b>Erreur</b>")
+
+
+def test_several_of_a_tier_are_proposed_and_bought_in_one_payment(visit, campay, buyer):
+    tab = visit(buyer, f"/buy?need={int(6.35 * QUOTA)}", "phone")
+    chosen = tab.page.locator(".choice:has(:checked)")
+    expect(chosen).to_contain_text("+ 8 GB10,000 XAF4 \N{MULTIPLICATION SIGN} 2 GB, in one payment")
+    tab.press("Continue")
+    pay(tab, "670000020")
+    tab.sees("There was not enough money")
+    tab.press("Try again", "link")
+    tab.sees("8 GB more")
+    tab.press("More storage")
+    tab.sees("12,500 XAF")
+    pay(tab, "670000001")
+    tab.sees("You have 11 GB now")
+
+
+def test_a_second_account_of_a_mailbox_is_told_why_it_has_no_storage(visit, shop, buyer):
+    tab = visit(shop.enroll(buyer.email.replace("@", "+again@")), "/", "phone")
+    tab.sees("This account has no storage yet. Free storage is given once for each mailbox")
+    tab.press("Buy storage", "link")
+    tab.sees("How much more?")
 
 
 def test_a_payment_of_another_device_is_continued_and_can_be_cancelled(visit, campay, buyer):

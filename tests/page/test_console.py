@@ -5,7 +5,9 @@ from __future__ import annotations
 import csv
 import os
 import shlex
+from datetime import datetime
 
+import pypdfium2
 import pytest
 from playwright.sync_api import expect
 
@@ -187,6 +189,56 @@ def test_payments_are_decided_and_exported(shop, console):
     _, file = tab.download(lambda: tab.press("Download as CSV"))
     rows = csv.DictReader(file.read_text(encoding="utf-8-sig").splitlines())
     assert [(row["status"], row["refund_reason"]) for row in rows] == [("failed", ""), ("refunded", "'=1+1")]
+
+
+def test_a_voucher_is_sold_redeemed_once_and_appears_in_the_books(make_cluster, console, visit):
+    shop = make_cluster(nodes=1, capacity_gb=100, web_port=free_port(), **CALM)  # cash needs no Campay account
+    tab = console(shop, "/settings")
+    tab.change("Seller on receipts")
+    tab.answer("Save", {"Name": "Ndi & <Fils>", "Address": "Rue Joss, Douala", "Tax number": "M0123"})
+    tab.change("Blocked domains")
+    tab.answer("Save", {"Domains": "spam.example\nmore.example"})
+    tab.sees("more.example, spam.example")
+    tab.change("Prices")
+    tab.field("Days").last.fill("7")
+    tab.answer("Save")
+    tab.sees("Premium · 2 GB · 7 days · 2,500 XAF")
+    tab.press("Vouchers", "link")
+    tab.press("Create vouchers")
+    tab.field("Worth").select_option("premium")
+    tab.answer("Create vouchers", {"How many": "40", "Note": "=market"})
+    _, file = tab.download(lambda: tab.press("Download as CSV"))
+    sold, lost, *rest = csv.DictReader(file.read_text(encoding="utf-8-sig").splitlines())
+    assert (sold["days"], sold["note"]) == ("7", "'=market")
+    paper = "".join(sheet.get_textpage().get_text_range() for sheet in pypdfium2.PdfDocument(tab.page.pdf()))
+    assert [paper.count(voucher["code"]) for voucher in (sold, lost, *rest)] == [1] * 40
+    tab.press("Close")
+    tab.answer("Hide the codes")
+    tab.page.get_by_role("row").filter(has_text=lost["voucher_id"]).get_by_role("button").click()
+    tab.answer("Revoke")
+
+    buyer = shop.enroll("cash@example.org")
+    drive = visit(buyer, "/storage", "phone", "fr")
+    drive.page.get_by_text(drive.say("I have a voucher")).tap()
+    for code, answer in (
+        (lost["code"], "Ce bon n\u2019existe pas"),
+        (sold["code"].lower(), "Vous avez maintenant 3 Go"),
+    ):
+        drive.field("Code of the voucher").fill(code)
+        drive.press("Redeem")
+        expect(drive.page.locator("main")).to_contain_text(answer)
+    for fact in ("Numéro du reçu1", "2 Go pour 7 jours", "2 500 FCFA", "Ndi & <Fils>Rue Joss, Douala", "M0123"):
+        expect(drive.page.locator(".receipt")).to_contain_text(fact)
+
+    tab.sees("redeemed")
+    tab.press("Sales", "link")
+    expect(tab.page.get_by_role("row").filter(has_text=buyer.email)).to_contain_text("2 GB")
+    expect(tab.page.get_by_role("row").nth(1)).to_contain_text("2,500 XAF")
+    tab.is_accessible()
+    _, file = tab.download(lambda: tab.press("All payments as CSV"))
+    row = next(csv.DictReader(file.read_text(encoding="utf-8-sig").splitlines()))
+    period = datetime.fromisoformat(row["valid_until"]) - datetime.fromisoformat(row["valid_from"])
+    assert (row["receipt_number"], row["amount_xaf"], period.days) == ("1", "2500", 7)
 
 
 @pytest.mark.soak

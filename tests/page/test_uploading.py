@@ -156,7 +156,7 @@ def test_uploads_wait_for_storage_and_go_on_when_the_trash_is_emptied(visit, use
     (tmp_path / "new").write_bytes(content(2 * MIB))
     tab = visit(user, "/", "desktop", "fr")
     tab.give(tmp_path / "new")
-    tab.sees("Your storage is full")
+    tab.sees("Not enough storage")  # a third is free, so it is not called full
     tab.press("Trash", "link")
     tab.press("Empty the trash")
     tab.sees("This cannot be undone.")

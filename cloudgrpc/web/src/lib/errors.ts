@@ -1,7 +1,7 @@
 /** Errors as sentences for people. */
 import { ApiError, type ErrorFacts } from "./api.ts";
 import { frenchErrors } from "./error_words.ts";
-import { duration } from "./format.ts";
+import { day, duration } from "./format.ts";
 import { fill, language } from "./language.ts";
 import { withoutMarks } from "./marks.ts";
 import { type Sentence, t } from "./words.ts";
@@ -42,10 +42,13 @@ export function errorText(error: unknown): string {
   if (SIMPLER[code] && Object.keys(facts).length) return SIMPLER[code](facts);
   if (language.value === "en" && !code.startsWith("http_")) return withoutMarks(message);
   if (!frenchErrors[code]) return t("The server refused this ({code}).", { code });
+  const ended = "ended" in facts
+    ? ` ${t("Your paid storage ran out on {day}.", { day: day(`${facts.ended}T12:00`) })}`
+    : "";
   const past = "trash" in facts ? ` ${t("The trash holds {trash}, and older versions hold {versions}.")}` : "";
   const unfinished = "uploads" in facts ? ` ${t("Unfinished uploads hold {uploads}.")}` : "";
   return fill(
-    frenchErrors[code] + past + unfinished,
+    frenchErrors[code] + ended + past + unfinished,
     Object.fromEntries(Object.entries(facts).map(([name, fact]) => [name, inFrench(fact)])),
   );
 }

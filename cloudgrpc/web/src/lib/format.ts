@@ -18,6 +18,18 @@ export function size(bytes: number | string | undefined): string {
   return `${format.format(value)}\u00a0${UNITS[language.value][unit]}`;
 }
 
+/** 1,500 XAF, which French calls FCFA. */
+export function money(amount: number | string | undefined): string {
+  return `${Number(amount ?? 0).toLocaleString(language.value)}\u00a0${language.value === "fr" ? "FCFA" : "XAF"}`;
+}
+
+/** How long a tier lasts: for ever, 1 month, 1 year, 90 days. */
+export function lasting(days = 0): string {
+  if (!days) return t("for ever");
+  const unit = days === 30 ? "month" : days === 365 ? "year" : "day";
+  return (unit === "day" ? days : 1).toLocaleString(language.value, { style: "unit", unit, unitDisplay: "long" });
+}
+
 /** "Today 14:20", "11 Dec", or with the year if it is another one. */
 export function when(date: Date | string | undefined, now = new Date()): string {
   const day = new Date(date ?? "");

@@ -1,7 +1,9 @@
 /** Who is signed in, and how much storage is left. */
-import { signal } from "@preact/signals";
+import { computed, signal } from "@preact/signals";
 import { type Answers, call, isOnline } from "./api.ts";
 import { callOrRecall, forgetAll, keepFor } from "./offline.ts";
+
+const NEARLY_FULL = 0.9;
 
 interface Storage {
   usedBytes: number;
@@ -29,8 +31,10 @@ export const isSignedIn = signal(start.isSignedIn ?? false);
 export const account = signal<Answers["AuthService/WhoAmI"] | undefined>(undefined);
 export const storage = signal<Storage | undefined>(undefined);
 
+/** The prices, and what this account has bought. */
+export const offer = signal<Answers["PaymentService/GetStorageTiers"] | undefined>(undefined);
 /** Whether storage can be bought here. */
-export const isSelling = signal(false);
+export const isSelling = computed(() => !!offer.value?.mode && !!offer.value.tiers);
 const clockLagMs = signal(0);
 
 export async function refreshAccount(): Promise<void> {
@@ -46,13 +50,24 @@ export function serverNow(): number {
 }
 
 export async function refreshSelling(): Promise<void> {
-  const { mode, tiers } = await callOrRecall("PaymentService/GetStorageTiers", {});
-  isSelling.value = !!mode && !!tiers;
+  offer.value = await callOrRecall("PaymentService/GetStorageTiers", {});
+}
+
+/** Read the quota and its sources again, because a purchase or the end of a plan may have changed them. */
+export async function refreshPurchases(): Promise<void> {
+  await Promise.allSettled([refreshStorage(), refreshSelling()]);
+}
+
+export function isNearlyFull(): boolean {
+  return !!storage.value && storage.value.keptBytes >= NEARLY_FULL * storage.value.quotaBytes;
 }
 
 /** Read the used storage again: after uploads, deletions and purchases. */
 export async function refreshStorage(): Promise<void> {
   const info = await callOrRecall("StorageService/GetStorageInfo", {});
+  const before = storage.peek();
+  // Another quota may mean that a plan has ended.
+  if (before && before.quotaBytes !== Number(info.allocatedBytes ?? 0)) refreshSelling().catch(() => {});
   storage.value = {
     usedBytes: Number(info.usedBytes ?? 0),
     quotaBytes: Number(info.allocatedBytes ?? 0),

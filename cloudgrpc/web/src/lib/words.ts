@@ -108,6 +108,14 @@ export const t = translator(outer, {
   "Number": "Numéro",
   "When": "Quand",
   "Access keys": "Clés d’accès",
+  "for ever": "à vie",
+  "Renew": "Renouveler",
+  "Voucher": "Bon",
+  "Period": "Période",
+  "Receipt number": "Numéro du reçu",
+  "Seller": "Vendeur",
+  "Tax number": "Numéro fiscal (NIU)",
+  "Your paid storage ran out on {day}.": "Votre espace payant a expiré le {day}.",
 }, {
   "That is not the code. {n} tries left.": [
     "That is not the code. {n} try left.",

@@ -15,6 +15,8 @@ export const frenchErrors: Record<string, string> = {
   certificate_unknown: "{node_id} n’a ni certificat valable ni code en attente.",
   not_refundable: "Seul un paiement abouti peut être noté comme remboursé.",
   not_closable: "Ce paiement ne peut pas être clos.",
+  voucher_unknown: "Ce bon n’existe plus.",
+  tier_unknown: "L’offre {tier_id} n’existe pas.",
   reference_taken: "La référence {reference} appartient à un autre paiement.",
   reference_wrong: "La transaction {reference} ne correspond pas à ce paiement ({reason}).",
   reference_known: "Ce paiement a déjà la référence {reference}.",

@@ -1,8 +1,9 @@
 /** Errors, amounts and dates as the console writes them. */
 import { ApiError } from "../../lib/api.ts";
 import { errorText as driveErrorText } from "../../lib/errors.ts";
-import { moment, size } from "../../lib/format.ts";
+import { lasting, moment, money, size } from "../../lib/format.ts";
 import { fill, language } from "../../lib/language.ts";
+import type { TierSetting } from "../../lib/rpc_types.ts";
 import { num } from "./api.ts";
 import { frenchErrors, frenchReasons } from "./server_words.ts";
 import { t } from "./words.ts";
@@ -25,8 +26,8 @@ export function count(value: string | number | undefined): string {
   return num(value).toLocaleString(language.value);
 }
 
-export function money(amount: string | number | undefined): string {
-  return `${count(amount)}\u00a0XAF`;
+export function tierLine({ name, storageMb, days, priceXaf }: TierSetting): string {
+  return [name, size(num(storageMb) * 2 ** 20), lasting(days), money(priceXaf)].join(" · ");
 }
 
 export function percent(share = 0): string {

@@ -1,50 +1,83 @@
-/** Say once that the storage is nearly full, and again only after enough was free. */
+/** Say that the storage is nearly full, ends soon or has ended. A hidden note returns when its reason does. */
 import type { JSX } from "preact";
 import { useLayoutEffect, useState } from "preact/hooks";
-import { size } from "../../lib/format.ts";
+import { day, daysLeft, size } from "../../lib/format.ts";
 import { address } from "../../lib/router.ts";
-import { account, isSelling, storage } from "../../lib/session.ts";
+import { account, isNearlyFull, isSelling, offer, serverNow, start, storage } from "../../lib/session.ts";
 import { Link } from "../../ui/link.tsx";
 import { Icon, IconButton } from "../../ui/parts.tsx";
 import { t } from "./words.ts";
 
-const NEARLY_FULL = 0.9;
+interface Warning {
+  text: string;
+  /** What is remembered when the note is hidden. Without it, the note stays. */
+  reason?: string;
+  isRenewable?: boolean;
+}
 
-/** Return the warning, or "" while enough is free. */
-export function shortage(): string {
-  if (!storage.value) return "";
+/** Return the most urgent warning, if there is one. */
+export function warning(): Warning | undefined {
+  if (!storage.value) return;
   const { keptBytes, quotaBytes } = storage.value;
-  if (keptBytes < NEARLY_FULL * quotaBytes) return "";
-  return keptBytes < quotaBytes
-    ? t("Only {size} left. Uploads stop when it is full.", { size: size(quotaBytes - keptBytes) })
-    : t("No storage is left. You can still download and delete.");
+  const { endedAt, until, isEnding, storageBytes } = offer.value?.plan ?? {};
+  const ended = endedAt && t("Your paid storage ran out on {day}.", { day: day(endedAt) });
+  if (ended && keptBytes >= quotaBytes) {
+    return { text: `${ended} ${t("You can still download and delete files, but not add any.")}`, isRenewable: true };
+  }
+  if (isEnding && until) {
+    const text = t("Your {size} end on {day}.", { size: size(storageBytes), day: day(until) });
+    return { text, reason: `${until} ${daysLeft(until, serverNow()) > 1}`, isRenewable: true };
+  }
+  if (!quotaBytes && !keptBytes) {
+    const why = t("Free storage is given once for each mailbox, and only while the drive has enough.");
+    return { text: `${t("This account has no storage yet.")} ${Number(start.newAccountBytes) ? why : ""}` };
+  }
+  if (isNearlyFull()) {
+    const text = keptBytes < quotaBytes
+      ? t("Only {size} left. Uploads stop when it is full.", { size: size(quotaBytes - keptBytes) })
+      : t("No storage is left. You can still download and delete.");
+    return { text, reason: String(quotaBytes) };
+  }
+  if (ended && !until) return { text: ended, reason: endedAt, isRenewable: true };
+}
+
+export function BuyLink(
+  { of, class: style, onClick }: { of?: Warning | undefined; class: string; onClick?: () => void },
+): JSX.Element {
+  return (
+    <Link class={style} href={of?.isRenewable ? "/buy?renew=1" : "/buy"} onClick={onClick}>
+      {t(of?.isRenewable ? "Renew" : "Buy storage")}
+    </Link>
+  );
 }
 
 export function FullNote(): JSX.Element | null {
   const [, redraw] = useState({});
   const key = `nearly full ${account.value?.userId}`;
-  const quota = String(storage.value?.quotaBytes);
-  const text = shortage();
+  const found = warning();
+  const isKnown = !!(storage.value && offer.value && account.value);
   const hasOwnNote = address.value.place === "storage";
   const dismiss = () => {
-    localStorage.setItem(key, quota);
+    localStorage.setItem(key, found?.reason ?? "");
     redraw({});
   };
+  // A reminder stays until it is hidden: a purchase that was begun may fail.
+  const seen = () => void (found?.isRenewable || dismiss());
   useLayoutEffect(() => {
-    if (!storage.value || !account.value) return;
-    if (!text) localStorage.removeItem(key);
-    else if (hasOwnNote) dismiss();
-  }, [key, quota, text, hasOwnNote]);
-  if (!text || !account.value || hasOwnNote || localStorage.getItem(key) === quota) return null;
+    if (!isKnown) return;
+    if (!found) localStorage.removeItem(key);
+    else if (hasOwnNote) seen();
+  }, [key, isKnown, found?.reason, found?.text, hasOwnNote]);
+  if (!found || !isKnown || hasOwnNote || localStorage.getItem(key) === found.reason) return null;
   return (
     <div class="note warn">
       <Icon name="warning" />
-      <p>{text}</p>
+      <p>{found.text}</p>
       <span class="buttons">
-        <Link class="button" href={isSelling.value ? "/buy" : "/storage"} onClick={dismiss}>
-          {t(isSelling.value ? "Buy storage" : "See what uses your storage")}
-        </Link>
-        <IconButton icon="close" name={t("Hide this note")} onClick={dismiss} />
+        {isSelling.value
+          ? <BuyLink of={found} class="button" onClick={seen} />
+          : <Link class="button" href="/storage" onClick={seen}>{t("See what uses your storage")}</Link>}
+        {found.reason && <IconButton icon="close" name={t("Hide this note")} onClick={dismiss} />}
       </span>
     </div>
   );

@@ -1,8 +1,7 @@
 /** What storage costs, for visitors of the sign-in page. Nothing appears where nothing is sold. */
 import { Fragment, type JSX } from "preact";
 import { call } from "../../lib/api.ts";
-import { size } from "../../lib/format.ts";
-import { fill } from "../../lib/language.ts";
+import { lasting, money, size } from "../../lib/format.ts";
 import { useLoaded } from "../../lib/loading.ts";
 import { t } from "./words.ts";
 
@@ -16,7 +15,7 @@ export function PublicPrices(): JSX.Element | null {
         {data.tiers.map((tier) => (
           <Fragment key={tier.tierId}>
             <dt>{size(tier.storageBytes)}</dt>
-            <dd>{fill("{price}\u00a0XAF", { price: tier.priceXaf })}</dd>
+            <dd>{money(tier.priceXaf)} · {lasting(tier.days)}</dd>
           </Fragment>
         ))}
       </dl>

@@ -41,6 +41,12 @@ export const t = translator(outer, {
     "Ses fichiers seront supprimés le {day}. D’ici là, vous pouvez le rouvrir.",
   "Open it again": "Rouvrir le compte",
   "Your account is open again.": "Votre compte est de nouveau ouvert.",
+  "You can still download and delete files, but not add any.":
+    "Vous pouvez encore télécharger et supprimer des fichiers, mais pas en ajouter.",
+  "Your {size} end on {day}.": "Vos {size} expirent le {day}.",
+  "This account has no storage yet.": "Ce compte n’a pas encore d’espace.",
+  "Free storage is given once for each mailbox, and only while the drive has enough.":
+    "L’espace gratuit est offert une seule fois par boîte mail, et dans la limite de la place disponible.",
 });
 
 export type Sentence = Parameters<typeof t>[0];

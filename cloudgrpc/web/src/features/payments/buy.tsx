@@ -1,40 +1,31 @@
-/** The first two steps of a purchase: how much at /buy, and which number at /buy/TIER. */
+/** Begin a purchase: how much at /buy, and which number at /buy/TIER?quantity=N or /buy?renew=1. */
 import { signal } from "@preact/signals";
 import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { call, isOnline } from "../../lib/api.ts";
-import { size } from "../../lib/format.ts";
+import { money } from "../../lib/format.ts";
 import { useLoaded } from "../../lib/loading.ts";
 import { randomId } from "../../lib/random.ts";
-import { address, go, pathTo } from "../../lib/router.ts";
-import type { GetStorageTiersResponse as Offer, StorageTier } from "../../lib/rpc_types.ts";
+import { address, go } from "../../lib/router.ts";
+import type { GetStorageTiersResponse as Offer } from "../../lib/rpc_types.ts";
 import { account, refreshAccount } from "../../lib/session.ts";
 import { Shown } from "../../ui/answers.tsx";
 import { Terms } from "../../ui/brand.tsx";
 import { submitted, useWork } from "../../ui/forms.ts";
-import { Link } from "../../ui/link.tsx";
 import { Icon } from "../../ui/parts.tsx";
-import { callOnce, POLL_MS, usePolling } from "./calls.ts";
+import { callOnce, POLL_MS, recentPayments, usePolling } from "./calls.ts";
 import { forget, keep, keptOrder, type Order, type Outcome, place, recover } from "./order.ts";
-import {
-  BackToFiles,
-  DoNotPay,
-  Dot,
-  ModeNote,
-  more,
-  OpenNote,
-  operatorOf,
-  Step,
-  Title,
-  WaitLine,
-  xaf,
-} from "./parts.tsx";
-import { localNumber, providerOf } from "./phone.ts";
-import { described, refusalText } from "./texts.ts";
+import { chargedXaf, type Choice, choiceOf, successor } from "./choices.ts";
+import { HowMuch } from "./how_much.tsx";
+import { BackToFiles, DoNotPay, Dot, ModeNote, OpenPayments, operatorOf, Step, Title, WaitLine } from "./parts.tsx";
+import { grouped, localNumber, providerOf } from "./phone.ts";
+import { Summary } from "./summary.tsx";
+import { refusalText } from "./texts.ts";
+import { Voucher } from "./voucher.tsx";
 import { t } from "./words.ts";
 
-/** Stays for another try. */
-export const typed = signal("");
+/** Stays for another try. Until something is typed, the field has the number that last paid for the plan. */
+export const typed = signal<string | undefined>(undefined);
 
 export function BuyPage(): JSX.Element {
   // Only the account tells whether this browser keeps an order of it.
@@ -48,7 +39,7 @@ function Purchase(): JSX.Element {
   const [unpaid, setUnpaid] = useState<Outcome & { path: string }>();
   const offer = useLoaded(() => call("PaymentService/GetStorageTiers", {}), unpaid);
   usePolling(offer.reload, offer.error ? POLL_MS : 0, unpaid);
-  const { path, parts } = address.value;
+  const { path, parts, query } = address.value;
   if (order) {
     const ended = (outcome: Outcome) => {
       if (outcome.payment) showPayment(outcome.payment.paymentId!);
@@ -74,7 +65,9 @@ function Purchase(): JSX.Element {
           !data.mode || !data.tiers
             ? <NotSold />
             : tier
-            ? <WhichNumber offer={data} tier={tier} ordered={setOrder} />
+            ? <WhichNumber offer={data} choice={choiceOf(tier, Number(query.get("quantity")))} ordered={setOrder} />
+            : query.has("renew") && data.plan
+            ? <Renewal offer={data} ordered={setOrder} />
             : <HowMuch offer={data} />}
       </Shown>
     </>
@@ -91,70 +84,59 @@ function NotSold(): JSX.Element {
     <section>
       <Title>{t("Storage is not sold here")}</Title>
       <p>{t("Ask the operator of this drive for more storage.")}</p>
+      <Voucher />
       <BackToFiles />
     </section>
   );
 }
 
-function HowMuch({ offer }: { offer: Offer }): JSX.Element {
-  const { tiers = [], quotaBytes = 0, usedBytes = 0 } = offer;
-  const neededBytes = Number(address.value.query.get("need")) || 0;
-  const rising = [...tiers].sort((a, b) => Number(a.storageBytes) - Number(b.storageBytes));
-  const enough = rising.find(({ storageBytes }) => Number(storageBytes) >= neededBytes) ?? rising.at(-1);
-  const free = size(Math.max(0, Number(quotaBytes) - Number(usedBytes)));
-  return (
-    <>
-      <Step n={1} />
-      <form onSubmit={submitted(({ tier }) => go(pathTo([tier], "/buy")))}>
-        <div>
-          <Title>{t("How much more?")}</Title>
-          <p class="quiet">{t("You have {quota}, {size} of it free.", { quota: size(quotaBytes), size: free })}</p>
-          {neededBytes > 0 && <p>{t("Your uploads need {size} more.", { size: size(neededBytes) })}</p>}
-        </div>
-        <OpenPayments offer={offer} />
-        <fieldset class="choices">
-          <legend class="sr">{t("How much more?")}</legend>
-          {tiers.map((tier) => (
-            <label class="choice" key={tier.tierId}>
-              <input type="radio" name="tier" value={tier.tierId} defaultChecked={tier === enough} required />
-              <b>+ {size(tier.storageBytes)}</b>
-              <b class="num">{xaf(tier.priceXaf)}</b>
-              <span class="hint">{described(tier)}</span>
-            </label>
-          ))}
-        </fieldset>
-        <button type="submit" class="button main wide">{t("Continue")}</button>
-        <p class="hint">{t("You pay once. There is no subscription.")}</p>
-      </form>
-    </>
-  );
+interface StepProps {
+  offer: Offer;
+  ordered: (order: Order) => void;
 }
 
-function OpenPayments({ offer }: { offer: Offer }): JSX.Element {
+/** Repeat the last purchase with a duration, or propose its nearest equal if the tier is gone. */
+function Renewal({ offer, ordered }: StepProps): JSX.Element {
+  const { tierId, quantity } = offer.plan!;
+  const tier = offer.tiers!.find((each) => each.tierId === tierId && each.days);
+  const history = useLoaded(() => tier ? Promise.resolve([]) : recentPayments(), !tier);
+  if (tier) return <WhichNumber isRenewal offer={offer} choice={choiceOf(tier, quantity)} ordered={ordered} />;
   return (
-    <>
-      {offer.tiers?.filter((tier) => tier.openPaymentId).map(({ openPaymentId: id, storageBytes }) => (
-        <OpenNote
-          key={id}
-          href={`/payment/${id}`}
-          text={t("Your payment for {size} is still open.", { size: size(storageBytes) })}
-        />
-      ))}
-    </>
+    <Shown of={history}>
+      {(payments) => {
+        const last = payments.find((each) => each.tierId === tierId && each.days && each.status === "completed");
+        const choice = last && successor(last, offer);
+        return (
+          <>
+            <p class="note">{t("Your last offer is no longer sold.")} {choice && t("This one is the nearest.")}</p>
+            {choice
+              ? <WhichNumber isRenewal offer={offer} choice={choice} ordered={ordered} />
+              : <HowMuch offer={offer} />}
+          </>
+        );
+      }}
+    </Shown>
   );
 }
 
 function WhichNumber(
-  { offer, tier, ordered }: { offer: Offer; tier: StorageTier; ordered: (order: Order) => void },
+  { offer, choice, ordered, isRenewal }: StepProps & { choice: Choice; isRenewal?: boolean },
 ): JSX.Element | null {
-  const { tierId, amountXaf, openPaymentId } = tier;
+  const { tier: { tierId, openPaymentId }, quantity } = choice;
+  const amountXaf = chargedXaf(choice, offer);
+  const lastNumber = localNumber(offer.plan?.phoneNumber ?? "");
+  const number = typed.value ?? grouped(lastNumber);
   const work = useWork();
   const field = useRef<HTMLInputElement>(null);
   const [isTried, setTried] = useState(false);
-  useEffect(() => openPaymentId ? showPayment(openPaymentId) : field.current?.focus(), [openPaymentId]);
+  useEffect(() => {
+    if (openPaymentId) showPayment(openPaymentId);
+    else if (!localNumber(number)) field.current?.focus(); // otherwise the keyboard would hide the button
+  }, [openPaymentId]);
   if (openPaymentId) return null;
-  const phoneNumber = localNumber(typed.value);
-  const provider = providerOf(phoneNumber, offer);
+  const phoneNumber = localNumber(number);
+  const provider = providerOf(phoneNumber, offer) ||
+    phoneNumber && phoneNumber === lastNumber && offer.plan?.provider || "";
   const isWrong = !provider && (isTried || !!phoneNumber);
   const pay = async () => {
     setTried(true);
@@ -164,13 +146,15 @@ function WhichNumber(
     if (!field.current) return; // the person has left
     const begun = tiers?.find((each) => each.tierId === tierId)?.openPaymentId;
     if (begun) showPayment(begun);
-    else ordered(keep({ tierId, provider, phoneNumber, requestId: randomId(), expectedAmountXaf: amountXaf }));
+    else {ordered(
+        keep({ tierId, quantity, provider, phoneNumber, requestId: randomId(), expectedAmountXaf: amountXaf }),
+      );}
   };
   return (
     <>
       <Step n={2} />
       <form onSubmit={submitted(() => work.run(pay))}>
-        <h1 class="title">{t("Which number pays?")}</h1>
+        <h1 class="title">{t(isRenewal ? "Renew your storage" : "Which number pays?")}</h1>
         <OpenPayments offer={offer} />
         <div class="field">
           <label for="tel">{t("MTN MoMo or Orange Money")}</label>
@@ -181,7 +165,7 @@ function WhichNumber(
             name="tel"
             type="tel"
             autocomplete="tel-national"
-            value={typed.value}
+            value={number}
             aria-invalid={isWrong}
             aria-describedby="operator"
             onInput={(event) => {
@@ -196,17 +180,10 @@ function WhichNumber(
               : t(isWrong ? "That is no MTN or Orange number in Cameroon." : "Nine digits that begin with 6.")}
           </p>
         </div>
-        <dl class="facts total">
-          <dt>
-            {more(tier)} · <Link href="/buy">{t("Change")}</Link>
-          </dt>
-          <dd class="num">
-            <b>{xaf(tier.priceXaf)}</b>
-          </dd>
-        </dl>
+        <Summary choice={choice} offer={offer} />
         <ModeNote mode={offer.mode} />
         <button type="submit" class="button main wide" aria-disabled={work.isBusy}>
-          {t("Pay {amount}", { amount: xaf(amountXaf) })}
+          {t("Pay {amount}", { amount: money(amountXaf) })}
         </button>
         {!!work.error && <p class="error" role="alert">{refusalText(work.error)}</p>}
         <p class="hint">
@@ -237,7 +214,7 @@ function Sending(
             <p>{t("The server has not answered. This page keeps asking, and you are not charged twice.")}</p>
             <p>
               {t("If your phone asks for {amount}, you can confirm. The storage is added then.", {
-                amount: xaf(order.request.expectedAmountXaf),
+                amount: money(order.request.expectedAmountXaf),
               })}
             </p>
             <BackToFiles />

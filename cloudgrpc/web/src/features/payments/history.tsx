@@ -1,41 +1,42 @@
 /** On the storage page: what more storage costs, and the payments so far. */
 import type { JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
-import { call, pages } from "../../lib/api.ts";
-import { size, when } from "../../lib/format.ts";
+import { pages } from "../../lib/api.ts";
+import { lasting, money, size, when } from "../../lib/format.ts";
 import { useLoaded } from "../../lib/loading.ts";
-import { pathTo } from "../../lib/router.ts";
 import type { PaymentRecord } from "../../lib/rpc_types.ts";
-import { isSelling, refreshStorage } from "../../lib/session.ts";
+import { isSelling, offer, refreshPurchases } from "../../lib/session.ts";
 import { Shown } from "../../ui/answers.tsx";
 import { Link } from "../../ui/link.tsx";
 import { Icon } from "../../ui/parts.tsx";
 import { callOnce, ENDED_POLL_MS, isOpen, POLL_MS, usePolling } from "./calls.ts";
 import { answers, forget, keptOrder } from "./order.ts";
-import { more, type OfPayment, OpenNote, operatorOf, xaf } from "./parts.tsx";
+import { more, type OfPayment, OpenNote, operatorOf, pathToBuy } from "./parts.tsx";
+import { Voucher } from "./voucher.tsx";
 import { t } from "./words.ts";
 
 const PAGE = 20;
 
-export function Prices(): JSX.Element | null {
-  const offer = useLoaded(() => call("PaymentService/GetStorageTiers", {}));
-  if (!isSelling.value) return null;
+export function Prices(): JSX.Element {
+  if (!isSelling.value) return <Voucher />;
+  const tiers = offer.value?.tiers ?? [];
+  const hasDurations = tiers.some(({ days }) => days);
   return (
     <section>
       <h2>{t("More storage")}</h2>
-      <Shown of={offer}>
-        {({ tiers = [] }) => (
-          <ul class="legend prices">
-            {tiers.map((tier) => (
-              <li key={tier.tierId}>
-                <Icon name="plus" class="other" />
-                <Link href={pathTo([tier.tierId!], "/buy")} aria-label={more(tier)}>{size(tier.storageBytes)}</Link>
-                <span class="num">{xaf(tier.priceXaf)}</span>
-              </li>
-            ))}
-          </ul>
-        )}
-      </Shown>
+      <ul class="legend prices">
+        {tiers.map((tier) => (
+          <li key={tier.tierId}>
+            <Icon name="plus" class="other" />
+            <Link href={pathToBuy(tier.tierId!)} aria-label={more(tier)}>
+              {size(tier.storageBytes)}
+              {hasDurations && ` · ${lasting(tier.days)}`}
+            </Link>
+            <span class="num">{money(tier.priceXaf)}</span>
+          </li>
+        ))}
+      </ul>
+      <Voucher />
     </section>
   );
 }
@@ -59,7 +60,7 @@ export function History(): JSX.Element | null {
   const ordered = order && payments.find((each) => answers(each, order.request));
   usePolling(history.reload, history.error || payments.some(isOpen) ? POLL_MS : ENDED_POLL_MS);
   useEffect(() => {
-    if (payments.length) refreshStorage().catch(() => {});
+    if (payments.length) refreshPurchases();
     if (ordered) forget(order.request.requestId);
   }, [payments.map(({ status }) => status).join(), !ordered]);
   const showMore = () => {
@@ -110,7 +111,7 @@ function Row({ payment }: OfPayment): JSX.Element {
       </td>
       <td role="cell">{when(completedAt ?? payment.createdAt)}</td>
       <td role="cell">{operatorOf(payment)}</td>
-      <td role="cell" class="num">{xaf(payment.amountXaf)}</td>
+      <td role="cell" class="num">{money(payment.amountXaf)}</td>
       <td role="cell" class="num">
         <Link class="button plain" href={`/payment/${paymentId}${completedAt ? "/receipt" : ""}`}>
           <Icon name={completedAt ? "print" : "info"} />

@@ -2,3 +2,4 @@
 export { BuyPage } from "./buy.tsx";
 export { History, Prices } from "./history.tsx";
 export { PaymentPage } from "./payment.tsx";
+export { Sources } from "./sources.tsx";

@@ -1,9 +1,9 @@
 /** What the steps of a purchase share. */
 import type { ComponentChildren, JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
-import { day, size, time } from "../../lib/format.ts";
-import { language } from "../../lib/language.ts";
-import type { PaymentRecord } from "../../lib/rpc_types.ts";
+import { day, lasting, money, size, time } from "../../lib/format.ts";
+import { pathTo } from "../../lib/router.ts";
+import type { GetStorageTiersResponse as Offer, PaymentRecord } from "../../lib/rpc_types.ts";
 import { account } from "../../lib/session.ts";
 import { Link } from "../../ui/link.tsx";
 import { Icon } from "../../ui/parts.tsx";
@@ -14,16 +14,20 @@ export interface OfPayment {
   payment: PaymentRecord;
 }
 
-export function xaf(amount = 0): string {
-  return `${amount.toLocaleString(language.value)}\u00a0XAF`;
+export function more({ storageBytes, days }: { storageBytes?: string | number; days?: number }): string {
+  return t(days ? "{size} for {time}" : "{size} more", { size: size(storageBytes), time: lasting(days) });
 }
 
-export function more({ storageBytes }: { storageBytes?: string }): string {
-  return t("{size} more", { size: size(storageBytes) });
+export function pathToBuy(tierId: string, quantity = 1): string {
+  return pathTo([tierId], "/buy") + (quantity > 1 ? `?quantity=${quantity}` : "");
+}
+
+export function isVoucher({ provider }: { provider?: string }): boolean {
+  return provider === "voucher";
 }
 
 export function operatorOf({ provider = "" }: { provider?: string }): string {
-  return OPERATORS[provider] ?? provider;
+  return isVoucher({ provider }) ? t("Voucher") : OPERATORS[provider] ?? provider;
 }
 
 export function Dot({ provider }: { provider?: string }): JSX.Element {
@@ -87,6 +91,20 @@ export function OpenNote({ text, href }: { text: string; href: string }): JSX.El
   );
 }
 
+export function OpenPayments({ offer }: { offer: Offer }): JSX.Element {
+  return (
+    <>
+      {offer.tiers?.filter((tier) => tier.openPaymentId).map(({ openPaymentId: id, title }) => (
+        <OpenNote
+          key={id}
+          href={`/payment/${id}`}
+          text={t("Your payment for “{name}” is still open.", { name: title ?? "" })}
+        />
+      ))}
+    </>
+  );
+}
+
 export function BackToFiles(): JSX.Element {
   return <Link class="button wide" href="/">{t("Back to my files")}</Link>;
 }
@@ -109,17 +127,24 @@ export function ModeNote({ mode }: { mode?: string }): JSX.Element | null {
 }
 
 export function Facts({ payment }: OfPayment): JSX.Element {
-  const { completedAt, createdAt = "", refundedAt, transactionRef } = payment;
+  const { completedAt, createdAt = "", refundedAt, transactionRef, validFrom, validUntil } = payment;
   const at = new Date(completedAt ?? createdAt);
   return (
     <div class="receipt">
       {completedAt && <div class="band" />}
       <dl class="facts">
+        {payment.receiptNumber && <Fact name={t("Receipt number")}>{payment.receiptNumber}</Fact>}
         <Fact name={t("For")}>{more(payment)}</Fact>
-        <Fact name={t("Amount")}>{xaf(payment.amountXaf)}</Fact>
+        {validFrom && validUntil && (
+          <Fact name={t("Period")}>
+            {t("from {from} until {until}", { from: day(validFrom), until: day(validUntil) })}
+          </Fact>
+        )}
+        <Fact name={t("Amount")}>{money(payment.amountXaf)}</Fact>
         <Fact name={t(completedAt ? "Paid with" : "Number")}>
-          <Dot provider={payment.provider} />
-          {operatorOf(payment)}, {grouped(payment.phoneNumber ?? "")}
+          {!isVoucher(payment) && <Dot provider={payment.provider} />}
+          {operatorOf(payment)}
+          {payment.phoneNumber && `, ${grouped(payment.phoneNumber)}`}
         </Fact>
         <Fact name={t("When")}>{day(at)}, {time(at)}</Fact>
         {refundedAt && (
@@ -136,6 +161,14 @@ export function Facts({ payment }: OfPayment): JSX.Element {
             {account.value?.email}
           </Fact>
         )}
+        {completedAt && payment.sellerName && (
+          <Fact name={t("Seller")}>
+            <bdi>{payment.sellerName}</bdi>
+            <br />
+            <bdi>{payment.sellerAddress}</bdi>
+          </Fact>
+        )}
+        {completedAt && payment.sellerTaxId && <Fact name={t("Tax number")}>{payment.sellerTaxId}</Fact>}
         <Fact name={t("Reference")}>
           <span class="mono groups">
             {payment.paymentId?.match(/.{8}/g)?.map((group, at) => <span key={at}>{group}</span>)}

@@ -3,10 +3,10 @@ import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { isError, isOnline } from "../../lib/api.ts";
 import { errorText } from "../../lib/errors.ts";
-import { size, time } from "../../lib/format.ts";
-import { address, pathTo } from "../../lib/router.ts";
+import { money, size, time } from "../../lib/format.ts";
+import { address } from "../../lib/router.ts";
 import type { CheckPaymentStatusResponse as Report } from "../../lib/rpc_types.ts";
-import { refreshStorage } from "../../lib/session.ts";
+import { refreshPurchases } from "../../lib/session.ts";
 import { Failed, Waiting } from "../../ui/answers.tsx";
 import { ask } from "../../ui/dialogs.tsx";
 import { useWork } from "../../ui/forms.ts";
@@ -22,10 +22,10 @@ import {
   ModeNote,
   type OfPayment,
   operatorOf,
+  pathToBuy,
   Step,
   Title,
   WaitLine,
-  xaf,
 } from "./parts.tsx";
 import { grouped } from "./phone.ts";
 import { Receipt } from "./receipt.tsx";
@@ -59,7 +59,7 @@ function Payment({ id }: { id: string }): JSX.Element {
     isUnknown || payment?.completedAt ? 0 : !payment || error || isOpen(payment) ? POLL_MS : ENDED_POLL_MS,
   );
   useEffect(() => {
-    if (payment?.completedAt) refreshStorage().catch(() => {});
+    if (payment?.completedAt) refreshPurchases();
   }, [payment?.status]);
 
   if (isUnknown) {
@@ -126,7 +126,7 @@ function Unsent({ payment }: OfPayment): JSX.Element {
 
 function Confirm({ payment }: OfPayment): JSX.Element {
   const { ussdCode = "" } = payment;
-  const facts = { operator: operatorOf(payment), phone: phoneOf({ payment }), amount: xaf(payment.amountXaf) };
+  const facts = { operator: operatorOf(payment), phone: phoneOf({ payment }), amount: money(payment.amountXaf) };
   return (
     <>
       <Title>{t("Confirm on your phone")}</Title>
@@ -193,7 +193,7 @@ function Unclear({ payment, at }: OfPayment & { at: Date }): JSX.Element {
 
 function Unpaid({ payment }: OfPayment): JSX.Element {
   const [title, text] = failureText(payment, phoneOf({ payment }));
-  const again = pathTo([payment.tierId!], "/buy");
+  const again = pathToBuy(payment.tierId!, payment.quantity);
   return (
     <>
       <Title>{title}</Title>

@@ -3,15 +3,16 @@ import type { JSX } from "preact";
 import { Brand } from "../../ui/brand.tsx";
 import { Link } from "../../ui/link.tsx";
 import { Icon } from "../../ui/parts.tsx";
-import { Facts, ModeNote, type OfPayment, Step, Title } from "./parts.tsx";
+import { Facts, isVoucher, ModeNote, type OfPayment, Step, Title } from "./parts.tsx";
 import { t } from "./words.ts";
 
 /** `newQuota`: given as the last step of a purchase. `isLate`: the page had shown the payment as not paid. */
 export function Receipt({ payment, newQuota, isLate }: OfPayment & { newQuota: string; isLate: boolean }): JSX.Element {
   const title = t(payment.refundedAt ? "This payment was refunded" : "Receipt");
+  const thanks = isLate ? "The money arrived after all." : "Thank you. Your payment has arrived.";
   return (
     <>
-      {newQuota && <Step n={4} />}
+      {newQuota && !isVoucher(payment) && <Step n={4} />}
       <section>
         <div class="on-paper">
           <Brand />
@@ -20,9 +21,7 @@ export function Receipt({ payment, newQuota, isLate }: OfPayment & { newQuota: s
         </div>
         <div class="on-screen">
           <Title>{newQuota ? t("You have {quota} now", { quota: newQuota }) : title}</Title>
-          {newQuota && (
-            <p class="quiet">{t(isLate ? "The money arrived after all." : "Thank you. Your payment has arrived.")}</p>
-          )}
+          {newQuota && <p class="quiet">{t(isVoucher(payment) ? "Your voucher is redeemed." : thanks)}</p>}
           {payment.refundedAt && <p class="quiet">{t("Its storage was taken back.")}</p>}
         </div>
         <Facts payment={payment} />

@@ -36,7 +36,7 @@ const FAILURES: [reason: RegExp, title: Sentence, text: Sentence][] = [
 ];
 
 /** The descriptions of the default offers exist in French, too. */
-export function described({ description, title = "" }: StorageTier): string {
+export function described({ plainDescription: description, title = "" }: StorageTier): string {
   return description && Object.hasOwn(DEFAULT_OFFERS, description) ? t(description as Sentence) : description ?? title;
 }
 

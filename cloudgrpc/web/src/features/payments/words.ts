@@ -29,7 +29,7 @@ export const t = translator(outer, {
   "You have {quota}, {size} of it free.": "Vous avez {quota}, dont {size} libres.",
   "Your uploads need {size} more.": "Il manque {size} pour vos envois.",
   "You pay once. There is no subscription.": "Vous payez une seule fois, sans abonnement.",
-  "Your payment for {size} is still open.": "Votre paiement pour {size} est encore en cours.",
+  "Your payment for “{name}” is still open.": "Votre paiement pour « {name} » est encore en cours.",
   "Which number pays?": "Quel numéro paie ?",
   "MTN MoMo or Orange Money": "MTN MoMo ou Orange Money",
   "This is an {operator} number.": "C’est un numéro {operator}.",
@@ -112,6 +112,41 @@ export const t = translator(outer, {
   "Do not confirm it on your phone.": "Ne le confirmez pas sur votre téléphone.",
   "No storage was added": "Aucun espace n’a été ajouté",
   "Reason: {reason}": "Motif : {reason}",
+  "{size} for {time}": "{size} pour {time}",
+  "Your files need {size} more.": "Il manque {size} pour vos fichiers.",
+  "For how long?": "Pour combien de temps ?",
+  "It lasts {time}. We remind you before the end, and never charge you automatically.":
+    "Valable {time}. Nous vous prévenons avant la fin, et rien n’est prélevé automatiquement.",
+  "{n} × {size}, in one payment": "{n} × {size}, en un seul paiement",
+  "you save {n}%": "{n} % d’économie",
+  "not enough": "insuffisant",
+  "Less storage": "Moins d’espace",
+  "It replaces your {size} at once, and lasts until {until}.":
+    "Cet espace remplace tout de suite vos {size}, et dure jusqu’au {until}.",
+  "It begins when you have paid, and lasts until {until}.": "Cet espace est à vous dès le paiement, jusqu’au {until}.",
+  "The time is added to the end, so it lasts until {until}.":
+    "La durée s’ajoute à la fin : vous gardez cet espace jusqu’au {until}.",
+  "It begins on {from}, when your larger storage ends, and lasts until {until}.":
+    "Cet espace commence le {from}, à la fin de votre espace plus grand, et dure jusqu’au {until}.",
+  "That includes {n} days for the time that you have left.": "Cela comprend {n} jours pour le temps qui vous reste.",
+  "The time that you have left is added as further days.":
+    "Le temps qui vous reste s’y ajoute en jours supplémentaires.",
+  "Renew your storage": "Renouveler votre espace",
+  "Your last offer is no longer sold.": "Votre dernière offre n’est plus en vente.",
+  "This one is the nearest.": "Voici la plus proche.",
+  "I have a voucher": "J’ai un bon",
+  "Code of the voucher": "Code du bon",
+  "Redeem": "Utiliser le bon",
+  "Your voucher is redeemed.": "Votre bon a été accepté.",
+  "What you have": "Ce que vous avez",
+  "Included with your account": "Inclus dans votre compte",
+  "until {until}": "jusqu’au {until}",
+  "from {from} until {until}": "du {from} au {until}",
+}, {
+  "That includes {n} days for the time that you have left.": [
+    "That includes {n} day for the time that you have left.",
+    "Cela comprend {n} jour pour le temps qui vous reste.",
+  ],
 });
 
 export type Sentence = Parameters<typeof t>[0];

@@ -7,7 +7,7 @@ import { duration, size } from "../../lib/format.ts";
 import { kindOf } from "../../lib/kinds.ts";
 import { language } from "../../lib/language.ts";
 import { useLoaded } from "../../lib/loading.ts";
-import { isSelling, storage } from "../../lib/session.ts";
+import { isNearlyFull, isSelling, offer, storage } from "../../lib/session.ts";
 import { Link } from "../../ui/link.tsx";
 import { FileName, Icon, IconButton, KindIcon } from "../../ui/parts.tsx";
 import { DropPlace } from "./choosing/drop.tsx";
@@ -107,7 +107,7 @@ function headline(sum: Summary, held: Upload | undefined): [title: string, text:
   if (active) return [t("Uploading {n} of {all}", { n: done + 1, all }), pacing(sum)];
   if (full) {
     return [
-      t("Your storage is full"),
+      t(whyWaiting()),
       t("{n} files are waiting. You need {size} more.", { n: full, size: size(missingBytes(sum)) }),
     ];
   }
@@ -115,6 +115,12 @@ function headline(sum: Summary, held: Upload | undefined): [title: string, text:
   if (sum.paused) return [t("Paused"), kept];
   if (failed) return [t("{n} files were not uploaded", { n: failed }), t("{done} of {all}", { done, all })];
   return [t("{n} files uploaded", { n: done }), ""];
+}
+
+function whyWaiting(): Sentence {
+  if (!isNearlyFull()) return "Not enough storage";
+  if (offer.value?.plan?.endedAt) return "Your paid storage has run out";
+  return storage.value?.quotaBytes ? "Your storage is full" : "Not enough storage";
 }
 
 function missingBytes({ fullBytes }: Summary): number {

@@ -39,6 +39,8 @@ export const t = translator(outer, {
   "This is “{name}”, another file.": "« {name} » est un autre fichier.",
   "These are other files, or they have changed since.": "Ce sont d’autres fichiers, ou ils ont changé depuis.",
   "“{name}” could not be read.": "« {name} » n’a pas pu être lu.",
+  "Not enough storage": "Pas assez d’espace",
+  "Your paid storage has run out": "Votre espace payant a expiré",
 }, {
   "The other {n} are uploaded.": ["The other one is uploaded.", "L’autre est envoyé."],
   "{n} uploads were cut off. Choose the same files again, and they continue where they stopped.": [

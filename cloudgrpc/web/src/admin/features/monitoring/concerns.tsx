@@ -13,7 +13,7 @@ import { addNode, repair, timeLeft } from "../nodes/index.ts";
 import { checkCluster, ClockItem, reclaim, reconcile } from "../upkeep/index.ts";
 import { type Sentence, t } from "./words.ts";
 
-const GRAVE = ["lost", "unreadable", "no_writes", "offline", "unreachable"];
+const GRAVE = ["lost", "unreadable", "no_writes", "database_empty", "offline", "unreachable"];
 
 export function Concerns(): JSX.Element {
   return (
@@ -104,6 +104,10 @@ function ofCluster({ kind, message = "" }: Concern): Told {
         t("If the master key is lost, so is every file"),
         t("Back it up on the gateway’s machine: {command}", { command: "cloudgrpc secrets backup FILE" }),
       ];
+    case "backup":
+      return [t("The backup on the nodes failed or is out of date"), message];
+    case "database_empty":
+      return [t("The database is empty, but the nodes hold files"), message];
     case "certificate":
       return [t("A certificate expires soon"), message];
     case "pool_full":

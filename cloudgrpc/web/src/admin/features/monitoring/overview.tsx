@@ -1,10 +1,10 @@
 /** The first page: health, what needs an operator, the last day, the pool, nodes and events. */
 import type { JSX } from "preact";
-import { size } from "../../../lib/format.ts";
+import { money, size } from "../../../lib/format.ts";
 import { Link } from "../../../ui/link.tsx";
 import { num } from "../../lib/api.ts";
 import { cluster, fault } from "../../lib/live.ts";
-import { count, dated, money, sizeOf } from "../../lib/texts.ts";
+import { count, dated, sizeOf } from "../../lib/texts.ts";
 import { Bar, Chart } from "../../ui/charts.tsx";
 import { Pairs, Titled } from "../../ui/parts.tsx";
 import { Feed } from "../events/index.ts";

@@ -52,6 +52,9 @@ export const t = translator(outer, {
   "{all} in 24 h, now {speed}/s": "{all} en 24 h, {speed}/s",
   "Some files cannot be read until an offline node is back.":
     "Certains fichiers sont illisibles jusqu’au retour d’un nœud hors ligne.",
+  "The backup on the nodes failed or is out of date": "La sauvegarde sur les nœuds a échoué ou est trop ancienne",
+  "The database is empty, but the nodes hold files":
+    "La base de données est vide, mais les nœuds contiennent des fichiers",
 }, {
   "{n} chunks have no good copy": ["{n} chunk has no good copy", "{n} bloc n’a aucune bonne copie"],
   "Uploads need {n} nodes that take data": [

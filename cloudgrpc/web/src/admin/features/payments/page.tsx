@@ -1,20 +1,17 @@
 /** Payments: those that need a decision, totals, and the list. Days are those of UTC, as in the gateway's totals. */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { pages } from "../../../lib/api.ts";
-import { day, size } from "../../../lib/format.ts";
-import { language } from "../../../lib/language.ts";
+import { day, money, size } from "../../../lib/format.ts";
 import { address } from "../../../lib/router.ts";
-import type { ListPaymentsRequest, PaymentRecord, PaymentTotalsResponse } from "../../../lib/rpc_types.ts";
+import type { PaymentRecord, PaymentTotalsResponse } from "../../../lib/rpc_types.ts";
 import { call, num } from "../../lib/api.ts";
 import { cluster, useLive } from "../../lib/live.ts";
-import { save } from "../../lib/saving.ts";
-import { dated, money, percent, reasonText } from "../../lib/texts.ts";
+import { dated, percent, reasonText } from "../../lib/texts.ts";
 import { Chart } from "../../ui/charts.tsx";
 import { Field, Filters, Select } from "../../ui/fields.tsx";
 import { Badge, Item, Live, Paged, Pairs, Table, Titled } from "../../ui/parts.tsx";
 import { ActionButton, tell } from "../../ui/questions.tsx";
-import { csvOf } from "./csv.ts";
+import { downloadPayments } from "./downloads.ts";
 import { Payment, PaymentActions, paymentLine } from "./payment.tsx";
 import { paymentState, STATES } from "./state.ts";
 import { t } from "./words.ts";
@@ -40,7 +37,7 @@ export function PaymentsPage(): JSX.Element {
         <ActionButton
           needs="view"
           name={t("Download as CSV")}
-          run={() => download(filter)}
+          run={() => downloadPayments(filter)}
         />
       }
     >
@@ -146,7 +143,7 @@ export function PaymentTable({ payments }: { payments?: PaymentRecord[] }): JSX.
         [t("Amount"), (payment) => money(payment.amountXaf), "num"],
         [t("State"), (payment) => <Badge of={paymentState(payment)} />],
         [t("When"), (payment) => dated(payment.createdAt)],
-        [t("Number"), (payment) => payment.phoneNumber],
+        [t("Number"), (payment) => payment.phoneNumber ?? t("Voucher")],
         ["", (payment) => (
           <ActionButton
             class="plain"
@@ -158,12 +155,4 @@ export function PaymentTable({ payments }: { payments?: PaymentRecord[] }): JSX.
       ]}
     />
   );
-}
-
-async function download(filter: ListPaymentsRequest): Promise<void> {
-  const all = [];
-  for await (const page of pages((pageToken) => call("ListPayments", { ...filter, pageToken, pageSize: 1000 }))) {
-    all.push(...page.payments ?? []);
-  }
-  save(new Blob([csvOf(all, language.value === "fr" ? ";" : ",")], { type: "text/csv" }), "payments", "csv");
 }

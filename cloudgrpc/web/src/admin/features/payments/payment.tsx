@@ -1,10 +1,10 @@
 /** One payment, and what an operator can decide about it. */
 import type { JSX } from "preact";
-import { size } from "../../../lib/format.ts";
+import { day, lasting, money, size } from "../../../lib/format.ts";
 import type { PaymentRecord } from "../../../lib/rpc_types.ts";
 import { call } from "../../lib/api.ts";
 import { useLive } from "../../lib/live.ts";
-import { dated, money, reasonText } from "../../lib/texts.ts";
+import { dated, reasonText } from "../../lib/texts.ts";
 import { Field, ReasonField } from "../../ui/fields.tsx";
 import { Badge, Pairs } from "../../ui/parts.tsx";
 import { ActionButton, question } from "../../ui/questions.tsx";
@@ -25,8 +25,10 @@ export function Payment({ known }: { known: PaymentRecord }): JSX.Element {
           ],
           [t("Who"), payment.email],
           [t("Amount"), money(payment.amountXaf)],
-          [t("Storage"), `${size(payment.storageBytes)} · ${payment.tierName}`],
-          [t("Number"), `${payment.phoneNumber} · ${payment.provider}`],
+          [t("Storage"), `${size(payment.storageBytes)} · ${lasting(payment.days)} · ${payment.tierName}`],
+          [t("Period"), payment.validUntil && `${day(payment.validFrom!)} – ${day(payment.validUntil)}`],
+          [t("Receipt number"), payment.receiptNumber],
+          [t("Number"), payment.phoneNumber ? `${payment.phoneNumber} · ${payment.provider}` : t("Voucher")],
           [t("When"), dated(payment.createdAt)],
           [t("Payment ID"), payment.paymentId],
           [t("Campay’s reference"), payment.transactionRef],

@@ -2,11 +2,10 @@
 import type { ComponentChildren, JSX } from "preact";
 import { useState } from "preact/hooks";
 import { ApiError } from "../../../lib/api.ts";
-import { size } from "../../../lib/format.ts";
 import type { SiteResponse, SiteSettings, TierSetting } from "../../../lib/rpc_types.ts";
-import { call, num } from "../../lib/api.ts";
+import { call } from "../../lib/api.ts";
 import { useLive } from "../../lib/live.ts";
-import { money } from "../../lib/texts.ts";
+import { tierLine } from "../../lib/texts.ts";
 import { Field, Lines, listed, Select } from "../../ui/fields.tsx";
 import { Item, Live, Titled } from "../../ui/parts.tsx";
 import { ActionButton, question } from "../../ui/questions.tsx";
@@ -68,10 +67,25 @@ export function SettingsPage(): JSX.Element {
 }
 
 function Settings({ site }: { site: SiteResponse }): JSX.Element {
-  const { name, text, termsUrl, tiers = [] } = site.settings ?? {};
+  const { name, text, termsUrl, tiers = [], blockedDomains = [], sellerName, sellerAddress, sellerTaxId } =
+    site.settings ?? {};
   return (
     <ul class="items">
       <Joining site={site} />
+      <Setting
+        site={site}
+        icon="close"
+        title="Blocked domains"
+        text={blockedDomains.join(", ")}
+        names={["blocked_domains"]}
+        read={(fields) => ({ blockedDomains: listed(fields.domains) })}
+      >
+        <Lines label={t("Domains")} name="domains" placeholder="example.org" defaultValue={blockedDomains.join("\n")} />
+        <p class="hint">
+          {t("Only invited people can join from these domains and their subdomains.")}{" "}
+          {t("Existing accounts are not affected.")}
+        </p>
+      </Setting>
       <Setting site={site} icon="rename" title="Name" text={name ?? "CloudGrpc"} names={["name"]}>
         <Field label={t("Name")} name="name" maxLength={40} defaultValue={name} />
       </Setting>
@@ -101,12 +115,23 @@ function Settings({ site }: { site: SiteResponse }): JSX.Element {
         site={site}
         icon="money"
         title="Prices"
-        text={tiers.map((tier) => `${tier.name} · ${size(num(tier.storageMb) * 2 ** 20)} · ${money(tier.priceXaf)}`)
-          .join("\n")}
+        text={tiers.map(tierLine).join("\n")}
         names={["tiers"]}
         read={(fields) => ({ tiers: JSON.parse(fields.tiers) })}
       >
         <TierFields first={tiers} />
+      </Setting>
+      <Setting
+        site={site}
+        icon="print"
+        title="Seller on receipts"
+        text={[sellerName, sellerAddress, sellerTaxId].filter(Boolean).join(" · ")}
+        names={["seller_name", "seller_address", "seller_tax_id"]}
+      >
+        <Field label={t("Name")} name="sellerName" defaultValue={sellerName} />
+        <Field label={t("Address")} name="sellerAddress" defaultValue={sellerAddress} />
+        <Field label={t("Tax number")} name="sellerTaxId" defaultValue={sellerTaxId} />
+        <p class="hint">{t("Earlier receipts stay as they are.")}</p>
       </Setting>
     </ul>
   );
@@ -148,7 +173,7 @@ async function logoOf(file: Blob): Promise<SiteSettings> {
 }
 
 function TierFields({ first }: { first: TierSetting[] }): JSX.Element {
-  const [tiers, setTiers] = useState(first);
+  const [tiers, setTiers] = useState(first.map(({ days, ...tier }): TierSetting => days ? { ...tier, days } : tier));
   // Numbers stay text as they were typed, which protobuf's JSON accepts.
   const bound = (at: number, name: keyof TierSetting) => ({
     value: tiers[at][name] ?? "",
@@ -157,12 +182,24 @@ function TierFields({ first }: { first: TierSetting[] }): JSX.Element {
   });
   return (
     <>
-      <input type="hidden" name="tiers" value={JSON.stringify(tiers)} />
+      <input
+        type="hidden"
+        name="tiers"
+        value={JSON.stringify(tiers.map((tier) => ({ ...tier, days: tier.days || 0 })))}
+      />
       {tiers.map((_, at) => (
         <fieldset key={at} class="tier-fields">
           <Field label={t("Name")} required {...bound(at, "name")} />
           <Field label={t("Storage in MB")} type="number" min="1" required {...bound(at, "storageMb")} />
           <Field label={t("Price in XAF")} type="number" min="1" required {...bound(at, "priceXaf")} />
+          <Field
+            label={t("Days")}
+            type="number"
+            min="0"
+            max="3660"
+            placeholder={t("for ever")}
+            {...bound(at, "days")}
+          />
           <Field label={t("ID")} required {...bound(at, "tierId")} />
           <Field label={t("Description")} {...bound(at, "description")} />
           <ActionButton
@@ -172,6 +209,7 @@ function TierFields({ first }: { first: TierSetting[] }): JSX.Element {
           />
         </fieldset>
       ))}
+      <p class="hint">{t("30 days are shown as a month, and 365 as a year. What was bought stays as it is.")}</p>
       <ActionButton name={t("Add")} run={() => setTiers([...tiers, {}])} />
     </>
   );

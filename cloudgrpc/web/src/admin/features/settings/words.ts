@@ -22,9 +22,18 @@ export const t = translator(outer, {
   "Existing accounts are not affected.": "Les comptes existants ne sont pas touchés.",
   "This file is empty or too large.": "Ce fichier est vide ou trop grand.",
   "Storage in MB": "Espace en Mo",
-  "Price in XAF": "Prix en XAF",
+  "Price in XAF": "Prix en FCFA",
   "ID": "Identifiant",
   "Description": "Description",
+  "Blocked domains": "Domaines bloqués",
+  "Domains": "Domaines",
+  "Only invited people can join from these domains and their subdomains.":
+    "Depuis ces domaines et leurs sous-domaines, seules les personnes invitées peuvent s’inscrire.",
+  "Seller on receipts": "Vendeur sur les reçus",
+  "Earlier receipts stay as they are.": "Les anciens reçus ne changent pas.",
+  "Days": "Jours",
+  "30 days are shown as a month, and 365 as a year. What was bought stays as it is.":
+    "30 jours s’affichent comme un mois, et 365 comme un an. Ce qui a été acheté ne change pas.",
 });
 
 export type Sentence = Parameters<typeof t>[0];

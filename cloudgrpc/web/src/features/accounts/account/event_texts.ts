@@ -13,6 +13,11 @@ const SENTENCES: Record<string, [english: string, french: string, paths?: RegExp
   "user.disabled": ["Account blocked", "Compte bloqué"],
   "user.enabled": ["Account unblocked", "Compte débloqué"],
   "quota.changed": ["Storage set to {quota}", "Espace fixé à {quota}"],
+  "plan.ended": ["{size} of paid storage ran out", "Fin de {size} d’espace payant"],
+  "storage.removed": [
+    "{size} deleted, because the account was long over its storage",
+    "Suppression de {size}, car le compte dépassait son espace depuis longtemps",
+  ],
   "session.started": ["Signed in with a code", "Connexion avec un code"],
   "session.ended": ["Signed out", "Déconnexion"],
   "session.expired": ["Signed out automatically", "Déconnexion automatique"],
@@ -68,20 +73,20 @@ const SENTENCES: Record<string, [english: string, french: string, paths?: RegExp
   "link.ended": ["Link to {1} ended", "Lien vers {1} terminé", /^a public link to (.+) was/s],
   "link.used_up": ["Link to {1} used up", "Lien vers {1} épuisé", /^the downloads of a public link to (.+) are/s],
   "link.received": ["{1} received by a link", "Réception de {1} par un lien", /^(.+) arrived through/s],
-  "payment.begun": ["Payment of {amount_xaf} XAF started", "Paiement de {amount_xaf} XAF commencé"],
-  "payment.processing": ["Payment of {amount_xaf} XAF requested", "Paiement de {amount_xaf} XAF demandé"],
-  "payment.completed": ["Payment of {amount_xaf} XAF received", "Paiement de {amount_xaf} XAF reçu"],
-  "payment.failed": ["Payment of {amount_xaf} XAF failed", "Paiement de {amount_xaf} XAF échoué"],
-  "payment.cancelled": ["Payment of {amount_xaf} XAF cancelled", "Paiement de {amount_xaf} XAF annulé"],
-  "payment.closed": ["Payment of {amount_xaf} XAF closed", "Paiement de {amount_xaf} XAF clos"],
-  "payment.refunded": ["Payment of {amount_xaf} XAF refunded", "Paiement de {amount_xaf} XAF remboursé"],
-  "payment.unclear": ["Payment of {amount_xaf} XAF unclear", "Paiement de {amount_xaf} XAF incertain"],
+  "payment.begun": ["Payment of {amount_xaf} XAF started", "Paiement de {amount_xaf} FCFA commencé"],
+  "payment.processing": ["Payment of {amount_xaf} XAF requested", "Paiement de {amount_xaf} FCFA demandé"],
+  "payment.completed": ["Payment of {amount_xaf} XAF received", "Paiement de {amount_xaf} FCFA reçu"],
+  "payment.failed": ["Payment of {amount_xaf} XAF failed", "Paiement de {amount_xaf} FCFA échoué"],
+  "payment.cancelled": ["Payment of {amount_xaf} XAF cancelled", "Paiement de {amount_xaf} FCFA annulé"],
+  "payment.closed": ["Payment of {amount_xaf} XAF closed", "Paiement de {amount_xaf} FCFA clos"],
+  "payment.refunded": ["Payment of {amount_xaf} XAF refunded", "Paiement de {amount_xaf} FCFA remboursé"],
+  "payment.unclear": ["Payment of {amount_xaf} XAF unclear", "Paiement de {amount_xaf} FCFA incertain"],
   "payment.attention": [
     "Payment of {amount_xaf} XAF passed to an operator",
-    "Paiement de {amount_xaf} XAF transmis à un responsable",
+    "Paiement de {amount_xaf} FCFA transmis à un responsable",
   ],
-  "payment.reconciled": ["Payment of {amount_xaf} XAF checked", "Paiement de {amount_xaf} XAF vérifié"],
-  "payment.referenced": ["Payment of {amount_xaf} XAF registered", "Paiement de {amount_xaf} XAF enregistré"],
+  "payment.reconciled": ["Payment of {amount_xaf} XAF checked", "Paiement de {amount_xaf} FCFA vérifié"],
+  "payment.referenced": ["Payment of {amount_xaf} XAF registered", "Paiement de {amount_xaf} FCFA enregistré"],
 };
 
 /** Return the sentence for an event, or the server's English message if the page knows none. */
@@ -89,6 +94,11 @@ export function sentenceOf(kind: string, message: string, details: Record<string
   const [english, french, paths = /^/] = SENTENCES[kind] ?? [];
   const found = paths.exec(message);
   if (!english || !found) return withoutMarks(message);
-  const facts = { ...details, ...found, quota: size(Number(details.after_bytes ?? 0)) };
+  const facts = {
+    ...details,
+    ...found,
+    quota: size(Number(details.after_bytes ?? 0)),
+    size: size(Number(details.bytes ?? 0)),
+  };
   return fill(language.value === "fr" ? french : english, facts);
 }

@@ -5,12 +5,12 @@ import { type Answers, call } from "../../../lib/api.ts";
 import { size } from "../../../lib/format.ts";
 import { type Kind, kindOf } from "../../../lib/kinds.ts";
 import { useLoaded } from "../../../lib/loading.ts";
-import { isSelling, refreshStorage, storage } from "../../../lib/session.ts";
+import { isNearlyFull, isSelling, refreshPurchases, refreshStorage, storage } from "../../../lib/session.ts";
 import { Shown } from "../../../ui/answers.tsx";
 import { Link } from "../../../ui/link.tsx";
 import { Icon, KindIcon } from "../../../ui/parts.tsx";
-import { History, Prices } from "../../payments/later.ts";
-import { shortage } from "../full_note.tsx";
+import { History, Prices, Sources } from "../../payments/later.ts";
+import { BuyLink, warning } from "../full_note.tsx";
 import { AutoFree, DeleteOlder } from "./freeing.tsx";
 import { UnfinishedUploads } from "./unfinished.tsx";
 import { type Sentence, t } from "./words.ts";
@@ -31,7 +31,7 @@ const GAP = 0.3; // percent of the bar, between two kinds
 
 export function StoragePage(): JSX.Element {
   const usage = useLoaded(() => call("StorageService/GetStorageUsage", {}));
-  useEffect(() => void refreshStorage().catch(() => {}), []);
+  useEffect(() => void refreshPurchases(), []);
   const reload = () => void Promise.allSettled([usage.reload(), refreshStorage()]);
   return (
     <div class="column">
@@ -40,6 +40,7 @@ export function StoragePage(): JSX.Element {
         <Shown of={usage}>{(data) => <Used usage={data} reload={usage.reload} />}</Shown>
       </section>
       {Number(usage.data?.reservedBytes ?? 0) > 0 && <UnfinishedUploads onChange={reload} />}
+      <Sources />
       <Prices />
       <History />
     </div>
@@ -96,12 +97,16 @@ function Used({ usage, reload }: { usage: Usage; reload: () => unknown }): JSX.E
 }
 
 function WayOut(): JSX.Element | null {
-  const buy = isSelling.value ? <Link class="button main" href="/buy">{t("Buy storage")}</Link> : null;
-  if (!shortage()) return buy && <div class="buttons">{buy}</div>;
+  const found = warning();
+  const buy = isSelling.value ? <BuyLink of={found} class="button main" /> : null;
+  if (!found) return buy && <div class="buttons">{buy}</div>;
   return (
     <div class="note warn">
       <Icon name="warning" />
-      <p>{shortage()} {!buy && t("Empty the trash or delete files to make room.")}</p>
+      <p>
+        {found.text}{" "}
+        {!buy && isNearlyFull() && !!storage.value?.keptBytes && t("Empty the trash or delete files to make room.")}
+      </p>
       {buy}
     </div>
   );

@@ -1,0 +1,43 @@
+/** Save lists as files for spreadsheets. */
+import { pages } from "../../../lib/api.ts";
+import { language } from "../../../lib/language.ts";
+import type { ListPaymentsRequest, PaymentRecord } from "../../../lib/rpc_types.ts";
+import { call } from "../../lib/api.ts";
+import { save } from "../../lib/saving.ts";
+import { csvOf } from "./csv.ts";
+
+const PAYMENT_COLUMNS: (keyof PaymentRecord)[] = [
+  "paymentId",
+  "createdAt",
+  "completedAt",
+  "email",
+  "tierName",
+  "storageBytes",
+  "amountXaf",
+  "status",
+  "isUnclear",
+  "provider",
+  "phoneNumber",
+  "transactionRef",
+  "mode",
+  "refundedAt",
+  "refundReason",
+  "attention",
+  "receiptNumber",
+  "quantity",
+  "days",
+  "validFrom",
+  "validUntil",
+];
+
+export function saveCsv<Row>(stem: string, rows: Row[], columns: (keyof Row & string)[]): void {
+  save(new Blob([csvOf(rows, columns, language.value === "fr" ? ";" : ",")], { type: "text/csv" }), stem, "csv");
+}
+
+export async function downloadPayments(filter: ListPaymentsRequest): Promise<void> {
+  const all = [];
+  for await (const page of pages((pageToken) => call("ListPayments", { ...filter, pageToken, pageSize: 1000 }))) {
+    all.push(...page.payments ?? []);
+  }
+  saveCsv("payments", all, PAYMENT_COLUMNS);
+}

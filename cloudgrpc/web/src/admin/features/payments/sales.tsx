@@ -1,0 +1,108 @@
+/** How the shop does: revenue by month, renewals, what runs out soon, and free against paid storage. */
+import type { JSX } from "preact";
+import { day, money, size, written } from "../../../lib/format.ts";
+import type { ShopMonth, ShopReportResponse } from "../../../lib/rpc_types.ts";
+import { call, num } from "../../lib/api.ts";
+import { useLive } from "../../lib/live.ts";
+import { count, percent } from "../../lib/texts.ts";
+import { Live, Pairs, Table, Titled } from "../../ui/parts.tsx";
+import { ActionButton } from "../../ui/questions.tsx";
+import { downloadPayments, saveCsv } from "./downloads.ts";
+import { t } from "./words.ts";
+
+const REPORT_MS = 60_000; // seldom, because the gateway reads all accounts
+
+export function SalesPage(): JSX.Element {
+  const report = useLive(() => call("GetShopReport", {}), "", REPORT_MS);
+  return (
+    <Titled
+      title={t("Sales")}
+      actions={<ActionButton needs="view" name={t("All payments as CSV")} run={() => downloadPayments({})} />}
+    >
+      <Live of={report}>
+        {(found) => (
+          <>
+            <Months months={found.months} />
+            <Renewals report={found} />
+            <Groups report={found} />
+          </>
+        )}
+      </Live>
+    </Titled>
+  );
+}
+
+function Months({ months = [] }: { months?: ShopMonth[] | undefined }): JSX.Element {
+  const rows = months.map(({ month = "", payments, revenueXaf, refundedXaf }) => ({
+    month,
+    payments: num(payments),
+    revenueXaf: num(revenueXaf),
+    refundedXaf: num(refundedXaf),
+    netXaf: num(revenueXaf) - num(refundedXaf),
+  })).sort((a, b) => b.month.localeCompare(a.month));
+  const save = () => saveCsv("revenue", rows, ["month", "payments", "revenueXaf", "refundedXaf", "netXaf"]);
+  return (
+    <Titled
+      isPart
+      title={t("Revenue by month")}
+      actions={rows.length > 0 && <ActionButton class="plain" needs="view" name={t("Download as CSV")} run={save} />}
+    >
+      <Table
+        rows={rows}
+        id="month"
+        columns={[
+          [t("Month (UTC)"), ({ month }) => written(new Date(`${month}-15`), { month: "long", year: "numeric" })],
+          [t("Payments"), (row) => count(row.payments), "titled"],
+          [t("Revenue"), (row) => money(row.revenueXaf), "titled"],
+          [t("Refunded"), (row) => money(row.refundedXaf), "titled"],
+          [t("After refunds"), (row) => money(row.netXaf), "titled"],
+        ]}
+      />
+    </Titled>
+  );
+}
+
+function Renewals({ report }: { report: ShopReportResponse }): JSX.Element {
+  const [ended, renewed] = [num(report.periodsEnded), num(report.periodsRenewed)];
+  return (
+    <>
+      <Titled isPart title={t("Renewals in the last year")}>
+        <Pairs
+          class="sums"
+          of={[
+            [t("Periods that ended"), count(ended)],
+            [t("Renewed within 30 days"), ended > 0 && `${count(renewed)} (${percent(renewed / ended)})`],
+          ]}
+        />
+      </Titled>
+      <Titled isPart title={t("Runs out within 14 days")}>
+        <Table
+          rows={report.ending}
+          id="email"
+          columns={[
+            [t("Who"), (plan) => plan.email],
+            [t("Storage"), (plan) => size(plan.storageBytes)],
+            [t("When"), (plan) => day(plan.until!)],
+          ]}
+        />
+      </Titled>
+    </>
+  );
+}
+
+function Groups({ report }: { report: ShopReportResponse }): JSX.Element {
+  return (
+    <Titled isPart title={t("Free and paid storage")}>
+      <Table
+        rows={[{ name: t("Free accounts"), ...report.free }, { name: t("Paying accounts"), ...report.paying }]}
+        id="name"
+        columns={[
+          [t("Who"), (group) => group.name],
+          [t("Accounts"), (group) => count(group.accounts), "titled"],
+          [t("Promised"), (group) => size(group.quotaBytes), "titled"],
+          [t("Used"), (group) => size(group.usedBytes), "titled"],
+        ]}
+      />
+    </Titled>
+  );
+}

@@ -1,0 +1,122 @@
+/** Vouchers: create, print, list and revoke them. */
+import { signal } from "@preact/signals";
+import type { JSX } from "preact";
+import { lasting, money, size } from "../../../lib/format.ts";
+import type { VoucherInfo } from "../../../lib/rpc_types.ts";
+import { siteName } from "../../../ui/brand.tsx";
+import { call, num } from "../../lib/api.ts";
+import { dated, tierLine } from "../../lib/texts.ts";
+import { Check, Field, Select } from "../../ui/fields.tsx";
+import { Badge, Paged, Table, Titled } from "../../ui/parts.tsx";
+import { ActionButton, question } from "../../ui/questions.tsx";
+import { saveCsv } from "./downloads.ts";
+import { t } from "./words.ts";
+
+/** The gateway keeps no codes. They stay here, also while the operator looks at other views. */
+const created = signal<VoucherInfo[]>([]);
+
+export function VouchersPage(): JSX.Element {
+  if (created.value.length) return <Codes vouchers={created.value} />;
+  return (
+    <Titled title={t("Vouchers")} actions={<ActionButton class="main" name={t("Create vouchers")} run={create} />}>
+      <Paged read={(pageToken) => call("ListVouchers", { pageToken })}>
+        {({ vouchers }) => (
+          <Table
+            rows={vouchers}
+            id="voucherId"
+            columns={[
+              [t("Voucher"), (voucher) => <span class="mono">{voucher.voucherId}</span>],
+              [t("Storage"), worth],
+              [t("Amount"), (voucher) => voucher.amountXaf ? money(voucher.amountXaf) : t("gift")],
+              [t("State"), (voucher) => <Badge of={voucher.paymentId ? [t("redeemed"), "ok"] : [t("open"), ""]} />],
+              [t("When"), (voucher) => dated(voucher.createdAt)],
+              [t("Note"), (voucher) => <bdi>{voucher.note}</bdi>],
+              ["", (voucher) =>
+                !voucher.paymentId && (
+                  <ActionButton
+                    class="plain"
+                    name={t("Revoke")}
+                    run={() => revoke(voucher)}
+                  />
+                ), "num"],
+            ]}
+          />
+        )}
+      </Paged>
+    </Titled>
+  );
+}
+
+function worth({ storageBytes, days }: VoucherInfo): string {
+  return `${size(storageBytes)} · ${lasting(days)}`;
+}
+
+async function create(): Promise<void> {
+  const { tiers = [] } = (await call("GetSite", {})).settings ?? {};
+  const options = Object.fromEntries(tiers.map((tier) => [tier.tierId!, tierLine(tier)]));
+  question({
+    title: t("Create vouchers"),
+    fields: (
+      <>
+        <Select label={t("Worth")} name="tierId" options={options} translate={String} first={tiers[0]?.tierId ?? ""} />
+        <Field label={t("How many")} name="count" type="number" min="1" max="500" defaultValue="1" required />
+        <Field label={t("Note")} name="note" maxLength={200} />
+        <Check label={t("They are gifts, and count as no revenue")} name="isGift" />
+      </>
+    ),
+    button: t("Create vouchers"),
+    submit: async ({ tierId, count, note, isGift }) => {
+      const { vouchers = [] } = await call("CreateVouchers", { tierId, count: num(count), note, isGift: !!isGift });
+      created.value = vouchers;
+    },
+  });
+}
+
+function revoke(voucher: VoucherInfo): void {
+  question({
+    title: t("Revoke the voucher {id}?", { id: voucher.voucherId }),
+    lines: [worth(voucher), t("Its code will no longer work.")],
+    button: t("Revoke"),
+    isLoss: true,
+    submit: () => call("RevokeVoucher", { voucherId: voucher.voucherId }),
+  });
+}
+
+function Codes({ vouchers }: { vouchers: VoucherInfo[] }): JSX.Element {
+  const save = () =>
+    saveCsv("vouchers", vouchers, ["code", "voucherId", "tierName", "storageBytes", "days", "amountXaf", "note"]);
+  const close = () =>
+    question({
+      title: t("Have you printed or saved the codes?"),
+      lines: [t("They cannot be shown again.")],
+      button: t("Hide the codes"),
+      isLoss: true,
+      submit: () => Promise.resolve(created.value = []),
+    });
+  return (
+    <div class="stack codes">
+      <Titled
+        title={t("Vouchers")}
+        actions={
+          <>
+            <ActionButton class="main" name={t("Print")} run={() => print()} />
+            <ActionButton name={t("Download as CSV")} run={save} />
+            <ActionButton name={t("Close")} run={close} />
+          </>
+        }
+      >
+        <p class="note warn">{t("Print or save the codes now.")} {t("They cannot be shown again.")}</p>
+      </Titled>
+      <ul class="slips">
+        {vouchers.map((voucher) => (
+          <li key={voucher.voucherId}>
+            <b>{siteName} · {worth(voucher)}</b>
+            <code>{voucher.code}</code>
+            <span>{t("Open {address} and choose “I have a voucher”.", { address: `${location.host}/storage` })}</span>
+            <span class="quiet">{voucher.amountXaf && `${money(voucher.amountXaf)} · `}{voucher.voucherId}</span>
+          </li>
+        ))}
+      </ul>
+    </div>
+  );
+}

@@ -1,0 +1,97 @@
+/** The first step of a purchase: which tier, for how long, and how many of it. */
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import { lasting, money, size } from "../../lib/format.ts";
+import { address, go } from "../../lib/router.ts";
+import type { GetStorageTiersResponse as Offer } from "../../lib/rpc_types.ts";
+import { storage } from "../../lib/session.ts";
+import { submitted } from "../../ui/forms.ts";
+import { type Choice, choicesFor, proposal, savedPercent, suffices } from "./choices.ts";
+import { OpenPayments, pathToBuy, Step, Title } from "./parts.tsx";
+import { described } from "./texts.ts";
+import { Voucher } from "./voucher.tsx";
+import { t } from "./words.ts";
+
+export function HowMuch({ offer }: { offer: Offer }): JSX.Element {
+  const [quotaBytes, usedBytes] = [Number(offer.quotaBytes ?? 0), Number(offer.usedBytes ?? 0)];
+  const uploadBytes = Math.max(0, Number(address.value.query.get("need")) || 0);
+  const excessBytes = Math.max(0, (storage.value?.keptBytes ?? usedBytes) - quotaBytes);
+  const neededBytes = uploadBytes || excessBytes;
+  const all = choicesFor(neededBytes, offer);
+  const [pickedId, setPickedId] = useState<string>();
+  const pickedTier = pickedId ?? proposal(neededBytes, offer).tier.tierId;
+  const picked = all.find(({ tier }) => tier.tierId === pickedTier) ?? all[0];
+  const durations = [...new Set(all.map(({ days }) => days))].sort((a, b) => (a || Infinity) - (b || Infinity));
+  const pickDuration = (days: number) => {
+    const tiers = offer.tiers!.filter((tier) => (tier.days ?? 0) === days);
+    const sameSize = tiers.find(({ storageBytes }) => storageBytes === picked.tier.storageBytes);
+    setPickedId((sameSize ?? proposal(neededBytes, { ...offer, tiers }).tier).tierId);
+  };
+  const free = size(Math.max(0, quotaBytes - usedBytes));
+  return (
+    <>
+      <Step n={1} />
+      <form onSubmit={submitted(() => go(pathToBuy(picked.tier.tierId!, picked.quantity)))}>
+        <div>
+          <Title>{t("How much more?")}</Title>
+          <p class="quiet">{t("You have {quota}, {size} of it free.", { quota: size(quotaBytes), size: free })}</p>
+          {neededBytes > 0 && (
+            <p>
+              {t(uploadBytes ? "Your uploads need {size} more." : "Your files need {size} more.", {
+                size: size(neededBytes),
+              })}
+            </p>
+          )}
+        </div>
+        <OpenPayments offer={offer} />
+        {durations.length > 1 && (
+          <fieldset class="durations">
+            <legend class="sr">{t("For how long?")}</legend>
+            {durations.map((days) => (
+              <label key={days}>
+                <input type="radio" name="days" checked={days === picked.days} onChange={() => pickDuration(days)} />
+                {lasting(days)}
+              </label>
+            ))}
+          </fieldset>
+        )}
+        <fieldset class="choices">
+          <legend class="sr">{t("How much more?")}</legend>
+          {all.filter(({ days }) => days === picked.days).map((choice) => (
+            <label class="choice" key={choice.tier.tierId}>
+              <input
+                type="radio"
+                name="tier"
+                checked={choice === picked}
+                onChange={() =>
+                  setPickedId(choice.tier.tierId)}
+              />
+              <b>{!choice.days && "+ "}{size(choice.storageBytes)}</b>
+              <b class="num">{money(choice.priceXaf)}</b>
+              <span class="hint">{hintOf(choice, neededBytes, offer)}</span>
+            </label>
+          ))}
+        </fieldset>
+        <button type="submit" class="button main wide">{t("Continue")}</button>
+        <p class="hint">
+          {picked.days
+            ? t("It lasts {time}. We remind you before the end, and never charge you automatically.", {
+              time: lasting(picked.days),
+            })
+            : t("You pay once. There is no subscription.")}
+        </p>
+      </form>
+      <Voucher />
+    </>
+  );
+}
+
+function hintOf(choice: Choice, neededBytes: number, offer: Offer): string {
+  const { tier, quantity } = choice;
+  const saved = savedPercent(choice, offer);
+  return [
+    quantity > 1 ? t("{n} × {size}, in one payment", { n: quantity, size: size(tier.storageBytes) }) : described(tier),
+    saved > 0 && t("you save {n}%", { n: saved }),
+    !suffices(choice, neededBytes, offer) && t("not enough"),
+  ].filter(Boolean).join(" · ");
+}

@@ -1,0 +1,39 @@
+/** On the storage page: what the quota consists of, from where, and until when. */
+import type { JSX } from "preact";
+import { day, lasting, size } from "../../lib/format.ts";
+import type { StorageSource } from "../../lib/rpc_types.ts";
+import { isSelling, offer } from "../../lib/session.ts";
+import { Link } from "../../ui/link.tsx";
+import { t } from "./words.ts";
+
+export function Sources(): JSX.Element | null {
+  const { sources = [], plan } = offer.value ?? {};
+  if (!sources.some(({ paymentId }) => paymentId)) return null;
+  const running = sources.find(({ validUntil }) => validUntil);
+  const whenOf = (source: StorageSource) => {
+    if (!source.validUntil) return lasting(0);
+    const days = { from: day(source.validFrom!), until: day(source.validUntil) };
+    return t(source === running ? "until {until}" : "from {from} until {until}", days);
+  };
+  return (
+    <section>
+      <h2>{t("What you have")}</h2>
+      <ul class="sources">
+        {sources.map((source) => (
+          <li key={source.paymentId}>
+            {source.paymentId
+              ? <Link href={`/payment/${source.paymentId}/receipt`}>{source.tierName}</Link>
+              : <span>{t("Included with your account")}</span>}
+            <b class="num">{size(source.storageBytes)}</b>
+            <span class="hint">{whenOf(source)}</span>
+          </li>
+        ))}
+      </ul>
+      {isSelling.value && plan?.until && !plan.isEnding && (
+        <div class="buttons">
+          <Link class="button" href="/buy?renew=1">{t("Renew")}</Link>
+        </div>
+      )}
+    </section>
+  );
+}

@@ -1,0 +1,113 @@
+"""A year of storage with a duration passes in the page, in French and on a phone."""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime, timedelta
+
+import pytest
+from playwright.sync_api import expect
+
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+from support.clients.admin_cli import admin, admin_json
+from support.clients.file_transfers import MIB, content
+from support.clients.grpc_user import CALL_S
+from support.cluster import CALM
+from support.every_rpc import admin_key
+from support.faults.wrong_clock import LAUNCHER, set_clock
+from support.program import free_port
+from support.servers.campay_sandbox import SandboxServer
+
+pytestmark = pytest.mark.slow
+
+EMAIL, PHONE = "aicha@example.org", "670 00 00 01"
+TIERS = {"month": (10, 500, 30), "year": (10, 5000, 365), "large": (50, 1200, 30), "once": (5, 900, 0)}
+FRENCH_DAY = "(at) => new Date(at).toLocaleDateString('fr', { dateStyle: 'long' })"
+
+
+@pytest.fixture
+def shop(make_cluster):
+    with SandboxServer(pace=0.25) as campay:
+        settings = {**CALM, **campay.variables(), "web_port": free_port(), "upkeep_round_s": 0.5}
+        cluster = make_cluster(start=False, cluster_write_quorum=1, **settings)
+        set_clock(cluster, timedelta())
+        cluster.start_gateway(LAUNCHER)
+        cluster.start_nodes("node1")
+        sell(cluster, *TIERS)
+        yield cluster
+
+
+def sell(cluster, *tier_ids):
+    fields = ("storage_mb", "price_xaf", "days")
+    tiers = [{"tier_id": one, "name": "Photos", **dict(zip(fields, TIERS[one], strict=True))} for one in tier_ids]
+    request = pb.SetSiteRequest(admin_key=admin_key(cluster), settings={"tiers": tiers}, change=["tiers"])
+    cluster.admin.SetSite(request, timeout=CALL_S)
+
+
+def test_a_year_passes_with_a_reminder_a_renewal_a_lapse_and_a_late_payment(shop, visit, tmp_path):
+    def day(number):
+        return tab.page.evaluate(FRENCH_DAY, (start + timedelta(days=number)).isoformat())
+
+    def turn_to(number, until):
+        """Turn the clock, wait until the plan meets a condition, and come back as the customer."""
+        set_clock(shop, timedelta(days=number))
+        shop.wait(lambda: not admin_json(shop, "clock")["confirmed"])
+        admin(shop, "clock", "--confirm", "--force", "--yes")
+        shop.wait(lambda: shop.rows(f"SELECT 1 FROM plan WHERE {until}"), what=until)
+        user = shop.login(EMAIL)
+        tab.sign_in_as(user)
+        tab.page.goto("/")
+        return user
+
+    def pay(quota):
+        tab.press("Pay {amount}", amount="10 FCFA")
+        tab.sees("You have {quota} now", quota=quota)
+
+    aicha, start = shop.enroll(EMAIL), datetime.now(UTC)
+    shop.change(f"UPDATE account SET quota_bytes = {MIB}")
+    for extra, name in enumerate(("mariage", "baptême")):
+        (tmp_path / name).write_bytes(content(2 * MIB + extra))
+    tab = visit(aicha, "/", "phone", "fr")
+
+    tab.give(tmp_path / "mariage")
+    tab.sees("Not enough storage")
+    tab.press("Buy storage", "link")
+    tab.page.get_by_label("1 an").check()
+    tab.sees("you save {n}%", n=17)
+    tab.is_accessible()
+    tab.page.get_by_label("1 mois").check()
+    tab.press("Continue")
+    tab.sees("It begins when you have paid, and lasts until {until}.", until=day(30))
+    tab.field("MTN MoMo or Orange Money").fill(PHONE)
+    pay("11 Mo")
+    tab.sees("from {from} until {until}", **{"from": day(0), "until": day(30)})
+    tab.press("Back to my files", "link")
+    tab.lists("mariage")
+
+    turn_to(24, "reminders > 0")
+    tab.sees("Your {size} end on {day}.", size="10 Mo", day=day(30))
+    tab.page.goto("/buy/large")
+    tab.sees("That includes {n} days for the time that you have left.", n=2)
+    tab.page.goto("/buy?renew=1")  # the link of the mail
+    tab.sees("The time is added to the end, so it lasts until {until}.", until=day(60))
+    tab.is_accessible()
+    pay("11 Mo")
+    tab.press("Close", "link")
+    tab.sees("from {from} until {until}", **{"from": day(30), "until": day(60)})
+    expect(tab.page.locator(".note")).to_have_count(0)
+
+    sell(shop, "year", "large", "once")
+    aicha = turn_to(365, "ended_at IS NOT NULL")
+    tab.sees("Your paid storage ran out on {day}.", day=day(60))
+    tab.sees("You can still download and delete files, but not add any.")
+    _, saved = tab.download(lambda: tab.menu("mariage", "Download"))
+    assert saved.read_bytes() == (tmp_path / "mariage").read_bytes()
+    tab.give(tmp_path / "baptême")
+    expect(tab.page.locator(".queue")).to_contain_text(tab.say("Your paid storage has run out"))
+    tab.press("Renew", "link")
+    tab.sees("Your last offer is no longer sold.")
+    tab.sees("It begins when you have paid, and lasts until {until}.", until=day(395))
+    pay("51 Mo")
+    tab.press("Back to my files", "link")
+    tab.lists("baptême", "mariage")
+    expect(tab.page.locator(".note")).to_have_count(0)
+    assert aicha.quota() == 51 * MIB
