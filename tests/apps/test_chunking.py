@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import hashlib
 import zlib
+from contextlib import ExitStack
 from typing import TYPE_CHECKING
 from urllib.parse import quote
 from xml.etree import ElementTree
@@ -121,6 +122,25 @@ def test_a_broken_part_is_not_listed_and_leaves_the_earlier_one(app: App) -> Non
     assert app.read("/a") == b"first"
 
 
+def test_a_part_sent_many_times_at_once_is_stored_once(app: App) -> None:
+    parts, cluster = Parts(app).begin("/a"), app.user.cluster
+    head = f"PUT {parts.path}/000001 HTTP/1.1\r\nContent-Length: 5"
+    with ExitStack() as stack:
+        cluster.pause("gateway")  # so that all tries begin before one of them stores anything
+        try:
+            lines = [stack.enter_context(app.connect(head)) for _ in range(12)]
+            for line in lines:
+                line.sendall(b"first")
+        finally:
+            cluster.resume("gateway")
+        assert b"HTTP/1.1 201" in [line.recv(12) for line in lines]
+    own = f"SELECT upload_id FROM upload WHERE account_id = '{app.user.user_id}'"
+    assert cluster.rows(f"SELECT count(*) FROM upload_chunk WHERE upload_id IN ({own})") == [(1,)]
+    assert used(app.user) == (0, 5)
+    parts.finish("/a")
+    assert app.read("/a") == b"first"
+
+
 def test_the_quota_refuses_before_the_body_with_and_without_a_total(app: App) -> None:
     limit(app.user, 100)
     with nothing_kept(app.user):
@@ -189,6 +209,10 @@ def test_the_owner_sees_and_drops_parts_but_other_keys_do_not(app: App) -> None:
     ).uploads
     assert (listed.filename, listed.file_size, listed.stored_bytes) == ("film", 9, 3)
     Parts(App(user)).put(2, b"x", 404)
+    stranger = Parts(App(someone(user.cluster)))
+    stranger.path = parts.path
+    stranger.put(2, b"x", 404)
+    stranger.finish("/film", 404)
     Parts(App(user, read_only=True)).begin("/film", 403)
     user.cluster.uploads.CancelUpload(pb.CancelUploadRequest(session_token=user.token, upload_id=listed.upload_id))
     parts.put(2, b"x", 404)

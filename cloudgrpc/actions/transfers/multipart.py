@@ -161,9 +161,26 @@ class MultipartUploads:
             start_bytes=part.start_bytes - part.lead_bytes,
             shift=shift,
         )
-        read, planned = rechecked(self._db, person, upload.parent_id, read), chunk_range.plan()
+        read = rechecked(self._db, person, upload.parent_id, self._unless_dropped(upload, part, read))
+        planned = chunk_range.plan()
         note = functools.partial(self._contents.note, upload.upload_id)
         await Intake(self._parts, chunk_range, planned, read, seal=upload.seal, content=content, note=note).run_alone()
+
+    def _unless_dropped(self, upload: Multipart, part: Part, read: Read) -> Read:
+        """Return a `read` that first checks the part. `Intake` has recorded its first chunks by then.
+
+        A later drop discards these and so stops it. After an earlier one, they would be stored outside the quota.
+        """
+        is_checked = False
+
+        async def checked() -> memoryview:
+            nonlocal is_checked
+            if not is_checked:
+                await self._db.read(multipart.check_part, upload.upload_id, part)
+                is_checked = True
+            return await read()
+
+        return checked
 
     async def _read_back(self, upload: Multipart, layout: Layout, stop: int, content: Content) -> None:
         def page(after: int, limit: int) -> list[Piece]:

@@ -117,6 +117,12 @@ def begin_part(
     return part, lead and replace(lead, position=part.positions.start)
 
 
+def check_part(upload_id: str, part: Part) -> None:
+    """Check that no newer try has dropped a part. Raises: UploadEnded."""
+    if not UploadPart.select().where(_is_part(upload_id, part)).exists():
+        raise UploadEnded
+
+
 def end_part(person: Person, upload_id: str, part: Part, *, is_whole: bool, keep: int) -> None:
     """Let a part replace the earlier one of its number, or drop it. Raises: UploadEnded, also after a newer try."""
     row = _lock(upload_id)
