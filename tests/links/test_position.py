@@ -107,6 +107,24 @@ def test_a_damaged_picture_is_cleaned_or_refused(picture, draw):
         assert len(cleaned(bytes(damaged))) <= len(damaged)
 
 
+def box(kind, *contents):
+    return struct.pack(">I4s", 8 + sum(map(len, contents)), kind) + b"".join(contents)
+
+
+def heif_items(extent_count):
+    """Return the description of one picture that lies in so many pieces."""
+    places = b"\1\0\0\0\x11\x11" + struct.pack(">HHHHBH", 1, 1, 0, 0, 0, extent_count) + bytes(3 * extent_count)
+    return box(b"meta", bytes(4), box(b"hdlr", bytes(8), b"pict"), box(b"iinf"), box(b"iloc", places))
+
+
+def test_a_heif_with_endless_tables_is_refused():
+    head = box(b"ftyp", b"heic", bytes(4))
+    assert cleaned(head + heif_items(2000)) == head + heif_items(2000)
+    for tables in (heif_items(60_000), heif_items(1) * 2):
+        with pytest.raises(position.Uncleanable):
+            cleaned(head + tables)
+
+
 def test_every_way_to_download_gives_the_same_copy(user):
     folder, picture = user.mkdir("trip"), PICTURES["JPEG"]()
     # Its position lies across the border of two chunks.

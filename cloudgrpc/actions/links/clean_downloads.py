@@ -60,7 +60,8 @@ class CleanDownloads(Downloads):
     async def _cleaning(self, file: File) -> Cleaning:
         if file.version_id not in self._known:
             async with self._turns:
-                self._known[file.version_id] = await self._examine(file)
+                if file.version_id not in self._known:  # others may have waited for the same file
+                    self._known[file.version_id] = await self._examine(file)
         self._known.move_to_end(file.version_id)
         cleaning = self._known[file.version_id]
         if len(self._known) > REMEMBERED:
@@ -87,6 +88,7 @@ class CleanDownloads(Downloads):
             return held[number]
 
         async def read(offset: int, length: int) -> bytes:
+            await asyncio.sleep(0)  # thousands of reads within one chunk must not hold up other calls
             data, end = b"", min(offset + length, file.size_bytes)
             while offset + len(data) < end:
                 number, start = divmod(offset + len(data), CHUNK_BYTES)

@@ -22,6 +22,7 @@ if TYPE_CHECKING:
 
 MAX_READS = 20_000  # so that a crafted file cannot keep the gateway busy
 MAX_BLANKS = 500
+MAX_TAGS = 200  # that are read of a directory of EXIF
 WINDOW_BYTES = 256 << 10
 TABLE_BYTES = 1 << 20
 RAW_ENDINGS = frozenset({"dng", "cr2", "cr3", "nef", "arw", "orf", "rw2", "raf", "pef", "srw", "jxl", "mts", "m2ts"})
@@ -107,6 +108,7 @@ class _File:
     read_at: ReadAt
     copy: Cleaning
     reads: int = 0
+    has_items: bool = False  # HEIF has one table of them
 
     async def read(self, offset: int, length: int) -> bytes:
         self.reads += 1
@@ -159,7 +161,7 @@ def _plain_exif(tiff: bytes) -> bytes:
     def values(pointer: bytes) -> dict[int, bytes]:
         (at,) = struct.unpack(f"{order}I", pointer)
         (count,) = struct.unpack_from(f"{order}H", tiff, at)
-        return dict(struct.iter_unpack(f"{order}H6x4s", tiff[at + 2 : at + 2 + 12 * count]))
+        return dict(struct.iter_unpack(f"{order}H6x4s", tiff[at + 2 : at + 2 + 12 * min(count, MAX_TAGS)]))
 
     orientation, taken = 1, b""
     try:
@@ -259,6 +261,9 @@ async def _check_track(file: _File, start: int, end: int) -> None:
 
 async def _heif(file: _File, start: int, end: int) -> None:
     """Blank the items with EXIF and XMP. The orientation is a property of the picture, and stays."""
+    if file.has_items:
+        raise Uncleanable
+    file.has_items = True
     listed = await _content(file, start, end, b"iinf")
     found = re.findall(rb"infe(?:\x02...(..)|\x03...(....))..(Exif|mime|uri )", listed, re.DOTALL)
     kinds = {int.from_bytes(short or long): kind for short, long, kind in found}
@@ -269,8 +274,8 @@ async def _heif(file: _File, start: int, end: int) -> None:
     def number(length: int) -> int:
         nonlocal at
         at += length
-        file.reads += not length  # fields without bytes must not make a list endless
-        if at > len(table) or file.reads > MAX_READS * 10:
+        file.reads += 1
+        if at > len(table) or file.reads > MAX_READS:
             raise Uncleanable
         return int.from_bytes(table[at - length : at])
 
