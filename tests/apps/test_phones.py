@@ -263,6 +263,11 @@ def test_a_link_is_made_changed_and_ended(either: App) -> None:
     assert app.details("/é.txt")["oc:share-types"] == ""
 
 
+def test_a_link_to_an_album_does_not_mark_the_whole_drive_as_shared(app: App) -> None:
+    app.user.link_several(*(app.user.upload(name, b"a").file_id for name in "ab"))
+    assert app.details("/")["oc:share-types"] == ""
+
+
 def test_only_an_app_with_the_key_of_a_device_makes_or_sees_links(app: App) -> None:
     app("MKCOL", "/f", 201)
     one = f"{SHARES}/{app.ocs('POST', SHARES, path='/f', shareType=3, permissions=4)['id']}"

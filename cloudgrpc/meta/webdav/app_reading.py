@@ -87,6 +87,7 @@ _LINKED = Prepared(
     lambda: Link.select(Link.entry).where(
         Link.entry.in_(some("id")),
         Link.account == blank("account_id"),
+        Link.album.is_null(),
         Link.until_at.is_null() | (Link.until_at > blank("now")),
     )
 )
