@@ -164,3 +164,11 @@ def test_every_way_to_download_gives_the_same_copy(user):
     for way in ("download", "view"):
         assert requests.get(f"{link.url}/raw.tif?{way}=1").status_code == 403
     assert "cannot be downloaded" in requests.get(f"{link.url}/raw.tif").text
+
+
+def test_a_limit_counts_the_bytes_of_the_copy(user):
+    link = user.link(user.upload("motion.jpg", PHOTO + bytes(20 * len(PHOTO))).file_id)
+    user.change_link(link.link_id, hide_position=True, max_downloads=1)
+    with requests.Session() as browser:
+        browser.get(link.url)
+        assert [browser.get(f"{link.url}?download=1").status_code for _ in range(3)] == [200, 200, 410]

@@ -119,7 +119,7 @@ class LinkRoutes:
         await self._visits.check_may_download(visit, has_tag=has_tag)  # before anything about the file is told
         response = await self._contents.download(request, visit)
         if request.method == "GET" and response.status_code in {200, 206}:
-            portion = ARCHIVE if isinstance(entry, Folder) else _portion(response, entry.size_bytes)
+            portion = ARCHIVE if isinstance(entry, Folder) else _portion(response)
             is_preview = not parameters.is_set(request, "download")
             check = await self._visits.begin_download(visit, portion, has_tag=has_tag, is_preview=is_preview)
             if isinstance(response, StreamedResponse):
@@ -176,10 +176,11 @@ class LinkRoutes:
         response.set_cookie(name, value, UNLOCKED_DAYS * 86400, path=path, secure=is_secure, httponly=True)
 
 
-def _portion(response: Response, size_bytes: int) -> Portion:
+def _portion(response: Response) -> Portion:
     """Return what a response sends of a file. The request cannot tell, because its Range may have been ignored."""
-    start = response.headers.get("content-range", "bytes 0-").removeprefix("bytes ").partition("-")[0]
-    return Portion(int(start), int(response.headers["content-length"]), size_bytes)
+    length = response.headers["content-length"]
+    span, _, size_bytes = response.headers.get("content-range", f"bytes 0-/{length}").partition("/")
+    return Portion(int(span.removeprefix("bytes ").partition("-")[0]), int(length), int(size_bytes))
 
 
 def _basic_password(request: Request) -> str:
