@@ -90,6 +90,8 @@ def test_androids_parts_become_a_file_that_needs_no_node_to_finish(app: App) -> 
     assert (found["getetag"], found["getcontenttype"]) == (reply.headers["ETag"], "video/mp4")
     assert found["getlastmodified"] == "Tue, 14 Nov 2023 22:13:20 GMT"
     assert used(app.user) == (len(data), 0)
+    unused = f"SELECT count(*) FROM chunk WHERE unreferenced_at IS NOT NULL AND account_id = '{app.user.user_id}'"
+    assert cluster.rows(unused) == [(2,)], "the ends that the next parts took over are left to be deleted"
     assert parts.finish("/été.mp4", If_None_Match="*").headers["ETag"] == reply.headers["ETag"], "the reply was lost"
     parts.finish("/other.mp4", 404)
     app.send("PROPFIND", parts.path, 404)
