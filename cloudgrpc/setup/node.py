@@ -48,10 +48,11 @@ def set_up(args: argparse.Namespace) -> None:
     plan = machine.Plan()
     plan.program()
     disk = _disk(args, store)
-    if disk and not store.is_symlink():
+    if disk and not (store.is_symlink() and disk.is_dir()):  # a replaced disk lacks the folder
         plan.add(f"keep the chunks in {disk}", partial(_link, store, disk))
     if disk:
-        plan.file(drop_in, f"[Unit]\nRequiresMountsFor={disk}\n\n[Service]\nReadWritePaths={disk}\n")
+        # With the dash, the node starts without the folder, and says that it waits for its disk.
+        plan.file(drop_in, f"[Unit]\nRequiresMountsFor={disk}\n\n[Service]\nReadWritePaths=-{disk}\n")
     values = {key: value or "" for key, value in known.get(node_id, {}).items()} or _first_values(known)
     values["CAPACITY_GB"] = _capacity(args, values.get("CAPACITY_GB", ""), disk.parent if disk else HOME.parent)
     lines = [f"{key}={value}" for key, value in values.items()]
@@ -118,7 +119,8 @@ def _link(store: Path, disk: Path) -> None:
     for folder in (DATA, disk):
         folder.mkdir(mode=0o700, exist_ok=True)
         shutil.chown(folder, USER, USER)
-    store.symlink_to(disk)
+    if not store.is_symlink():
+        store.symlink_to(disk)
     private_files.sync_folder(DATA)
 
 

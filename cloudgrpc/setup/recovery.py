@@ -38,6 +38,8 @@ def restore_drive() -> None:
         machine.wait_for("all nodes, because any may have the newest backup", _is_newest_known, NODES_S)
         print(machine.own("admin", "backups", "--restore", "newest", "--yes").partition("\n")[0], flush=True)
     if status()["mode"] != "open":
+        # A restore marks every node offline, and the comparison waits only for those that are online.
+        machine.wait_for("the nodes to return", lambda: not _offline(), NODES_S)
         machine.wait_for("the nodes to be compared with the backup", _is_compared, COMPARING_S)
         if machine.wait_for("the drive to open", lambda: _admin("reconcile", "--open", "--yes"), 30):
             print("The drive is back. People must sign in again. See also: cloudgrpc admin restored-access")
@@ -51,8 +53,11 @@ def _is_newest_known() -> bool:
 
 
 def _is_compared() -> bool:
-    offline = {node["node_id"] for node in _admin("--nodes") if node["status"] == "offline"}
-    return set(_admin("reconcile").get("nodes_waiting", ())) <= offline
+    return set(_admin("reconcile").get("nodes_waiting", ())) <= _offline()
+
+
+def _offline() -> set[str]:
+    return {node["node_id"] for node in _admin("--nodes") if node["status"] == "offline"}
 
 
 def _admin(*words: str) -> Any:

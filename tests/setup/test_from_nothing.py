@@ -201,4 +201,6 @@ def test_the_manuals_way_by_hand_works_as_written(world):
     assert "<html" in world.customer.sh(f"curl -fsS --retry 7 https://{DOMAIN}/")
     assert "by hand" in server.sh("sudo cloudgrpc setup --yes", exit_code=15)
     code = server.sh("cd /var/lib/cloudgrpc; runuser -u cloudgrpc -- /opt/venv/cloudgrpc certs invite box 2>/dev/null")
-    assert "box runs" in world.customer.sh("sudo cloudgrpc setup node --yes", code)
+    assert "box runs" in world.customer.sh("mkdir disk; sudo cloudgrpc setup node --yes --folder /srv/disk", code)
+    replace_disk = "systemctl stop cloudgrpc-node@box.service; rm -r disk/*"
+    world.customer.sh(f"{replace_disk}; cloudgrpc setup node --yes; test -f disk/*/identity.json")
