@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import json
+import ssl
 from contextlib import suppress
 
 import grpc
 import pytest
+from pytest_httpserver import HTTPServer
 
 from cloudgrpc.config import Alerts
 from cloudgrpc.errors import AlertNotSent
@@ -75,6 +77,23 @@ def test_failing_mail_and_campay_are_told_by_the_webhook_and_the_watcher_is_ping
         cluster.wait(lambda words=words: words in "".join(posts(httpserver)), what=words)
     assert "person" not in "".join(posts(httpserver))
     assert any(request.path == "/alive" for request, _ in httpserver.log)
+
+
+def test_a_proxy_that_is_down_or_not_trusted_is_told(make_cluster, httpserver, tmp_path):
+    httpserver.expect_request("/topic").respond_with_data("")
+    port, certificate = free_port(), Certificate.make(tmp_path)
+    cluster = make_cluster(
+        nodes=0,
+        gateway_behind_proxy=True,
+        web_public_url=f"https://127.0.0.1:{port}",
+        alerts_webhook_url=httpserver.url_for("/topic"),
+        alerts_delay_s=0.3,
+    )
+    cluster.wait(lambda: "Nobody can open the drive" in "".join(posts(httpserver)), what="the dead proxy")
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(certificate.file, certificate.key)
+    with HTTPServer("127.0.0.1", port, context):
+        cluster.wait(lambda: "Browsers do not trust 127.0.0.1" in "".join(posts(httpserver)), what="the certificate")
 
 
 @pytest.mark.parametrize(

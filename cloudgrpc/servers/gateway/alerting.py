@@ -14,6 +14,7 @@ from cloudgrpc.actions.cached import Cached
 from cloudgrpc.actions.monitoring.alerts import Alerts
 from cloudgrpc.core.monitoring.cluster_health import Concern
 from cloudgrpc.errors import CloudError
+from cloudgrpc.servers.gateway.self_backup import is_own_address
 
 if TYPE_CHECKING:
     from cloudgrpc.actions.accounts.accounts import Accounts
@@ -93,9 +94,19 @@ def _of_public_certificate(config: Config) -> list[Concern]:
             shown = secured.getpeercert() or {}
     except ssl.SSLCertVerificationError as error:
         return [Concern("proxy", f"Browsers do not trust {place.hostname}: {error.verify_message}. {advice}")]
+    except ConnectionRefusedError:
+        words = "Nobody can open the drive, because its proxy does not run. Start it, as with: systemctl restart caddy"
+        return [Concern("proxy_down", words)] if _is_here(place.hostname or "") else []  # or a router refused
     except (OSError, ValueError):
         return []
     begins_s, ends_s = (ssl.cert_time_to_seconds(str(shown[end])) for end in ("notBefore", "notAfter"))
     if ends_s - time.time() > (ends_s - begins_s) * ENDING_SHARE:
         return []
     return [Concern("proxy", f"The certificate of {place.hostname} ends on {shown['notAfter']}. {advice}")]
+
+
+def _is_here(host: str) -> bool:
+    try:
+        return any(is_own_address(str(found[4][0])) for found in socket.getaddrinfo(host, None))
+    except OSError:
+        return False
