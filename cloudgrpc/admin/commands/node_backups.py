@@ -64,7 +64,8 @@ def _restore(client: AdminClient, listing: pb.ListNodeBackupsResponse, args: arg
     if chosen is None:
         raise NoBackupFound
     if args.restore == NEWEST and (doubts := _doubts(listing)):
-        raise NodesTooFew.told(f"{' '.join(doubts)} To go on without that, use: --restore {chosen.name}")
+        way_on = f"To go back to {render.local_time(chosen.made_at)}: cloudgrpc admin backups --restore {chosen.name}"
+        raise NodesTooFew.told(" ".join([*doubts, way_on]))
     lines = [f"Backup of {render.local_time(chosen.made_at)}", "The gateway must be empty. It will be read-only."]
     if common.confirm_unless_yes(args, lines, "Restore the backup?"):
         database.show_restored(client, client.restore_from_nodes(chosen.name))
@@ -73,7 +74,8 @@ def _restore(client: AdminClient, listing: pb.ListNodeBackupsResponse, args: arg
 def _doubts(listing: pb.ListNodeBackupsResponse) -> list[str]:
     """Return the reasons for which there may be a later backup than those listed."""
     missing = f"These nodes do not answer, and may have a later backup: {', '.join(listing.nodes_missing)}."
-    unreadable = f"No master key of this gateway opens {render.count(listing.unreadable, 'later backup')}."
+    later = render.count(listing.unreadable, "later backup")
+    unreadable = f"No master key of this gateway opens {later}; look for a newer recovery kit."
     return [*([missing] if listing.nodes_missing else []), *([unreadable] if listing.unreadable else [])]
 
 
