@@ -42,12 +42,13 @@ def reopen(cluster):
 @pytest.mark.sample
 @pytest.mark.parametrize("engine", ["sqlite", "postgres"])
 def test_a_lost_database_comes_back_from_the_nodes_that_kept_running(make_cluster, request, engine):
-    cluster = make_cluster(nodes=2, **SETTINGS)
+    cluster = make_cluster(nodes=2, **(SETTINGS | {"upkeep_inventory_s": 3600}))
     alice, data = cluster.enroll("alice@example.org"), os.urandom(100_000)
     file_id, key = alice.upload("holiday in Kribi.jpg", data).file_id, alice.add_key("phone").key
     admin(cluster, "backups", "--now")
     assert all(b"alice@" not in path.read_bytes()[-5000:] for path in pieces(cluster, "node1").values())
     assert not admin_json(cluster, "check")["summary"]["unknown"]
+    alice.upload("after the backup", os.urandom(100_000))
 
     lose_database(cluster, request.getfixturevalue("postgres_database") if engine == "postgres" else None)
     assert "the nodes hold the files of a drive" in admin(cluster, "--status")
@@ -56,6 +57,7 @@ def test_a_lost_database_comes_back_from_the_nodes_that_kept_running(make_cluste
         cluster.enroll("early@example.org")
     admin(cluster, "backups", "--restore", "newest", "--yes")
     reopen(cluster)
+    cluster.wait(lambda: "not in the database" not in admin(cluster, "--status"), what="no alarm about later files")
 
     phone = User(cluster, alice.email, alice.user_id, key)
     assert phone.download(file_id) == data

@@ -127,6 +127,8 @@ def allow_writes(operator: str, *, sells: bool, force: bool) -> Reconciliation:
         raise NotReconciled(waiting=waiting)
     Cluster.update(restored_at=None).execute()
     _start_grace_periods(row.restored_at)
+    # The files that were too many to be unknown have rows now. Compare again, so that the warning about them ends.
+    Node.update(inventory_at=None).where(~Node.is_collecting).execute()
     # This row stands for the restored backup and all later ones, which the operator may still want instead.
     Backup.create(backup_id=new_id(), began_at=row.backup_made_at or 0, made_at=now())
     events.record(
