@@ -441,6 +441,7 @@ def test_an_operator_does_all_of_it_by_the_command(cluster: TlsCluster, machine:
     code, words = certs(*at(cluster), "invite", "node7", "--address", f"localhost:{cluster.port}")
     assert decoded(code).host == "localhost"
     assert "cloudgrpc node node7 PORT CAPACITY_GB" in words
+    assert "cloudgrpc setup node --join -" in words
     assert "A join code for node7" in certs(*at(cluster), "list")[0]
     assert machine.join(changed(code.strip(), host=HOST), "node7")
     listed = json.loads(certs(*at(cluster), "list", "--json")[0])
@@ -489,6 +490,13 @@ def test_init_makes_what_is_missing_once_and_saves_the_secrets(tmp_path: Path) -
     assert credentials.serial != serial
     assert {"drive.example.org", "192.0.2.5", "localhost"} <= set(credentials.names)
     assert (tmp_path / "fresh" / FOLDER / "ca.crt").read_bytes() == made
+
+
+def test_init_fails_if_it_cannot_write_the_backup_that_was_asked_for(tmp_path: Path) -> None:
+    (tmp_path / "metadata.sqlite3").touch()  # its files may need a master key that must be restored first
+    told = certs("--data-dir", tmp_path, "init", "--backup", tmp_path / "kit", exit_code=15)
+    assert "cloudgrpc secrets backup FILE" in "".join(told)
+    assert [path.name for path in tmp_path.iterdir()] == ["metadata.sqlite3"]
 
 
 @pytest.mark.parametrize("node_id", ["ca", "gateway"])

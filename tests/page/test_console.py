@@ -103,6 +103,11 @@ def test_the_mouse_alone_brings_a_cluster_from_a_dead_node_back_to_health(pair, 
     tab.sees("No file will be lost.")
     tab.answer("Remove node2")
     tab.press("Add a node")
+    tab.answer("Continue", {"Name": "box", "Its address": "0.0.0.0"})
+    assert tab.copied("Copy") == "sudo cloudgrpc setup node --capacity 2 --join -"
+    assert tab.copied("Copy this line").startswith("cloudgrpc node box ")
+    tab.press("Close")
+    tab.press("Add a node")
     tab.answer("Continue")
     command, code = shlex.split(tab.copied("Copy")), tab.copied("Copy the code")
     assert command[:3] + command[4:] == ["cloudgrpc", "node", "node3", "2", "--host", "127.0.0.1", "--join", "-"]

@@ -39,6 +39,8 @@ def invite(config: Config, args: argparse.Namespace, role_args: argparse.Namespa
             f"This code lets one machine join as {args.node_id}, once, "
             f"until {render.local_time(reply.expires_at)}. Run there:"
         ),
+        "  sudo cloudgrpc setup node --join -",
+        "That installs a service on Debian or Ubuntu. On other systems, run:",
         f"  cloudgrpc node {args.node_id} PORT CAPACITY_GB --host ITS-ADDRESS --join -",
         "The command asks for the code. Send the code only over a private channel.",
         f"If the code is lost, revoke it with: {PROG} revoke {args.node_id}",

@@ -74,7 +74,8 @@ export async function addNode(): Promise<unknown> {
       const command = `cloudgrpc node ${node} ${+port} ${+capacity} --host ${host} ${
         invite ? "--join -" : operator.value?.nodeOptions
       }`;
-      return () => tell(t("Add a node"), <Arrival node={node} command={command} invite={invite} />);
+      const setup = invite && !LOOPBACK.test(host) ? `sudo cloudgrpc setup node --capacity ${+capacity} --join -` : "";
+      return () => tell(t("Add a node"), <Arrival node={node} setup={setup} command={command} invite={invite} />);
     },
   });
 }
@@ -94,7 +95,7 @@ function isOnline(node: string): boolean {
 }
 
 function Arrival(
-  { node, command, invite }: { node: string; command: string; invite?: InviteNodeResponse },
+  { node, setup, command, invite }: { node: string; setup: string; command: string; invite?: InviteNodeResponse },
 ): JSX.Element {
   const isLate = Date.parse(cluster.value.askedAt ?? "") > Date.parse(invite?.expiresAt ?? "");
   const [words, tone]: [Sentence, string] = isOnline(node)
@@ -105,7 +106,13 @@ function Arrival(
   return (
     <>
       <p>{t(invite ? "Paste this line on the new machine." : "Paste this line on the gateway’s machine.")}</p>
-      <Copyable text={command} button={t("Copy")} />
+      <Copyable text={setup || command} button={t("Copy")} />
+      {setup && (
+        <>
+          <p>{t("That installs a service on Debian or Ubuntu. On other systems, use this line.")}</p>
+          <Copyable text={command} button={t("Copy this line")} />
+        </>
+      )}
       {invite && (
         <>
           <p>{t("It asks for this code, which works once, for 15 minutes.")}</p>

@@ -43,6 +43,9 @@ export const t = translator(outer, {
   "The code has expired": "Le code a expiré",
   "Paste this line on the new machine.": "Collez cette ligne sur la nouvelle machine.",
   "Paste this line on the gateway’s machine.": "Collez cette ligne sur la machine de la passerelle.",
+  "That installs a service on Debian or Ubuntu. On other systems, use this line.":
+    "Elle installe un service sous Debian ou Ubuntu. Sur un autre système, utilisez cette ligne.",
+  "Copy this line": "Copier cette ligne",
   "It asks for this code, which works once, for 15 minutes.":
     "Elle demande ce code, valable une fois, pendant 15 minutes.",
   "Copy the code": "Copier le code",
