@@ -230,13 +230,13 @@ def lift_timeouts() -> None:
         DATABASE.execute_sql(Timeouts(0, 0, 0).sql)
 
 
-def locked(query: peewee.ModelSelect[Any]) -> peewee.ModelSelect[Any]:
+def locked(query: peewee.ModelSelect[Any], only: type[peewee.Model] | None = None) -> peewee.ModelSelect[Any]:
     """Lock the query's rows until the transaction ends. SQLite needs no locks, because it has one writer at a time.
 
     `FOR NO KEY UPDATE` still lets other transactions insert rows that refer to the locked ones. With a stronger lock, a
-    node's heartbeat and the uploads to this node would wait for each other.
+    node's heartbeat and the uploads to this node would wait for each other. `only`: the one table of a join to lock.
     """
-    return query.for_update("FOR NO KEY UPDATE") if is_postgres() else query  # type: ignore[arg-type]
+    return query.for_update("FOR NO KEY UPDATE", only) if is_postgres() else query  # type: ignore[arg-type]
 
 
 def rows(query: Any) -> list[Any]:

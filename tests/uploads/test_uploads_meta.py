@@ -6,6 +6,7 @@ import asyncio
 import dataclasses
 import functools
 import threading
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -13,7 +14,7 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from cloudgrpc.errors import Missing, NameTaken, QuotaExceeded, RequestIdReused, UploadEnded, VersionMoved
-from cloudgrpc.meta.files import changes, files
+from cloudgrpc.meta.files import changes, files, sharing
 from cloudgrpc.meta.models import Account, Entry, Receipt, Upload, UploadChunk, Version, new_id
 from cloudgrpc.meta.nodes import nodes
 from cloudgrpc.meta.replication import copies
@@ -493,6 +494,28 @@ def test_many_uploads_into_one_folder_at_once_never_lock_each_other_out(
     assert all(isinstance(answer, Opened | Answer) for answer in answers)
     assert database.used(alice.account_id) == (80, 8) == database.counted(alice.account_id)
     assert deadlocks() == before  # the server detects a deadlock only after a second
+
+
+def test_two_people_who_upload_into_each_others_drives_do_not_lock_each_other_out(
+    database: Meta, alice: Caller, deadlocks: Callable[[], int]
+) -> None:
+    if not database.is_postgres:
+        pytest.skip("SQLite has one writer")
+    bob, both_locked, works = database.enroll(), threading.Barrier(2), []
+
+    def commit(upload_id: str) -> Answer:
+        uploads.lock_drive(upload_id)
+        with suppress(threading.BrokenBarrierError):  # in a second try
+            both_locked.wait(5)
+        return committing.commit(upload_id, [], "d", 1, KEEP)
+
+    for owner, sender in ((alice, bob), (bob, alice)):
+        folder_id = database.mkdir(owner, "team")
+        database.run(sharing.share, owner, folder_id, sender.email, sharing.Terms("write", None))
+        works.append(functools.partial(commit, database.begin(sender, "a", 0, parent_id=folder_id)))
+    before = deadlocks()
+    assert [type(answer) for answer in database.race(works)] == [Answer, Answer]
+    assert deadlocks() == before
 
 
 def test_a_heartbeat_does_not_wait_for_an_upload_to_its_node(database: Meta, alice: Caller) -> None:

@@ -425,7 +425,8 @@ def _open_uploads() -> Any:
             Account.disabled_reason,
         )
         .join(Account, on=(Account.account_id == Upload.actor_id))
-        .where(Upload.upload_id.in_(some("ids")), Upload.state == "open", Upload.lease_until_at > blank("now"))
+        .where(Upload.upload_id.in_(some("ids")), Upload.state == "open", Upload.lease_until_at > blank("now")),
+        only=Upload,  # the sender's account is a drive, too, and would be locked out of order
     )
 
 
