@@ -9,8 +9,9 @@ from peewee import Case
 
 from cloudgrpc.core.accounts.access_keys import KeyScope
 from cloudgrpc.core.units import day, minute
-from cloudgrpc.errors import AccessKeyExpired, AccessKeyFolderGone, AccessKeyWrong, AccountClosed
+from cloudgrpc.errors import AccessKeyExpired, AccessKeyFolderGone, AccessKeyWrong, AccountClosed, DatabaseUnavailable
 from cloudgrpc.meta.accounts.accounts import ACCOUNT_COLUMNS, AccountRow, Caller, check_enabled
+from cloudgrpc.meta.database import restore_mode
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.key_models import AccessKey
@@ -35,7 +36,7 @@ class _KeyRow(AccountRow):
 def find(digest: str) -> Caller:
     """Return the caller whose key has this digest.
 
-    Raises: AccessKeyWrong, AccessKeyExpired, AccountDisabled, AccountClosed, AccessKeyFolderGone.
+    Raises: AccessKeyWrong, AccessKeyExpired, AccountDisabled, AccountClosed, AccessKeyFolderGone, DatabaseUnavailable.
     """
     return _holder(_BY_DIGEST.one(digest=digest))
 
@@ -54,6 +55,8 @@ def touch(digest: str, visitor: Visitor) -> None:
 
 def _holder(row: _KeyRow | None) -> Caller:
     if row is None:
+        if restore_mode.awaits_backup():  # the key may come back, but an app that hears "wrong" signs out
+            raise DatabaseUnavailable(reason="it waits for the restore of a backup")
         raise AccessKeyWrong
     moment = now()
     if row.until_at is not None and row.until_at <= moment:
