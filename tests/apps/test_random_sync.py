@@ -5,7 +5,6 @@ In the end all sides are equal, and each content that nobody knowingly replaced 
 
 from __future__ import annotations
 
-import re
 import shutil
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
@@ -48,16 +47,6 @@ class Computer:
     def __init__(self, folder: SyncFolder) -> None:
         self.folder = folder
         self.files, self.write = folder.files, folder.write
-
-    def sync_with_help(self) -> bool:
-        """Sync once, and give a new time to each file whose conflict copy failed.
-
-        The app names such a copy by the file's time, and aborts if the other computer has uploaded one like it.
-        """
-        is_done = self.folder.try_sync()
-        for path in re.findall(r'propagation of "([^"]*)" .*"Destination file exists"', self.folder.log):
-            self.write(path, (self.folder.path / path).read_bytes())
-        return is_done
 
     def move(self, path: str, target: str) -> None:
         (self.folder.path / target).parent.mkdir(parents=True, exist_ok=True)
@@ -194,8 +183,8 @@ class World:
 
     def settle(self) -> None:
         """Sync until all sides are equal."""
-        for _ in range(40):  # the app may need help with one file after another
-            results = [computer.sync_with_help() for computer in self.computers]
+        for _ in range(6):
+            results = [computer.folder.try_sync() for computer in self.computers]
             in_drives = self.programs[0].files() | (self.programs[1].files() if self.is_shared else {})
             if all(results) and all(computer.files() == in_drives for computer in self.computers):
                 return

@@ -81,11 +81,19 @@ class ServerFacts:
         return {
             "id": caller.account_id,  # goes into paths, so it must outlast a change of the address
             "enabled": True,
-            "display-name": caller.full_name,
-            "displayname": caller.full_name,
+            **dict.fromkeys(("display-name", "displayname"), _name_with_device(caller)),
             "email": caller.email,
             "quota": {"free": max(0, total - used), "used": used, "total": total, "relative": percent, "quota": total},
         }
+
+
+def _name_with_device(caller: Caller) -> str:
+    """Return a name that differs on each device.
+
+    The desktop app names a conflict copy by it and by the file's time, and aborts every sync if that name is taken.
+    After a restore, all computers make a copy of the same files with the same times.
+    """
+    return f"{caller.full_name} - {caller.key.name}" if caller.key else caller.full_name
 
 
 def _text_on(color: str) -> str:

@@ -1,0 +1,47 @@
+"""Computers go on syncing while the drive's database is lost and restored."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import pytest
+
+from backups.test_node_backups import SETTINGS, lose_database, reopen
+from support.clients.admin_cli import admin
+from support.clients.app_client import App
+from support.clients.file_transfers import someone
+from support.clients.sync_folder import SyncFolder
+from support.program import free_port
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+    from pathlib import Path
+
+    from support.cluster import Cluster
+
+pytestmark = pytest.mark.slow
+
+
+def test_two_computers_stay_signed_in_and_bring_back_what_is_newer(
+    make_cluster: Callable[..., Cluster], tmp_path: Path
+) -> None:
+    cluster = make_cluster(nodes=1, web_port=free_port(), **SETTINGS)
+    user = someone(cluster)
+    app, here, there = App(user), SyncFolder(user, tmp_path / "here"), SyncFolder(user, tmp_path / "there")
+    app("PUT", "/kept", 201, b"kept")  # the app stops to ask if none of its files is unchanged
+    app("PUT", "/edited.txt", 201, b"old")
+    admin(cluster, "backups", "--now")
+    app("PUT", "/edited.txt", 204, b"new")
+    app("PUT", "/added", 201, b"added")
+    here.sync()
+    there.sync()
+
+    lose_database(cluster)
+    app("PROPFIND", "/", 503, Depth="0")  # after 401 an app asks its user to sign in again
+    admin(cluster, "backups", "--restore", "newest", "--yes")
+    assert not here.try_sync()  # the drive is read-only, and the app must not forget the restore over that
+    reopen(cluster)
+    for folder in (here, here, there, there, here):
+        folder.sync()
+    assert here.files() == there.files()
+    assert set(here.files().values()) == {b"kept", b"old", b"new", b"added"}
