@@ -6,6 +6,7 @@ import asyncio
 import json
 import os
 import socket
+import subprocess
 import tempfile
 from typing import TYPE_CHECKING
 
@@ -51,12 +52,11 @@ async def try_restore(config: Config, config_file: Path | None, pieces: AsyncIte
             file.seek(0)
             settings = ["--data-dir", str(config.data_folder), *(["--config", str(config_file)] if config_file else [])]
             command = own_command("doctor", *settings, "--json", "--try-restore", f"/dev/fd/{file.fileno()}")
-            doctor = await asyncio.create_subprocess_exec(
-                *command, stdout=asyncio.subprocess.PIPE, pass_fds=[file.fileno()]
-            )
+            # Not by the event loop: uvloop forks, which runs gRPC's fork handlers, and reaps the child at any moment.
+            doctor = subprocess.Popen(command, stdout=subprocess.PIPE, pass_fds=[file.fileno()])  # noqa: S603, ASYNC220
             try:
                 os.setpriority(os.PRIO_PROCESS, doctor.pid, 19)
-                report, _ = await doctor.communicate()
+                report, _ = await asyncio.to_thread(doctor.communicate)
             finally:
                 if doctor.returncode is None:
                     doctor.terminate()
