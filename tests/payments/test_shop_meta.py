@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import secrets
+from dataclasses import fields, replace
 from functools import partial
 
 import pytest
@@ -11,9 +12,11 @@ from cloudgrpc.core.accounts.notices import IDLE, OVER_QUOTA
 from cloudgrpc.core.accounts.site import SiteSettings
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.payments.offers import Offer
-from cloudgrpc.errors import NotInvited, PoolPromised, QuotaExceeded, SoldOut, VoucherUsed
-from cloudgrpc.meta.accounts import accounts, overcommit
+from cloudgrpc.errors import InvalidField, NotInvited, PoolPromised, QuotaExceeded, SoldOut, VoucherUsed
+from cloudgrpc.meta.accounts import account_admin, accounts, notices, overcommit
 from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
+from cloudgrpc.meta.clock.moments import Moments, Spans
+from cloudgrpc.meta.db import now
 from cloudgrpc.meta.payments import countdowns, payment_admin, payments, plans, shop_report, vouchers
 from cloudgrpc.meta.payments.payments import Order
 from support.metadata.meta_database import session, visitor
@@ -30,9 +33,13 @@ MOMENTS = {
 }
 
 
-def buy(database, buyer, offer=MONTH, policy=PLENTY):
+def begin(database, buyer, offer=MONTH, policy=PLENTY):
     order = Order(offer, "production", "mtn_momo", "23767*****01", secrets.token_hex(4), seller="Shop\nKribi\nM0123")
-    payment_id = database.run(payments.begin, buyer, order, policy, [], visitor())[0].payment_id
+    return database.run(payments.begin, buyer, order, policy, [], visitor())[0].payment_id
+
+
+def buy(database, buyer, offer=MONTH, policy=PLENTY):
+    payment_id = begin(database, buyer, offer, policy)
     database.run(payments.claim, payment_id, 1)
     assert database.run(payments.complete, payment_id)
     return payment_id
@@ -167,3 +174,78 @@ def test_only_an_empty_unused_account_that_never_paid_expires(database):
     buy(database, buyer, Offer("day", "Day", "", 1, 1, 1, days=1))
     assert len(count_down(database, idle, IDLE, 45)) == 3
     assert [quota(database, one) for one in (idle, keeper, buyer)] == [0, 100, 100]
+
+
+def lapsed(database):
+    """Return somebody who stores 900 bytes, and whose quota has fallen to 100."""
+    alice = database.enroll(100)
+    buy(database, alice)
+    database.put(alice, "photo", 900)
+    pass_days(database, 31)
+    return alice
+
+
+def test_a_warning_that_could_not_be_mailed_does_not_count(database):
+    alice = lapsed(database)
+    for _ in range(12):
+        count_down(database, alice, OVER_QUOTA, 5, is_mail_sent=False)
+        database.age("notice", "created_at", 5 * DAY_US)
+        while database.read(notices.is_any_due):
+            database.run(notices.take, DAY_US, None)  # and the mail server is down
+    assert database.used(alice.account_id)[0] == 900
+
+
+def test_a_receipt_outlasts_a_week_without_mail(database):
+    alice = database.enroll(100)
+    buy(database, alice)
+    database.age("notice", "created_at", 7 * DAY_US)
+    assert database.run(notices.take, 1, None).kind == "receipt"
+
+
+def test_a_payment_ends_the_countdown_at_once(database):
+    alice = lapsed(database)
+    assert len(count_down(database, alice, OVER_QUOTA, 39)) == 3
+    buy(database, alice)
+    pass_days(database, 31)  # no countdown looks meanwhile, as while the time is unconfirmed
+    count_down(database, alice, OVER_QUOTA, 1)
+    assert database.used(alice.account_id)[0] == 900
+
+
+def test_a_sold_out_pool_lets_people_pay_late_for_the_files_that_it_holds(database):
+    alice = lapsed(database)
+    buy(database, alice, policy=OvercommitPolicy(100, 1, 1e-30))
+    assert quota(database, alice) == 1100
+
+
+def test_storage_that_ran_out_by_a_wrong_clock_comes_back_with_the_right_one(database):
+    alice = lapsed(database)
+    pass_days(database, -31)
+    database.run(lambda: Moments(Spans(*[DAY_US] * len(fields(Spans)))).limit(now(), is_confirmed=True))
+    pass_days(database, 0)
+    assert quota(database, alice) == 1100
+
+
+def test_an_open_payment_is_not_taken_for_another_quantity(database):
+    alice = database.enroll(100)
+    first = begin(database, alice)
+    with pytest.raises(InvalidField, match="still open"):
+        begin(database, alice, replace(MONTH, storage_bytes=4000, quantity=4))
+    assert begin(database, alice) == first
+
+
+def test_a_large_order_that_nobody_pays_keeps_no_buyer_out(database):
+    mallory, alice = database.enroll(100), database.enroll(100)
+    capacity, promised = database.read(overcommit.capacity_and_promised)
+    policy = OvercommitPolicy(0, 1, (promised + 100_500) / capacity)
+    begin(database, mallory, replace(MONTH, storage_bytes=100_000, quantity=100), policy)
+    buy(database, alice, policy=policy)
+    assert quota(database, alice) == 1100
+
+
+def test_waiting_mails_and_free_storage_follow_a_new_address(database):
+    database.add_node("pool")
+    alice = enroll(database, "old@example.org", policy := OvercommitPolicy(100, 1, 1e6))
+    buy(database, alice)
+    database.run(account_admin.rename, alice.email, "", "new@example.org", "boss", visitor())
+    assert database.rows("SELECT email FROM notice WHERE kind = 'receipt'") == [("new@example.org",)]
+    assert [quota(database, enroll(database, f"{name}+2@example.org", policy)) for name in ("old", "new")] == [0, 0]

@@ -18,7 +18,7 @@ from cloudgrpc.core.nodes.peers import VISITOR
 from cloudgrpc.core.payments import phone as phones
 from cloudgrpc.core.payments.offers import MAX_PRICE_XAF, MAX_QUANTITY, Offer, charged_xaf
 from cloudgrpc.core.payments.payment_states import OFTEN_US, State
-from cloudgrpc.errors import CloudError, InvalidField, ListTooLong, PaymentsOff, PriceChanged, TierUnknown
+from cloudgrpc.errors import CloudError, InvalidField, ListTooLong, PaymentsOff, PriceChanged, RequestIdReused, TierUnknown
 from cloudgrpc.integrations.campay.client import Unclear
 from cloudgrpc.meta.accounts import site
 from cloudgrpc.meta.payments import payment_lists, payments, plans
@@ -132,6 +132,8 @@ class Payments:
             raise PaymentsOff
         # A retry must find its payment, even if an operator has changed or removed the tier since.
         accepted = await self._db.read(payments.accepted_offer, caller, tier_id, _checked_request_id(request_id))
+        if accepted and accepted.quantity != quantity:
+            raise RequestIdReused
         offer = accepted or await self.offer(tier_id, quantity)
         if provider not in self.prefixes:
             raise InvalidField(field="provider", reason=f"must be {' or '.join(self.prefixes)}")

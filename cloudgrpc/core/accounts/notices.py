@@ -11,6 +11,7 @@ SHARED, RECEIVED = "shared", "received"
 INVITED, CREATED, MOVED, REMOVED = "invited", "created", "moved", "removed"
 MASS_DELETION = "mass_deletion"
 RECEIPT, PLAN_ENDING, PLAN_ENDED, OVER_QUOTA, IDLE = "receipt", "plan_ending", "plan_ended", "over_quota", "idle"
+OF_THE_SHOP = (RECEIPT, PLAN_ENDING, PLAN_ENDED, OVER_QUOTA, IDLE)
 MAX_LINES = 50
 # Subject, last words and page of each kind. Nothing that people typed goes into a header.
 MAILS = {

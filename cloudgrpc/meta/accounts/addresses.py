@@ -7,10 +7,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from cloudgrpc.core.accounts.notices import MOVED, RECEIVED, SHARED
+from cloudgrpc.core.accounts.notices import MOVED, OF_THE_SHOP, RECEIVED, SHARED
 from cloudgrpc.core.accounts.site import DOMAIN
 from cloudgrpc.errors import EmailTaken, SessionEnded
-from cloudgrpc.meta.accounts import invitations, notices, overcommit, sessions, site
+from cloudgrpc.meta.accounts import invitations, mailboxes, notices, overcommit, sessions, site
 from cloudgrpc.meta.accounts.accounts import check_enabled, use_proof
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.events import events
@@ -58,7 +58,8 @@ def move(account: Account, email: str, **cause: Any) -> None:
     share_names.follow(account.account_id, before, email)
     # The limit on versions recognizes the owner's last version by the address.
     Version.update(made_by=email).where(Version.made_by == before).execute()
-    Notice.update(email=email).where((Notice.email == before) & Notice.kind.in_((SHARED, RECEIVED))).execute()
+    Notice.update(email=email).where(Notice.email == before, Notice.kind.in_((SHARED, RECEIVED, *OF_THE_SHOP))).execute()
+    mailboxes.follow(account.account_id, email)
     invitations.discard(email)
     for reader in (before, email):
         notices.add(reader, MOVED, f"{before} -> {email}")

@@ -248,6 +248,12 @@ def payments(person: Person, after: After, limit: int) -> Page:
             "created_at": rfc3339(payment.created_at),
             "completed_at": rfc3339(payment.completed_at),
             "refunded_at": rfc3339(payment.refunded_at),
+            "days": payment.days,
+            "quantity": payment.quantity,
+            "valid_from": rfc3339(payment.from_at),
+            "valid_until": rfc3339(payment.until_at),
+            "receipt_number": payment.receipt_number,
+            "seller": payment.seller,
         }
         for payment in found
     ], last

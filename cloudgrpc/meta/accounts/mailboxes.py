@@ -18,6 +18,12 @@ def record(email: str, account_id: str) -> None:
     Mailbox.insert(digest=mailbox_digest(email), account=account_id).on_conflict_ignore().execute()
 
 
+def follow(account_id: str, email: str) -> None:
+    """Count an account's free storage for its new mailbox too. The old one stays, or moving would give it again."""
+    if Mailbox.select().where(Mailbox.account == account_id).exists():
+        record(email, account_id)
+
+
 def record_existing() -> None:
     """Record the accounts of a release that knew no mailboxes. They all keep what they have."""
     if not Mailbox.select().exists():

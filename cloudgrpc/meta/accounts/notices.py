@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from cloudgrpc.core.accounts.notices import RECEIPT
 from cloudgrpc.core.accounts.rate_limit import RateLimit
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.meta.accounts import mail_budget, rate_limits
@@ -12,7 +13,8 @@ from cloudgrpc.meta.clock.confirmed import confirmed_now
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.link_models import Notice
-from cloudgrpc.meta.models import new_id
+from cloudgrpc.meta.models import Account, new_id
+from cloudgrpc.meta.payment_models import Countdown
 from cloudgrpc.meta.prepared import Prepared, blank
 
 if TYPE_CHECKING:
@@ -20,6 +22,7 @@ if TYPE_CHECKING:
 
 FIRST_RETRY_US = 60_000_000
 GIVE_UP_US = 3 * DAY_US
+RECEIPT_GIVE_UP_US = 30 * DAY_US
 LINES_AT_ONCE = 10_000
 
 _DUE = Prepared(
@@ -57,7 +60,11 @@ def take(every_us: int, budget: MailBudget | None) -> Digest | None:
         return None
     email, kind = due
     theirs = (Notice.email == email) & (Notice.kind == kind)
-    Notice.delete().where(theirs & (Notice.created_at < confirmed_now() - GIVE_UP_US)).execute()
+    oldest_at = confirmed_now() - (RECEIPT_GIVE_UP_US if kind == RECEIPT else GIVE_UP_US)
+    if Notice.delete().where(theirs & (Notice.created_at < oldest_at)).execute():
+        # Nothing may be deleted after a warning that never left, so its countdown begins again.
+        owner = Account.select(Account.account_id).where(Account.email == email)
+        Countdown.delete().where(Countdown.account.in_(owner), Countdown.kind == kind).execute()
     waiting = Notice.select(Notice.notice_id, Notice.line, Notice.created_at).where(theirs)
     if not (found := rows(waiting.order_by(Notice.created_at).limit(LINES_AT_ONCE))):
         return None

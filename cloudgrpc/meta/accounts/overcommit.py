@@ -101,7 +101,8 @@ def is_idle(since_at: int) -> Any:
 def capacity_and_promised() -> tuple[int, int]:
     """Return the capacity of the online nodes and the sum of all quotas, in bytes.
 
-    The sum includes storage that open payments will add to quotas, and what accounts hold above theirs.
+    The sum includes what accounts hold above their quotas, and one tier for each open payment. With its whole quantity,
+    one order that is never paid could close the shop.
     """
     capacity, quotas, under_way = (int(each or 0) for each in prepared(lambda: _SUMS).one())
     return capacity, quotas + under_way
@@ -114,6 +115,6 @@ _SUMS = Select(
     columns=[
         Node.select(fn.SUM(Node.capacity_bytes)).where(Node.is_online),
         Account.select(fn.SUM(Case(None, [(_IS_OVER, Account.used_bytes)], Account.quota_bytes))),
-        Payment.select(fn.SUM(Payment.storage_bytes)).where(SQL("state IN ('pending', 'processing')")),
+        Payment.select(fn.SUM(Payment.storage_bytes / Payment.quantity)).where(SQL("state IN ('pending', 'processing')")),
     ]
 ).bind(DATABASE)

@@ -16,7 +16,7 @@ from cloudgrpc.core.payments import payment_states as states
 from cloudgrpc.core.payments.offers import Offer
 from cloudgrpc.core.payments.payment_states import State
 from cloudgrpc.core.units import format_size
-from cloudgrpc.errors import PaymentEnded, PaymentUnknown, RequestIdReused, SoldOut, TooManyPayments
+from cloudgrpc.errors import InvalidField, PaymentEnded, PaymentUnknown, RequestIdReused, SoldOut, TooManyPayments
 from cloudgrpc.meta.accounts import overcommit, rate_limits
 from cloudgrpc.meta.clock.confirmed import confirmed_now
 from cloudgrpc.meta.db import locked, now, rows
@@ -65,12 +65,15 @@ def begin(
     A buyer can have only one open payment for each tier, and one payment for each `request_id`. If there is one
     already, it is returned. `rules` limit how often new payments may begin.
 
-    Raises: RequestIdReused, TooManyPayments, SoldOut.
+    Raises: RequestIdReused, InvalidField, TooManyPayments, SoldOut.
     """
     overcommit.take_turn()
     if known := _repeated(caller, order):
         return known, False
     if known := _open(caller, order):
+        if known.quantity != order.offer.quantity:
+            reason = f"a payment for {known.quantity} of this tier is still open; confirm or cancel it first"
+            raise InvalidField(field="quantity", reason=reason)
         _join(known, order.request_id)
         return known, False
     if wait := rate_limits.take(rules):
@@ -105,11 +108,15 @@ def begin(
 
 
 def check_available(account_id: str, storage_bytes: int, days: int, promise: OvercommitPolicy) -> None:
-    """Check that this storage can be sold. A renewal can, and so can what covers stored files. Raises: SoldOut."""
+    """Check that this storage can be sold. Raises: SoldOut.
+
+    A renewal always can, also a late one while the files exceed the quota. So can what only covers stored files.
+    """
     account = Account.get_by_id(account_id)
     quota = account.quota_bytes
     after = quota + storage_bytes - (plans.of(account_id).storage_bytes if days else 0)
-    if after > max(quota, account.used_bytes):
+    last = plans.to_renew(account_id) if days and account.used_bytes > quota else None
+    if after > max(quota, account.used_bytes) and not (last and storage_bytes <= last.storage_bytes):
         overcommit.check_sale(account_id, after, promise)
     if after > MAX_QUOTA:
         raise SoldOut(needed=format_size(storage_bytes), promised=format_size(quota), limit=format_size(MAX_QUOTA))

@@ -90,14 +90,15 @@ def settle(account_id: str) -> list[Period]:
         _tell_end(account, plan.storage_bytes, plan.until_at)
     elif storage_bytes > plan.storage_bytes:
         plan.ended_at = None
-    plan.storage_bytes, plan.settled_at, plan.check_at = storage_bytes, at, None
+    plan.storage_bytes, plan.settled_at = storage_bytes, at
+    plan.check_at = now() + DAY_US  # also after the end, which a wrong clock may have brought
     if period:
         moments = plans.reminders_at(period)
         passed = sum(moment <= at for moment in moments)
         if passed > (plan.reminders if abs(plan.until_at - period.until_at) < DAY_US else 0):
             notices.add(account.email, PLAN_ENDING, f"{format_size(storage_bytes)} → {minute(period.until_at)}")
         plan.reminders, plan.until_at = passed, period.until_at
-        plan.check_at = min(*moments[passed:], period.until_at, now() + DAY_US)  # daily, for a corrected clock
+        plan.check_at = min(*moments[passed:], period.until_at, plan.check_at)
     plan.save()
     return periods
 
