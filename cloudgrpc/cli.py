@@ -371,6 +371,8 @@ def _add_pay(roles: argparse._SubParsersAction[argparse.ArgumentParser], common:
 
   tiers     show the storage tiers and your quota
   buy       buy a tier and wait until you confirm the payment on your phone
+  renew     buy your last tier with a duration again
+  redeem    redeem a voucher
   status    show the status of a payment
   history   list your payments
   cancel    cancel an open payment

@@ -346,6 +346,24 @@ class AdminClient:
         request = pb.RevokeInvitationRequest(admin_key=self._key, email=email)
         self._gateway.call(self._admin.RevokeInvitation, request, VIEW_TIMEOUT_S)
 
+    def create_vouchers(self, tier_id: str, count: int, note: str, *, is_gift: bool) -> Sequence[pb.VoucherInfo]:
+        request = pb.CreateVouchersRequest(
+            admin_key=self._key, tier_id=tier_id, count=count, note=note, is_gift=is_gift
+        )
+        return self._gateway.call(self._admin.CreateVouchers, request, COUNT_TIMEOUT_S).vouchers
+
+    def vouchers(self) -> Iterator[pb.VoucherInfo]:
+        request = pb.ListVouchersRequest(admin_key=self._key)
+        for page in paging.pages(self._gateway, self._admin.ListVouchers, request, VIEW_TIMEOUT_S):
+            yield from page.vouchers
+
+    def revoke_voucher(self, voucher_id: str) -> None:
+        request = pb.RevokeVoucherRequest(admin_key=self._key, voucher_id=voucher_id)
+        self._gateway.call(self._admin.RevokeVoucher, request, VIEW_TIMEOUT_S)
+
+    def shop_report(self) -> pb.ShopReportResponse:
+        return self._gateway.call(self._admin.GetShopReport, pb.ShopReportRequest(admin_key=self._key), COUNT_TIMEOUT_S)
+
     def site(self) -> pb.SiteResponse:
         return self._gateway.call(self._admin.GetSite, pb.GetSiteRequest(admin_key=self._key), VIEW_TIMEOUT_S)
 

@@ -41,8 +41,10 @@ confirmation, unless --yes is given:
                                    change its name or its address
   user remove WHO                  delete an account and its files now
   invite [add|revoke EMAIL]        list, send or withdraw invitations
-  site [set|reset]                 who may join; name, logo, text and terms
-  price [set|remove|reset]         the storage tiers for sale
+  site [set|reset]                 who may join; name, logo, terms and seller
+  price [set|remove|reset|example] the storage tiers for sale
+  voucher [add|list|revoke]        codes that are each worth a tier
+  sales [--csv]                    revenue by month and renewals, or receipts
   access-key add|list|end WHO      keys with which programs use an account
   links [--user WHO]               list public links
   links end LINK|--user WHO        end a link, or all links of an account

@@ -30,6 +30,8 @@ SUBCOMMANDS: dict[str, str] = {
     "restored-access": "cloudgrpc.admin.commands.restored_access",
     "site": "cloudgrpc.admin.commands.site",
     "price": "cloudgrpc.admin.commands.prices",
+    "voucher": "cloudgrpc.admin.commands.vouchers",
+    "sales": "cloudgrpc.admin.commands.sales",
     "invite": "cloudgrpc.admin.commands.invitations",
     "clock": "cloudgrpc.admin.commands.clock",
     "reclaim": "cloudgrpc.admin.commands.reclaim",

@@ -70,14 +70,21 @@ class Payments:
         request = pb.CancelPaymentRequest(session_token=self._session.token, payment_id=payment_id)
         return self._session.call(self._service.CancelPayment, request).payment
 
+    def redeem(self, code: str) -> pb.PaymentRecord:
+        """Redeem a voucher, and return its payment. Raises: VoucherUnknown, VoucherUsed, TooManyTries, SoldOut."""
+        request = pb.RedeemVoucherRequest(session_token=self._session.token, code=code)
+        return self._session.call(self._service.RedeemVoucher, request).payment
+
 
 def tiers(gateway: Gateway, token: str) -> pb.GetStorageTiersResponse:
     """Return the tiers on sale. `token`: of the user's session; "" returns only public data."""
     return gateway.call(gateway.payments.GetStorageTiers, pb.GetStorageTiersRequest(session_token=token))
 
 
-def order(session: Session, tier: pb.StorageTier, provider: str, phone: str) -> pb.InitiatePaymentRequest:
-    """Return the request for one purchase. Sending it again charges nothing more."""
+def order(
+    session: Session, tier: pb.StorageTier, provider: str, phone: str, quantity: int = 1
+) -> pb.InitiatePaymentRequest:
+    """Return the request for one purchase. Sending it again charges nothing more. `tier`: with the whole amount."""
     return pb.InitiatePaymentRequest(
         session_token=session.token,
         tier_id=tier.tier_id,
@@ -85,6 +92,7 @@ def order(session: Session, tier: pb.StorageTier, provider: str, phone: str) -> 
         phone_number=phone,
         request_id=uuid.uuid4().hex,
         expected_amount_xaf=tier.amount_xaf,
+        quantity=quantity,
     )
 
 

@@ -22,6 +22,10 @@ def xaf(amount: int) -> str:
     return f"{amount:,} XAF"
 
 
+def duration(days: int) -> str:
+    return f"for {render.count(days, 'day')}" if days else "for ever"
+
+
 def operator(provider: str) -> str:
     return OPERATORS.get(provider, render.printable(provider))
 

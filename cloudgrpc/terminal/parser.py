@@ -78,6 +78,13 @@ def whole_number(word: str) -> int:
     return number
 
 
+def small_number(word: str) -> int:
+    """Parse a count for a field of 32 bits. The gateway checks its real limit."""
+    if not 1 <= (number := whole_number(word)) < 1 << 31:
+        raise argparse.ArgumentTypeError("must be at least 1" if number < 1 else "is too large")
+    return number
+
+
 def _filled(text: str) -> str:
     """Wrap paragraphs to the width of help texts. A paragraph with indented lines stays as it is."""
     paragraphs = inspect.cleandoc(text).split("\n\n")

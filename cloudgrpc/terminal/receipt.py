@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.payments import short
+from cloudgrpc.core.payments.offers import VOUCHER
 from cloudgrpc.core.payments.payment_states import OPEN, State
 from cloudgrpc.core.payments.phone import USSD
 from cloudgrpc.core.units import format_size
@@ -38,6 +39,10 @@ def confirm_words(payment: pb.PaymentRecord) -> str:
     return f"Confirm {xaf(payment.amount_xaf)} on your phone, {payment.phone_number}{dial}."
 
 
+def period_words(payment: pb.PaymentRecord) -> str:
+    return f"{render.local_time(payment.valid_from)} to {render.local_time(payment.valid_until)}"
+
+
 def one_line(payment: pb.PaymentRecord) -> str:
     who = f"{payment.phone_number} ({operator(payment.provider)})"
     started = f"started {render.local_time(payment.created_at)}, {status_words(payment)}"
@@ -48,11 +53,11 @@ def row(payment: pb.PaymentRecord) -> list[str]:
     return [
         short(payment),
         render.local_time(payment.created_at),
-        render.printable(payment.tier_name),
+        render.printable(_tier(payment)),
         format_size(payment.storage_bytes),
         xaf(payment.amount_xaf),
         status_words(payment),
-        f"{render.printable(payment.phone_number)} {operator(payment.provider)}",
+        f"{render.printable(payment.phone_number)} {operator(payment.provider)}".strip(),
     ]
 
 
@@ -61,7 +66,7 @@ def facts(payment: pb.PaymentRecord) -> dict[str, object]:
 
     amount_xaf is what is charged, and price_xaf is the tier's price at the time of purchase. Times are in UTC, or null
     if the event has not happened. phone_number is masked. is_unclear means that the gateway does not know yet whether
-    the buyer was charged.
+    the buyer was charged. days is 0 for storage that lasts for ever.
     """
     return {
         "payment_id": payment.payment_id,
@@ -83,18 +88,43 @@ def facts(payment: pb.PaymentRecord) -> dict[str, object]:
         "completed_at": payment.completed_at or None,
         "refunded_at": payment.refunded_at or None,
         "refund_reason": payment.refund_reason or None,
+        "days": payment.days,
+        "quantity": payment.quantity or 1,
+        "valid_from": payment.valid_from or None,
+        "valid_until": payment.valid_until or None,
+        "receipt_number": payment.receipt_number or None,
+        "seller_name": payment.seller_name or None,
+        "seller_address": payment.seller_address or None,
+        "seller_tax_id": payment.seller_tax_id or None,
     }
 
 
+def _heading(payment: pb.PaymentRecord) -> Iterator[tuple[str, str]]:
+    if payment.receipt_number:
+        yield "Receipt", f"No. {payment.receipt_number}"
+    if payment.completed_at and payment.seller_name:
+        yield "Seller", ", ".join(filter(None, [payment.seller_name, payment.seller_address]))
+        if payment.seller_tax_id:
+            yield "Tax number", payment.seller_tax_id
+
+
 def _lines(payment: pb.PaymentRecord) -> Iterator[tuple[str, str]]:
+    yield from _heading(payment)
     yield "Payment", payment.payment_id
     yield "Status", status_words(payment)
-    yield "Tier", f"{payment.tier_name}, {format_size(payment.storage_bytes)}"
-    if payment.storage_added:
+    yield "Tier", f"{_tier(payment)}, {format_size(payment.storage_bytes)}"
+    if payment.valid_until:
+        yield "Period", period_words(payment)
+    elif payment.days:
+        yield "Period", render.count(payment.days, "day")
+    elif payment.storage_added:
         yield "Storage", f"{format_size(payment.storage_added)} added"
     yield _charged_label(payment), _charged(payment)
-    yield "From", f"{payment.phone_number}, {operator(payment.provider)}"
-    yield "Reference", payment.transaction_ref or "none yet"
+    if payment.provider == VOUCHER:
+        yield "From", "a voucher"
+    else:
+        yield "From", f"{payment.phone_number}, {operator(payment.provider)}"
+        yield "Reference", payment.transaction_ref or "none yet"
     yield "Started", render.local_time(payment.created_at)
     if payment.completed_at:
         yield "Completed", render.local_time(payment.completed_at)
@@ -102,6 +132,10 @@ def _lines(payment: pb.PaymentRecord) -> Iterator[tuple[str, str]]:
         yield "Refunded", f"{render.local_time(payment.refunded_at)}: {payment.refund_reason}"
     if payment.mode in NO_SALE:
         yield "Mode", NO_SALE[payment.mode]
+
+
+def _tier(payment: pb.PaymentRecord) -> str:
+    return f"{payment.quantity} x {payment.tier_name}" if payment.quantity > 1 else payment.tier_name
 
 
 def _charged_label(payment: pb.PaymentRecord) -> str:

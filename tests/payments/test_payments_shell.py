@@ -80,7 +80,7 @@ def answer(terminal: Terminal, question: str, typed: str) -> None:
 
 def test_prices_are_for_everybody_and_what_is_mine_for_me(person: Person, hers: User) -> None:
     told = person.here("pay", "tiers")
-    assert re.search(r"standard +Standard +1\.0 GB +1,500 XAF", told)
+    assert re.search(r"standard +Standard +1\.0 GB +for ever +1,500 XAF", told)
     assert "Sandbox: Campay is simulated" in told
     assert "Your quota" not in told
     assert json.loads(person.here("pay", "tiers", "--json"))["quota_bytes"] is None
@@ -276,7 +276,7 @@ def test_tab_completes_actions_tiers_and_payments(alice: Person) -> None:
         def offered(line: str) -> list[str]:
             return [each.name for each in Completer(shell.commands, shell.places).complete(line)]
 
-        assert offered("pay ") == ["tiers", "buy", "status", "history", "cancel"]
+        assert offered("pay ") == ["tiers", "buy", "renew", "redeem", "status", "history", "cancel"]
         assert offered("pay buy --tier s") == ["starter", "standard"]
         assert offered("pay buy --provider ") == ["mtn", "orange"]
         assert offered("pay status --payment-id ") == [whole]

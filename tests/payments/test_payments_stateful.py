@@ -1,29 +1,39 @@
 """Payments with webhooks, maintenance rounds, cancellations, operators and crashes in random order.
 
 A payment grants storage at most once, and always if Campay reports that the money came. A request_id
-that was answered always leads to the same payment.
+that was answered always leads to the same payment. While time passes, the quota is the sum of what is valid, by a
+model that shares no code with the gateway.
 """
 
 from __future__ import annotations
 
+import copy
+import secrets
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import fields
 from typing import TYPE_CHECKING, Any
 
 import pytest
 from hypothesis import settings
 from hypothesis import strategies as st
-from hypothesis.stateful import RuleBasedStateMachine, invariant, rule, run_state_machine_as_test
+from hypothesis.stateful import RuleBasedStateMachine, invariant, precondition, rule, run_state_machine_as_test
 
+from cloudgrpc.core.clock import DAY_US, MINUTE_US, ClockState
 from cloudgrpc.core.payments.payment_states import State
 from cloudgrpc.errors import CloudError
 from cloudgrpc.integrations.campay import sandbox_scenarios
 from cloudgrpc.integrations.campay.sandbox_scenarios import Reply, Scenario
-from cloudgrpc.meta.models import Account
+from cloudgrpc.meta.clock.moments import Moments, Spans
+from cloudgrpc.meta.db import now
+from cloudgrpc.meta.models import Account, Clock, Pace
 from cloudgrpc.meta.payment_models import Payment, StorageGrant
-from support.metadata.payments import BOSS, TIER, Shop
+from support.metadata.backups import another, back_up, restore
+from support.metadata.payments import BOSS, TIER, TIMED, Shop
 from support.servers.campay_sandbox import SandboxServer
 
 if TYPE_CHECKING:
     from collections.abc import Coroutine, Iterator
+    from pathlib import Path
 
     from support.metadata.meta_database import Meta
 
@@ -37,15 +47,53 @@ PHONES = {
     "237670000093": Scenario("answers 500, and nothing was made", reply=Reply.ERROR, is_made=False),
     "237670000094": Scenario("refuses", reply=Reply.REFUSED, is_made=False),
 }
-TIERS = st.sampled_from([TIER, "basic"])
+TIERS = st.sampled_from([TIER, "month", "week"])
+TIMED_TIERS = st.sampled_from([tier.tier_id for tier in TIMED])
+QUANTITIES = st.sampled_from([1, 1, 3])
+DAYS = st.sampled_from([1.013, 6.013, 24.013, 31.013, 340.013])
+MOMENTS = Moments(Spans(*[DAY_US] * len(fields(Spans))))
 REQUESTS = st.sampled_from(["", "phone", "laptop", "tablet"])
 ANY = st.integers(0, 1 << 30)
 EFFECTS = st.one_of(st.none(), st.none(), st.integers(0, 11))
 
 
+class Ledger:
+    """The model: a queue of prepaid time, whose head is used up day by day."""
+
+    def __init__(self) -> None:
+        self.today = 0.0
+        self.paid_on: dict[str, float] = {}
+
+    def valid_bytes(self, payments: list[Payment], later_days: float) -> int:
+        """Return the storage that the completed payments give. Those not seen before were paid today."""
+        paid = sorted((one for one in payments if one.state == State.COMPLETED), key=lambda one: one.completed_at)
+        queue: list[list[Any]] = []  # a payment and the days that are left of it
+        day = 0.0
+        for new in (one for one in paid if one.days):
+            self._use(queue, self.paid_on.setdefault(new.payment_id, self.today) - day)
+            day, days = self.paid_on[new.payment_id], float(new.days)
+            while queue and queue[-1][0].storage_bytes < new.storage_bytes:
+                old, left = queue.pop()
+                days += left * min(1, (old.price_xaf / old.days) / (new.price_xaf / new.days))
+            queue.append([new, days])
+        self._use(queue, self.today + later_days - day)
+        return sum(
+            one.storage_bytes for one in [*(one for one in paid if not one.days), *(one for one, _ in queue[:1])]
+        )
+
+    @staticmethod
+    def _use(queue: list[list[Any]], days: float) -> None:
+        while queue and queue[0][1] <= days:
+            days -= queue.pop(0)[1]
+        if queue:
+            queue[0][1] -= days
+
+
 class Shopping(RuleBasedStateMachine):
     database: Meta
     campay: SandboxServer
+    request: pytest.FixtureRequest
+    folder: Path
 
     def __init__(self) -> None:
         super().__init__()
@@ -54,14 +102,22 @@ class Shopping(RuleBasedStateMachine):
         self.alice = self.database.enroll()
         self.answered: dict[str, dict[str, str]] = {}  # payment IDs by tier and request
         self.at_first = self.look()[0]
-        self.shop = Shop(self.database.database, self.campay.settings())
+        self.database.sql("DELETE FROM plan")
+        self.database.sql("DELETE FROM clock")
+        self.ledger, self.was_restored = Ledger(), False
+        self.shop, self.second = self.gateway(), self.gateway()
+
+    def gateway(self) -> Shop:
+        return Shop(self.database.database, self.campay.settings(), more_tiers=TIMED)
 
     def teardown(self) -> None:
         """Check that the next rounds settle every payment, whatever happened before."""
         self.everything_due()
         self.shop.run(self.shop.settling.look_due())
         self.check_every_payment_is_granted()
+        self.the_laws_hold()
         self.shop.close()
+        self.second.close()
 
     # Reading
 
@@ -99,13 +155,102 @@ class Shopping(RuleBasedStateMachine):
         mine = f"account_id = '{self.alice.account_id}'"
         self.database.sql(f"UPDATE payment SET look_at = 0 WHERE look_at IS NOT NULL AND {mine}")
 
+    def turn_clock(self, days: float) -> None:
+        self.database.age("storage_grant", "granted_at", int(days * DAY_US))
+        for column in ("until_at", "ended_at", "settled_at", "check_at"):
+            self.database.age("plan", column, int(days * DAY_US), f"{column} > 0")
+
+    def paid_at_campay(self, tier: str, quantity: int) -> None:
+        """Start a payment and confirm it on the phone. No gateway knows that yet."""
+        self.buy(tier, min(PHONES), "", None, quantity)
+        for made in list(self.campay.sandbox.transactions.values())[-1:]:
+            if made.status == "PENDING":
+                self.campay.sandbox.settle(made.reference, "SUCCESSFUL")
+
     # Steps
 
-    @rule(tier=TIERS, phone=st.sampled_from(sorted(PHONES)), request=REQUESTS, crash_at=EFFECTS)
-    def buy(self, tier: str, phone: str, request: str, crash_at: int | None) -> None:
+    @rule(tier=TIMED_TIERS, quantity=QUANTITIES, crash_at=EFFECTS)
+    def she_renews(self, tier: str, quantity: int, crash_at: int | None) -> None:
+        self.paid_at_campay(tier, quantity)
+        self.a_round_comes(crash_at)
+
+    @rule(tier=TIMED_TIERS, which=ANY)
+    def two_gateways_learn_of_a_renewal_during_a_refund(self, tier: str, which: int) -> None:
+        async def ring(shop: Shop) -> None:
+            for made in list(self.campay.sandbox.transactions.values())[-1:]:
+                await shop.settling.ring(made.external_reference, made.reference)
+
+        self.paid_at_campay(tier, 1)
+        others = [self.second, self.gateway()]
+        with ThreadPoolExecutor(2) as pool:
+            rings = [pool.submit(shop.run, ring(shop)) for shop in others]
+            self.an_operator_pays_back(which, None)
+            for one in rings:
+                one.result()
+        others[1].close()
+
+    @rule(tier=st.one_of(TIERS, TIMED_TIERS), crash_at=EFFECTS)
+    def she_redeems_a_voucher_twice(self, tier: str, crash_at: int | None) -> None:
+        before = len(self.look()[1])
+        ((_, code),) = self.shop.run(self.shop.actions.make_vouchers(BOSS, tier, 1, "", is_gift=False))
+        self.attempt(crash_at, self.shop.actions.redeem(self.alice, code))
+        self.second.run(self.second.actions.redeem(self.alice, code))
+        self.database.run(Pace.delete().execute)  # a crash counts as a wrong guess
+        assert len(self.look()[1]) == before + 1
+
+    @rule(days=DAYS, crash_at=EFFECTS)
+    def time_passes(self, days: float, crash_at: int | None) -> None:
+        self.turn_clock(days)
+        self.ledger.today += days
+        self.attempt(crash_at, self.shop.actions.round())
+        self.shop.run(self.shop.actions.round())
+
+    @rule(days=st.sampled_from([-400.37, -20.37, 20.37, 400.37]), tier=TIMED_TIERS)
+    def she_pays_while_the_clock_is_wrong(self, days: float, tier: str) -> None:
+        self.turn_clock(days)
+        began_at = self.database.run(now)
+        self.database.run(Clock.create, name="database", **vars(ClockState(began_at, is_confirmed=False)))
+        self.shop.run(self.shop.actions.round())
+        self.the_laws_hold()
+        self.she_redeems_a_voucher_twice(tier, None)
+        self.the_laws_hold()
+        self.turn_clock(-days)
+        if days < 0:
+            behind_us = int(-days * DAY_US)
+            first_at, last_at = began_at - behind_us - MINUTE_US, self.database.run(now) - behind_us + MINUTE_US
+            self.database.run(MOMENTS.postpone, first_at, last_at, behind_us)
+        self.database.sql("DELETE FROM clock")
+        self.database.run(MOMENTS.limit, self.database.run(now), is_confirmed=True)
+        self.shop.run(self.shop.actions.round())
+
+    @precondition(lambda self: self.ledger.paid_on and not self.was_restored)
+    @rule(tier=TIMED_TIERS, days=DAYS)
+    def a_renewal_arrives_in_a_restored_backup(self, tier: str, days: float) -> None:
+        self.was_restored = True
+        self.paid_at_campay(tier, 1)
+        data, kept = back_up(self.database), (self.database, self.shop, copy.deepcopy(self.ledger))
+        with another(self.request, "sqlite", self.folder / secrets.token_hex(4)) as restored:
+            restore(restored, data)
+            self.database = restored
+            self.shop = self.gateway()
+            try:
+                self.time_passes(days, None)
+                self.a_round_comes(None)
+                self.check_every_payment_is_granted()
+                self.the_laws_hold()
+            finally:
+                self.shop.close()
+                self.database, self.shop, self.ledger = kept
+
+    @rule(tier=TIERS, phone=st.sampled_from(sorted(PHONES)), request=REQUESTS, crash_at=EFFECTS, quantity=QUANTITIES)
+    def buy(self, tier: str, phone: str, request: str, crash_at: int | None, quantity: int = 1) -> None:
         before = len(self.look()[1])
         request_id = request and f"{request}-{tier}"
-        outcome = self.attempt(crash_at, self.shop.payments.buy(self.alice, tier, "mtn_momo", phone, request_id))
+        outcome = self.attempt(
+            crash_at, self.shop.payments.buy(self.alice, tier, "mtn_momo", phone, request_id, quantity=quantity)
+        )
+        if isinstance(outcome, tuple):
+            assert outcome[0].quantity == quantity
         if request in self.answered_for(tier):
             assert len(self.look()[1]) == before, "a repeated request began another payment"
         if request and isinstance(outcome, tuple):
@@ -188,9 +333,16 @@ class Shopping(RuleBasedStateMachine):
         quota, payments, grants = self.look()
         made = list(self.campay.sandbox.transactions.values())
         granted = {each.payment_id: each.storage_bytes for each in grants.values() if each.taken_back_at is None}
-        assert quota == self.at_first + sum(granted.values())
+        # The test itself takes time, so an end within the next minutes may have passed.
+        assert quota - self.at_first in {self.ledger.valid_bytes(payments, later) for later in (0, 0.005)}
         assert {*granted} == {each.payment_id for each in payments if each.state == State.COMPLETED}
-        assert {*grants} <= {each.external_reference for each in made if each.status == "SUCCESSFUL"}
+        vouchers = [each for each in payments if each.mode == "voucher"]
+        numbers = self.database.rows("SELECT COUNT(receipt_number), COALESCE(MAX(receipt_number), 0) FROM payment")
+        assert all(each.receipt_number for each in vouchers)
+        assert numbers[0][0] == numbers[0][1], "the receipts' numbers have a gap"
+        assert {*grants} - {each.payment_id for each in vouchers} <= {
+            each.external_reference for each in made if each.status == "SUCCESSFUL"
+        }
         asked = [each.external_reference for each in made]
         assert len(asked) == len(set(asked)), "Campay was asked twice to collect"
         tiers = [each.tier_id for each in payments if each.state in (State.PENDING, State.PROCESSING)]
@@ -199,7 +351,7 @@ class Shopping(RuleBasedStateMachine):
     def check_every_payment_is_granted(self) -> None:
         _, payments, grants = self.look()
         for payment in payments:
-            if payment.state == State.REFUNDED:
+            if payment.state == State.REFUNDED or payment.mode == "voucher":
                 continue
             came = [
                 each
@@ -219,9 +371,11 @@ def campay(monkeypatch: pytest.MonkeyPatch) -> Iterator[SandboxServer]:
 
 @pytest.mark.timeout(1800)
 def test_every_money_that_came_is_storage_once_whatever_happens_in_between(
-    database: Meta, campay: SandboxServer, pytestconfig: pytest.Config
+    database: Meta, campay: SandboxServer, pytestconfig: pytest.Config, request: pytest.FixtureRequest, tmp_path: Path
 ) -> None:
     is_long = pytestconfig.getoption("--soak")
     runs = settings(max_examples=200 if is_long else 12, stateful_step_count=60 if is_long else 20, deadline=None)
-    machine = type("Shopping", (Shopping,), {"database": database, "campay": campay})
+    machine = type(
+        "Shopping", (Shopping,), {"database": database, "campay": campay, "request": request, "folder": tmp_path}
+    )
     run_state_machine_as_test(machine, settings=runs)

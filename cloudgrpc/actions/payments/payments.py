@@ -18,7 +18,15 @@ from cloudgrpc.core.nodes.peers import VISITOR
 from cloudgrpc.core.payments import phone as phones
 from cloudgrpc.core.payments.offers import MAX_PRICE_XAF, MAX_QUANTITY, Offer, charged_xaf
 from cloudgrpc.core.payments.payment_states import OFTEN_US, State
-from cloudgrpc.errors import CloudError, InvalidField, ListTooLong, PaymentsOff, PriceChanged, RequestIdReused, TierUnknown
+from cloudgrpc.errors import (
+    CloudError,
+    InvalidField,
+    ListTooLong,
+    PaymentsOff,
+    PriceChanged,
+    RequestIdReused,
+    TierUnknown,
+)
 from cloudgrpc.integrations.campay.client import Unclear
 from cloudgrpc.meta.accounts import site
 from cloudgrpc.meta.payments import payment_lists, payments, plans

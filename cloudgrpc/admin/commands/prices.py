@@ -7,10 +7,12 @@ from typing import TYPE_CHECKING, Any
 from cloudgrpc.admin.commands import common
 from cloudgrpc.admin.commands.accounts import whole_size
 from cloudgrpc.config import MIB, Tier
+from cloudgrpc.core.accounts.site import EXAMPLE_TIERS
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import TierUnknown, UsageWrong
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.terminal import render
+from cloudgrpc.terminal.money import duration
 from cloudgrpc.terminal.parser import Parser
 from cloudgrpc.terminal.subcommands import Actions
 
@@ -33,6 +35,7 @@ def parser_of(_subcommand: str) -> Parser:
     examples = f"""
         {PROG} set basic --xaf 1000
         {PROG} set family --size 10GB --xaf 9000
+        {PROG} set monthly --size 10GB --xaf 500 --days 30
         """
     parser = Parser(PROG, "List or change the storage tiers. Earlier purchases stay as they are.", examples)
     parser.set_defaults(handler=_list)
@@ -43,6 +46,7 @@ def parser_of(_subcommand: str) -> Parser:
     change.add_argument("tier", metavar="TIER", help="ID of the tier")
     change.add_argument("--xaf", metavar="N", type=int, help="its price")
     change.add_argument("--size", metavar="SIZE", type=whole_size, help="the storage that it adds, such as 10GB")
+    change.add_argument("--days", metavar="N", type=int, help="how long it lasts; 0 for ever")
     change.add_argument("--name", metavar="NAME", help="its name for buyers")
     change.add_argument("--description", metavar="TEXT", help="one line about it")
     remove = actions.add("remove", lambda _: None, "Stop selling a tier.", f"{PROG} remove starter")
@@ -50,7 +54,9 @@ def parser_of(_subcommand: str) -> Parser:
     remove.add_argument("tier", metavar="TIER", help="ID of the tier")
     reset = actions.add("reset", lambda _: None, "Use the tiers of [payments] again.", f"{PROG} reset")
     reset.set_defaults(handler=_reset)
-    for each in (change, remove, reset):
+    example = actions.add("example", lambda _: None, "Add example tiers by month and year.", f"{PROG} example")
+    example.set_defaults(handler=_add_example)
+    for each in (change, remove, reset, example):
         common.add_yes(each)
     return parser
 
@@ -66,7 +72,7 @@ def _list(client: AdminClient, args: argparse.Namespace) -> None:
 def _set(client: AdminClient, args: argparse.Namespace) -> None:
     size_mb = None if args.size is None else round(args.size / MIB)
     typed = {"price_xaf": args.xaf, "storage_mb": size_mb, "name": args.name, "description": args.description}
-    given = {name: value for name, value in typed.items() if value is not None}
+    given = {name: value for name, value in (typed | {"days": args.days}).items() if value is not None}
     before = _tiers(client).get(args.tier)
     if before is None and None in (args.xaf, args.size):
         raise UsageWrong(reason=f"{args.tier!r} is a new tier, so it needs --size and --xaf")
@@ -79,6 +85,14 @@ def _set(client: AdminClient, args: argparse.Namespace) -> None:
     if common.confirm_unless_yes(args, [f"{_words(before) if before else 'new'} -> {_words(tier)}"], "Sell this?"):
         # Read again, because another operator may have changed other tiers during the question.
         _print(client.set_site(tiers=(_tiers(client) | {args.tier: tier}).values()))
+
+
+def _add_example(client: AdminClient, args: argparse.Namespace) -> None:
+    example = {tier.tier_id: pb.TierSetting(**_facts(tier)) for tier in EXAMPLE_TIERS}
+    lines = [*map(_words, example.values()), "These prices are an example. Check them against your costs."]
+    if common.confirm_unless_yes(args, lines, "Sell these too?"):
+        tiers = _tiers(client)  # those with the same ID stay as the operator set them
+        _print(client.set_site(tiers=(tiers | example | tiers).values()))
 
 
 def _remove(client: AdminClient, args: argparse.Namespace) -> None:
@@ -98,17 +112,19 @@ def _tiers(client: AdminClient) -> dict[str, pb.TierSetting]:
     return {tier.tier_id: tier for tier in client.site().settings.tiers}
 
 
-def _facts(tier: pb.TierSetting) -> dict[str, Any]:
+def _facts(tier: pb.TierSetting | Tier) -> dict[str, Any]:
     return {name: getattr(tier, name) for name in Tier.__struct_fields__}
 
 
 def _words(tier: pb.TierSetting) -> str:
     about = f" ({tier.description})" if tier.description else ""
-    return f"{tier.name}: {format_size(tier.storage_mb * MIB)} for {tier.price_xaf:,} XAF{about}"
+    lasts = f" {duration(tier.days)}," if tier.days else ""
+    return f"{tier.name}: {format_size(tier.storage_mb * MIB)}{lasts} for {tier.price_xaf:,} XAF{about}"
 
 
 def _print(site: pb.SiteResponse) -> None:
-    for line in [f"{tier.tier_id:<10} {_words(tier)}" for tier in site.settings.tiers] or ["Nothing is for sale."]:
+    width = max([10, *(len(tier.tier_id) for tier in site.settings.tiers)])
+    for line in [f"{tier.tier_id:<{width}} {_words(tier)}" for tier in site.settings.tiers] or ["Nothing is for sale."]:
         common.print_status(line)
     if "tiers" in site.overridden:
         print(f"This overrides [payments] tiers. Undo that with: {PROG} reset")

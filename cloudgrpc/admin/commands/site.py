@@ -20,7 +20,8 @@ if TYPE_CHECKING:
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 PROG = "cloudgrpc admin site"
-SETTINGS = ("join", "domains", "name", "text", "terms_url", "logo")
+LISTS = ("domains", "blocked_domains")
+SETTINGS = ("join", *LISTS, "name", "text", "terms_url", "logo", "seller_name", "seller_address", "seller_tax_id")
 
 
 def parsed(words: Sequence[str]) -> argparse.Namespace:
@@ -43,10 +44,14 @@ def parser_of(_subcommand: str) -> Parser:
     change.set_defaults(handler=_set)
     change.add_argument("--join", choices=RULES, help="who may create an account; existing accounts stay")
     change.add_argument("--domains", metavar="LIST", help="e-mail domains for --join domain, with commas between")
+    change.add_argument("--blocked-domains", metavar="LIST", help="e-mail domains that need an invitation to join")
     change.add_argument("--name", metavar="NAME", help="name of the drive on its pages")
     change.add_argument("--text", metavar="TEXT", help="plain text on the sign-in page")
     change.add_argument("--terms-url", metavar="URL", help="address of your terms")
     change.add_argument("--logo", metavar="FILE", help=f"PNG, JPEG, WebP or SVG of at most {LOGO_BYTES >> 10} KB")
+    change.add_argument("--seller-name", metavar="NAME", help="your name on receipts")
+    change.add_argument("--seller-address", metavar="TEXT", help="your postal address on receipts, in one line")
+    change.add_argument("--seller-tax-id", metavar="ID", help="your tax number on receipts")
     common.add_yes(change)
     reset = actions.add("reset", lambda _: None, "Use the values of [site] again.", f"{PROG} reset name logo")
     reset.set_defaults(handler=_reset)
@@ -69,8 +74,8 @@ def _set(client: AdminClient, args: argparse.Namespace) -> None:
         raise UsageWrong(reason="give at least one option, such as --join invitation")
     before = _facts(client.site())
     lines = [f"{name}: {_words(before[name])} -> {_words(value)}" for name, value in values.items()]
-    if "domains" in values:
-        values["domains"] = args.domains.replace(",", " ").split()
+    for name in values.keys() & LISTS:
+        values[name] = values[name].replace(",", " ").split()
     if "logo" in values:
         values["logo"] = _read_logo(Path(args.logo)) if args.logo else b""
     if common.confirm_unless_yes(args, lines, "Change the site?"):
@@ -94,7 +99,7 @@ def _read_logo(path: Path) -> bytes:
 
 def _facts(site: pb.SiteResponse) -> dict[str, str | list[str]]:
     facts = {name: getattr(site.settings, name) for name in SETTINGS}
-    return facts | {"domains": list(site.settings.domains), "logo": site.logo_path}
+    return facts | {name: list(facts[name]) for name in LISTS} | {"logo": site.logo_path}
 
 
 def _words(value: str | list[str]) -> str:
@@ -103,4 +108,4 @@ def _words(value: str | list[str]) -> str:
 
 def _print(site: pb.SiteResponse) -> None:
     for name, value in _facts(site).items():
-        common.print_status(f"{name:<10} {_words(value)}{'  (set by an operator)' if name in site.overridden else ''}")
+        common.print_status(f"{name:<15} {_words(value)}{'  (set by an operator)' if name in site.overridden else ''}")

@@ -58,7 +58,9 @@ def move(account: Account, email: str, **cause: Any) -> None:
     share_names.follow(account.account_id, before, email)
     # The limit on versions recognizes the owner's last version by the address.
     Version.update(made_by=email).where(Version.made_by == before).execute()
-    Notice.update(email=email).where(Notice.email == before, Notice.kind.in_((SHARED, RECEIVED, *OF_THE_SHOP))).execute()
+    Notice.update(email=email).where(
+        Notice.email == before, Notice.kind.in_((SHARED, RECEIVED, *OF_THE_SHOP))
+    ).execute()
     mailboxes.follow(account.account_id, email)
     invitations.discard(email)
     for reader in (before, email):

@@ -115,6 +115,8 @@ _SUMS = Select(
     columns=[
         Node.select(fn.SUM(Node.capacity_bytes)).where(Node.is_online),
         Account.select(fn.SUM(Case(None, [(_IS_OVER, Account.used_bytes)], Account.quota_bytes))),
-        Payment.select(fn.SUM(Payment.storage_bytes / Payment.quantity)).where(SQL("state IN ('pending', 'processing')")),
+        Payment.select(fn.SUM(Payment.storage_bytes / Payment.quantity)).where(
+            SQL("state IN ('pending', 'processing')")
+        ),
     ]
 ).bind(DATABASE)

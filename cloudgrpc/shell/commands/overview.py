@@ -7,7 +7,9 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.client import account
 from cloudgrpc.client.history import event_pages
+from cloudgrpc.client.payments import tiers
 from cloudgrpc.client.storage import set_auto_free, storage_info, storage_usage
+from cloudgrpc.errors import SessionNeeded
 from cloudgrpc.terminal import render
 from cloudgrpc.terminal.parser import Command, Parser, whole_number
 
@@ -66,15 +68,22 @@ class OverviewCommands:
 
     def _storage(self, args: argparse.Namespace) -> None:
         from cloudgrpc.shell.files import storage_bar
+        from cloudgrpc.shell.payments import sources
 
         session = self._session()
         if args.auto_free:
             set_auto_free(session, is_on=args.auto_free == "on")
         info, usage = storage_info(session), storage_usage(session)
+        try:
+            offer = tiers(session.gateway, session.token)
+        except SessionNeeded:  # an access key sees no payments
+            offer = None
         if args.json:
-            render.print_json(storage_bar.facts(info, usage))
-        else:
-            storage_bar.show(info, usage)
+            render.print_json(storage_bar.facts(info, usage) | sources.facts(offer))
+            return
+        storage_bar.show(info, usage)
+        if offer:
+            sources.show(offer)
 
     def _history(self, args: argparse.Namespace) -> None:
         session = self._session()

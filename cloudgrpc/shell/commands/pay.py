@@ -1,4 +1,4 @@
-"""The shell's `pay` command for buying storage, with its subcommands tiers, buy, status, history and cancel."""
+"""The shell's `pay` command for buying storage, with its subcommands such as tiers, buy, renew and redeem."""
 
 from __future__ import annotations
 
@@ -10,13 +10,14 @@ from cloudgrpc.core.payments.payment_states import OPEN
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import NotSignedIn, SessionEnded, UsageWrong
 from cloudgrpc.shell.payments import offers
-from cloudgrpc.shell.payments.buying import PurchaseOptions
+from cloudgrpc.shell.payments.buying import PurchaseOptions, renewal
 from cloudgrpc.shell.payments.paying import WAIT_S
 from cloudgrpc.shell.payments.purchase import Purchase
 from cloudgrpc.terminal import receipt, render, terminal
 from cloudgrpc.terminal.completion_hints import PAYMENT, TIER
 from cloudgrpc.terminal.money import PROVIDERS
-from cloudgrpc.terminal.parser import Command, Parser, whole_number
+from cloudgrpc.terminal.parser import Command, Parser, small_number, whole_number
+from cloudgrpc.terminal.sizes import size
 from cloudgrpc.terminal.subcommands import Actions, run_action
 
 if TYPE_CHECKING:
@@ -34,6 +35,12 @@ ID_HELP = "ID of the payment, or the start of it (default: the newest)"
 def _buy_words(buy: Parser) -> None:
     buy.add_argument("--email", metavar="WHO", help="account to buy for; signs in to it first if needed")
     TIER.on(buy.add_argument("--tier", metavar="T", help="ID of the tier to buy, from pay tiers"))
+    words = "so many times its storage and price, in one payment (default: 1)"
+    buy.add_argument("--quantity", metavar="N", type=small_number, default=1, help=words)
+    _paying_words(buy)
+
+
+def _paying_words(buy: Parser) -> None:
     buy.add_argument("--provider", choices=sorted(PROVIDERS), help="mobile operator (default: chosen by the number)")
     buy.add_argument("--phone", metavar="N", help="mobile number that pays, such as 237670000001")
     buy.add_argument("--yes", action="store_true", help="do not ask for confirmation; required without a terminal")
@@ -77,16 +84,24 @@ class PayCommands:
             pay tiers
             pay buy
             pay buy --tier basic --phone 237670000001
+            pay renew
             pay status
             """,
         )
         actions = Actions(parser, lambda _: parser.print_help())
-        _json(
-            actions.add("tiers", self._tiers, "Show the storage tiers and their prices.", "pay tiers\npay tiers --json")
-        )
+        listing = actions.add("tiers", self._tiers, "Show the storage tiers and their prices.", _TIERS_EXAMPLES)
+        words = "also propose the cheapest purchase that adds this much, such as 6.35GB"
+        listing.add_argument("--need", metavar="SIZE", type=size, help=words)
+        _json(listing)
         buy = actions.add("buy", self._buy, _BUY, _BUY_EXAMPLES)
         buy.description = f"{buy.description}\n\n{_BUY_EXITS}"
         _buy_words(buy)
+        renew = actions.add("renew", self._renew, _RENEW, "pay renew\npay renew --phone 237690000001 --yes")
+        renew.description = f"{renew.description}\n\n{_BUY_EXITS}"
+        _paying_words(renew)
+        redeem = actions.add("redeem", self._redeem, "Redeem a voucher.", "pay redeem 7K2M-QX9D-04TB-HW3E")
+        redeem.add_argument("code", metavar="CODE", nargs="+", help="its code; case, spaces and dashes do not matter")
+        _json(redeem)
         status = actions.add("status", self._status, "Show the status of a payment.", _STATUS_EXAMPLES)
         _payment_id(status, ID_HELP)
         _json(status)
@@ -112,10 +127,15 @@ class PayCommands:
 
     def _tiers(self, args: argparse.Namespace) -> None:
         offer, is_mine = self._offers()
+        needed_bytes = (args.need or 0) + max(0, offer.used_bytes - offer.quota_bytes)
         if args.json:
-            render.print_json(offers.facts(offer, is_mine=is_mine))
-        else:
-            offers.show(offer, is_mine=is_mine)
+            found = offers.proposal(offer, needed_bytes) if needed_bytes > 0 else None
+            proposal = {"tier_id": found[0].tier_id, "quantity": found[1]} if found else None
+            render.print_json(offers.facts(offer, is_mine=is_mine) | {"proposal": proposal})
+            return
+        offers.show(offer, is_mine=is_mine)
+        if needed_bytes > 0:
+            print(f"\n{offers.proposal_words(offer, needed_bytes)}")
 
     def _offers(self) -> tuple[pb.GetStorageTiersResponse, bool]:
         """Return the tiers on sale, and whether they include what this user has bought.
@@ -132,8 +152,22 @@ class PayCommands:
 
     def _buy(self, args: argparse.Namespace) -> None:
         session = self._session_of(args.email) if args.email else self._session()
-        options = PurchaseOptions(args.tier, args.provider, args.phone, args.yes)
+        options = PurchaseOptions(args.tier, args.provider, args.phone, args.yes, args.quantity)
         Purchase(session, self._user).run(options, wait_s=args.wait, is_json=args.json)
+
+    def _renew(self, args: argparse.Namespace) -> None:
+        session = self._session()
+        given = PurchaseOptions(None, args.provider, args.phone, args.yes)
+        options = renewal(tiers(self._gateway, session.token), given)
+        Purchase(session, self._user).run(options, wait_s=args.wait, is_json=args.json)
+
+    def _redeem(self, args: argparse.Namespace) -> None:
+        session = self._session()
+        payment = Payments(session).redeem("".join(args.code))
+        if args.json:
+            render.print_json(receipt.facts(payment))
+        else:
+            Purchase(session, self._user).show_paid(payment, "Redeemed")
 
     def _status(self, args: argparse.Namespace) -> None:
         payments = Payments(self._session())
@@ -216,6 +250,8 @@ def _next_words(reply: pb.CheckPaymentStatusResponse) -> str:
 
 
 _BUY = "Buy storage. Asks for missing details, shows the price, and waits until you confirm on your phone."
+_RENEW = "Buy your last tier with a duration again, with the number that paid last."
+_TIERS_EXAMPLES = "pay tiers\npay tiers --need 6.35GB\npay tiers --json"
 _BUY_EXITS = """exit codes: 0 paid   15 refused, failed or cancelled   17 not confirmed yet or
 unclear, check later   130 interrupted while the payment continues"""
 _BUY_EXAMPLES = """

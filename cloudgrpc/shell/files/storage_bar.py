@@ -44,7 +44,7 @@ def bar(shares: Sequence[BarSegment]) -> str:
 
 
 def show_bar(info: pb.StorageInfoResponse, usage: pb.StorageUsageResponse) -> None:
-    share = info.used_bytes / info.allocated_bytes if info.allocated_bytes else 0.0
+    share = info.used_bytes / info.allocated_bytes if info.allocated_bytes else float(info.used_bytes > 0)
     print(f"{format_size(info.used_bytes)} of {format_size(info.allocated_bytes)} used ({share:.0%})")
     print(f"[{bar(parts(info, usage))}]")
 

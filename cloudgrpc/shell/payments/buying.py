@@ -20,9 +20,9 @@ from cloudgrpc.errors import (
     TierUnknown,
     UsageWrong,
 )
-from cloudgrpc.shell.payments.offers import choice_words, money_words, tier_of
+from cloudgrpc.shell.payments.offers import choice_words, money_words, proposal_words, purchase_words, tier_of, times
 from cloudgrpc.terminal import terminal
-from cloudgrpc.terminal.money import PROVIDERS, operator, tier_title, xaf
+from cloudgrpc.terminal.money import PROVIDERS, operator, xaf
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -48,6 +48,7 @@ class PurchaseOptions:
     provider: str | None
     phone: str | None
     is_sure: bool  # buy without asking for confirmation
+    quantity: int = 1
 
     def check(self, offer: pb.GetStorageTiersResponse) -> None:
         """Check that a script gave all options, because it cannot be asked.
@@ -83,6 +84,8 @@ class Buying:
         self._user.tell(
             f"Your quota is {format_size(offer.quota_bytes)}, of which {format_size(offer.used_bytes)} is used."
         )
+        if offer.used_bytes > offer.quota_bytes:
+            self._user.tell(proposal_words(offer, offer.used_bytes - offer.quota_bytes))
         self._user.tell("")
         for number, tier in enumerate(offer.tiers, 1):
             self._user.tell(f"{number:3}  {choice_words(tier)}")
@@ -99,11 +102,10 @@ class Buying:
 
         Raises: NothingBought, PaymentLeft, PaymentLost, the gateway's errors; UsageWrong in a script.
         """
+        tier = times(offer, tier, options.quantity)
         phone = self._phone(options.phone)
         provider = self._provider(options.provider, phone)
-        self._user.tell(
-            f"{tier_title(tier)}: {format_size(tier.storage_bytes)} more storage for {xaf(tier.price_xaf)}."
-        )
+        self._user.tell(purchase_words(offer, tier, options.quantity))
         if money := money_words(offer):
             self._user.tell(money)
         charged = f"{xaf(tier.amount_xaf)} will be charged to {phone} ({operator(provider)})."
@@ -112,7 +114,7 @@ class Buying:
         elif not terminal.confirm(f"{charged} Continue?"):
             raise NothingBought
         self._user.tell("Contacting Campay ...")
-        return self._initiate(order(self._session, tier, provider, phone))
+        return self._initiate(order(self._session, tier, provider, phone, options.quantity))
 
     def _phone(self, given: str | None) -> str:
         if given is not None:
@@ -163,6 +165,17 @@ class Buying:
             raise PaymentLeft(how="the payment may have started anyway", which="") from None
         reply.is_repeat = False  # it would tell the user about an earlier purchase, but only this call was repeated
         return reply
+
+
+def renewal(offer: pb.GetStorageTiersResponse, given: PurchaseOptions) -> PurchaseOptions:
+    """Return the options that repeat the last purchase with a duration. Raises: UsageWrong if there was none."""
+    if not offer.HasField("plan"):
+        raise UsageWrong(reason="you have bought no tier with a duration; choose one with: pay buy")
+    plan, provider = offer.plan, given.provider
+    if given.phone is None and provider is None:
+        provider = next((word for word, name in PROVIDERS.items() if name == plan.provider), None)
+    phone = given.phone or plan.phone_number or None
+    return PurchaseOptions(plan.tier_id, provider, phone, given.is_sure, plan.quantity)
 
 
 def chosen_tier(offer: pb.GetStorageTiersResponse, typed: str) -> pb.StorageTier:

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+from copy import copy
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.payments import SHOWN_ID
+from cloudgrpc.core.payments.offers import MAX_PRICE_XAF, MAX_QUANTITY
 from cloudgrpc.core.units import format_size
-from cloudgrpc.errors import TierUnknown
+from cloudgrpc.errors import TierUnknown, UsageWrong
 from cloudgrpc.terminal import render
-from cloudgrpc.terminal.money import mode_words, tier_title, xaf
+from cloudgrpc.terminal.money import duration, mode_words, tier_title, xaf
 
 if TYPE_CHECKING:
     from cloudgrpc.pb import cloud_storage_pb2 as pb
@@ -22,6 +24,51 @@ def tier_of(offer: pb.GetStorageTiersResponse, tier_id: str) -> pb.StorageTier:
         if tier.tier_id == tier_id.lower():
             return tier
     raise TierUnknown(tier_id=repr(tier_id), tiers=", ".join(tier.tier_id for tier in offer.tiers) or "none")
+
+
+def times(offer: pb.GetStorageTiersResponse, tier: pb.StorageTier, quantity: int) -> pb.StorageTier:
+    """Return a tier with the storage, price and amount of so many of it. Raises: UsageWrong."""
+    if quantity > _max_quantity(tier):
+        raise UsageWrong(reason=f"--quantity must be 1 to {_max_quantity(tier)}")
+    total = copy(tier)
+    total.storage_bytes, total.price_xaf = quantity * tier.storage_bytes, quantity * tier.price_xaf
+    caps = [one.amount_xaf for one in offer.tiers if one.amount_xaf < one.price_xaf]  # outside production
+    total.amount_xaf = min([total.price_xaf, *caps])
+    return total
+
+
+def proposal(offer: pb.GetStorageTiersResponse, needed_bytes: int) -> tuple[pb.StorageTier, int] | None:
+    """Return the cheapest tier and quantity that raise the quota by so much, or None if no single payment does."""
+    choices = []
+    for tier in offer.tiers:
+        replaced_bytes = offer.plan.storage_bytes if tier.days else 0  # a larger plan takes the present one's place
+        quantity = max(1, -(-(needed_bytes + replaced_bytes) // tier.storage_bytes))
+        if quantity <= _max_quantity(tier):
+            choices.append((tier, quantity))
+    return min(choices, key=lambda choice: (choice[0].price_xaf * choice[1], choice[1]), default=None)
+
+
+def proposal_words(offer: pb.GetStorageTiersResponse, needed_bytes: int) -> str:
+    if not (found := proposal(offer, needed_bytes)):
+        return f"No single payment adds {format_size(needed_bytes)}."
+    tier, quantity = times(offer, *found), found[1]
+    command = f"pay buy --tier {tier.tier_id}" + (f" --quantity {quantity}" if quantity > 1 else "")
+    return f"{format_size(tier.storage_bytes)} {duration(tier.days)} suffice, for {xaf(tier.price_xaf)}: {command}"
+
+
+def purchase_words(offer: pb.GetStorageTiersResponse, tier: pb.StorageTier, quantity: int) -> str:
+    """Say what a purchase gives. `tier`: as `times` returns it."""
+    name = f"{quantity} x {tier_title(tier)}" if quantity > 1 else tier_title(tier)
+    size, price, held_bytes = format_size(tier.storage_bytes), xaf(tier.price_xaf), offer.plan.storage_bytes
+    if not tier.days:
+        return f"{name}: {size} more storage for {price}."
+    words = f"{name}: {size} {duration(tier.days)}, for {price}."
+    if tier.storage_bytes == held_bytes:
+        return f"{words} The time is added to the end."
+    if tier.storage_bytes < held_bytes:
+        return f"{words} It begins when your {format_size(held_bytes)} end."
+    replaces = f" It replaces your {format_size(held_bytes)}, and what is left of them becomes further days."
+    return words + (replaces if held_bytes else "")
 
 
 def money_words(offer: pb.GetStorageTiersResponse) -> str:
@@ -38,7 +85,7 @@ def show(offer: pb.GetStorageTiersResponse, *, is_mine: bool) -> None:
     if words := money_words(offer):
         print(words)
     print()
-    titles = ["ID", "Name", "Storage", "Price", *(["Bought"] if is_mine else []), "For"]
+    titles = ["ID", "Name", "Storage", "Lasts", "Price", *(["Bought"] if is_mine else []), "For"]
     rows = [_row(tier, is_mine=is_mine) for tier in offer.tiers]
     render.print_table(titles, rows, right=["Storage", "Price", "Bought"])
     under_way = [tier for tier in offer.tiers if tier.open_payment_id]
@@ -65,6 +112,7 @@ def facts(offer: pb.GetStorageTiersResponse, *, is_mine: bool) -> dict[str, obje
                 "name": tier_title(tier),
                 "description": tier.description,
                 "storage_bytes": tier.storage_bytes,
+                "days": tier.days,
                 "price_xaf": tier.price_xaf,
                 "amount_xaf": tier.amount_xaf,
                 "bought": tier.bought if is_mine else None,
@@ -78,7 +126,11 @@ def facts(offer: pb.GetStorageTiersResponse, *, is_mine: bool) -> dict[str, obje
 def choice_words(tier: pb.StorageTier) -> str:
     """Return the line that describes a tier in the list from which the user chooses."""
     storage, price = format_size(tier.storage_bytes), xaf(tier.price_xaf)
-    return f"{tier.tier_id:<12}{storage:>10}{price:>13}   {tier.description}".rstrip()
+    return f"{tier.tier_id:<15}{storage:>10}{price:>13}   {tier.description}".rstrip()
+
+
+def _max_quantity(tier: pb.StorageTier) -> int:
+    return min(MAX_QUANTITY, MAX_PRICE_XAF // max(1, tier.price_xaf))
 
 
 def _row(tier: pb.StorageTier, *, is_mine: bool) -> list[str]:
@@ -88,7 +140,8 @@ def _row(tier: pb.StorageTier, *, is_mine: bool) -> list[str]:
         tier.tier_id,
         render.printable(tier_title(tier)),
         storage,
+        render.count(tier.days, "day") if tier.days else "for ever",
         price,
         *bought,
-        render.printable(tier.description),
+        render.printable(tier.plain_description if tier.days else tier.description),
     ]

@@ -52,7 +52,7 @@ class Purchase:
         if wait_s or payment.status not in OPEN:
             raise_unless_paid(payment)
             if not is_json:
-                self._show_paid(payment)
+                self.show_paid(payment)
         elif not is_json:
             print(f"Payment {short(payment)} is still open. See its status with: pay status")
 
@@ -63,7 +63,7 @@ class Purchase:
         known = self._under_way(tier.open_payment_id)
         if known and _may_replace(known, options):
             known = self._offer_cancel(known)
-        if known:
+        if known and (known.quantity or 1) == options.quantity:  # the gateway refuses another quantity
             self._tell_repeat(known)
             return known
         reply = buying.begin(offer, tier, options)
@@ -99,8 +99,11 @@ class Purchase:
                 f" pay cancel --payment-id {short(payment)}"
             )
 
-    def _show_paid(self, payment: pb.PaymentRecord) -> None:
-        print(f"\nPaid. {format_size(payment.storage_added)} of storage was added.\n")
+    def show_paid(self, payment: pb.PaymentRecord, done: str = "Paid") -> None:
+        if payment.days:
+            print(f"\n{done}. {format_size(payment.storage_bytes)} are yours from {receipt.period_words(payment)}.\n")
+        else:
+            print(f"\n{done}. {format_size(payment.storage_added)} of storage was added.\n")
         receipt.show(payment)
         print()
         storage_bar.show_bar(storage_info(self._session), storage_usage(self._session))

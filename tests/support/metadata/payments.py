@@ -11,7 +11,9 @@ from typing import TYPE_CHECKING, Any
 from cloudgrpc.actions.payments.payment_admin import PaymentAdmin
 from cloudgrpc.actions.payments.payment_reconciliation import PaymentReconciler
 from cloudgrpc.actions.payments.payments import Payments
-from cloudgrpc.config import Config, Limits
+from cloudgrpc.actions.payments.shop import Shop as ShopActions
+from cloudgrpc.config import Config, Limits, Tier
+from cloudgrpc.config import Payments as PaymentSettings
 from cloudgrpc.core.accounts.operators import Operator, Role
 from cloudgrpc.core.nodes.peers import VISITOR, Visitor
 from cloudgrpc.integrations.campay.client import Campay
@@ -26,6 +28,11 @@ if TYPE_CHECKING:
 TIER = "starter"
 PER_HOUR = 100_000  # high enough that no test reaches the limit
 TIER_BYTES = 250 << 20
+TIMED = (
+    Tier("month", "Month", 10, 500, days=30),
+    Tier("year", "Year", 10, 5000, days=365),
+    Tier("week", "Week", 30, 400, days=7),
+)
 NOBODY = Visitor()
 BOSS = Operator("boss", Role.OPERATE)
 PLENTY = OvercommitPolicy(1 << 30, 1, 1e6)
@@ -78,10 +85,16 @@ class Shop:
     """The payment actions of one gateway. After a crash, `run` opens them again, as a restarted process does."""
 
     def __init__(
-        self, database: Database, campay: CampaySettings, promise: OvercommitPolicy = PLENTY, per_hour: int = PER_HOUR
+        self,
+        database: Database,
+        campay: CampaySettings,
+        promise: OvercommitPolicy = PLENTY,
+        per_hour: int = PER_HOUR,
+        more_tiers: tuple[Tier, ...] = (),
     ) -> None:
         self._database, self._promise = database, promise
-        self._config = Config(campay=campay, limits=Limits(payments_per_hour=per_hour))
+        selling = PaymentSettings(tiers=(*PaymentSettings().tiers, *more_tiers))
+        self._config = Config(campay=campay, payments=selling, limits=Limits(payments_per_hour=per_hour))
         self.fuse = Fuse()
         self._runner = asyncio.Runner()
         self.open()
@@ -92,6 +105,7 @@ class Shop:
         client: Any = Fused(self.client, self.fuse, "collect")
         self.settling = PaymentReconciler(database, client)
         self.payments = Payments(database, client, self.settling, self._config, self._promise, digest_key="a key")
+        self.actions = ShopActions(database, self.payments, self._config, self._promise)
         self.desk = PaymentAdmin(database, client, self.settling)
 
     def run(self, work: Coroutine[Any, Any, Any], visitor: Visitor = NOBODY) -> Any:

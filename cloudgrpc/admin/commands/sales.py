@@ -1,0 +1,94 @@
+"""`admin sales`: report revenue, renewals and free against paid storage, or print all receipts as CSV."""
+
+from __future__ import annotations
+
+import csv
+import sys
+from typing import TYPE_CHECKING, Any
+
+from cloudgrpc.admin.client import PaymentFilter
+from cloudgrpc.admin.commands import common
+from cloudgrpc.admin.views import payment_view
+from cloudgrpc.core.units import format_size
+from cloudgrpc.terminal import render
+from cloudgrpc.terminal.money import xaf
+from cloudgrpc.terminal.parser import Parser
+
+if TYPE_CHECKING:
+    import argparse
+    from collections.abc import Sequence
+
+    from cloudgrpc.admin.client import AdminClient
+    from cloudgrpc.pb import cloud_storage_pb2 as pb
+
+PROG = "cloudgrpc admin sales"
+COLUMNS = (
+    *("receipt_number", "completed_at", "email", "tier_name", "quantity", "storage_bytes", "valid_from", "valid_until"),
+    *("amount_xaf", "provider", "transaction_ref", "status", "refunded_at", "refund_reason", "payment_id"),
+)
+FORMULA = ("=", "+", "-", "@")  # a spreadsheet would run a cell that begins like this
+
+
+def parsed(words: Sequence[str]) -> argparse.Namespace:
+    """Parse the words of a subcommand. Raises: UsageWrong; SystemExit for --help."""
+    args: argparse.Namespace = parser_of(words[0]).parse_args(words[1:])
+    return args
+
+
+def parser_of(_subcommand: str) -> Parser:
+    about = "Show revenue by month, what runs out soon, how many renew, and free against paid storage."
+    parser = Parser(PROG, about, f"{PROG}\n{PROG} --csv > receipts.csv")
+    parser.set_defaults(handler=_run)
+    form = parser.add_mutually_exclusive_group()
+    form.add_argument("--json", action="store_true", help="print as JSON")
+    form.add_argument("--csv", action="store_true", help="print all receipts instead, by number, for the accountant")
+    return parser
+
+
+def _run(client: AdminClient, args: argparse.Namespace) -> None:
+    if args.csv:
+        _print_receipts(client)
+    elif args.json:
+        render.print_json(_facts(client.shop_report()))
+    else:
+        _show(client.shop_report())
+
+
+def _print_receipts(client: AdminClient) -> None:
+    paid = [payment for payment in client.payments(PaymentFilter()) if payment.receipt_number]
+    writer = csv.writer(sys.stdout, lineterminator="\n")
+    writer.writerow(COLUMNS)
+    for facts in map(payment_view.facts, sorted(paid, key=lambda payment: payment.receipt_number)):
+        cells = (render.printable(str(facts[name] or "")) for name in COLUMNS)
+        writer.writerow(f"'{cell}" if cell.startswith(FORMULA) else cell for cell in cells)
+
+
+def _show(report: pb.ShopReportResponse) -> None:
+    if report.months:
+        titles = ("Month (UTC)", "Payments", "Revenue", "Refunded")
+        rows = [(one.month, f"{one.payments:,}", xaf(one.revenue_xaf), xaf(one.refunded_xaf)) for one in report.months]
+        render.print_table(titles, rows, right=titles[1:])
+    else:
+        print("Nothing was sold yet.")
+    print(f"\nRenewed: {report.periods_renewed:,} of {report.periods_ended:,} periods that ended in the last year")
+    for name, group in (("Free", report.free), ("Paying", report.paying)):
+        sizes = f"{format_size(group.used_bytes)} of {format_size(group.quota_bytes)} used"
+        print(f"{name}: {render.count(group.accounts, 'account')}, {sizes}")
+    if report.ending:
+        print("\nRunning out within 14 days:")
+    for plan in report.ending:
+        common.print_status(f"  {render.local_time(plan.until)}  {format_size(plan.storage_bytes):>9}  {plan.email}")
+
+
+def _facts(report: pb.ShopReportResponse) -> dict[str, object]:
+    return {
+        "months": [_picked(one, "month", "revenue_xaf", "payments", "refunded_xaf") for one in report.months],
+        "ending": [_picked(one, "email", "storage_bytes", "until") for one in report.ending],
+        **_picked(report, "periods_ended", "periods_renewed"),
+        "free": _picked(report.free, "accounts", "quota_bytes", "used_bytes"),
+        "paying": _picked(report.paying, "accounts", "quota_bytes", "used_bytes"),
+    }
+
+
+def _picked(message: Any, *names: str) -> dict[str, object]:
+    return {name: getattr(message, name) for name in names}

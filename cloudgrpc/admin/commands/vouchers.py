@@ -1,0 +1,93 @@
+"""`admin voucher …`: list, create and revoke codes that are each worth a tier."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from cloudgrpc.admin.commands import common
+from cloudgrpc.client.payments import SHOWN_ID
+from cloudgrpc.core.units import format_size
+from cloudgrpc.terminal import render
+from cloudgrpc.terminal.money import duration, xaf
+from cloudgrpc.terminal.parser import Parser, small_number
+from cloudgrpc.terminal.subcommands import Actions
+
+if TYPE_CHECKING:
+    import argparse
+    from collections.abc import Sequence
+
+    from cloudgrpc.admin.client import AdminClient
+    from cloudgrpc.pb import cloud_storage_pb2 as pb
+
+PROG = "cloudgrpc admin voucher"
+
+
+def parsed(words: Sequence[str]) -> argparse.Namespace:
+    """Parse the words of a subcommand. Raises: UsageWrong; SystemExit for --help."""
+    args: argparse.Namespace = parser_of(words[0]).parse_args(words[1:])
+    return args
+
+
+def parser_of(_subcommand: str) -> Parser:
+    examples = f'{PROG} add basic --count 20 --note "Kiosk in Kribi"\n{PROG} add basic --gift'
+    parser = Parser(PROG, "List, create or revoke codes that are each worth a tier.", f"{PROG}\n{examples}")
+    parser.set_defaults(handler=_list)
+    actions = Actions(parser, lambda _: None)
+    add = actions.add("add", lambda _: None, "Create vouchers. Their codes are shown only this once.", examples)
+    add.set_defaults(handler=_add)
+    add.add_argument("tier", metavar="TIER", help="ID of the tier")
+    add.add_argument("--count", metavar="N", type=small_number, default=1, help="how many (default: 1)")
+    add.add_argument("--note", metavar="TEXT", default="", help="one line for operators, such as who sells them")
+    add.add_argument("--gift", action="store_true", help="count no revenue when they are redeemed")
+    listing = actions.add("list", lambda _: None, "List the vouchers, newest first.", f"{PROG} list --json")
+    listing.set_defaults(handler=_list)
+    revoke = actions.add("revoke", lambda _: None, "End an unused voucher.", f"{PROG} revoke 3f9c2a17b04e")
+    revoke.set_defaults(handler=_revoke)
+    revoke.add_argument("voucher", metavar="ID", help="ID of the voucher")
+    for each in (parser, add, listing):
+        common.add_json(each)
+    for each in (add, revoke):
+        common.add_yes(each)
+    return parser
+
+
+def _list(client: AdminClient, args: argparse.Namespace) -> None:
+    found = list(client.vouchers())
+    if args.json:
+        render.print_json_list(map(_facts, found))
+    elif found:
+        render.print_table(("ID", "Created", "Worth", "Payment", "Note"), [_row(one) for one in found])
+    else:
+        print(f"There are no vouchers. Create some with: {PROG} add TIER")
+
+
+def _add(client: AdminClient, args: argparse.Namespace) -> None:
+    if not common.confirm_unless_yes(args, [], f"Create {render.count(args.count, 'voucher')} for {args.tier}?"):
+        return
+    made = client.create_vouchers(args.tier, args.count, args.note, is_gift=args.gift)
+    if args.json:
+        render.print_json_list(_facts(one) | {"code": one.code} for one in made)
+        return
+    common.print_status(f"Each is worth {_worth(made[0])}. The codes are not shown again.")
+    render.print_table(("Code", "ID"), [(one.code, one.voucher_id) for one in made])
+
+
+def _revoke(client: AdminClient, args: argparse.Namespace) -> None:
+    if common.confirm_unless_yes(args, [], f"Revoke the voucher {args.voucher}?"):
+        client.revoke_voucher(args.voucher)
+        common.print_status(f"Revoked the voucher {args.voucher}.")
+
+
+def _worth(voucher: pb.VoucherInfo) -> str:
+    price = xaf(voucher.amount_xaf) if voucher.amount_xaf else "a gift"
+    return f"{voucher.tier_name}, {format_size(voucher.storage_bytes)} {duration(voucher.days)}, {price}"
+
+
+def _row(one: pb.VoucherInfo) -> list[str]:
+    texts = (_worth(one), one.payment_id[:SHOWN_ID] or "unused", one.note)
+    return [one.voucher_id, render.local_time(one.created_at), *map(render.printable, texts)]
+
+
+def _facts(voucher: pb.VoucherInfo) -> dict[str, object]:
+    names = ("voucher_id", "tier_id", "tier_name", "storage_bytes", "days", "amount_xaf", "note", "created_at")
+    return {name: getattr(voucher, name) for name in names} | {"payment_id": voucher.payment_id or None}

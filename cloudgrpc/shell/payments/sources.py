@@ -1,0 +1,61 @@
+"""Show what the user's quota consists of, until when it lasts, and what to do if the files exceed it."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from cloudgrpc.core.units import format_size
+from cloudgrpc.shell.payments import offers
+from cloudgrpc.terminal import render
+
+if TYPE_CHECKING:
+    from cloudgrpc.pb import cloud_storage_pb2 as pb
+
+
+def show(offer: pb.GetStorageTiersResponse) -> None:
+    if any(source.payment_id for source in offer.sources):
+        print()
+        render.print_table(["Storage", "From", "Lasts"], [_row(source) for source in offer.sources], right=["Storage"])
+    if notes := _notes(offer):
+        print("", *notes, sep="\n")
+
+
+def facts(offer: pb.GetStorageTiersResponse | None) -> dict[str, object]:
+    """Return the sources and the plan as JSON data. Both are null without `offer`. Periods do not add up."""
+    if offer is None:
+        return {"sources": None, "plan": None}
+    plan = {
+        "storage_bytes": offer.plan.storage_bytes,
+        "until": offer.plan.until or None,
+        "ended_at": offer.plan.ended_at or None,
+        "is_ending": offer.plan.is_ending,
+        "tier_id": offer.plan.tier_id,
+        "quantity": offer.plan.quantity,
+    }
+    texts = ("tier_name", "payment_id", "valid_from", "valid_until")
+    sources = [
+        {"storage_bytes": source.storage_bytes, **{name: getattr(source, name) or None for name in texts}}
+        for source in offer.sources
+    ]
+    return {"sources": sources, "plan": plan if offer.HasField("plan") else None}
+
+
+def _row(source: pb.StorageSource) -> list[str]:
+    period = f"{render.local_time(source.valid_from)} to {render.local_time(source.valid_until)}"
+    name = render.printable(source.tier_name) or "your account"
+    return [format_size(source.storage_bytes), name, period if source.valid_until else "for ever"]
+
+
+def _notes(offer: pb.GetStorageTiersResponse) -> list[str]:
+    notes, plan = [], offer.plan
+    if plan.ended_at:
+        notes.append(f"Your paid storage ran out on {render.local_time(plan.ended_at)}. Renew it with: pay renew")
+    elif plan.is_ending:
+        size = format_size(plan.storage_bytes)
+        notes.append(f"Your {size} end on {render.local_time(plan.until)}. Renew them with: pay renew")
+    if (excess := offer.used_bytes - offer.quota_bytes) > 0:
+        notes.append(f"You are {format_size(excess)} over your quota, so you can read and delete files, but add none.")
+        notes += [offers.proposal_words(offer, excess)] if offer.mode and offer.tiers else []
+    elif not offer.quota_bytes:
+        notes.append("You have no storage, so you can add no files. See the tiers with: pay tiers")
+    return notes

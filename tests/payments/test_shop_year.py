@@ -1,0 +1,100 @@
+"""A year of storage with a duration passes on a real cluster, through `pay` and `admin`."""
+
+from __future__ import annotations
+
+import csv
+import json
+from datetime import datetime, timedelta
+
+import pytest
+
+from cloudgrpc.errors import Exit, InvalidField, VoucherUnknown
+from support.clients.admin_cli import admin, admin_json
+from support.clients.dav_client import Dav
+from support.clients.file_transfers import MIB, content
+from support.clients.shell_user import Person
+from support.cluster import CALM
+from support.faults.wrong_clock import LAUNCHER, set_clock
+from support.program import free_port
+from support.servers.campay_sandbox import SandboxServer
+
+pytestmark = pytest.mark.slow
+
+EMAIL, PHONE, NEVER = "aicha@example.org", "237670000001", "237670000012"
+
+
+@pytest.fixture
+def shop(make_cluster):
+    with SandboxServer() as campay:
+        settings = {**CALM, **campay.variables(), "web_port": free_port(), "upkeep_round_s": 0.5}
+        cluster = make_cluster(start=False, cluster_write_quorum=1, drive_overcommit=100, **settings)
+        set_clock(cluster, timedelta())
+        cluster.start_gateway(LAUNCHER)
+        cluster.start_nodes("node1")
+        yield cluster
+
+
+def test_a_year_passes_with_a_reminder_a_renewal_a_lapse_and_a_late_payment(shop, tmp_path):
+    def turn_to(day, until):
+        set_clock(shop, timedelta(days=day))
+        shop.wait(lambda: not admin_json(shop, "clock")["confirmed"])
+        admin(shop, "clock", "--confirm", "--force", "--yes")
+        shop.wait(lambda: shop.rows(f"SELECT 1 FROM plan WHERE {until}"), what=until)
+        aicha.is_signed_in_as(user := shop.login(EMAIL))
+        return user
+
+    def facts(*words):
+        told = aicha.here(*words, "--json")
+        return json.loads(told[told.index("{") :])
+
+    def says(text, *words, exit_code=Exit.OK):
+        told = aicha.here(*words, exit_code=exit_code)
+        assert text in " ".join(told.split())
+
+    aicha = Person(shop, tmp_path)
+    aicha.is_signed_in_as(shop.enroll(EMAIL))
+    admin(shop, "quota", EMAIL, "0", "--yes")
+    says("You have no storage", "storage")
+    admin(shop, "price", "set", "month", "--size", "2MB", "--xaf", 100, "--days", 30, "--yes")
+    assert "10.0 GB for 365 days, for 5,000 XAF" in admin(shop, "price", "example", "--yes")
+    admin(shop, "site", "set", "--seller-name", "Ndi SARL", "--seller-tax-id", "M0123", "--yes")
+    admin(shop, "site", "set", "--blocked-domains", "trash.example,junk.example", "--yes")
+    assert admin_json(shop, "site")["blocked_domains"] == ["junk.example", "trash.example"]
+
+    says("30 days suffice, for 200 XAF: pay buy --tier month --quantity 2", "pay", "tiers", "--need", "3MB")
+    says("Seller Ndi SARL", "pay", "buy", "--tier", "month", "--quantity", "2", "--phone", PHONE, "--yes")
+    first, photo = facts("pay", "status"), aicha.write("wedding", content(3 * MIB))
+    aicha.here("upload", str(photo))
+
+    turn_to(24, "reminders > 0")
+    says("Renew them with: pay renew", "storage")
+    assert [one["email"] for one in admin_json(shop, "sales")["ending"]] == [EMAIL]
+    second = facts("pay", "renew", "--yes")
+    assert (second["valid_from"], second["quota_bytes"]) == (first["valid_until"], 4 * MIB)
+    until, began = datetime.fromisoformat(second["valid_until"]), datetime.fromisoformat(first["valid_from"])
+    assert until - began == timedelta(days=60)
+
+    dav, note = Dav(turn_to(365, "ended_at IS NOT NULL")), aicha.write("note", b"more")
+    says("over your quota, so you can read and delete files, but add none", "storage")
+    says("Your paid storage ran out on", "upload", str(note), exit_code=Exit.LIMIT)
+    assert "Your paid storage ran out on" in dav("PUT", "/note", 507, b"more").text
+    assert dav.read("/wedding") == photo.read_bytes()
+    says("are yours from", "pay", "renew", "--yes")
+    aicha.here("upload", str(note))
+
+    sold, spare = admin_json(shop, "voucher", "add", "photos10-year", "--count", 2, "--note", "Kiosk", "--yes")
+    admin(shop, "voucher", "revoke", spare["voucher_id"], "--yes")
+    says("no such voucher", "pay", "redeem", spare["code"], exit_code=VoucherUnknown.exit_code)
+    says("Receipt No. 1 Seller Ndi SARL Tax number M0123", "pay", "redeem", *sold["code"].lower().split("-"))
+    assert facts("storage")["plan"]["storage_bytes"] == 10 << 30
+    (listed,) = admin_json(shop, "voucher", "list")
+    (line,) = csv.DictReader(admin(shop, "sales", "--csv").splitlines())
+    assert (line["receipt_number"], line["amount_xaf"], line["payment_id"]) == ("1", "5000", listed["payment_id"])
+    assert line["valid_until"] == facts("storage")["plan"]["until"]
+    assert "Renewed: 1 of 2 periods" in admin(shop, "sales")
+
+    aicha.here("pay", "buy", "--tier", "month", "--phone", NEVER, "--yes", "--no-wait")
+    more = ("pay", "buy", "--tier", "month", "--quantity", "3", "--phone", NEVER, "--yes", "--no-wait")
+    says("1 of this tier is still open", *more, exit_code=InvalidField.exit_code)
+    aicha.environment["CLOUDGRPC_KEY"] = dav.key
+    assert facts("storage")["sources"] is None
