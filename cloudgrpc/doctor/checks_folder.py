@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.config import MIB
 from cloudgrpc.core.units import format_size
 from cloudgrpc.doctor.findings import Finding, note, ok, wrong
+from cloudgrpc.servers.node import own_disk
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -32,6 +33,9 @@ FEW_NAMES = 10_000  # warn below this number of free inodes; each chunk, of up t
 
 def look(config: Config) -> Iterator[Finding]:
     folder = config.data_folder
+    for mount_point, record in own_disk.unmounted(folder).items():
+        advice = f"Mount it or a new one there. To give up the node's copies instead, delete {record}"
+        yield wrong(DISK, f"a node waits for its disk: nothing is mounted at {mount_point}", advice)
     if not folder.exists():
         above = next(parent for parent in folder.parents if parent.exists())
         yield _not_there(folder, above)

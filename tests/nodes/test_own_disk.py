@@ -70,6 +70,8 @@ def test_a_node_waits_for_its_disk_or_a_new_one_or_the_operators_word(machine: M
         machine.wait(lambda: WAITS in node.err.read_text()[before:], what="the node saying why it waits")
         assert JOINED not in node.said
         assert not list(place.iterdir())
+        examined = machine.run("doctor", "--data-dir", str(how["data"]))
+        assert (examined.returncode, f"nothing is mounted at {place}" in " ".join(examined.stdout.split())) == (1, True)
         return Path(re.findall(r"delete (\S+)", node.err.read_text())[-1])
 
     machine.sh(f"mkdir -p {disk} {place}; mount -t tmpfs none {disk}; mount --bind {disk} {place}")

@@ -57,6 +57,14 @@ async def wait_mounted(folder: Path) -> None:
         await asyncio.sleep(RETRY_S)
 
 
+def unmounted(data_folder: Path) -> dict[Path, Path]:
+    """Return the mount points for which nodes of this data folder would wait, each with its record."""
+    places = [record.parent for record in _records(data_folder / "node_storage_")]
+    names = {record.name.replace("disk", "storage", 1) for place in places for record in place.glob("node_disk_*")}
+    names |= {name.rpartition("_")[0] for name in names}  # without the digest
+    return dict(filter(None, (_missing(data_folder / name) for name in sorted(names))))
+
+
 def _missing(folder: Path) -> tuple[Path, Path] | None:
     """Return the mount point that is not mounted and its record, if the folder would begin empty on a disk above it."""
     if os.path.exists(folder / "identity.json"):  # noqa: PTH110 - Path.exists raises on a failing disk
