@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import math
+import time
 from typing import TYPE_CHECKING, Any
 
 import grpc
@@ -35,9 +36,9 @@ IDS_PER_DELETE = 10_000
 IDS_PER_PAGE = 50_000
 SMALL_BYTES = 257 << 10  # smaller puts to the same node are batched; a small file with its header fits
 SLOWEST_READ = 4 << 20  # bytes per second; a node whose disk reads chunks more slowly than this counts as failing
-# gRPC's error text for a call that arrived just as the node closed the connection because of its age. gRPC repeats
-# small calls automatically. Larger ones are repeated here, which is safe for every call to a node.
-AGED = "max_age"
+# gRPC's error texts for calls on a connection that the node closed because of its age: the call arrived just then, or
+# chunks delayed the answer to the node's last ping by 20 s. Every call to a node can safely be repeated.
+AGED, PING_LATE = "max_age", "ping timeout"
 TRIES = 5  # tries of such a call; limited, because the node controls the error text
 LAST_ID = "f" * 32  # to list what follows it, a node reads only one folder
 
@@ -286,10 +287,14 @@ class RemoteStore:
     async def _call_with_retries(self, method: Callable[[_Calls], Any], request: object) -> Any:
         metadata = ((rpc.SECRET_KEY, self._secret.current), (rpc.NODE_KEY, self._node_id))
         for tries_left in reversed(range(TRIES)):
+            began = time.monotonic()
             try:
                 return await method(self._channel.calls)(request, metadata=metadata)
             except grpc.aio.AioRpcError as failure:
-                if self._closed or not tries_left or AGED not in (failure.details() or ""):
+                is_aged = any(text in (failure.details() or "") for text in (AGED, PING_LATE))
+                # A call only lasts this long on a slow line that works. There a tunnel can end for its age, too.
+                was_slow = time.monotonic() - began > self._timeout_s and not _is_from_node(failure)
+                if self._closed or not tries_left or not (is_aged or was_slow):
                     raise
         raise AssertionError("the last try returns or raises")
 
@@ -300,7 +305,7 @@ class RemoteStore:
         """
         if isinstance(failure, TimeoutError):
             return self._unavailable(f"no answer within {timeout_s:g} s")
-        if any(key == rpc.ERROR_KEY for key, _ in failure.trailing_metadata() or ()):
+        if _is_from_node(failure):
             return rpc.error_of(failure, self.name)
         if why := await self._channel.why(failure):
             return self._unavailable(str(why))
@@ -308,6 +313,10 @@ class RemoteStore:
 
     def _unavailable(self, reason: str) -> NodeUnavailable:
         return NodeUnavailable(node_id=self.name, reason=reason.rstrip("."))
+
+
+def _is_from_node(failure: grpc.aio.AioRpcError) -> bool:
+    return any(key == rpc.ERROR_KEY for key, _ in failure.trailing_metadata() or ())
 
 
 def _outcome(outcome: pb.StoreOutcome) -> CloudError | None:

@@ -50,7 +50,7 @@ class ClusterChannel(Generic[Calls]):
         *,
         current_tls: Callable[[], Tls] | None = None,
         expected: str = "",
-        options: Sequence[tuple[str, Any]] = rpc.CHANNEL_OPTIONS,
+        options: Sequence[tuple[str, Any]] = rpc.CLUSTER_CHANNEL_OPTIONS,
     ) -> None:
         self._host, self._port = host, port
         self.address = rpc.address(host, port)

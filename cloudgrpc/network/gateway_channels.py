@@ -30,8 +30,8 @@ log = logging.getLogger(__name__)
 # Another gateway may answer differently. All other errors come from the database that they share.
 OF_ONE_GATEWAY = (Unavailable, CallTooSlow, Disagreed, NotOffered, Internal, ClusterSecretWrong, AuthorityMissing)
 # Calls in a row without an answer, after which the connection is replaced. The system would try a dead one for a
-# quarter of an hour. One is too few, because a new connection takes long on a line that is merely full.
-MAX_SILENCES = 2
+# quarter of an hour. Two are too few, because a new connection takes long on a line that is merely full.
+MAX_SILENCES = 3
 
 
 class GatewayChannels:

@@ -104,6 +104,8 @@ CHANNEL_OPTIONS = [
     # A web proxy in the environment must not be used for gRPC connections.
     ("grpc.enable_http_proxy", 0),
 ]
+# Between the cluster's machines. On a full line of 0.5 Mbit/s a handshake takes 4 s, and 3 s more for a lost packet.
+CLUSTER_CHANNEL_OPTIONS = [*(dict(CHANNEL_OPTIONS) | {"grpc.min_reconnect_backoff_ms": 15_000}).items()]
 # Files with the authorities that the system trusts, on Debian, Fedora and macOS.
 SYSTEM_ROOTS = ("/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/cert.pem")
 

@@ -27,8 +27,10 @@ PIECE_BYTES = 64 << 10
 # On loopback the system would buffer megabytes, and on a slow line a small call would wait behind them. It sizes the
 # other side's buffer by the segments.
 BUFFER_BYTES, SEGMENT_BYTES = 64 << 10, 8 << 10
-WAIT_S = 4.0  # for an unused tunnel; less than gRPC's limit for an attempt to connect
+WAIT_S = 4.0  # for an unused tunnel
+BUSY_WAIT_S = 12.0  # if others may fill the node's line; less than gRPC's limit for an attempt to connect
 RETRY_S = 0.1
+MAX_UNUSED = 8  # of one node, which needs one for each name of this gateway that it knows
 
 
 def local_socket(family: int = socket.AF_INET) -> socket.socket:
@@ -164,6 +166,9 @@ class Tunnels:
             is_same_way = (old.origin.folder, old.origin.dialed) == (origin.folder, origin.dialed)
             if is_same_way and (old.is_unused or old.origin.line_id != origin.line_id):
                 old.end()
+        unused = [one for one in self._open if one.origin.folder[0] == origin.folder[0] and one.is_unused]
+        if len(unused) >= MAX_UNUSED:
+            unused[0].end()
 
     def _unused(self, folder: Folder) -> _Tunnel | None:
         return next((one for one in reversed(self._open) if one.origin.folder == folder and one.is_unused), None)
@@ -181,7 +186,7 @@ class Tunnels:
     async def _join(self, folder: Folder, local: socket.socket) -> None:
         with contextlib.suppress(TimeoutError), contextlib.ExitStack() as closing:
             closing.enter_context(local)
-            async with asyncio.timeout(WAIT_S), self._arrived:
+            async with asyncio.timeout(BUSY_WAIT_S if self.has(folder) else WAIT_S), self._arrived:
                 while not (tunnel := self._unused(folder)):
                     await self._arrived.wait()
                 tunnel.connection.set_result(local)

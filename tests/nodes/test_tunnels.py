@@ -7,7 +7,7 @@ import json
 import os
 import shutil
 import time
-from contextlib import closing
+from contextlib import ExitStack, closing
 from typing import TYPE_CHECKING, Any
 
 import grpc
@@ -16,6 +16,7 @@ import pytest
 from cloudgrpc.chunks.remote import RemoteStore
 from cloudgrpc.errors import CertificateRevoked, ClusterSecretWrong, IdentityWrong, NodeUnknown
 from cloudgrpc.network import rpc
+from cloudgrpc.network.tunnels import MAX_UNUSED
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import NodeServiceStub
 from cloudgrpc.servers.node.dialing import Dialer
@@ -125,6 +126,16 @@ def test_a_tunnel_needs_the_nodes_own_certificate_and_the_secret(homes: TlsClust
     assert refusal_of_tunnel(homes, "home2", "home2") is NodeUnknown  # accepted, but it names no folder
 
 
+def test_a_node_cannot_keep_any_number_of_unused_tunnels(homes: TlsCluster) -> None:
+    secret = (homes.data / "secrets" / "cluster.key").read_text().split()[0]
+    metadata = ((rpc.SECRET_KEY, secret), (rpc.NODE_KEY, "node1"))
+    hellos = [pb.TunnelRequest(instance_id=f"{number:032x}", dialed=str(number)) for number in range(40)]
+    with closing(tls_channel(homes.cluster_port, homes.tls_of(node_identity("node1")), THE_GATEWAY)) as channel:
+        calls = [NodeServiceStub(channel).Tunnel(iter([hello]), metadata=metadata) for hello in hellos]
+        homes.wait(lambda: sum(not call.done() for call in calls) <= MAX_UNUSED, what="the surplus ending")
+    Truth(homes.enroll("dora@example.org")).fill(dice(), 6, 1000)
+
+
 def test_files_can_be_read_as_soon_as_the_gateway_has_restarted(homes: TlsCluster) -> None:
     truth = Truth(homes.enroll("carla@example.org"))
     truth.fill(dice(), 12, 1000)
@@ -210,3 +221,72 @@ def test_no_call_is_lost_when_the_node_ends_connections_for_their_age(tmp_path: 
 
     with closing(open_disk(tmp_path)) as disk:
         asyncio.run(run(disk))
+
+
+def test_calls_go_on_while_the_line_is_too_full_for_a_new_connection(tmp_path: Path) -> None:
+    async def run(disk: Any) -> None:
+        own_port, lines = free_port(), []
+
+        def route(port: int) -> int:
+            lines.append(closing_all.enter_context(Line(port, own_port)))
+            return own_port
+
+        async with serving(disk) as port, tunnel_to(port, route=route) as near:
+            while not lines[0].down.count:
+                await asyncio.sleep(0.01)
+            lines[0].is_down = True  # for the tunnel that the node opens next
+            store, chunk = RemoteStore("node1", HOST, near, KNOWN, PATIENCE_S), random_chunk(1000)
+            await store.put(chunk)
+            ends_at = time.monotonic() + 1
+            while time.monotonic() < ends_at:
+                assert await store.get(chunk.chunk_id) == chunk
+            await store.close()
+
+    with closing(open_disk(tmp_path)) as disk, ExitStack() as closing_all:
+        asyncio.run(run(disk))
+
+
+def test_a_handshake_may_take_as_long_as_on_a_full_line(tmp_path: Path) -> None:
+    async def run(disk: Any) -> None:
+        async with serving(disk) as port:
+            with Line(port) as line:
+                line.down.hold_after(0)
+                asyncio.get_running_loop().call_later(7, line.down.release)
+                store = RemoteStore("node1", *rpc.places(line.address)[0], KNOWN, PATIENCE_S)
+                assert await store.page("", 1) == []
+                await store.close()
+
+    with closing(open_disk(tmp_path)) as disk:
+        asyncio.run(run(disk))
+
+
+def test_a_chunk_that_delays_the_end_of_an_old_connection_is_sent_again(tmp_path: Path) -> None:
+    async def run(disk: Any) -> None:
+        async with serving(disk, connection_s=1) as port:
+            with Line(port) as line:
+                line.up.hold_after(100_000)
+                asyncio.get_running_loop().call_later(23, line.up.release)  # gRPC waits for 20 s
+                store, chunk = RemoteStore("node1", *rpc.places(line.address)[0], KNOWN, 60), random_chunk(1 << 20)
+                await store.put(chunk)
+                assert await store.get(chunk.chunk_id) == chunk
+                await store.close()
+
+    with closing(open_disk(tmp_path)) as disk:
+        asyncio.run(run(disk))
+
+
+def test_a_slow_call_is_repeated_when_its_connection_ends(tmp_path: Path) -> None:
+    async def run(disk: Any, other_disk: Any) -> None:
+        await other_disk.put(chunk := random_chunk(1000))
+        async with serving(disk) as port, serving(other_disk) as other_port:
+            with Line(port) as line, Line(other_port) as to_source:
+                to_source.down.hold_after(0)
+                asyncio.get_running_loop().call_later(3.5, line.cut)
+                asyncio.get_running_loop().call_later(3.6, to_source.down.release)
+                store = RemoteStore("node1", *rpc.places(line.address)[0], KNOWN, 3)
+                await store.copy_from(chunk.chunk_id, chunk.checksum, *rpc.places(to_source.address)[0])
+                assert await store.get(chunk.chunk_id) == chunk
+                await store.close()
+
+    with closing(open_disk(tmp_path / "one")) as disk, closing(open_disk(tmp_path / "other")) as other_disk:
+        asyncio.run(run(disk, other_disk))

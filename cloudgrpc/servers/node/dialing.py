@@ -34,8 +34,12 @@ OLDER_WAIT_S = 60.0  # for a gateway that offers no tunnels; a registration ends
 FORGET_S = 600.0  # of a gateway that no heartbeat has reported
 # Pings find a dead line within half a minute, and keep the router from forgetting the connection. Gateways allow one in
 # 10 s.
-OPTIONS = [*rpc.CHANNEL_OPTIONS, *rpc.client_keepalive(12)]
+OPTIONS = [*rpc.CLUSTER_CHANNEL_OPTIONS, *rpc.client_keepalive(12)]
 ENDED = (grpc.aio.AioRpcError, asyncio.InvalidStateError)  # raised by writing to a call that has ended
+
+
+class _NotConnected(Exception):
+    """No new connection was made. That also happens on a line that is merely full."""
 
 
 class Dialer:
@@ -112,6 +116,9 @@ class Dialer:
                             used.add(task := asyncio.create_task(self._carry(*opened, closing.pop_all())))
                             task.add_done_callback(used.discard)
                             continue
+                except _NotConnected:
+                    if not used:  # else their own pings tell whether the line is dead
+                        return
                 except GatewayUnreachable:
                     return
                 except CloudError as error:
@@ -135,7 +142,7 @@ class Dialer:
         """Open a tunnel. Return it with its first bytes when the gateway uses it, or None if it ends unused.
 
         Each has a connection of its own, so that the pings of the unused one do not wait behind chunks.
-        Raises: CloudError.
+        Raises: _NotConnected, CloudError.
         """
         ((host, port),) = rpc.places(address)
         channel: ClusterChannel[Any] = ClusterChannel(
@@ -143,12 +150,15 @@ class Dialer:
         )
         closing.push_async_callback(channel.close)
         call = channel.calls.Tunnel(metadata=((rpc.SECRET_KEY, self._secret.current), (rpc.NODE_KEY, self._node_id)))
+        is_connected = False
         try:
             with contextlib.suppress(*ENDED):  # reading reports the reason
                 await call.write(hello)
+                is_connected = True
             first = await _receive(call)
         except grpc.aio.AioRpcError as failure:
-            raise rpc.error_of(failure, address) from failure
+            error = rpc.error_of(failure, address)
+            raise _NotConnected if isinstance(error, GatewayUnreachable) and not is_connected else error from failure
         finally:
             if (task := asyncio.current_task()) and task.cancelling():
                 raise asyncio.CancelledError  # gRPC swallows it while a call is still connecting

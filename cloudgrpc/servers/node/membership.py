@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
+import time
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
@@ -158,8 +159,10 @@ class Membership:
             wait_s = min(wait_s * 2, LONGEST_WAIT_S)
 
     async def _heartbeat_while_registered(self, channel: GatewayChannels, heartbeat_s: float) -> None:
+        sent_at = time.monotonic()
         while True:
-            await asyncio.sleep(heartbeat_s)
+            await asyncio.sleep(sent_at + heartbeat_s - time.monotonic())  # at once after one that took too long
+            sent_at = time.monotonic()
             try:
                 response = await self._heartbeat(channel)
             except ClusterSecretWrong as error:

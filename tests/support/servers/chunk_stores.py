@@ -27,7 +27,7 @@ from cloudgrpc.trust.secrets import Secret
 from support.program import HOST, PATIENCE_S
 
 if TYPE_CHECKING:
-    from collections.abc import AsyncIterator, Iterator
+    from collections.abc import AsyncIterator, Callable, Iterator
     from pathlib import Path
 
 SECRET = "the secret of the test cluster"
@@ -80,13 +80,16 @@ async def serving(
 
 
 @contextlib.asynccontextmanager
-async def tunnel_to(port: int, node_id: str = "node1") -> AsyncIterator[int]:
-    """Let the node at this port dial a gateway's service, and yield the port at the other end of its tunnels."""
+async def tunnel_to(port: int, node_id: str = "node1", route: Callable[[int], int] = int) -> AsyncIterator[int]:
+    """Let the node at this port dial a gateway's service, and yield the port at the other end of its tunnels.
+
+    `route` takes the gateway's port, and returns the one that the node dials.
+    """
     tunnels, folder, unused = Tunnels(), (node_id, "0" * 32), cast("Any", None)
     server = grpc.aio.server(interceptors=[ErrorsToStatuses(), ClusterSecret(KNOWN)], options=rpc.SERVER_OPTIONS)
     service = NodeService(unused, unused, unused, unused, tunnels=tunnels, gateways=unused)  # type: ignore[abstract]
     add_NodeServiceServicer_to_server(service, server)
-    gateway = rpc.address(HOST, server.add_insecure_port(f"{HOST}:0"))
+    gateway = rpc.address(HOST, route(server.add_insecure_port(f"{HOST}:0")))
     await server.start()
     dialing = asyncio.create_task(Dialer(folder, (HOST, port), gateway, KNOWN, None).run())
     try:
