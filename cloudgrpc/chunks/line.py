@@ -14,6 +14,8 @@ from cloudgrpc.system.tcp_counters import TcpCounters
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Callable, Coroutine
 
+    from cloudgrpc.system.tcp_counters import Peers
+
 TICK_S = 0.25  # shorter calls are not watched
 PROGRESS_BYTES = 8 << 10  # more than probes move within a timeout
 # A call waits behind others on its line. If this much has passed it, in its own direction or the other, it is stuck.
@@ -58,9 +60,11 @@ class Line:
     cannot be counted: they travel elsewhere, or the system does not tell.
     """
 
-    def __init__(self, host: str, port: int, ping: Callable[[], Coroutine[None, None, bool]]) -> None:
+    def __init__(
+        self, host: str, port: int, ping: Callable[[], Coroutine[None, None, bool]], carriers: Peers = tuple
+    ) -> None:
         self.inward, self.outward = Lane(), Lane()
-        self._counters = TcpCounters(host, port)
+        self._counters = TcpCounters(host, port, carriers)
         self._ping = ping
         self._calls: dict[_Call, None] = {}  # the oldest first
         self._watching: asyncio.Task[None] | None = None

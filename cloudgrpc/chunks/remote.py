@@ -28,6 +28,7 @@ if TYPE_CHECKING:
 
     from cloudgrpc.core.encryption.rotation import AnySecret
     from cloudgrpc.core.replication.scrub import Claim
+    from cloudgrpc.system.tcp_counters import Peers
 
     Answer = TypeVar("Answer")
     Watch = Callable[[CloudError | None], object]
@@ -68,6 +69,7 @@ class RemoteStore:
     `current_tls`: returns our key and certificate and the trusted authorities. None means plaintext.
     `expected`: the name in the node's certificate.
     `watch`: is called after each call, with None or with the node's failure.
+    `carriers`: as for TcpCounters, if the address leads into tunnels.
     """
 
     def __init__(
@@ -81,6 +83,7 @@ class RemoteStore:
         current_tls: Callable[[], rpc.Tls] | None = None,
         expected: str = "",
         watch: Watch = lambda _: None,
+        carriers: Peers = tuple,
     ) -> None:
         self.name = node_id or rpc.address(host, port)
         self._timeout_s = timeout_s
@@ -88,7 +91,7 @@ class RemoteStore:
         self._secret = secret
         self._node_id = node_id
         self._channel = ClusterChannel(host, port, _Calls, current_tls=current_tls, expected=expected)
-        self.line = Line(host, port, self._answers)
+        self.line = Line(host, port, self._answers, carriers)
         self._closed = False
         self._batcher = PutBatcher(self._put_batch)
 

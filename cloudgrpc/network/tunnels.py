@@ -82,6 +82,7 @@ class Origin:
     folder: Folder
     dialed: str = ""
     line_id: str = ""
+    peer: tuple[str, int] = ("", 0)  # the address and port of its connection
 
 
 @dataclass(eq=False)
@@ -127,6 +128,14 @@ class Tunnels:
             self._listening.append(asyncio.create_task(self._listen(folder, listener)))
             self._listening[-1].add_done_callback(lambda _: listener.close())
         return LOOPBACK, self._ports[folder]
+
+    def peers(self, place: tuple[str, int]) -> set[tuple[str, int]]:
+        """Return where the tunnels behind a `place` come from. Any thread may call it.
+
+        Their connections show a call's progress. The loopback port does not: it takes a megabyte at once.
+        """
+        origins = [one.origin for one in self._open.copy()]
+        return {one.peer for one in origins if (LOOPBACK, self._ports.get(one.folder)) == place}
 
     async def serve(self, origin: Origin, receive: Receive, send: Send) -> None:
         """Keep a node's tunnel until a connection has used it.

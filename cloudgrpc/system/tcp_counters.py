@@ -11,6 +11,10 @@ import socket
 import struct
 import sys
 import time
+from collections.abc import Callable, Collection
+
+Place = tuple[str, int]  # IP address and port
+Peers = Callable[[], Collection[Place]]
 
 # tcpi_bytes_acked and tcpi_bytes_received in `struct tcp_info`, since Linux 4.1. See tcp(7).
 TCP_INFO = struct.Struct("=120xQQ")
@@ -19,10 +23,13 @@ RESOLVE_S = 60.0
 
 
 class TcpCounters:
-    def __init__(self, host: str, port: int) -> None:
+    """`carriers` returns the peers of connections that carry those to `host:port`. They are counted instead."""
+
+    def __init__(self, host: str, port: int, carriers: Peers = tuple) -> None:
         self._host, self._port = host.strip("[]"), port
+        self._carriers = carriers
         self._addresses: set[str] = set()
-        self._counts: dict[tuple[int, int], tuple[int, int]] = {}  # by file descriptor and own port
+        self._counts: dict[tuple[int, int], tuple[int, int]] = {}  # by file descriptor and both ports
         self._searched_at = self._resolved_at = -RESOLVE_S
         self._was_still = True
 
@@ -36,7 +43,8 @@ class TcpCounters:
         descriptors = [descriptor for descriptor, _ in self._counts]
         if self._was_still and time.monotonic() - self._searched_at >= SEARCH_S:
             descriptors = self._search()
-        before, self._counts = self._counts, dict(filter(None, map(self._read, descriptors)))
+        peers = self._carriers() or {(address, self._port) for address in self._addresses}
+        before, self._counts = self._counts, dict(filter(None, (self._read(one, peers) for one in descriptors)))
         both = [(before[key], counts) for key, counts in self._counts.items() if key in before]
         received, acknowledged = (sum(max(0, new[way] - old[way]) for old, new in both) for way in (0, 1))
         self._was_still = not received + acknowledged
@@ -57,7 +65,7 @@ class TcpCounters:
         except OSError:
             return []
 
-    def _read(self, descriptor: int) -> tuple[tuple[int, int], tuple[int, int]] | None:
+    def _read(self, descriptor: int, peers: Collection[Place]) -> tuple[tuple[int, int], tuple[int, int]] | None:
         # The descriptor is only borrowed. Closing a duplicate of the wrong one would release SQLite's locks.
         try:
             borrowed = socket.socket(fileno=descriptor)
@@ -65,12 +73,12 @@ class TcpCounters:
             return None
         try:
             peer = borrowed.getpeername() if borrowed.family in {socket.AF_INET, socket.AF_INET6} else ("", 0)
-            if peer[1] != self._port or peer[0].removeprefix("::ffff:") not in self._addresses:
+            if (peer[0].removeprefix("::ffff:"), peer[1]) not in peers:
                 return None
             acknowledged, received = TCP_INFO.unpack(
                 borrowed.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, TCP_INFO.size)
             )
-            return (descriptor, borrowed.getsockname()[1]), (received, acknowledged)
+            return (descriptor, borrowed.getsockname()[1] << 16 | peer[1]), (received, acknowledged)
         except (OSError, struct.error):
             return None
         finally:

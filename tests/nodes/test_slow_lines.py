@@ -65,6 +65,12 @@ def test_a_photo_goes_up_and_comes_down_at_the_speed_of_a_line(cluster: HomeClus
     assert max(node["read_bytes_s"] or 0 for node in nodes) == pytest.approx(LINE_BYTES_S, rel=0.4)
 
 
+def test_a_tunnel_on_the_least_line_is_not_taken_for_silent(cluster: HomeCluster, internet: Internet) -> None:
+    cluster.add_node("node1", internet.host(mbit_s=0.5, round_trip_ms=300, nat=True))
+    cluster.enroll("anna@example.org").upload("photo.jpg", PHOTO[:1_200_000])
+    assert "failed at chunk" not in cluster.gateway.err.read_text()
+
+
 def test_reads_turn_from_a_node_that_became_slow_and_then_avoid_it(cluster: HomeCluster, internet: Internet) -> None:
     for node_id in ("node1", "node2"):
         cluster.add_node(node_id, internet.host())

@@ -245,6 +245,7 @@ def build_components(
             current_tls=tls,
             expected=node_identity(node.node_id).host,
             watch=partial(watch.note, node.node_id),
+            carriers=partial(tunnels.peers, (node.host, node.port)),
         ),
         ways=Ways(tunnels, partial(callback.answers, current_tls=tls)),
     )

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
+from urllib.parse import unquote
 
 from cloudgrpc.actions.nodes.refusals import Refused
 from cloudgrpc.api.grpc.identities import CALLER, node_named
@@ -111,7 +112,8 @@ class NodeService(NodeServiceServicer):
             message = await anext(requests, None)
             return None if message is None else message.data
 
-        origin = Origin((node_id, hello.instance_id), hello.dialed, hello.line_id)
+        host, _, port = unquote(context.peer()).partition(":")[2].rpartition(":")
+        origin = Origin((node_id, hello.instance_id), hello.dialed, hello.line_id, (host.strip("[]"), int(port)))
         await self._tunnels.serve(origin, receive, lambda data: context.write(pb.TunnelResponse(data=data)))
 
     async def RenewCertificate(
