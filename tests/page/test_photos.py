@@ -138,6 +138,17 @@ def test_a_finger_selects_by_dragging_and_the_trash_gives_the_photos_back(visit,
     assert user.names() == sorted(names[:3] + names[5:])
 
 
+def test_select_all_takes_the_whole_trash(visit, user):
+    add(user, "20240315", each=201)
+    tab = visit(user, "/photos", "phone", "fr")
+    tab.press("Select all of {date}", date="mars 2024")
+    tab.press("Delete")
+    tab.sees("{n} items are in the trash.", n=201)
+    tab.page.goto("/trash")
+    tab.press("Select all", "checkbox")
+    selected(tab, 201)
+
+
 def test_the_viewer_fetches_the_original_only_for_a_zoom(visit, user):
     for day in (15, 14):
         user.upload(f"{day}.jpg", media_files.jpeg(f"2024:03:{day} 18:30:12", size=(2000, 1500), grain=14, seed=day))
@@ -167,7 +178,6 @@ def test_the_viewer_fetches_the_original_only_for_a_zoom(visit, user):
     tab.press("Delete")
     expect(tab.page.get_by_alt_text("15.jpg")).to_be_visible()
     tab.press("Undo")
-    tab.press("Next")
     expect(picture).to_be_visible()
 
 

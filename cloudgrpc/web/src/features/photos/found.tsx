@@ -1,8 +1,8 @@
 /** The results of a search, and above them the months of photos that its words mean. */
 import type { JSX } from "preact";
 import { useEffect } from "preact/hooks";
-import { call } from "../../lib/api.ts";
 import { useLoaded } from "../../lib/loading.ts";
+import { callOrRecall } from "../../lib/offline.ts";
 import { address, go } from "../../lib/router.ts";
 import { Link } from "../../ui/link.tsx";
 import { Icon } from "../../ui/parts.tsx";
@@ -44,6 +44,6 @@ function FoundPhotos({ words }: { words: string }): JSX.Element | null {
 async function monthsFor(words: string) {
   const date = dateIn(words);
   if (!date) return [];
-  const { months = [] } = await call("FileService/ListPhotoMonths", {});
+  const { months = [] } = await callOrRecall("FileService/ListPhotoMonths", { onlyFavourites: false });
   return months.filter(({ month = "" }) => month.startsWith(date.year) && month.endsWith(date.month));
 }

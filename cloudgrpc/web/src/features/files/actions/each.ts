@@ -3,7 +3,7 @@ import { ApiError, isError } from "../../../lib/api.ts";
 import { errorText } from "../../../lib/errors.ts";
 import { refreshStorage } from "../../../lib/session.ts";
 import { toast } from "../../../ui/dialogs.tsx";
-import { refresh } from "../browse/listing.ts";
+import { refresh, withoutLooking } from "../browse/listing.ts";
 import type { Entry } from "../entries.ts";
 import { t } from "../words.ts";
 
@@ -13,7 +13,7 @@ export interface Outcome<T = Entry> {
 }
 export type Work<T> = (entry: T) => Promise<unknown>;
 
-const AT_ONCE = 4;
+const AT_ONCE = 12; // a call is small, and most of its time is spent on the line
 const PROGRESS_MS = 1000;
 
 /** A refusal of one entry stops no other. Without a connection or a session, the rest is not tried. */
@@ -33,7 +33,7 @@ export async function forEach<T>(entries: T[], work: Work<T>, atOnce = AT_ONCE):
       }
     }
   };
-  await Promise.all(Array.from({ length: atOnce }, worker));
+  await withoutLooking(Promise.all(Array.from({ length: atOnce }, worker)));
   clearInterval(timer);
   return outcome;
 }

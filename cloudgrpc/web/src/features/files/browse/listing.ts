@@ -58,6 +58,7 @@ const wanted = computed(() => {
   return pathTo(names, base);
 });
 let isReading = false;
+let changing = 0;
 
 /** Whether the address is that of a folder, and not of a list from several. */
 export function isFolderList(path: string): boolean {
@@ -123,6 +124,12 @@ export async function refresh(): Promise<void> {
   }
 }
 
+/** Do not follow a change step by step: each look would fetch the list, and the thumbnails that move into view. */
+export function withoutLooking<T>(change: Promise<T>): Promise<T> {
+  changing++;
+  return change.finally(() => changing--);
+}
+
 /** Take entries off the list at once, because reading a large folder again takes seconds. */
 export function hide(entries: Entry[]): void {
   const gone = new Set(entries.map(({ id }) => id));
@@ -176,7 +183,7 @@ async function fail(error: unknown): Promise<void> {
 
 async function look(): Promise<void> {
   const { id, path, stamp, error, months } = listing.value;
-  if (document.hidden || isReading || !isOnline.value) return;
+  if (document.hidden || isReading || changing || !isOnline.value) return;
   if (error instanceof ApiError && error.isOffline) return refresh();
   if (!stamp) return;
   // A photo gets its date when the server reads it, which changes no stamp.

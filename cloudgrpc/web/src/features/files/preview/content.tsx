@@ -1,7 +1,7 @@
 /** The content of a file, in the way that fits its kind. */
 import type { ComponentChildren, JSX } from "preact";
 import { useState } from "preact/hooks";
-import { send } from "../../../lib/api.ts";
+import { isOnline, lostLine, send } from "../../../lib/api.ts";
 import { size } from "../../../lib/format.ts";
 import { useLoaded } from "../../../lib/loading.ts";
 import { Failed, Shown } from "../../../ui/answers.tsx";
@@ -21,7 +21,12 @@ export function Content({ entry }: { entry: Entry }): JSX.Element {
   const [view, src] = [viewOf(entry), contentUrl(entry)];
   const preview = entry.media?.hasPreview ? pictureUrl(entry, "preview") : undefined;
   // An element does not say why it failed. If the file can be read, the browser does not know its format.
-  const onError = () => firstBytes(entry, 1).then(() => setFailure({}), (error) => setFailure({ error }));
+  // Without a connection, a picture goes on showing what the browser has of it.
+  const onError = () =>
+    firstBytes(entry, 1).then(
+      () => setFailure({}),
+      (error) => (isOnline.value || view !== "picture") && setFailure({ error }),
+    );
   if (failure?.error) return <Failed error={failure.error} retry={() => setFailure(undefined)} />;
   if (failure && view === "video") {
     return (
@@ -33,14 +38,15 @@ export function Content({ entry }: { entry: Entry }): JSX.Element {
   }
   if (failure || view === "none") return <NoPreview entry={entry} />;
   if (view === "picture") {
-    const unasked = (ask: () => void) => (
-      <WithIcon entry={entry}>
-        <p>{t("This picture has no preview.")}</p>
-        <button type="button" class="button main" onClick={ask}>
-          {t("Original, {size}", { size: size(entry.size) })}
-        </button>
-      </WithIcon>
-    );
+    const unasked = (ask: () => void) =>
+      !isOnline.value ? <Failed error={lostLine()} retry={ask} /> : (
+        <WithIcon entry={entry}>
+          <p>{t("This picture has no preview.")}</p>
+          <button type="button" class="button main" onClick={ask}>
+            {t("Original, {size}", { size: size(entry.size) })}
+          </button>
+        </WithIcon>
+      );
     return <Picture entry={entry} unasked={unasked} onError={onError} />;
   }
   const player = { src, controls: true, preload: "metadata", "aria-label": entry.name, onError } as const;

@@ -3,6 +3,7 @@ import type { JSX } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { isOnline } from "../../../lib/api.ts";
 import { size } from "../../../lib/format.ts";
+import { orCached } from "../../../lib/offline.ts";
 import { contentUrl, type Entry, pictureUrl } from "../entries.ts";
 import { isShownByBrowsers, isSmall } from "./views.ts";
 import { t } from "./words.ts";
@@ -113,7 +114,7 @@ export function Picture({ entry, unasked, onError }: Props): JSX.Element {
           {sources.map((source) => (
             <img
               key={source}
-              src={source === "original" ? contentUrl(entry) : pictureUrl(entry, source)}
+              src={source === "original" ? orCached(contentUrl(entry)) : pictureUrl(entry, source)}
               alt={source === main ? entry.name : ""}
               draggable={false}
               onLoad={(event) => ended(source, event.currentTarget)}

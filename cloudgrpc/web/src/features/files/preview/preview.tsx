@@ -48,10 +48,19 @@ export function PreviewPage(): JSX.Element {
   const { pulled, handlers } = useSwiping(step, () => setBare(!isBare));
 
   const last = useRef({ id, at });
+  const gone = useRef({ id: "", replacedBy: "" });
+  const returned = gone.current.replacedBy === id ? files.find((file) => file.id === gone.current.id) : undefined;
+  useLayoutEffect(() => {
+    if (!returned) return;
+    gone.current = { id: "", replacedBy: "" };
+    show(returned); // by Undo
+  }, [returned?.id]);
   useLayoutEffect(() => {
     // The file was deleted or moved away, so its neighbour takes its place.
     if (at < 0 && last.current.id === id && last.current.at >= 0) {
-      if (files.length) show(files[Math.min(last.current.at, files.length - 1)]);
+      const next = files.at(Math.min(last.current.at, files.length - 1));
+      gone.current = { id, replacedBy: next?.id ?? "" };
+      if (next) show(next);
       else go(back, { replace: true });
     }
     last.current = { id, at };

@@ -35,6 +35,11 @@ async function readTrash(): Promise<Trash> {
   return { entries: list.entries ?? [], bytes: Number(usage.trashBytes ?? 0), next: list.nextPageToken ?? "" };
 }
 
+async function withNextPage(trash: Trash): Promise<Trash> {
+  const list = await call("HistoryService/ListTrash", { pageSize: PAGE, pageToken: trash.next });
+  return { ...trash, entries: [...trash.entries, ...list.entries ?? []], next: list.nextPageToken ?? "" };
+}
+
 export function TrashPage(): JSX.Element {
   const trash = useLoaded(readTrash, storage.value?.massDeletions.length);
   const work = useWork();
@@ -58,11 +63,13 @@ export function TrashPage(): JSX.Element {
       toast(t("{size} are free again.", { size: size(bytes) }));
     });
   };
-  const more = () =>
-    work.run(async () => {
-      const list = await call("HistoryService/ListTrash", { pageSize: PAGE, pageToken: trash.data!.next });
-      trash.set({ ...trash.data!, entries: [...entries, ...list.entries ?? []], next: list.nextPageToken ?? "" });
-    });
+  const more = () => work.run(async () => trash.set(await withNextPage(trash.data!)));
+  const readAll = async () => {
+    let read = trash.data!;
+    while (read.next) read = await withNextPage(read);
+    trash.set(read);
+    return read.entries;
+  };
   return (
     <>
       <div class="head">
@@ -85,7 +92,7 @@ export function TrashPage(): JSX.Element {
                     size: size(bytes),
                   })}
                 </p>
-                <Rows entries={entries} change={change} />
+                <Rows entries={entries} change={change} isWhole={!next} readAll={readAll} />
                 {next && <button type="button" class="button" onClick={more}>{t("Show more")}</button>}
               </>
             )
@@ -101,20 +108,32 @@ export function TrashPage(): JSX.Element {
 
 type Change = (action: () => Promise<unknown>) => void;
 
-function Rows({ entries, change }: { entries: Trashed[]; change: Change }): JSX.Element {
+interface RowsProps {
+  entries: Trashed[];
+  change: Change;
+  isWhole: boolean;
+  readAll: () => Promise<Trashed[]>;
+}
+
+function Rows({ entries, change, isWhole, readAll }: RowsProps): JSX.Element {
   const [selection, select] = useState(NOTHING);
   const ids = entries.map(({ fileId = "" }) => fileId);
   const picked = entries.filter(({ fileId = "" }) => selection.picked.has(fileId));
   const pick = (id: string, { shiftKey }: MouseEvent) =>
     select(shiftKey ? extended(selection, ids, id) : toggled(selection, id));
+  const pickAll = () =>
+    readAll().then(
+      (all) => select(withAll(selection, all.map(({ fileId = "" }) => fileId), true)),
+      (error) => toast(errorText(error)),
+    );
   return (
     <div class="trash">
       <div class="between">
         <label class="check">
           <input
             type="checkbox"
-            checked={picked.length === ids.length}
-            onChange={() => select(withAll(selection, ids, true))}
+            checked={isWhole && picked.length === ids.length}
+            onChange={pickAll}
           />
           {t("Select all")}
         </label>

@@ -1,0 +1,108 @@
+"""A customer's photos, from her first sign-in to a relative's phone: on a small screen, in French."""
+
+from __future__ import annotations
+
+import re
+import secrets
+import zipfile
+from urllib.parse import parse_qs, urlsplit
+
+import pytest
+from playwright.sync_api import expect
+
+from support.installed import installed
+from support.media_files import DOUALA, jpeg, video
+from support.servers.tcp_proxy import Line
+
+pytestmark = pytest.mark.slow
+
+MARCH = FILM, PHOTO, OLDER = "VID_0003.mp4", "IMG_0002.jpg", "IMG_0001.jpg"
+FORWARDED = "IMG-20250709-WA0001.jpg"
+
+
+def back_up(her, camera):
+    with her.page.expect_file_chooser() as chooser:
+        her.press("Choose the camera\u2019s folder")
+    chooser.value.set_files(camera)
+
+
+def is_drawn(picture):
+    expect(picture).not_to_have_js_property("naturalWidth", 0)
+
+
+@pytest.mark.timeout(300)
+def test_her_photos_are_backed_up_found_and_given_and_show_without_a_connection(visit, calm, tmp_path):
+    installed("ffmpeg")
+    files = {
+        OLDER: jpeg("2024:03:02 09:00:00", seed=1, position=DOUALA),
+        PHOTO: jpeg("2024:03:15 12:00:00", seed=2, size=(480, 640), orientation=6),
+        FILM: video(is_turned=True),
+        FORWARDED: jpeg(None, seed=3),
+        "IMG_20231225_120000.jpg": b"broken",
+    }
+    camera = tmp_path / "DCIM"
+    camera.mkdir()
+    for name, data in files.items():
+        (camera / name).write_bytes(data)
+
+    with Line(calm.settings["web_port"]) as line:
+        her = visit(calm, "/", "phone", "fr", base_url=f"http://{line.address}", viewport={"width": 360, "height": 720})
+        page = her.page
+        her.enrol(f"{secrets.token_hex(4)}@example.org")
+        her.press("Photos", "link")
+        her.press("Back up this phone", "link")
+        back_up(her, camera)
+        her.press("Back up")
+        her.sees("{n} added", n=5)
+        back_up(her, camera)
+        her.sees("{n} were safe already", n=5)
+
+        her.press("Photos", "link")
+        expect(page.locator(".month h2")).to_have_text(["juillet 2025", "mars 2024", "décembre 2023"])
+        her.search("mars 2024")
+        expect(page).to_have_url(re.compile("month=2024-03"))
+        for name in MARCH:
+            is_drawn(her.link(name).locator("img"))
+        her.link(PHOTO).tap()
+        her.press("Favourite")
+        her.press("Delete")
+        expect(page.get_by_alt_text(OLDER)).to_be_visible()
+        her.press("Undo")
+        expect(page.get_by_alt_text(PHOTO)).to_be_visible()
+        expect(page.get_by_role("button", name="Favori", exact=True)).to_have_attribute("aria-pressed", "true")
+        her.press("Previous")
+        page.locator("video").evaluate("(video) => video.play()")
+        her.press("Delete")
+        her.sees("“{name}” is in the trash.", name=FILM)
+        page.goto("/trash")
+        is_drawn(page.locator(".trash img"))
+        her.press("Restore all")
+        her.sees("Nothing is in the trash.")
+
+        her.press("Photos", "link")
+        her.press("Select all of {date}", date="mars 2024")
+        tools = page.get_by_role("toolbar").get_by_role("button")
+        expect(tools.first).to_be_visible()
+        assert tools.evaluate_all("(all) => all.every((one) => one.scrollWidth <= one.clientWidth)")
+        page.evaluate("() => void (window.open = (url) => (window.opened = url, {}))")  # WhatsApp is out of reach
+        her.press("Share")
+        page.get_by_role("button", name="WhatsApp").tap()
+        expect(her.field("Public link").last).to_be_visible()
+        (url,) = parse_qs(urlsplit(page.evaluate("opened")).query)["text"]
+        relative = visit(calm, url, "phone", "fr", java_script_enabled=False)
+        expect(relative.page.get_by_role("heading", level=1)).to_have_text("2 photos, 1 vidéo")
+        _, saved = relative.download(relative.page.get_by_role("link", name="Tout télécharger").click)
+        with zipfile.ZipFile(saved) as archive:
+            assert sorted(map(archive.read, archive.namelist())) == sorted(files[name] for name in MARCH)
+
+        is_drawn(her.link(FORWARDED).locator("img"))
+        page.evaluate("navigator.serviceWorker.ready.then(() => true)")
+        line.drop()
+        page.reload()
+        her.sees("No connection. What you see may have changed.")
+        her.link(FORWARDED).tap()  # she has seen only its thumbnail
+        expect(page.get_by_alt_text(FORWARDED)).to_have_js_property("naturalWidth", 256)
+        page.goto("/search?q=mars+2024")
+        page.get_by_role("link", name="mars 2024").tap()
+        her.link(PHOTO).tap()
+        expect(page.get_by_alt_text(PHOTO)).to_have_js_property("naturalWidth", 480)
