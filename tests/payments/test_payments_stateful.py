@@ -116,6 +116,11 @@ class Shopping(RuleBasedStateMachine):
         self.shop.run(self.shop.settling.look_due())
         self.check_every_payment_is_granted()
         self.the_laws_hold()
+        self.she_renews("month", 1, None)
+        self.the_laws_hold()
+        for days in (6.013, 25.013, 25.013, 25.013, 300.013):  # a wrong end shows only when time passes it
+            self.time_passes(days, None)
+            self.the_laws_hold()
         self.shop.close()
         self.second.close()
 
