@@ -90,6 +90,14 @@ def test_a_plan_reminds_runs_out_keeps_the_files_and_comes_back(database):
     assert sum(month["revenue_xaf"] for month in report.months.values()) == 1000
 
 
+def test_storage_for_ever_ends_the_note_about_storage_that_ran_out(database):
+    alice = database.enroll(100)
+    buy(database, alice)
+    pass_days(database, 31)
+    buy(database, alice, Offer("ever", "Ever", "", 1000, 500, 500))
+    assert database.read(plans.of, alice.account_id).ended_at is None
+
+
 def test_a_refund_takes_back_exactly_its_period(database):
     alice = database.enroll(100)
     first, second = buy(database, alice), buy(database, alice)

@@ -12,7 +12,7 @@ from cloudgrpc.core.units import format_size, minute
 from cloudgrpc.meta.accounts import notices, overcommit
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.models import Account
-from cloudgrpc.meta.payment_models import Countdown, Payment, StorageGrant
+from cloudgrpc.meta.payment_models import Countdown, Payment, Plan, StorageGrant
 from cloudgrpc.meta.payments import plans
 from cloudgrpc.meta.payments.payment_changes import change
 
@@ -48,6 +48,8 @@ def complete(payment_id: str, account_id: str) -> bool:
         payment.from_at, payment.until_at = period.from_at, period.until_at
     else:
         plans.add_quota(account_id, payment.storage_bytes)
+        if account.quota_bytes + payment.storage_bytes > account.used_bytes:  # it replaces what ran out
+            Plan.update(ended_at=None).where(Plan.account == account_id).execute()
     Countdown.delete().where(Countdown.account == account_id).execute()
     if payment.amount_xaf and payment.mode in REAL_MODES:
         payment.receipt_number = (Payment.select(fn.MAX(Payment.receipt_number)).scalar() or 0) + 1
