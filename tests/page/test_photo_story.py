@@ -100,7 +100,9 @@ def test_her_photos_are_backed_up_found_and_given_and_show_without_a_connection(
         line.drop()
         page.reload()
         her.sees("No connection. What you see may have changed.")
-        her.link(FORWARDED).tap()  # she has seen only its thumbnail
+        with page.expect_event("requestfailed", lambda request: "range" in request.headers):  # the viewer's last try
+            her.link(FORWARDED).tap()  # she has seen only its thumbnail
+        page.evaluate("new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)))")
         expect(page.get_by_alt_text(FORWARDED)).to_have_js_property("naturalWidth", 256)
         page.goto("/search?q=mars+2024")
         page.get_by_role("link", name="mars 2024").tap()
