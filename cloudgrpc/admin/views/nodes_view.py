@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.views import charts, node_text
 from cloudgrpc.terminal import render
-from cloudgrpc.terminal.render import BOLD, styled
+from cloudgrpc.terminal.render import BOLD, DIM, styled
 
 if TYPE_CHECKING:
     import argparse
@@ -16,7 +16,6 @@ if TYPE_CHECKING:
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 RED, YELLOW = "31", "33"  # ANSI styles
-SPEEDS = ["Read", "Write"]
 
 
 def wanted(args: argparse.Namespace) -> bool:
@@ -32,16 +31,14 @@ def show(client: AdminClient, is_json: bool) -> None:
     if not nodes:
         print("No node has joined yet. Start one with: cloudgrpc node node1 9001 2")
         return
-    titles, rows = node_text.titles(nodes), node_text.rows(nodes)
-    if any(node.read_bytes_s or node.write_bytes_s for node in nodes):
-        titles += SPEEDS
-        for node, row in zip(nodes, rows, strict=True):
-            row.extend(charts.speed(one) if one else "-" for one in (node.read_bytes_s, node.write_bytes_s))
-    head, *lines = charts.aligned(titles, rows, [*node_text.RIGHT, *SPEEDS])
+    head, *lines = charts.aligned(node_text.titles(nodes), node_text.rows(nodes), node_text.RIGHT)
     print(styled(head, BOLD))
     now = datetime.now(UTC)
     for node, line in zip(nodes, lines, strict=True):
         print(styled(line, RED if node.status == node_text.OFFLINE else ""))
+        speeds = {"reads": node.read_bytes_s, "writes": node.write_bytes_s}
+        if measured := [f"{verb} {charts.speed(speed)}" for verb, speed in speeds.items() if speed]:
+            print(styled(f"  {', '.join(measured)}", DIM))
         for note in node_text.notes(node, now):
             print(styled(f"  ! {note}", YELLOW))
 
