@@ -49,10 +49,10 @@ def member(cluster: Cluster) -> WebClient:
 
 
 def cost_ms(cluster: Cluster, request: Callable[[], object]) -> float:
-    """Return what a request costs the event loop. A costly one gets further tries, because the first may import."""
+    """Return what a request costs the event loop. A costly one gets further tries: imports and neighbours add."""
     clock = Path(f"/proc/{cluster.gateway.pid}/task/{cluster.gateway.pid}/schedstat")
     costs: list[float] = []
-    while len(costs) < 3 and min(costs, default=MAX_MS) >= MAX_MS:
+    while len(costs) < 8 and min(costs, default=MAX_MS) >= MAX_MS:
         before = int(clock.read_text("ascii").split()[0])
         request()
         costs.append((int(clock.read_text("ascii").split()[0]) - before) / 1e6)

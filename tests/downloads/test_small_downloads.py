@@ -112,7 +112,11 @@ def test_a_batch_is_flushed_before_it_is_named_and_a_large_file_only_on_request(
     with drive_of(user, flush=flush) as drive:
         monkeypatch.setattr(os, "fsync", note)
         drive.download_folder("/few", out)
-        assert flushed[:4] == [*(((out / name).stat().st_ino, 0) for name in FEW), (out.stat().st_ino, 3)]
+        ours = {path.stat().st_ino for path in (out, *out.iterdir())}  # the caches are flushed, too
+        assert [one for one in flushed if one[0] in ours] == [
+            *(((out / name).stat().st_ino, 0) for name in FEW),
+            (out.stat().st_ino, 3),
+        ]
         flushed.clear()
         drive.download("/large", out)
     assert len(flushed) == 2 * flush

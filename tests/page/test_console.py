@@ -215,8 +215,8 @@ def test_a_voucher_is_sold_redeemed_once_and_appears_in_the_books(make_cluster, 
     _, file = tab.download(lambda: tab.press("Download as CSV"))
     sold, lost, *rest = csv.DictReader(file.read_text(encoding="utf-8-sig").splitlines())
     assert (sold["days"], sold["note"]) == ("7", "'=market")
-    paper = "".join(sheet.get_textpage().get_text_range() for sheet in pypdfium2.PdfDocument(tab.page.pdf()))
-    assert [paper.count(voucher["code"]) for voucher in (sold, lost, *rest)] == [1] * 40
+    printed = "".join(sheet.get_textpage().get_text_range() for sheet in pypdfium2.PdfDocument(tab.page.pdf()))
+    assert [printed.count(voucher["code"]) for voucher in (sold, lost, *rest)] == [1] * 40
     tab.press("Close")
     tab.answer("Hide the codes")
     tab.page.get_by_role("row").filter(has_text=lost["voucher_id"]).get_by_role("button").click()

@@ -132,7 +132,7 @@ def test_an_older_database_deletes_none_of_the_files_that_it_does_not_know(clust
 
 
 def test_an_empty_or_foreign_database_makes_no_node_delete_anything(cluster: Cluster, alice: User) -> None:
-    """A node belongs to the first cluster that it joined. It refuses to join another one, and says why."""
+    """A node belongs to the first cluster that it joined. An empty database waits for that one's backup."""
     right = cluster.folder / "right.sqlite3"
     cluster.stop_gateway()
     back_up(cluster, right)
@@ -140,19 +140,20 @@ def test_an_empty_or_foreign_database_makes_no_node_delete_anything(cluster: Clu
     for path in cluster.data.glob("metadata.sqlite3*"):
         path.unlink()
     cluster.start_gateway()
-    for node in NODES:
-        assert cluster.node(node).wait() == Exit.NOT_NOW
-        assert "belongs to cluster" in last_words(cluster.node(node))
-    assert cluster.rows("SELECT count(*) FROM node") == [(0,)]
+    cluster.wait(lambda: cluster.online() == list(NODES), what="the nodes at the empty gateway")
+    assert cluster.rows("SELECT count(*) FROM cluster WHERE restored_at IS NOT NULL") == [(1,)]
 
-    cluster.start_node("node1", ready=False)  # the gateway created a new cluster in its empty database
-    assert cluster.node("node1").wait() == Exit.NOT_NOW
+    cluster.kill("gateway", "node1")
+    cluster.change(f"UPDATE cluster SET cluster_id = '{'f' * 32}'")
+    cluster.start_gateway()
+    assert cluster.start_node("node1", ready=False).wait() == Exit.NOT_NOW
+    assert "belongs to cluster" in last_words(cluster.node("node1"))
     assert {node: contents(cluster.node_folder(node)) for node in NODES} == before
 
     cluster.stop_gateway()
     replace_database(cluster, right)
     cluster.start_gateway()
-    cluster.start_nodes(*NODES)
+    cluster.start_node("node1")
     cluster.wait(lambda: told(lambda: read_all(alice, alice.names())), what="every file being readable")
 
 
