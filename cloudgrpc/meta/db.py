@@ -306,7 +306,8 @@ def _commit_together(engine: peewee.SqliteDatabase, notifier: EventNotifier, cal
 def _apply_entry_changes(opened: sqlite3.Connection) -> None:
     """Fire the trigger that updates stamps and sizes of folders. PostgreSQL does that itself at each commit."""
     try:
-        opened.execute("INSERT INTO entry_change (entry_id, added_bytes) SELECT '', 0 FROM entry_change LIMIT 1")
+        if opened.execute("SELECT 1 FROM entry_change LIMIT 1").fetchall():
+            opened.execute("INSERT INTO entry_change (entry_id, added_bytes) VALUES ('', 0)")
     except sqlite3.OperationalError as error:
         if "no such table" not in str(error):  # before the migration
             raise
