@@ -60,7 +60,7 @@ def leave_entries(database: Meta, count: int) -> None:
 
 def test_a_folder_with_properties_cannot_be_doubled_again_and_again(database: Meta, alice: Caller) -> None:
     folder = database.mkdir(alice, "f")
-    database.run(writing.patch, dav(alice, "f"), {"{x}big": "é" * 4000}, None)
+    database.run(writing.patch, dav(alice, "f"), {"{x}big": "é" * 4000}, None, None)
     with pytest.raises(PropertiesFull):
         double(database, alice, 13)
     ((stored,),) = database.rows("SELECT SUM(LENGTH(content)) FROM dav_properties")
@@ -189,7 +189,7 @@ def test_older_data_gets_its_counters(database: Meta, alice: Caller) -> None:
         file_id = database.put(alice, name, 1, parent_id=folder)
         if name != "a":
             database.run(changes.trash if name == "trashed" else changes.purge, alice, file_id)
-    database.run(writing.patch, dav(alice, "f", "a"), {"{x}p": "é"}, None)
+    database.run(writing.patch, dav(alice, "f", "a"), {"{x}p": "é"}, None, None)
     database.sql("UPDATE account SET entry_count = 0, version_count = 0, property_bytes = 0")
     database.run(quota.recount_items)
     counters = database.rows("SELECT entry_count, version_count, property_bytes FROM account")

@@ -179,7 +179,7 @@ def test_flags_set_up_postgresql_and_a_wrong_answer_changes_nothing(world):
     server.sh("test ! -e /var/lib/cloudgrpc; test ! -e /etc/cloudgrpc")
 
     assert PASSWORD not in server.sh(f"{command} --postgres local --photo-prices yes")
-    assert "photos200-year" in server.sh("cloudgrpc admin price list")
+    assert "photos200-year" in server.sh("cloudgrpc admin price")
     assert "PostgreSQL" in server.sh("cloudgrpc admin --status")
     server.sh("sed -i 's/^# trash_days.*/trash_days = 7  # mine/' /var/lib/cloudgrpc/config.toml")
     server.sh("cloudgrpc setup --yes --name Grenier; grep 'trash_days = 7  # mine' /var/lib/cloudgrpc/config.toml")
