@@ -173,7 +173,8 @@ def test_nothing_that_is_listed_tells_a_secret(config: Config) -> None:
 # Backup
 
 
-def test_all_secrets_come_back_from_a_backup(config: Config, tmp_path: Path) -> None:
+def test_all_secrets_come_back_from_a_backup(config: Config, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)  # a config.toml in the working folder is saved, too
     SecretFile(config, "master").add()
     certs = config.data_folder / "certs"
     private_files.make_folder(certs)
