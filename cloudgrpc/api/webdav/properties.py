@@ -14,6 +14,7 @@ from cloudgrpc.api.webdav.replies import NC, OC
 from cloudgrpc.meta.files.files import File
 from cloudgrpc.meta.webdav.app_reading import Extras
 from cloudgrpc.meta.webdav.checks import etags, modified_s
+from cloudgrpc.meta.webdav.properties import MAX_BYTES
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -48,7 +49,7 @@ class Patch:
 
 
 def patch_of(dav: DavRequest, changes: Mapping[str, Element | None]) -> Patch:
-    patch = Patch()
+    patch, letters = Patch(), 0
     for name, value in changes.items():
         if name in TIMES and value is not None:
             patch.modified_ns = time_ns(value.text or "")
@@ -60,8 +61,12 @@ def patch_of(dav: DavRequest, changes: Mapping[str, Element | None]) -> Patch:
             patch.is_favourite = value is not None and (value.text or "").strip() in {"1", "true"}
         elif name in PROTECTED or name in TIMES or (dav.is_by_app and name in app_properties.LIVE):
             patch.refused[name] = 403
+        elif value is None:
+            patch.dead[name] = None
         else:
-            patch.dead[name] = None if value is None else serialized(value)
+            # Past the limit the whole patch is refused, so writing out thousands of further values would waste time.
+            patch.dead[name] = xml = serialized(value) if letters <= MAX_BYTES else "too large"
+            letters += len(xml)
     return patch
 
 
