@@ -73,7 +73,7 @@ LEFT_OUT: frozenset[type[Table]] = frozenset(
     }
 )
 KEPT = [table for table in TABLES if table not in LEFT_OUT]
-WITH_KEYS: list[type[Table]] = [*KEPT, AccessKey]  # of backups on the nodes, which follow the end of a key at once
+WITH_KEYS: list[type[Table]] = [*KEPT, AccessKey]  # for backups on the nodes; the end of a key makes a new one due
 
 
 @dataclass(frozen=True)
