@@ -103,6 +103,16 @@ def test_the_gateway_keeps_a_thinned_series_tries_one_and_reports_a_failure(make
     cluster.wait(lambda: "The backup failed" in admin(cluster, "--status"))
 
 
+def test_the_end_of_a_key_causes_a_backup_before_the_hour_is_over(make_cluster):
+    cluster = make_cluster(nodes=1, **SETTINGS)
+    alice = cluster.enroll("alice@example.org")
+    alice.add_key("stolen")
+    admin(cluster, "backups", "--now")
+    cluster.change("UPDATE node_backup SET began_at = began_at - 6 * 60 * 1000000")
+    alice.end_key("stolen")
+    cluster.wait(lambda: cluster.rows("SELECT 1 FROM node_backup WHERE number = 1"), what="a second backup")
+
+
 def test_a_damaged_copy_of_a_backup_is_passed_over(make_cluster):
     cluster = make_cluster(nodes=2, **SETTINGS)
     alice = cluster.enroll("alice@example.org")
