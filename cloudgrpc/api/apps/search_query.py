@@ -10,6 +10,7 @@ from cloudgrpc.api.http.parameters import to_number
 from cloudgrpc.api.webdav import bodies
 from cloudgrpc.api.webdav.headers import time_ns
 from cloudgrpc.api.webdav.replies import NC, OC
+from cloudgrpc.core.clock import SECOND_US
 from cloudgrpc.errors import InvalidField
 
 if TYPE_CHECKING:
@@ -17,7 +18,6 @@ if TYPE_CHECKING:
 
 DAV = "{DAV:}"
 CHANGED, TAKEN = f"{DAV}getlastmodified", f"{NC}metadata-photos-original_date_time"
-SECOND_US = 10**6
 MAX_RESULTS = 5000
 
 
