@@ -10,13 +10,13 @@ import contextlib
 import errno
 import fcntl
 import os
-import sys
 import threading
 from dataclasses import dataclass
 from functools import partial
 from typing import TYPE_CHECKING, Protocol, TypeVar
 
 from cloudgrpc.system.buffers import LargeBuffer
+from cloudgrpc.system.flushing import flush, flush_folder
 from cloudgrpc.system.shared_flush import flush_at_once
 
 if TYPE_CHECKING:
@@ -70,10 +70,7 @@ class Os:
 
     def fdatasync(self, descriptor: int) -> None:
         """Wait until the file's bytes and its length are on the disk."""
-        if sys.platform == "darwin":
-            _full_sync(descriptor)
-        else:
-            os.fdatasync(descriptor)
+        flush(descriptor, with_times=False)
 
     def flush_together(self, descriptors: Sequence[int]) -> bool:
         """Do as `fdatasync` for all these files with one flush. Return False if each needs its own."""
@@ -87,14 +84,7 @@ class Os:
 
     def fsync_folder(self, folder: Path) -> None:
         """Wait until the names in this folder are on the disk."""
-        descriptor = os.open(folder, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
-        try:
-            if sys.platform == "darwin":
-                _full_sync(descriptor)
-            else:
-                os.fsync(descriptor)
-        finally:
-            os.close(descriptor)
+        flush_folder(folder)
 
     def unlink(self, path: Path) -> None:
         path.unlink()
@@ -329,12 +319,3 @@ class _Aligned(threading.local):
 
 
 _aligned = _Aligned()
-
-
-def _full_sync(descriptor: int) -> None:
-    """Flush the drive's cache, which macOS's fsync does not do. Not every volume supports F_FULLFSYNC."""
-    if sys.platform == "darwin":
-        try:
-            fcntl.fcntl(descriptor, fcntl.F_FULLFSYNC)
-        except OSError:
-            os.fsync(descriptor)

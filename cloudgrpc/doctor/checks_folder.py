@@ -16,6 +16,7 @@ from cloudgrpc.config import MIB
 from cloudgrpc.core.units import format_size
 from cloudgrpc.doctor.findings import Finding, note, ok, wrong
 from cloudgrpc.servers.node import own_disk
+from cloudgrpc.system.flushing import flush
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -82,7 +83,7 @@ def _check_write(folder: Path) -> Finding:
             file.write(b"\0" * BLOCK)
             began = time.monotonic()
             file.flush()
-            os.fsync(file.fileno())
+            flush(file.fileno())
             took_s, file_time = time.monotonic() - began, os.fstat(file.fileno()).st_mtime
     except OSError as error:
         is_full = error.errno in {errno.ENOSPC, errno.EDQUOT}

@@ -48,7 +48,9 @@ SHORTEST_PAUSE_S, LONGEST_PAUSE_S = 0.05, 1.0  # of a postponed call
 
 SQLITE_FILE = "metadata.sqlite3"
 OLDEST_SQLITE = (3, 34, 0)  # the version of RHEL 9 is 3.34.1; UPDATE … FROM needs at least 3.33
-PRAGMAS = {"journal_mode": "wal", "synchronous": "full", "foreign_keys": 1, "cache_size": -64_000}
+# Without "fullfsync", macOS leaves commits in the drive's cache. SQLite uses fsync where a volume refuses it.
+DURABLE = {"synchronous": "full", "fullfsync": 1}
+PRAGMAS = {**DURABLE, "journal_mode": "wal", "foreign_keys": 1, "cache_size": -64_000}
 
 
 class Call:

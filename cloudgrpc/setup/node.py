@@ -20,8 +20,8 @@ from cloudgrpc.servers.node import joining
 from cloudgrpc.setup import machine, settings_file
 from cloudgrpc.setup.service_user import HOME, PROGRAM, RECORDS, USER, process_options
 from cloudgrpc.setup.settings_file import SettingsFile
+from cloudgrpc.system.flushing import flush_folder
 from cloudgrpc.terminal import render, terminal
-from cloudgrpc.trust import private_files
 
 if TYPE_CHECKING:
     import argparse
@@ -121,7 +121,7 @@ def _link(store: Path, disk: Path) -> None:
         shutil.chown(folder, USER, USER)
     if not store.is_symlink():
         store.symlink_to(disk)
-    private_files.sync_folder(DATA)
+    flush_folder(DATA)
 
 
 def _join(node_id: str, values: dict[str, str], code: str) -> None:

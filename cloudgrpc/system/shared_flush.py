@@ -10,6 +10,8 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from cloudgrpc.system.flushing import flush_each
+
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
@@ -28,8 +30,7 @@ def flush_all(handles: Sequence[int]) -> None:
         with suppress(OSError):
             for handle in handles:  # this begins the writing, so that the files share one commit of the journal
                 os.posix_fadvise(handle, 0, 0, os.POSIX_FADV_DONTNEED)
-    for handle in handles:
-        os.fsync(handle)
+    flush_each(handles)
 
 
 def flush_at_once(handles: Sequence[int], max_unwritten_kib: int = MAX_UNWRITTEN_KIB) -> bool:

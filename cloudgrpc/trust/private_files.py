@@ -7,10 +7,10 @@ import fcntl
 import os
 import secrets
 import stat
-import sys
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import LocalFile, SettingsWrong
+from cloudgrpc.system.flushing import flush, flush_folder
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -49,12 +49,12 @@ def write(path: Path, content: bytes) -> None:
             with os.fdopen(descriptor, "wb") as file:
                 file.write(content)
                 file.flush()
-                _sync(file.fileno())
+                flush(file.fileno())
             aside.replace(path)
         except BaseException:
             aside.unlink(missing_ok=True)
             raise
-        sync_folder(path.parent)
+        flush_folder(path.parent)
     except OSError as error:
         raise LocalFile(path=path, reason=error.strerror or error) from error
 
@@ -74,8 +74,8 @@ def write_new(path: Path, content: bytes) -> None:
         with os.fdopen(descriptor, "wb") as file:
             file.write(content)
             file.flush()
-            _sync(file.fileno())
-        sync_folder(path.absolute().parent)
+            flush(file.fileno())
+        flush_folder(path.absolute().parent)
     except OSError as error:
         path.unlink(missing_ok=True)
         raise LocalFile(path=path, reason=error.strerror or error) from error
@@ -85,7 +85,7 @@ def rename(source: Path, target: Path) -> None:
     """Rename a file, and wait until that is on the disk. Raises: LocalFile."""
     try:
         source.replace(target)
-        sync_folder(target.parent)
+        flush_folder(target.parent)
     except OSError as error:
         raise LocalFile(path=source, reason=error.strerror or error) from error
 
@@ -94,7 +94,7 @@ def forget(path: Path) -> None:
     """Delete a file if it exists, and wait until that is on the disk. Raises: LocalFile."""
     try:
         path.unlink(missing_ok=True)
-        sync_folder(path.parent)
+        flush_folder(path.parent)
     except OSError as error:
         raise LocalFile(path=path, reason=error.strerror or error) from error
 
@@ -118,7 +118,7 @@ def make_folder(folder: Path) -> None:
             # With `parents`, mkdir gives this mode only to the last folder, so the one above is created separately.
             folder.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
             folder.mkdir(mode=0o700, exist_ok=True)
-            sync_folder(folder.parent)
+            flush_folder(folder.parent)
     except OSError as error:
         raise LocalFile(path=folder, reason=error.strerror or error) from error
     check_folder(folder)
@@ -157,15 +157,6 @@ def changing(folder: Path) -> Iterator[None]:
         os.close(descriptor)
 
 
-def sync_folder(folder: Path) -> None:
-    """Wait until the names in this folder are on the disk. Raises: OSError."""
-    descriptor = os.open(folder, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
-    try:
-        _sync(descriptor)
-    finally:
-        os.close(descriptor)
-
-
 def _check(path: Path, facts: os.stat_result, open_words: str) -> None:
     if facts.st_uid not in {os.geteuid(), 0}:  # root can read and write everything anyway
         raise SettingsWrong(
@@ -173,11 +164,3 @@ def _check(path: Path, facts: os.stat_result, open_words: str) -> None:
         )
     if stat.S_IMODE(facts.st_mode) & 0o077:
         raise SettingsWrong(faults=f"{path}: {open_words}")
-
-
-def _sync(descriptor: int) -> None:
-    if sys.platform == "darwin":
-        # On macOS, fsync leaves the bytes in the drive's own cache.
-        fcntl.fcntl(descriptor, fcntl.F_FULLFSYNC)
-    else:
-        os.fsync(descriptor)

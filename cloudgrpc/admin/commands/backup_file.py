@@ -15,6 +15,7 @@ from cloudgrpc.client.session import write_private
 from cloudgrpc.core.database import backup_format
 from cloudgrpc.core.units import rfc3339
 from cloudgrpc.errors import BackupUnreadable, LocalFile, NameTaken
+from cloudgrpc.system.flushing import flush_folder
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -60,7 +61,7 @@ def write(path: Path, pieces: Iterable[bytes]) -> Content:
     """
     with _local_errors(path):
         write_private(path, _verified(pieces))
-        _flush_folder(path)
+        flush_folder(path.absolute().parent)
     return read(path)
 
 
@@ -104,15 +105,6 @@ def _pieces(path: Path, size: int) -> Iterator[bytes]:
         while size > 0 and (piece := file.read(min(size, PIECE_BYTES))):
             size -= len(piece)
             yield piece
-
-
-def _flush_folder(path: Path) -> None:
-    """Flush the folder to disk. Otherwise a power failure could undo the renaming of the file."""
-    handle = os.open(path.absolute().parent, os.O_RDONLY)
-    try:
-        os.fsync(handle)
-    finally:
-        os.close(handle)
 
 
 @contextmanager

@@ -14,11 +14,12 @@ import grpc
 from cloudgrpc.client.transfers.attributes import attributes_for
 from cloudgrpc.client.transfers.batches import TIMEOUT_S
 from cloudgrpc.client.transfers.file_download import Downloaded
-from cloudgrpc.client.transfers.local_files import destination, flush_folder
+from cloudgrpc.client.transfers.local_files import destination
 from cloudgrpc.client.transfers.partial_file import part_of
 from cloudgrpc.client.transfers.retries import AWAY, HOPELESS
 from cloudgrpc.errors import CallTooSlow, CloudError, LocalFile, NotOffered
 from cloudgrpc.pb import cloud_storage_pb2 as pb
+from cloudgrpc.system.flushing import flush_folder
 from cloudgrpc.system.shared_flush import flush_all
 
 if TYPE_CHECKING:

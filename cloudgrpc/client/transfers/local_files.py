@@ -134,15 +134,6 @@ def local_fault(error: OSError | ValueError, path: Path) -> LocalFile:
     return LocalFile(path=path, reason=getattr(error, "strerror", None) or error)
 
 
-def flush_folder(folder: Path) -> None:
-    """Wait until the names in this folder are on the disk. Raises: OSError."""
-    handle = os.open(folder, os.O_RDONLY | os.O_DIRECTORY)
-    try:
-        os.fsync(handle)
-    finally:
-        os.close(handle)
-
-
 def _check_replaceable(path: Path) -> None:
     """Refuse to replace special files: other programs would fail without /dev/null, for example.
 

@@ -25,10 +25,11 @@ from blake3 import blake3
 from cloudgrpc.client.transfers.attributes import (
     restore,
 )
-from cloudgrpc.client.transfers.local_files import destination, flush_folder, local_fault
+from cloudgrpc.client.transfers.local_files import destination, local_fault
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, Attributes
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.network.rpc import SMALL_FILE_BYTES
+from cloudgrpc.system import flushing
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -99,10 +100,10 @@ class PartialFile:
         flush = flush or self.size <= SMALL_FILE_BYTES
         self.set_attributes(attributes)
         if flush:
-            os.fsync(self.handle)
+            flushing.flush(self.handle)
         self.rename(target)
         if flush:
-            flush_folder(target.parent)
+            flushing.flush_folder(target.parent)
 
     def set_attributes(self, attributes: Attributes) -> None:
         restore(self.handle, attributes)
@@ -140,9 +141,9 @@ def aside(target: Path) -> Iterator[BinaryIO]:
         with path.open("xb") as file:
             yield file
             file.flush()
-            os.fsync(file.fileno())
+            flushing.flush(file.fileno())
         path.replace(target)
-        flush_folder(target.parent)
+        flushing.flush_folder(target.parent)
     except OSError as error:
         raise local_fault(error, target) from error
     finally:
@@ -159,7 +160,7 @@ def place_link(target: Path, attributes: Attributes) -> None:
             path.replace(target)
         finally:
             path.unlink(missing_ok=True)
-        flush_folder(target.parent)
+        flushing.flush_folder(target.parent)
     except OSError as error:
         raise local_fault(error, target) from error
 

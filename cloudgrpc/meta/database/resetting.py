@@ -69,7 +69,9 @@ def opened(settings: config.Database, folder: Path) -> Iterator[None]:
         engine = peewee.PostgresqlDatabase(settings.name, **connection.parameters(settings, "reset-database"))
     else:
         # Foreign keys stay off, because SQLite would check them for every deleted row.
-        engine = peewee.SqliteDatabase(str(folder / db.SQLITE_FILE), timeout=db.LOCK_WAIT_S, lock_type="IMMEDIATE")
+        engine = peewee.SqliteDatabase(
+            str(folder / db.SQLITE_FILE), pragmas=db.DURABLE, timeout=db.LOCK_WAIT_S, lock_type="IMMEDIATE"
+        )
     DATABASE.initialize(engine)
     try:
         engine.connect()

@@ -43,6 +43,7 @@ class Source:
         try:
             # A killed gateway may leave changes in the -wal file. This writes them into the database file, whose date
             # is then that of the last change.
+            self._ask("PRAGMA fullfsync = 1")
             self._ask("PRAGMA wal_checkpoint(TRUNCATE)")
             self._ask("PRAGMA query_only = 1")
             self._ask("BEGIN")

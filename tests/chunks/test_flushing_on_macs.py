@@ -1,0 +1,75 @@
+"""On macOS only F_FULLFSYNC reaches the medium. These tests give Linux that call, and note what asks for it."""
+
+import errno
+import fcntl
+import os
+import re
+import sys
+from pathlib import Path
+
+import pytest
+
+from cloudgrpc import config
+from cloudgrpc.chunks.durable import Os
+from cloudgrpc.system import flushing
+from cloudgrpc.trust import private_files
+from support.metadata.meta_database import opened
+
+pytestmark = pytest.mark.quick
+
+SOURCE = Path(flushing.__file__).parents[1]
+F_FULLFSYNC = 51
+
+
+class Mac:
+    def __init__(self):
+        self.refusal = 0
+        self.calls = []
+
+    def fcntl(self, descriptor, command):
+        assert command == F_FULLFSYNC
+        if self.refusal:
+            raise OSError(self.refusal, os.strerror(self.refusal))
+        self.calls.append(("full", os.fstat(descriptor).st_ino))
+
+    def fsync(self, descriptor):
+        self.calls.append(("fsync", os.fstat(descriptor).st_ino))
+
+
+@pytest.fixture
+def mac(monkeypatch):
+    mac = Mac()
+    monkeypatch.setattr(sys, "platform", "darwin")
+    monkeypatch.setattr(fcntl, "F_FULLFSYNC", F_FULLFSYNC, raising=False)
+    monkeypatch.setattr(fcntl, "fcntl", mac.fcntl)
+    monkeypatch.setattr(os, "fsync", mac.fsync)
+    return mac
+
+
+@pytest.mark.parametrize(("refusal", "call"), [(0, "full"), (errno.ENOTSUP, "fsync"), (errno.ENOTTY, "fsync")])
+def test_a_secret_and_its_name_are_flushed_as_far_as_the_volume_allows(mac, tmp_path, refusal, call):
+    mac.refusal = refusal
+    private_files.write_new(tmp_path / "kit", b"secret")
+    assert mac.calls == [(call, (tmp_path / "kit").stat().st_ino), (call, tmp_path.stat().st_ino)]
+
+
+def test_a_failing_drive_is_not_taken_for_a_share(mac, tmp_path):
+    mac.refusal = errno.EIO
+    with (tmp_path / "chunk").open("wb") as file, pytest.raises(OSError, match="Input/output"):
+        Os().fdatasync(file.fileno())
+
+
+def test_many_files_empty_the_cache_of_the_drive_once_and_last(mac, tmp_path):
+    with (tmp_path / "a").open("wb") as one, (tmp_path / "b").open("wb") as other:
+        flushing.flush_each([one.fileno(), other.fileno()])
+    assert [call for call, _ in mac.calls] == ["fsync", "fsync", "full"]
+
+
+def test_sqlite_flushes_its_commits_to_the_medium(tmp_path):
+    with opened(config.Database(), tmp_path) as meta:
+        assert meta.rows("PRAGMA fullfsync") == [(1,)]
+
+
+def test_no_other_module_flushes_in_a_way_of_its_own():
+    callers = {path.name for path in SOURCE.rglob("*.py") if re.search(rb"os\.f(data)?sync\(", path.read_bytes())}
+    assert callers == {"flushing.py", "shared_flush.py"}  # the second only after a call that Linux alone has
