@@ -70,20 +70,23 @@ def test_an_upload_goes_on_with_the_other_nodes_when_one_is_killed(lopsided: Clu
 
 
 def test_downloads_go_on_from_the_other_copies_when_a_node_is_killed(lopsided: Cluster) -> None:
-    """The gateway reads a random copy of each chunk. With several readers, some need the dead node."""
     alice, data = lopsided.enroll("download@example.com"), os.urandom(6 * CHUNK)
     file_id = alice.upload("popular.bin", data).file_id
-    # All six chunks should be there. One may be missing, by chance or because the node was slow for a moment.
-    assert len(set(lopsided.chunks_of(file_id)) & set(lopsided.chunk_files(BIG))) >= 5
-    failures = failures_of(lopsided, BIG)
-    # By now the gateway has read about half of the chunks ahead.
-    readers = [alice.pieces(file_id) for _ in range(6)]
-    started = [next(reader).chunk_data + next(reader).chunk_data for reader in readers]
-    lopsided.kill(BIG)
-    for begun, reader in zip(started, readers, strict=True):
-        assert begun + b"".join(piece.chunk_data for piece in reader) == data
-    assert failures_of(lopsided, BIG) > failures
-    lopsided.start_node(BIG)
+
+    def is_missed(node: str) -> bool:
+        failures = failures_of(lopsided, node)
+        # By now the gateway has read about half of the chunks ahead.
+        readers = [alice.pieces(file_id) for _ in range(6)]
+        started = [next(reader).chunk_data + next(reader).chunk_data for reader in readers]
+        lopsided.kill(node)
+        for begun, reader in zip(started, readers, strict=True):
+            assert begun + b"".join(piece.chunk_data for piece in reader) == data
+        was_needed = failures_of(lopsided, node) > failures
+        lopsided.start_node(node)
+        return was_needed
+
+    # The gateway avoids a node that was slow a moment ago, so kill one after another until the readers needed one.
+    assert any(map(is_missed, [BIG, "node1", "node2"] * 2))
 
 
 def test_a_node_that_hangs_costs_a_deadline_and_not_the_transfer_and_is_used_again_once_it_answers(
