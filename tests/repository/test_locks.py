@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import re
 import shutil
 import subprocess
@@ -17,6 +18,14 @@ from packaging.utils import canonicalize_name
 
 ROOT = Path(__file__).resolve().parents[2]
 FLAVOURS = ("run", "build", "dev")
+SYSTEMS = (
+    "x86_64-apple-darwin",
+    "aarch64-apple-darwin",
+    "x86_64-manylinux_2_28",
+    "aarch64-manylinux_2_28",
+    "x86_64-pc-windows-msvc",
+)
+OLDEST_MACOS = "13.0"
 
 
 def locked(flavour: str) -> dict[str, list[str]]:
@@ -66,6 +75,20 @@ def test_a_lock_holds_every_dependency_on_every_python(flavour: str, python: str
         wanted += [
             each for extra in ("", *requirement.extras) for each in required_by(name, machine | {"extra": extra})
         ]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("python", ["3.11", "3.14"])
+@pytest.mark.parametrize("system", SYSTEMS)
+def test_every_package_has_a_wheel_for_every_system(system: str, python: str, tmp_path: Path) -> None:
+    """Without a wheel, pip needs a compiler. The largest lock contains the others. This asks the package index."""
+    command = [Path(sys.executable).with_name("uv"), "pip", "install", "--dry-run", "--quiet", "--target", tmp_path]
+    command += ["--no-deps", "--only-binary", ":all:", "--python-platform", system, "--python-version", python]
+    command += ["--requirement", ROOT / "scripts" / "locks" / "dev.txt"]
+    command += ["--default-index", os.environ["PIP_INDEX_URL"]] if os.environ.get("PIP_INDEX_URL") else []
+    environment = {**os.environ, "MACOSX_DEPLOYMENT_TARGET": OLDEST_MACOS}
+    ran = subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
+    assert ran.returncode == 0, ran.stderr
 
 
 def required_by(name: str, machine: dict[str, str]) -> list[str]:
