@@ -143,7 +143,9 @@ def _provider_options(url: str, settings: Store) -> dict[str, Any]:
     missing = [key for key in ("key_id", "secret") if key in names and not getattr(settings, key)]
     if missing and settings.credentials == "settings":
         raise StoreUnusable(url=url, reason=f'set {" and ".join(missing)}, or credentials = "environment"')
-    return {name: getattr(settings, key) for key, name in names.items() if getattr(settings, key)}
+    options = {name: getattr(settings, key) for key, name in names.items() if getattr(settings, key)}
+    # Chunks are deleted one by one anyway, and some servers lack the bulk request or answer it with 404.
+    return options | {"disable_bulk_delete": True} if url.startswith("s3") else options
 
 
 def _http_options(settings: Store) -> ClientConfig:

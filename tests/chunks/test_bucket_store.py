@@ -103,6 +103,15 @@ def test_changes_without_an_answer_are_counted_as_they_happened(s3: S3Server, st
     assert counts(store) == (1, 100 if is_applied else 7)
 
 
+@pytest.mark.parametrize("status", [400, 404, 501])
+def test_a_store_without_bulk_delete_frees_space(s3: S3Server, url: str, start: Any, status: int) -> None:
+    store = start()
+    store.put(random_chunk(chunk_id=ID))
+    with s3.failing(r"POST .*\?delete", status):
+        assert store.delete([ID]) == []
+    assert KEY not in s3.objects(url)
+
+
 def test_concurrent_writers_cannot_overfill_a_node(start: Any) -> None:
     store = start(capacity=2000)
     assert sum(isinstance(one, errors.DiskFull) for one in store.put_each([random_chunk() for _ in range(5)])) == 3
