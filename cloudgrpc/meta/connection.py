@@ -4,9 +4,12 @@ from __future__ import annotations
 
 import ipaddress
 import os
+import re
 import ssl
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
+
+import psycopg2.extensions
 
 if TYPE_CHECKING:
     from cloudgrpc import config
@@ -25,15 +28,21 @@ SERVER_KEEPALIVES = (
     "SET tcp_keepalives_idle = 15; SET tcp_keepalives_interval = 5; SET tcp_keepalives_count = 3;"
     " SET tcp_user_timeout = 30000"
 )
-# Parts of libpq's messages about faults that waiting does not mend. A failed connection has no error code.
-WRONG_SETTINGS = (
-    "authentication failed",
-    "no password",
-    "does not exist",
-    "pg_hba.conf",
-    "certificate",
-    "SSL was required",
-)
+# A failed connection has no error code. libpq in psycopg2's wheel and PgBouncer are not translated, so their words tell
+# of faults that waiting does not mend.
+WRONG_SETTINGS = re.compile("no password|certificate|SSL was required|authentication failed|no such (database|user)")
+SERVER_TEXT = re.compile(r"\S ?:  (.*)")  # libpq puts two spaces behind the severity of a server's error
+CONNECTION_LIMIT = "too many connections"  # names the user, yet passes; in other languages it ends a start
+
+
+class Connection(psycopg2.extensions.connection):
+    """A connection whose failure is readable even if the server does not answer in UTF-8, as on Windows."""
+
+    def __init__(self, *args: Any) -> None:
+        try:
+            super().__init__(*args)
+        except UnicodeDecodeError as error:
+            raise psycopg2.OperationalError(error.object.decode("cp1252", errors="replace")) from None
 
 
 def parameters(settings: config.Database, program: str) -> dict[str, Any]:
@@ -55,6 +64,7 @@ def parameters(settings: config.Database, program: str) -> dict[str, Any]:
         "keepalives_count": 2,
         "tcp_user_timeout": 15_000,  # milliseconds
         "application_name": f"cloudgrpc {program}",
+        "connection_factory": Connection,
     }
 
 
@@ -62,9 +72,15 @@ def hosts_and_ports(servers: list[tuple[str, int]]) -> dict[str, str]:
     return {"host": ",".join(host for host, _ in servers), "port": ",".join(str(port) for _, port in servers)}
 
 
-def is_misconfigured(reason: str) -> bool:
-    """Return whether a connection failed because of a wrong password, name or certificate."""
-    return any(words in reason for words in WRONG_SETTINGS)
+def is_misconfigured(reason: str, settings: config.Database) -> bool:
+    """Return whether a connection failed because of a wrong password, name or certificate.
+
+    In every language, a server that refuses a user or a database quotes its name. A starting or full one does not.
+    """
+    said = SERVER_TEXT.search(reason)
+    quoted = rf"[^\w\s]\s?({re.escape(settings.user)}|{re.escape(settings.name)})\s?[^\w\s]"
+    is_refused = said and re.search(quoted, said[1]) and CONNECTION_LIMIT not in said[1]
+    return bool(is_refused or WRONG_SETTINGS.search(reason))
 
 
 def addresses(settings: config.Database) -> str:

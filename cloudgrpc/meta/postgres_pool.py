@@ -40,7 +40,7 @@ class Timeouts:
         return "; ".join(f"SET LOCAL {name}_timeout = {math.ceil(limit * 1000)}" for name, limit in limits.items())
 
 
-class _Connection(psycopg2.extensions.connection):
+class _Connection(connection.Connection):
     server: tuple[str, int]
     ends_s: float  # by the monotonic clock
 
@@ -49,7 +49,10 @@ class PostgresPool(peewee.PostgresqlDatabase):
     """Lends a connection to each thread from `connect` to `close`. The number of threads limits the connections."""
 
     def __init__(self, settings: config.Database) -> None:
-        super().__init__(settings.name, **connection.parameters(settings, "gateway"))
+        super().__init__(
+            settings.name, **connection.parameters(settings, "gateway") | {"connection_factory": _Connection}
+        )
+        self._settings = settings
         self._lock = contextlib.nullcontext()  # threads share only the deque, which needs no lock
         self._idle: collections.deque[_Connection] = collections.deque()
         self._servers = settings.servers
@@ -74,7 +77,7 @@ class PostgresPool(peewee.PostgresqlDatabase):
                 # Ask this server first from now on. A vanished one before it would cost each connection a timeout.
                 self._servers = sorted(self._servers, key=server.__ne__)
                 return opened
-        raise max(errors, key=lambda error: connection.is_misconfigured(str(error)))
+        raise max(errors, key=lambda error: connection.is_misconfigured(str(error), self._settings))
 
     def _connect_to(self, server: tuple[str, int]) -> _Connection:
         """Ask by SQL whether the server writes: libpq believes a pooler's greeting, which may predate a failover."""
@@ -82,7 +85,7 @@ class PostgresPool(peewee.PostgresqlDatabase):
         # With the second attempt, libpq tries the other addresses of the name.
         for attrs in ("any", wanted) if wanted else (None,):
             parameters = self.connect_params | connection.hosts_and_ports([server]) | {"target_session_attrs": attrs}
-            opened: _Connection = psycopg2.connect(dbname=self.database, connection_factory=_Connection, **parameters)
+            opened: _Connection = psycopg2.connect(dbname=self.database, **parameters)
             opened.autocommit, opened.server, opened.ends_s = True, server, time.monotonic() + LIFETIME_S
             cursor = opened.cursor()
             cursor.execute(f"{connection.SERVER_KEEPALIVES}; SHOW transaction_read_only")

@@ -222,7 +222,8 @@ def _copy_in(heading: Heading, rows: list[Row]) -> None:
     except (peewee.DataError, peewee.IntegrityError) as error:
         # SQLite accepts values that PostgreSQL refuses: a NUL in a text, or a number too large for its column.
         cause = getattr(error, "orig", None)
-        match = re.search(r"line (\d+)", cause.diag.context or "") if isinstance(cause, psycopg2.Error) else None
+        context = cause.diag.context or "" if isinstance(cause, psycopg2.Error) else ""
+        match = re.search(r"(?m)^\D*COPY\D*(\d+)", context)  # the line, in whatever language
         key = key_words(heading, rows[int(match[1]) - 1]) if match else "unknown"
         raise RowNotCopied(table=heading.table, key=key, reason=_first_line(error)) from error
 

@@ -160,7 +160,7 @@ async def _prepare_database(config: Config, database: db.Database, stop: asyncio
             cluster_id = await database.run(schema.cluster_id)
             await _bind_keys(config, database)
         except DatabaseUnavailable as error:
-            if not settings.host or not settings.wait_at_start or connection.is_misconfigured(str(error)):
+            if not settings.host or not settings.wait_at_start or connection.is_misconfigured(str(error), settings):
                 raise
             if str(error) != logged:
                 log.warning("waiting for %s. %s", db.describe(settings, config.data_folder), error)

@@ -21,12 +21,13 @@ if TYPE_CHECKING:
 
 SETTINGS = """
 [databases]
-* = host={database.host} port={database.port} user={database.user}
+{database.name} = host={database.host} port={database.port} user={database.user}
 [pgbouncer]
 listen_addr = {database.host}
 listen_port = {port}
 unix_socket_dir =
-auth_type = any
+auth_type = trust
+auth_file = {users}
 pool_mode = transaction
 default_pool_size = {sessions}
 server_round_robin = 1
@@ -41,7 +42,9 @@ def pooled(database: Database, folder: Path, sessions: int = 40) -> Iterator[Dat
     program = installed("pgbouncer")
     port = free_port()
     settings, log = folder / f"pgbouncer-{port}.ini", folder / f"pgbouncer-{port}.log"
-    settings.write_text(SETTINGS.format(database=database, port=port, sessions=sessions))
+    users = folder / f"pgbouncer-{port}.users"
+    users.write_text(f'"{database.user}" ""\n')
+    settings.write_text(SETTINGS.format(database=database, port=port, sessions=sessions, users=users))
     user = ["-u", OS_USER] if os.geteuid() == 0 else []
     with log.open("wb") as output, subprocess.Popen([program, *user, settings], stderr=output) as process:
         try:

@@ -162,17 +162,22 @@ class Postgres:
         log = self.folder / "log"
         self._run("pg_ctl", "start", "-D", data, "-w", "-t", START_S, "-l", log, "-o", options)
 
+    def _programs(self) -> Path:
+        return (self.folder / INSTALL if _is_root() else wheel_install()) / "bin"
+
+    def _environment(self) -> dict[str, str]:
+        return {"LC_ALL": "C"}
+
     def _run(self, program: str, *words: object) -> None:
-        binaries = (self.folder / INSTALL if _is_root() else wheel_install()) / "bin"
         # Write the output to a file. The server inherits it, and would keep a pipe open.
         with tempfile.TemporaryFile() as output:
             ran = subprocess.run(
-                [*(AS_OS_USER if _is_root() else []), str(binaries / program), *map(str, words)],
+                [*(AS_OS_USER if _is_root() else []), str(self._programs() / program), *map(str, words)],
                 cwd=self.folder,
                 stdout=output,
                 stderr=output,
                 stdin=subprocess.DEVNULL,
-                env={"PATH": os.defpath, "LC_ALL": "C", **mark()},
+                env={"PATH": os.defpath, **self._environment(), **mark()},
                 check=False,
             )
             output.seek(0)

@@ -1,0 +1,90 @@
+"""A PostgreSQL that answers in French or German, and a pooler with words of its own."""
+
+import subprocess
+from contextlib import closing
+from dataclasses import replace
+from pathlib import Path
+
+import psycopg2
+import pytest
+
+from cloudgrpc.errors import Exit
+from support.installed import installed
+from support.program import PATIENCE_S
+from support.servers.pgbouncer import pooled
+from support.servers.postgres import Postgres
+
+pytestmark = pytest.mark.slow
+
+# Windows' servers answer in their code page, which is no valid UTF-8.
+WRONG_PASSWORD = {"fr_FR.UTF-8": "échouée", "fr_FR.CP1252": "échouée", "de_DE.UTF-8": "fehlgeschlagen"}
+
+
+class Translated(Postgres):
+    """Debian's server, because that of the other tests has no translations."""
+
+    def __init__(self, reaper, locale):
+        self.locale = locale
+        super().__init__(reaper)
+
+    def _create(self, primary):
+        super()._create(primary)
+        language, encoding = self.locale.split(".")
+        subprocess.run([installed("localedef"), "-i", language, "-f", encoding, self.folder / self.locale], check=True)
+        rules = self.folder / "data" / "pg_hba.conf"
+        rules.write_text("host all anna 127.0.0.1/32 scram-sha-256\nhost all postgres 127.0.0.1/32 trust\n")
+        with (self.folder / "data" / "postgresql.conf").open("a") as file:
+            file.write(f"lc_messages = '{self.locale}'\n")
+
+    def _programs(self):
+        return Path(installed(*map(str, Path("/usr/lib/postgresql").glob("*/bin/initdb")), "initdb")).parent
+
+    def _environment(self):
+        return {"LOCPATH": str(self.folder), "LC_ALL": self.locale if (self.folder / self.locale).exists() else "C"}
+
+
+@pytest.fixture(scope="module", params=WRONG_PASSWORD)
+def server(request, postgres):
+    server = Translated(postgres.reaper, request.param)
+    server._sql("CREATE ROLE anna LOGIN PASSWORD 'right'")
+    yield server
+    server.stop()
+
+
+def refusal(make_cluster, database):
+    cluster = make_cluster(start=False)
+    cluster.database = database
+    ran = cluster.run("gateway", "--data-dir", str(cluster.data), timeout_s=2 * PATIENCE_S)
+    assert ran.returncode == Exit.UNAVAILABLE
+    assert "Traceback" not in ran.stderr
+    return ran.stderr
+
+
+def test_a_wrong_password_ends_the_gateway_with_the_words_of_the_server(server, make_cluster):
+    database = replace(server.fresh_database(), user="anna", password="wrong")
+    assert WRONG_PASSWORD[server.locale] in refusal(make_cluster, database)
+
+
+@pytest.mark.parametrize("wrong", [{"name": "absent"}, {"user": "absent"}])
+def test_a_wrong_name_ends_the_gateway(server, make_cluster, wrong):
+    assert "absent" in refusal(make_cluster, replace(server.fresh_database(), **wrong))
+
+
+def test_a_gateway_waits_for_a_server_that_is_shutting_down_and_goes_on_when_it_is_back(server, make_cluster):
+    cluster = make_cluster(start=False)
+    cluster.database = server.fresh_database()
+    data = server.folder / "data"
+    with closing(psycopg2.connect(host=server.host, port=server.port, user=server.user)):  # delays the end
+        server._run("pg_ctl", "stop", "-D", data, "-m", "smart", "-W")
+        cluster.wait(lambda: "stopping" in (data / "postmaster.pid").read_text(), what="the server's shutdown")
+        gateway = cluster.start_gateway(ready=False)
+        cluster.wait(lambda: "waiting for" in gateway.err.read_text(), what="a gateway that waits")
+        assert "FATAL" in gateway.err.read_text()
+    cluster.wait(lambda: not (data / "postmaster.pid").exists(), what="the server's end")
+    server.start()
+    cluster.wait_ready(gateway, cluster.port)
+
+
+def test_a_database_that_the_pooler_does_not_know_ends_the_gateway(postgres_database, make_cluster, tmp_path):
+    with pooled(postgres_database, tmp_path) as database:
+        assert "no such database" in refusal(make_cluster, replace(database, name="absent"))
