@@ -22,8 +22,9 @@ SOURCES = WEB / "src"
 STATIC = WEB / "static"
 TYPES = SOURCES / "lib" / "rpc_types.ts"
 LATER = SOURCES / "app" / "later.ts"
-STYLESHEETS = {"style.css": SOURCES, "admin.css": SOURCES / "admin"}
 STYLED_LAYERS = ("ui", "features", "app")  # later ones override earlier ones
+# The folders whose styles a first visit needs. All others go into later.css, which loads with later.js.
+FIRST_STYLES = ("ui", "features/files/browse", "features/transfers", "app")
 BUNDLES = {
     "admin.js": "src/admin/app/main.tsx",
     "markdown.js": "src/features/files/preview/markdown.ts",
@@ -54,15 +55,24 @@ def build(target: Path) -> None:
     _bundle_drive(target)
     for name, source in BUNDLES.items():
         deno(*BUNDLE, source, "-o", str(target / name))
-    for name, folder in STYLESHEETS.items():
-        (target / name).write_text(_stylesheet(folder), encoding="utf-8")
+    for name, paths in _styles().items():
+        (target / name).write_text(_joined(paths), encoding="utf-8")
     for path in (SOURCES / "public").iterdir():
         shutil.copyfile(path, target / path.name)
 
 
-def _stylesheet(folder: Path) -> str:
-    """Join the styles layer by layer, and within a layer by path, without comments and with one rule a line."""
-    paths = [path for layer in STYLED_LAYERS for path in sorted((folder / layer).rglob("*.css"))]
+def _styles() -> dict[str, list[Path]]:
+    """Return the files of each stylesheet, layer by layer, and within a layer by path."""
+    drive, admin = (
+        [path for layer in STYLED_LAYERS for path in sorted((folder / layer).rglob("*.css"))]
+        for folder in (SOURCES, SOURCES / "admin")
+    )
+    first = [path for path in drive if any(path.is_relative_to(SOURCES / folder) for folder in FIRST_STYLES)]
+    return {"style.css": first, "later.css": [path for path in drive if path not in first], "admin.css": admin}
+
+
+def _joined(paths: list[Path]) -> str:
+    """Join styles, without comments and with one rule a line."""
     text = re.sub(r"/\*.*?\*/", "", "".join(path.read_text(encoding="utf-8") for path in paths), flags=re.DOTALL)
     return re.sub(r" ?([{};]) ?", r"\1", " ".join(text.split())).replace("}", "}\n")
 

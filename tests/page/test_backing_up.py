@@ -261,10 +261,10 @@ def test_a_release_changes_the_service_worker(tmp_path):
     files = StaticFiles(shutil.copytree(STATIC, tmp_path / "static"))
     request = Request({"type": "http", "method": "GET", "headers": []})
     scripts = {files.service_worker(request).body}
-    for name in ("later.js", "style.css", "index.html"):
+    for name in ("later.js", "style.css", "later.css", "index.html"):
         (tmp_path / "static" / name).write_text("new")
         scripts.add(files.service_worker(request).body)
-    assert len(scripts) == 4
+    assert len(scripts) == 5
 
 
 def test_any_upload_copies_a_known_content_and_a_backup_knows_its_photos(phone, user, line, camera):

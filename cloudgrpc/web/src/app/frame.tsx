@@ -13,19 +13,20 @@ import { LanguageSwitch } from "../ui/language_switch.tsx";
 import { lazyView } from "../ui/lazy.tsx";
 import { Link } from "../ui/link.tsx";
 import { Icon } from "../ui/parts.tsx";
-import { Closed, FullNote } from "../features/accounts/index.ts";
+import { FullNote } from "../features/accounts/index.ts";
 import { confirmedAt } from "../features/files/index.ts";
 import { CutOffNote, openAddMenu, Queue } from "../features/transfers/index.ts";
 import { currentRoute, ROUTES } from "./routes.tsx";
 import { t } from "./words.ts";
 
+const Closed = lazyView<typeof import("./later.ts")>("ClosedPage");
 const MassDeletions = lazyView<typeof import("./later.ts")>("MassDeletionPage");
 
 export function Frame({ children }: { children: ComponentChildren }): JSX.Element {
   const { place } = address.value;
   const { frame } = currentRoute();
   const closesAt = account.value?.closesAt;
-  const content = closesAt && place !== "account" ? <Closed at={closesAt} /> : children;
+  const content = closesAt && place !== "account" ? <Closed /> : children;
   const lastPlace = useRef(place);
   useLayoutEffect(() => {
     if (place === lastPlace.current) return;

@@ -3,7 +3,7 @@ import type { JSX } from "preact";
 import type { Bilingual } from "../lib/language.ts";
 import { address } from "../lib/router.ts";
 import { lazyView } from "../ui/lazy.tsx";
-import { FavouritesPage, FolderPage, RecentPage } from "../features/files/index.ts";
+import { FolderPage } from "../features/files/index.ts";
 import { chooseFiles } from "../features/transfers/index.ts";
 
 interface Route {
@@ -24,8 +24,8 @@ export const ROUTES: Record<string, Route> = {
   files: { title: ["Files", "Fichiers"], view: Folder, icon: "folder" },
   photos: { title: ["Photos", "Photos"], view: later("PhotosPage"), icon: "photos" },
   albums: { title: ["Albums", "Albums"], view: later("AlbumsPage"), icon: "album", isRailOnly: true },
-  recent: { title: ["Recent", "Récents"], view: RecentPage, icon: "clock", isRailOnly: true },
-  favourites: { title: ["Favourites", "Favoris"], view: FavouritesPage, icon: "star", isRailOnly: true },
+  recent: { title: ["Recent", "Récents"], view: later("RecentPage"), icon: "clock", isRailOnly: true },
+  favourites: { title: ["Favourites", "Favoris"], view: later("FavouritesPage"), icon: "star", isRailOnly: true },
   shared: { title: ["Shared", "Partagés"], view: Shared, icon: "people" },
   trash: { title: ["Trash", "Corbeille"], view: later("TrashPage"), icon: "trash", isRailOnly: true },
   storage: { title: ["Storage", "Espace"], view: later("StoragePage"), icon: "storage" },

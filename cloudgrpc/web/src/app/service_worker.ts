@@ -27,6 +27,7 @@ const FILES = [
   "/static/later.js",
   "/static/worker.js",
   "/static/style.css",
+  "/static/later.css",
   "/static/icons.svg",
   "/static/mark.svg",
   "/static/wordmark.svg",

@@ -1,4 +1,4 @@
-/** Load later.js when the person first opens one of its pages or dialogs. */
+/** Load later.js and later.css when the person first opens one of its pages or dialogs. */
 import { signal } from "@preact/signals";
 import type { JSX } from "preact";
 import { isOnline } from "../lib/api.ts";
@@ -13,19 +13,38 @@ type Later = Record<string, unknown>;
 
 const later = signal<Later | undefined>(undefined);
 let failures = 0;
+let styles: Promise<unknown> | undefined;
 
 async function load(): Promise<Later> {
   if (later.value) return later.value;
-  const { content } = document.querySelector<HTMLMetaElement>("meta[name=later]")!;
+  const content = addressOf("later");
   // Chrome remembers that an address failed, so each new try needs another one.
-  const loaded: Later = await import(failures ? `${content}&try=${failures}` : content).catch((error) => {
+  const code: Promise<Later> = import(failures ? `${content}&try=${failures}` : content).catch((error) => {
     failures++;
     throw error;
   });
+  const [loaded] = await Promise.all([code, styles ??= loadStyles()]);
   if (loaded.address === address) return later.value = loaded;
   // The gateway was upgraded while this page was open, and the new code shares no state with it.
   location.reload();
   throw new Error("later.js belongs to another version");
+}
+
+function loadStyles(): Promise<unknown> {
+  const link = Object.assign(document.createElement("link"), { rel: "stylesheet", href: addressOf("later-styles") });
+  return new Promise((resolve, reject) => {
+    link.onload = resolve;
+    link.onerror = () => {
+      link.remove();
+      styles = undefined;
+      reject(new Error("later.css did not load"));
+    };
+    document.head.append(link);
+  });
+}
+
+function addressOf(name: string): string {
+  return document.querySelector<HTMLMetaElement>(`meta[name=${name}]`)!.content;
 }
 
 /** Return a view that loads when it is opened. `Module`: the type of a `later.ts`. */

@@ -3,7 +3,7 @@ import type { JSX } from "preact";
 import { call } from "../../lib/api.ts";
 import { errorText } from "../../lib/errors.ts";
 import { day } from "../../lib/format.ts";
-import { refreshAccount, refreshSelling, refreshStorage } from "../../lib/session.ts";
+import { account, refreshAccount, refreshSelling, refreshStorage } from "../../lib/session.ts";
 import { Empty } from "../../ui/answers.tsx";
 import { toast } from "../../ui/dialogs.tsx";
 import { useWork } from "../../ui/forms.ts";
@@ -11,7 +11,8 @@ import { refresh } from "../files/index.ts";
 import { t } from "./words.ts";
 
 /** In the place of every page that needs an open account. */
-export function Closed({ at }: { at: string }): JSX.Element {
+export function ClosedPage(): JSX.Element {
+  const at = account.value?.closesAt ?? "";
   return (
     <Empty icon="info">
       <h1 class="title">{t("This account is closed")}</h1>

@@ -10,7 +10,6 @@ export { stored } from "./browse/layout.ts";
 export { List } from "./browse/list.tsx";
 export { confirmedAt, listing, refresh, watchListing } from "./browse/listing.ts";
 export { pointing } from "./browse/pointing.ts";
-export { FavouritesPage, RecentPage, SearchPage } from "./browse/search.tsx";
 export { selection } from "./browse/selection.ts";
 export { dayOf, type Month } from "./browse/timeline.ts";
 export { selectDays, selectMonth, want } from "./browse/timeline_reading.ts";

@@ -6,7 +6,8 @@ import { callOrRecall } from "../../lib/offline.ts";
 import { address, go } from "../../lib/router.ts";
 import { Link } from "../../ui/link.tsx";
 import { Icon } from "../../ui/parts.tsx";
-import { listing, SearchPage } from "../files/index.ts";
+import { listing } from "../files/index.ts";
+import { SearchPage } from "../files/later.ts";
 import { dateIn, monthName } from "./dates.ts";
 import { t } from "./words.ts";
 

@@ -1,5 +1,6 @@
 /** What can be done with files: one list for the menu, the selection's bar and the preview. */
 import { address, go, pathTo } from "../../../lib/router.ts";
+import { withLater } from "../../../ui/lazy.tsx";
 import { type MenuItem, openMenu, type Point } from "../../../ui/menu.tsx";
 import { FileName, KindIcon } from "../../../ui/parts.tsx";
 import { isFolderList, listing } from "../browse/listing.ts";
@@ -10,7 +11,8 @@ import { addressOf, type Entry, isChangeable } from "../entries.ts";
 import { t } from "../words.ts";
 import { markFavourites, remove, rename } from "./changes.ts";
 import { download } from "./download.ts";
-import { copy, move } from "./placing.ts";
+
+type Later = typeof import("./elsewhere.ts");
 
 export interface Action extends MenuItem {
   /** On which screens it has a button in the selection's bar. */
@@ -42,6 +44,8 @@ export function offeredFor(entries: Entry[]): Action[][] {
   const one = entries.length === 1 && entries[0];
   const [mayChange, isInList] = [entries.every(isChangeable), place !== "preview"];
   const isInFolders = place !== "photos" && place !== "albums"; // there, a phone's bar needs the button for albums
+  const move = () => withLater<Later>((later) => later.move(entries));
+  const copy = () => withLater<Later>((later) => later.copy(entries));
   const groups: (Action | false)[][] = [
     [
       { icon: "download", text: t("Download"), bar: "all", run: () => download(entries) },
@@ -52,8 +56,8 @@ export function offeredFor(entries: Entry[]): Action[][] {
     ],
     [
       one && mayChange && { icon: "rename", text: t("Rename"), key: "F2", run: () => beginRenaming(one) },
-      mayChange && { icon: "move", text: t("Move"), bar: isInFolders ? "all" : "wide", run: () => move(entries) },
-      { icon: "copy", text: t("Copy"), bar: "wide", run: () => copy(entries) },
+      mayChange && { icon: "move", text: t("Move"), bar: isInFolders ? "all" : "wide", run: move },
+      { icon: "copy", text: t("Copy"), bar: "wide", run: copy },
       one && !one.isFolder && isInList &&
       {
         icon: "clock",

@@ -1,19 +1,14 @@
-/** Move and copy into a folder, and ask about names that exist there. */
+/** Put files into a folder, and ask about names that exist there. */
 import { call, isError } from "../../../lib/api.ts";
 import { numbered } from "../../../lib/free_names.ts";
 import { toast } from "../../../ui/dialogs.tsx";
-import { askForFolder, type Destination } from "../dialogs/folders.tsx";
+import type { Destination } from "../dialogs/folders.tsx";
 import { askAboutNames, type NameChoice } from "../dialogs/names.tsx";
 import type { Entry } from "../entries.ts";
 import { t } from "../words.ts";
 import { forEach, type Outcome, report } from "./each.ts";
 
-type Put = (entry: Entry, newName: string, replace: boolean) => Promise<unknown>;
-
-export async function move(entries: Entry[]): Promise<void> {
-  const folder = await askForFolder(t("Move {n} items", { n: entries.length }), t("Move here"), entries);
-  if (folder) await moveTo(entries, folder);
-}
+export type Put = (entry: Entry, newName: string, replace: boolean) => Promise<unknown>;
 
 export async function moveTo(entries: Entry[], folder: Destination): Promise<void> {
   const put = (fileId: string, targetFolderId: string, newName: string) =>
@@ -25,18 +20,7 @@ export async function moveTo(entries: Entry[], folder: Destination): Promise<voi
   await report(outcome, words, ({ id, parentId, name }) => put(id, parentId, name));
 }
 
-export async function copy(entries: Entry[]): Promise<void> {
-  const folder = await askForFolder(t("Copy {n} items", { n: entries.length }), t("Copy here"), entries);
-  if (!folder) return;
-  const put: Put = ({ id }, newName, replace) =>
-    call("FileService/CopyFile", { fileId: id, targetFolderId: folder.id, newName, replace });
-  const outcome = entries.every(({ parentId }) => parentId === folder.id)
-    ? await forEach(entries, (entry) => putNumbered(entry, put))
-    : await place(entries, put, t("Copy"), ["both", "version", "skip"]);
-  await report(outcome, t("{n} items copied to “{folder}”.", { n: outcome.done.length, folder: folder.name }));
-}
-
-async function place(entries: Entry[], put: Put, button: string, choices: NameChoice[]): Promise<Outcome> {
+export async function place(entries: Entry[], put: Put, button: string, choices: NameChoice[]): Promise<Outcome> {
   const first = await forEach(entries, (entry) => put(entry, "", false));
   const taken = first.failed.filter(({ error }) => isError(error, "name_taken")).map(({ entry }) => entry);
   if (!taken.length) return first;
@@ -49,7 +33,7 @@ async function place(entries: Entry[], put: Put, button: string, choices: NameCh
   return { done: [...first.done, ...second.done], failed: [...failed, ...second.failed] };
 }
 
-async function putNumbered(entry: Entry, put: Put): Promise<unknown> {
+export async function putNumbered(entry: Entry, put: Put): Promise<unknown> {
   for (let number = 2;; number++) {
     try {
       return await put(entry, numbered(entry.name, number), false);
