@@ -8,6 +8,7 @@ from cloudgrpc.client import paging
 from cloudgrpc.client.search import PAGE, place_of
 from cloudgrpc.errors import UsageWrong
 from cloudgrpc.pb import cloud_storage_pb2 as pb
+from cloudgrpc.text.collation import path_key
 
 if TYPE_CHECKING:
     from cloudgrpc.client.places import RemotePlace
@@ -18,7 +19,7 @@ def favourites(session: Session) -> list[RemotePlace]:
     """Return the favourites by their paths, also those in shares."""
     request = pb.ListFavouritesRequest(session_token=session.token, page_size=PAGE)
     found = (one for page in paging.pages(session, session.gateway.files.ListFavourites, request) for one in page.found)
-    return sorted((place_of(one, one.path, one.permission) for one in found), key=lambda place: place.path)
+    return sorted((place_of(one, one.path, one.permission) for one in found), key=lambda place: path_key(place.path))
 
 
 def set_favourite(session: Session, place: RemotePlace, *, is_favourite: bool) -> None:

@@ -25,6 +25,7 @@ from cloudgrpc.core.files.paged_lists import Passes
 from cloudgrpc.core.files.paths import check_name, loose_key, name_key
 from cloudgrpc.errors import InvalidField, Missing, UsageWrong
 from cloudgrpc.pb import cloud_storage_pb2 as pb
+from cloudgrpc.text.collation import sort_key
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -148,10 +149,10 @@ class Places:
     def children(
         self, folder: RemotePlace, prefix: str = "", page: int = PAGE, *, briefly: bool = False
     ) -> Iterator[RemotePlace]:
-        """Yield what a folder contains, folders first, each kind sorted by name.
+        """Yield what a folder contains, folders first, each kind in natural order.
 
-        `prefix`: only entries whose names begin with it. `page`: the number of entries per request.
-        `briefly`: as in `pages`. Raises: Missing.
+        `prefix`: only entries whose names begin with it, in the order of code points. `page`: the number of entries per
+        request. `briefly`: as in `pages`. Raises: Missing.
         """
         pages = self.pages(folder, prefix, size=page, with_checksums=not briefly, briefly=briefly)
         return (place for each in pages for place in each)
@@ -186,6 +187,7 @@ class Places:
             without_checksums=not with_checksums,
             is_brief=briefly,
             with_stamp=with_stamps,
+            natural_order=not prefix,
         )
         passes = Passes(folder.path)
         while True:
@@ -304,7 +306,8 @@ class Places:
         if not is_pattern(name):
             return []
         fits = matcher(name)
-        return [place for place in self.children(folder, sure_start(name)) if fits(place.name)]
+        found = (place for place in self.children(folder, sure_start(name)) if fits(place.name))
+        return sorted(found, key=natural_key)
 
     def _shared_list(self, address: Address) -> RemotePlace:
         """Return the place of `shared:` or `shared:OWNER`. Raises: Missing if that person shares nothing with me."""
@@ -315,11 +318,11 @@ class Places:
     def _shared_children(self, listing: RemotePlace) -> Iterator[RemotePlace]:
         address = address_of(listing.path)
         if address == SHARED_LIST:
-            for owner in sorted(self._shared()):
+            for owner in sorted(self._shared(), key=sort_key):
                 yield self._shared_list(address.child(owner))
             return
-        for _, share in sorted(self._shared().get(address.name.lower(), {}).items()):
-            yield _shared_place(address.child(share.name), share)
+        shares = self._shared().get(address.name.lower(), {}).values()
+        yield from sorted((_shared_place(address.child(share.name), share) for share in shares), key=natural_key)
 
     def _share(self, address: Address) -> Share:
         owner, top, *_ = address.names
@@ -334,6 +337,11 @@ class Places:
         if self._shares is None:
             self._shares = shared_with_me(self.session)
         return self._shares
+
+
+def natural_key(place: RemotePlace) -> tuple[bool, str]:
+    """Return a key for the order of a folder's list."""
+    return not place.is_folder, sort_key(place.name)
 
 
 def members_of(folder: RemotePlace, page: pb.ListFilesResponse) -> list[RemotePlace]:

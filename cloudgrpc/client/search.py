@@ -20,13 +20,12 @@ PAGE = 1000
 def search(session: Session, folder: RemotePlace, request: pb.SearchFilesRequest) -> Iterator[list[RemotePlace]]:
     """Yield what matches `request` below a folder, one list per page.
 
-    `request` has the search criteria; this function sets its session token, folder and page size. Each list is sorted
-    by path, but the lists follow each other in no particular order. Raises: Missing.
+    `request` has the search criteria; this function sets its session token, folder and page size. The results
+    come in no particular order. Raises: Missing.
     """
     request.session_token, request.folder_id, request.page_size = session.token, folder.entry_id, PAGE
     for page in paging.pages(session, session.gateway.files.SearchFiles, request):
-        places = (place_of(found, path_from(folder.path, found.path), folder.permission) for found in page.found)
-        yield sorted(places, key=lambda place: place.path)
+        yield [place_of(found, path_from(folder.path, found.path), folder.permission) for found in page.found]
 
 
 def place_of(found: pb.FoundEntry, path: str, permission: str) -> RemotePlace:

@@ -106,13 +106,13 @@ class Drive:
         return True
 
     def ls(self, path: StrPath = "/") -> Iterator[Entry]:
-        """Yield what a folder contains, folders first, each kind by name. For a file, yield the file."""
+        """Yield what a folder contains, folders first, each kind in natural order. For a file, yield the file."""
         paths = self._paths
         place = paths.find(path)
         return map(records.entry_of, paths.places.children(place) if place.is_folder else [place])
 
     def find(self, path: StrPath = "/", *, name: str = "", newer_than: datetime | None = None) -> Iterator[Entry]:
-        """Yield everything below a folder, unsorted. `name`: a pattern or a part of the name, in any case."""
+        """Yield everything below a folder, unsorted. `name`: a pattern or a part of the name, whatever its accents."""
         request = pb.SearchFilesRequest(name=name, newer_than=_time_text(newer_than))
         pages = search(self._session, self._paths.places.folder(str(parsed(path))), request)
         return (records.entry_of(place) for page in pages for place in page)

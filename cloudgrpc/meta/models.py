@@ -216,6 +216,7 @@ class Entry(Table):
     kind = TextField(constraints=[Check("kind IN ('folder', 'file')")])
     name = TextField()  # as the client sent it
     name_key = TextField()  # core.files.paths.name_key(name); unique among the live entries of a folder
+    sort_key = TextField(default="")  # text.collation.sort_key(name), for lists and searches; "" if the name is
     version_id = TextField(null=True)  # the newest version of a file; null for a folder
     created_at = BigIntegerField()
     modified_at = BigIntegerField()
@@ -235,9 +236,12 @@ class Entry(Table):
 
     class Meta:
         table_name = "entry"
-        # This index is for listing folders. The unique index of live names is in the migration, because it is a partial
+        # These are for listing folders. The unique index of live names is in the migration, because it is a partial
         # index, which peewee cannot define here.
-        indexes = ((("parent", "kind", "name_key", "entry_id"), False),)
+        indexes = (
+            (("parent", "kind", "name_key", "entry_id"), False),
+            (("parent", "kind", "sort_key", "entry_id"), False),
+        )
 
 
 class EntryChange(Table):

@@ -11,7 +11,7 @@ from playhouse.migrations import Runner
 from cloudgrpc.errors import CopyUnfinished, SchemaNewer
 from cloudgrpc.meta.accounts import mailboxes, quota
 from cloudgrpc.meta.db import is_postgres, lift_timeouts, now
-from cloudgrpc.meta.files import share_names
+from cloudgrpc.meta.files import names, share_names
 from cloudgrpc.meta.models import DATABASE, Cluster, new_id
 from cloudgrpc.meta.photos import media
 
@@ -52,6 +52,7 @@ def fill_derived() -> None:
 
     This uses today's code, which needs today's schema. So it runs after the last migration, and never inside one.
     """
+    names.add_sort_keys()
     share_names.name_older_shares()
     quota.recount_items()
     mailboxes.record_existing()

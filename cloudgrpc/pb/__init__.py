@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: c07c8f2598ef48228c4b89edd165b02183ef5575b76e9f689cd2b86d429a7d5c
+# sha256 of the proto: 14cf0c9a641a2c4654f4901cb52c3045200df288a2f24829f3d37d9d0288c2f3

@@ -1609,6 +1609,7 @@ class ListFilesRequest(_message.Message):
     KNOWN_STAMP_FIELD_NUMBER: _builtins.int
     WITHOUT_CHECKSUMS_FIELD_NUMBER: _builtins.int
     IS_BRIEF_FIELD_NUMBER: _builtins.int
+    NATURAL_ORDER_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     folder_id: _builtins.str
     include_deleted: _builtins.bool
@@ -1628,6 +1629,10 @@ class ListFilesRequest(_message.Message):
     """Faster still. Files may then have only file_id, filename, file_size, attributes.link_target, and
     attributes.modified_ns or else modified_at.
     """
+    natural_order: _builtins.bool
+    """Sort as people do: "2" before "10", whatever the case and accents. Otherwise names follow their code points. Send
+    the same with each page. Not with name_prefix.
+    """
     def __init__(
         self,
         *,
@@ -1641,10 +1646,11 @@ class ListFilesRequest(_message.Message):
         known_stamp: _builtins.str = ...,
         without_checksums: _builtins.bool = ...,
         is_brief: _builtins.bool = ...,
+        natural_order: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["folder_id", b"folder_id", "include_deleted", b"include_deleted", "is_brief", b"is_brief", "known_stamp", b"known_stamp", "name_prefix", b"name_prefix", "page_size", b"page_size", "page_token", b"page_token", "session_token", b"session_token", "with_stamp", b"with_stamp", "without_checksums", b"without_checksums"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["folder_id", b"folder_id", "include_deleted", b"include_deleted", "is_brief", b"is_brief", "known_stamp", b"known_stamp", "name_prefix", b"name_prefix", "natural_order", b"natural_order", "page_size", b"page_size", "page_token", b"page_token", "session_token", b"session_token", "with_stamp", b"with_stamp", "without_checksums", b"without_checksums"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -2538,7 +2544,9 @@ class SearchFilesRequest(_message.Message):
     folder_id: _builtins.str
     """"" is the root folder"""
     name: _builtins.str
-    """a pattern with * ? [abc], or a part of the name; case-insensitive; "" for all names"""
+    """A pattern with * ? [abc], or a part of the name; "" for all names. Case, accents, ligatures and kinds of
+    apostrophes make no difference.
+    """
     kind: _builtins.str
     """"file", "folder" or "" for both"""
     mime_type: _builtins.str

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from cloudgrpc.core.accounts.operators import Role
+from cloudgrpc.core.files.name_patterns import NamePattern
 from cloudgrpc.meta.accounts import account_admin, accounts, admin_keys, closed_accounts, exports, users
 from cloudgrpc.meta.clock.moments import Moments, Spans
 from cloudgrpc.meta.database import restore_mode
@@ -287,7 +288,7 @@ def test_no_statement_of_sharing_searching_or_history_reads_a_whole_table_or_sor
     file_id = database.put(alice, "a", 10, parent_id=folder.folder_id)
     until = database.run(now) + HOUR
     _, shared = (database.run(sharing.share, alice, file_id, to, Terms("read", until)) for to in ("a@b.c", bob.email))
-    everything = SearchFilter(str.isascii, "file", "text", 1, 1)
+    everything = SearchFilter(NamePattern("a", "name"), "file", "text", 1, 1)
     check(
         database,
         statements,
@@ -300,6 +301,8 @@ def test_no_statement_of_sharing_searching_or_history_reads_a_whole_table_or_sor
         partial(sharing.mine, alice, file_id, None, 10),
         partial(searching.search, alice, "", SearchFilter(None, "", "", None, None), "", 10),
         partial(searching.search, alice, "", everything, "0", 10),
+        partial(files.page, alice, "", with_trash=False, after=("folder", "a", "0"), limit=10, is_natural=True),
+        partial(brief_lists.page, alice, "", ("file", "a", file_id), 10, is_natural=True),
         partial(searching.recent, alice, (1 << 60, "f"), 10),
         partial(favourites.mark, alice, file_id, is_favourite=True),
         partial(searching.favourite, alice, "", 10),

@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 import fnmatch
+import re
 import unicodedata
 
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from cloudgrpc.core.files.name_patterns import WILD, name_matcher
+from cloudgrpc.core.files.name_patterns import WILD, NamePattern
 from cloudgrpc.errors import InvalidField
+from cloudgrpc.text.collation import sort_key
 
 pytestmark = pytest.mark.quick
 
@@ -19,7 +21,7 @@ PLAIN = st.text("aAb.*?[]!-^", max_size=8)
 
 
 def matches(pattern: str, name: str) -> bool:
-    return name_matcher(pattern, "name")(name)
+    return NamePattern(pattern, "name").matches(name)
 
 
 @given(LETTERS, LETTERS)
@@ -27,6 +29,55 @@ def test_case_and_the_way_accents_are_typed_make_no_difference(pattern: str, nam
     wanted = matches(pattern, name)
     for other in (str.upper, str.lower, lambda text: unicodedata.normalize("NFD", text)):
         assert matches(pattern, other(name)) == matches(other(pattern), name) == wanted
+
+
+@pytest.mark.parametrize(
+    ("typed", "name"),
+    [
+        ("recu", "Reçu.pdf"),
+        ("REÇU", "recu.pdf"),
+        ("recu", "Rec\u0327u.pdf"),
+        ("oenologie", "Œnologie"),
+        ("œuvre", "oeuvre"),
+        ("vitae", "curriculum vitæ"),
+        ("strasse", "STRAẞE"),
+        ("fiche", "ﬁche"),
+        ("l'ete", "L\u2019été"),
+        ("l\u2019ete", "l\u00b4été"),
+        ("l'ete", "l`ete"),
+        ("1-2", "1\u20132"),
+        ("mbong", "Mbɔŋg"),
+        ("istanbul", "İstanbul"),
+        ("οδοσ", "ΟΔΌΣ"),
+        ("*ecu*.PDF", "Reçu 2.pdf"),
+        ("c?ur", "cœur"),
+        ("*[[]2024]*", "Été [2024]"),
+        ("*なに\uff1f*", "なに\uff1f.txt"),
+        ("00", "IMG_2007"),
+        ("007", "IMG_2007"),
+    ],
+)
+def test_a_name_is_found_however_it_is_typed(typed: str, name: str) -> None:
+    assert matches(typed, name)
+    assert passes_the_index(typed, name)
+
+
+@pytest.mark.parametrize(
+    ("typed", "name"), [("か", "が"), ("कि", "का"), ("\uff1f", "a"), ("007", "7"), ("\uff0a", "a")]
+)
+def test_what_spells_another_name_is_not_ignored(typed: str, name: str) -> None:
+    assert not matches(typed, name)
+
+
+def passes_the_index(pattern: str, name: str) -> bool:
+    return re.search(".*".join(NamePattern(pattern, "name").key_parts), sort_key(name).partition(" ")[0]) is not None
+
+
+@given(st.text("aBœ019_ ٣か\u3099é]", max_size=8), st.data())
+def test_the_index_rules_out_no_name_that_matches(name: str, data: st.DataObject) -> None:
+    pieces = [data.draw(st.sampled_from([one, one, "?", "*", f"[{one}x]", "[!]x]"])) for one in name]
+    for pattern in ("".join(pieces), name[data.draw(st.slices(len(name)))]):
+        assert not matches(pattern, name) or passes_the_index(pattern, name)
 
 
 @given(PLAIN, PLAIN)
@@ -47,4 +98,4 @@ def test_a_pattern_takes_no_more_time_the_more_stars_it_has() -> None:
 @pytest.mark.parametrize("pattern", ["a" * 256, "é" * 128, "\u0301\u0327" * 500_000])
 def test_a_pattern_is_no_longer_than_a_name(pattern: str) -> None:
     with pytest.raises(InvalidField, match="name"):
-        name_matcher(pattern, "name")
+        NamePattern(pattern, "name")

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from cloudgrpc.core import paging
-from cloudgrpc.core.files.name_patterns import name_matcher
+from cloudgrpc.core.files.name_patterns import NamePattern
 from cloudgrpc.errors import Missing
 from cloudgrpc.meta.files import changes, searching, sharing
 from cloudgrpc.meta.files.searching import SearchFilter
@@ -30,7 +30,7 @@ def folder(database: Meta, person: Caller, name: str, parent_id: str = "") -> st
 
 def wanted(name: str = "", **more: Any) -> SearchFilter:
     facts: dict[str, Any] = {"kind": "", "mime_type": "", "larger_than": None, "newer_than": None, **more}
-    return SearchFilter(name_matcher(name, "name") if name else None, **facts)
+    return SearchFilter(NamePattern(name, "name") if name else None, **facts)
 
 
 def found(
@@ -129,12 +129,22 @@ def test_a_call_looks_at_a_bounded_part_of_the_drive(
     monkeypatch.setattr(searching, "LOOKED_AT", 3)
     for n in range(9):
         database.put(alice, f"file{n}", 1)
-    page, after = database.read(searching.search, alice, "", wanted("no such name"), "", 100)
+    page, after = database.read(searching.search, alice, "", wanted("file", larger_than=1), "", 100)
     assert page == []
     (seen,) = database.rows(
         f"SELECT COUNT(*) FROM entry WHERE account_id = '{alice.account_id}' AND entry_id <= '{after}'"
     )
     assert seen == (3,)
+
+
+def test_a_rare_name_in_a_large_drive_takes_one_call(
+    database: Meta, monkeypatch: pytest.MonkeyPatch, alice: Caller
+) -> None:
+    monkeypatch.setattr(searching, "LOOKED_AT", 2)
+    for name in ("Reçu de l\u2019Œnologue 007.pdf", *(f"reçu {n}" for n in range(9))):
+        database.put(alice, name, 1)
+    page, after = database.read(searching.search, alice, "", wanted("RECU de l'oenologue 00"), "", 100)
+    assert ([one.entry.name for one in page], after) == (["Reçu de l\u2019Œnologue 007.pdf"], "")
 
 
 def test_a_small_folder_of_a_large_drive_takes_one_call(

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 from psycopg2.extras import execute_values
 
 from cloudgrpc.meta.models import new_id
+from cloudgrpc.text.collation import sort_key
 
 if TYPE_CHECKING:
     from support.clients.grpc_user import User
@@ -16,7 +17,7 @@ if TYPE_CHECKING:
 
 FILE_BYTES = 10
 TABLES = {
-    "entry": "entry_id account_id parent_id kind name name_key version_id created_at modified_at",
+    "entry": "entry_id account_id parent_id kind name name_key sort_key version_id created_at modified_at",
     "version": "version_id entry_id number size_bytes digest mime_type created_at",
     "chunk": "chunk_id length checksum created_at",
     "extent": "version_id position chunk_id length",
@@ -27,7 +28,7 @@ def fill(cluster: Cluster, user: User, folder: str, count: int) -> None:
     """Insert the rows of this many uploaded files into the database. No node has their chunks."""
     ids = [(new_id(), new_id(), new_id(), f"file{number:06}.jpg") for number in range(count)]
     rows: dict[str, list[tuple[Any, ...]]] = {
-        "entry": [(e, user.user_id, folder, "file", name, name, v, 1, 1) for e, v, _, name in ids],
+        "entry": [(e, user.user_id, folder, "file", name, name, sort_key(name), v, 1, 1) for e, v, _, name in ids],
         "version": [(v, e, 1, FILE_BYTES, "blake3:00", "image/jpeg", 1) for e, v, _, _ in ids],
         "chunk": [(c, FILE_BYTES, "", 1) for _, _, c, _ in ids],
         "extent": [(v, 0, c, FILE_BYTES) for _, v, c, _ in ids],

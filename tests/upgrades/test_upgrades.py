@@ -62,6 +62,10 @@ def test_what_an_earlier_program_left_is_all_there(
     alice, bob = (cluster.login(email) for email in truth["people"])
     for path, digest in truth["files"].items():
         assert hashlib.sha256(_content(alice, path)).hexdigest() == digest, path
+    search = pb.SearchFilesRequest(session_token=alice.token, name="CAFE")
+    assert [one.file.filename for one in cluster.files.SearchFiles(search, timeout=CALL_S).found] == [
+        path.rpartition("/")[2] for path in truth["files"] if "caf" in path
+    ]
     trash = cluster.history.ListTrash(pb.ListTrashRequest(session_token=alice.token), timeout=CALL_S)
     assert [entry.name for entry in trash.entries] == truth["trash"]
     notes = pb.ListVersionsRequest(session_token=alice.token, file_id=alice.resolve("/notes.txt").file.file_id)

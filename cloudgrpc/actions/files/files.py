@@ -51,16 +51,20 @@ class Files:
         with_trash: bool,
         prefix: str = "",
         with_digests: bool = True,
+        is_natural: bool = False,
     ) -> tuple[Page, str]:
         """Return a page of a folder and the next page's token ("" after the last).
 
         `page_size`: 0 for everything in one page; `prefix`: return only entries whose names begin with it.
+        `is_natural`: sort as people do, and not by code points.
         Raises: Missing, InvalidField, ListTooLong.
         """
         if not 0 <= page_size <= MAX_PAGE_SIZE:
             raise InvalidField(field="page_size", reason=f"must be 0 to {MAX_PAGE_SIZE}")
         if prefix:
             paths.check_name(prefix, "name_prefix")
+        if prefix and is_natural:
+            raise InvalidField(field="natural_order", reason="cannot be combined with name_prefix")
         page = await self._db.read(
             files.page,
             person,
@@ -70,17 +74,20 @@ class Files:
             limit=page_size or MAX_WHOLE_LIST,
             prefix=prefix,
             with_digests=with_digests,
+            is_natural=is_natural,
         )
         if page.last and not page_size:
             raise ListTooLong
         return page, write_token(*page.last) if page.last else ""
 
     async def list_briefly(
-        self, person: Person, folder_id: str, page_size: int, page_token: str
+        self, person: Person, folder_id: str, page_size: int, page_token: str, *, is_natural: bool
     ) -> tuple[BriefPage, str]:
         """Do as `list`, for a `page_size` other than 0."""
         limit = check_page_size(page_size, MAX_PAGE_SIZE, MAX_PAGE_SIZE)
-        page = await self._db.read(brief_lists.page, person, folder_id, _read_place(page_token), limit)
+        page = await self._db.read(
+            brief_lists.page, person, folder_id, _read_place(page_token), limit, is_natural=is_natural
+        )
         return page, write_token(*page.last) if page.last else ""
 
     async def stamp(self, person: Person, folder_id: str) -> str:
@@ -139,7 +146,7 @@ def _without_link(attributes: Attributes) -> Attributes:
 
 
 def _read_place(page_token: str) -> tuple[str, str, str] | None:
-    """Return the kind, name key and ID of the previous page's last entry. Raises: InvalidField."""
+    """Return the kind, key and ID of the previous page's last entry. Raises: InvalidField."""
     place: tuple[str, str, str] | None = read_token(page_token, str, str, str)
     if place is not None and place[0] not in files.KINDS:
         raise InvalidField(field="page_token", reason="must come from the reply to a list request")

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.page_tokens import MAX_NUMBER, read_token, write_token
 from cloudgrpc.core import units
-from cloudgrpc.core.files.name_patterns import name_matcher
+from cloudgrpc.core.files.name_patterns import NamePattern
 from cloudgrpc.core.paging import check_page_size
 from cloudgrpc.errors import InvalidField
 from cloudgrpc.meta.files import favourites, searching
@@ -102,7 +102,7 @@ def _filter_of(question: Question) -> SearchFilter:
     if len(question.mime_type) > MIME_BYTES or not question.mime_type.isascii() or not question.mime_type.isprintable():
         raise InvalidField(field="mime_type", reason=f"must be at most {MIME_BYTES} printable ASCII characters")
     return SearchFilter(
-        is_named=name_matcher(question.name, "name") if question.name else None,
+        name=NamePattern(question.name, "name") if question.name else None,
         kind=question.kind,
         mime_type=question.mime_type.lower(),
         larger_than=question.larger_than or None,

@@ -23,6 +23,7 @@ from cloudgrpc.errors import Missing
 from cloudgrpc.meta.files.files import File
 from cloudgrpc.meta.photos.timeline import PhotoFilter
 from cloudgrpc.meta.webdav.places import DavRequest
+from cloudgrpc.text.collation import sort_key
 
 if TYPE_CHECKING:
     from collections.abc import AsyncIterator, Awaitable, Callable
@@ -104,13 +105,16 @@ class Search:
             return []
         place, _ = await self._resources.find(dav, with_usage=False)
         pages = self._pages(dav.person, place.entry.entry_id, query) if place.entry else _nothing
-        found = []
+        found, end = [], query.skipped + query.limit
+        is_by_name = bool(query.name) or query.only_favourites  # the others come by date
         async for entry in _entries(pages):
             if not query.types or (isinstance(entry, File) and _type_of(entry).startswith(query.types)):
-                found.append(entry.file_id if isinstance(entry, File) else entry.folder_id)
-            if len(found) == query.skipped + query.limit:
+                found.append(entry)
+            if len(found) == max(end, MAX_RESULTS if is_by_name else 0):
                 break
-        return found[query.skipped :]
+        if is_by_name:
+            found.sort(key=lambda entry: (isinstance(entry, File), sort_key(entry.name)))
+        return [entry.file_id if isinstance(entry, File) else entry.folder_id for entry in found[query.skipped : end]]
 
     def _pages(self, person: Caller, folder_id: str, query: Query) -> Pages:
         if query.only_favourites:

@@ -2,36 +2,38 @@
 
 from __future__ import annotations
 
-import fnmatch
-import unicodedata
-from typing import TYPE_CHECKING
+import re
+from fnmatch import fnmatchcase
 
 from cloudgrpc.core.files.paths import NAME_BYTES, loose_key
 from cloudgrpc.errors import InvalidField
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
+from cloudgrpc.text.collation import fold, key_parts
 
 WILD = frozenset("*?[")
+_SET = re.compile(r"\[!?+\]?+[^\]]*\]")  # as fnmatch reads [abc]
+_WIDE = str.maketrans({"\uff0a": "[*]", "\uff1f": "[?]", "\uff3b": "[[]"})  # folding would make wildcards of them
 
 
-def name_matcher(pattern: str, field: str) -> Callable[[str], bool]:
-    """Return a function that says whether a name matches the pattern. It ignores upper and lower case.
+class NamePattern:
+    """What a search asks of a name. It ignores all that `collation.fold` does.
 
-    A pattern with * ? or [abc] must match the whole name. Any other text only has to occur in the name. `field` names
-    the pattern in errors. Raises: InvalidField.
+    A pattern with * ? or [abc] must match the whole name. Any other text only has to occur in the name.
     """
-    # Check the length before normalizing the text, which takes minutes for a megabyte of accents.
-    if len(pattern.encode("utf-8", "surrogatepass")) > NAME_BYTES:
-        raise InvalidField(field=field, reason=f"must not be longer than {NAME_BYTES} bytes")
-    wanted = _alike(pattern)
-    if WILD.isdisjoint(wanted):
-        return lambda name: wanted in _alike(name)
-    if "[" in wanted:  # brackets are usual in names, as in "Photos [2024]"
-        return lambda name: wanted == _alike(name) or fnmatch.fnmatchcase(_alike(name), wanted)
-    return lambda name: fnmatch.fnmatchcase(_alike(name), wanted)
 
+    def __init__(self, pattern: str, field: str) -> None:
+        """`field` names the pattern in errors. Raises: InvalidField."""
+        # Check the length before normalizing the text, which takes minutes for a megabyte of accents.
+        if len(pattern.encode("utf-8", "surrogatepass")) > NAME_BYTES:
+            raise InvalidField(field=field, reason=f"must not be longer than {NAME_BYTES} bytes")
+        self._text = fold(pattern)
+        self._wild = "" if WILD.isdisjoint(pattern) else fold(pattern.translate(_WIDE))
+        # The sort key of each matching name contains these, so a database can leave out most other names.
+        self.key_parts = key_parts(_SET.sub("?", self._wild) or self._text)
 
-def _alike(name: str) -> str:
-    """Return one form for all names that differ only in case, spaces, direction marks or the encoding of accents."""
-    return unicodedata.normalize("NFC", loose_key(name).casefold())
+    def matches(self, name: str) -> bool:
+        folded = fold(name)
+        if not self._wild:
+            return self._text in folded
+        if folded == self._text or fnmatchcase(folded, self._wild):  # brackets are usual, as in "Photos [2024]"
+            return True
+        return "?" in self._wild and fnmatchcase(loose_key(name).casefold(), self._wild)  # "c?ur" finds "cœur"

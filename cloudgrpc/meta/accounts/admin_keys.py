@@ -16,6 +16,7 @@ from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.models import AdminKey, ConsoleSignOut
 from cloudgrpc.meta.prepared import Prepared, blank
+from cloudgrpc.text.collation import sort_key
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -92,8 +93,8 @@ def revoke(name: str, operator: str) -> bool:
 
 
 def everything() -> list[AdminKey]:
-    """Return all keys in the order of their names, including revoked ones."""
-    return list(AdminKey.select().order_by(AdminKey.name))
+    """Return all keys in the natural order of their names, including revoked ones."""
+    return sorted(AdminKey.select(), key=lambda key: sort_key(key.name))
 
 
 def _record(kind: str, message: str, name: str, operator: str) -> None:

@@ -15,6 +15,7 @@ from cloudgrpc.meta.files import files, tree
 from cloudgrpc.meta.models import Account, Entry, Session
 from cloudgrpc.meta.monitoring.census import IS_FILE
 from cloudgrpc.meta.payment_models import Payment
+from cloudgrpc.text.collation import fold
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -64,15 +65,15 @@ class Owner:
 def page(search: str, after: Place | None, limit: int) -> tuple[list[User], Place | None]:
     """Return a page of accounts, the newest first, and the `after` of the next page, or None at the end.
 
-    `search` is text that the e-mail address or the name must contain. Upper and lower case are the same.
+    `search` is text that the e-mail address or the name must contain, whatever its case and accents.
     """
-    wanted, found = search.casefold(), list[Account]()
+    wanted, found = fold(search), list[Account]()
     while len(found) <= limit:
         # Compare in Python, because SQLite and PostgreSQL ignore upper and lower case in different ways.
         batch = list(_newest_accounts(after).limit(USERS_AT_ONCE if wanted else limit + 1))
         if not batch:
             break
-        found += [one for one in batch if wanted in one.email.casefold() or wanted in one.full_name.casefold()]
+        found += [one for one in batch if wanted in fold(one.email) or wanted in fold(one.full_name)]
         after = (batch[-1].created_at, batch[-1].account_id)
     last = found[limit - 1] if len(found) > limit else None
     return _users(found[:limit]), (last.created_at, last.account_id) if last else None

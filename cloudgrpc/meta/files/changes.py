@@ -6,7 +6,6 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.core.accounts import items
-from cloudgrpc.core.files import paths
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, Attributes
 from cloudgrpc.errors import FolderCycle, FolderNotEmpty, Missing, NameTaken, OtherDrive, VersionMoved
 from cloudgrpc.meta.accounts import quota
@@ -14,6 +13,7 @@ from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import item_counts, mass_deletions, tree
 from cloudgrpc.meta.files.files import Folder
+from cloudgrpc.meta.files.names import name_columns
 from cloudgrpc.meta.models import Entry, Version, new_id
 from cloudgrpc.meta.photos import media
 
@@ -64,8 +64,7 @@ def make_folder(
         account=parent.owner_id,
         parent=parent.entry_id,
         kind="folder",
-        name=name,
-        name_key=paths.name_key(name),
+        **name_columns(name),
         created_at=moment,
         modified_at=moment,
         modified_ns=attributes.modified_ns,
@@ -104,9 +103,9 @@ def move(person: Person, entry_id: str, to: Move, limits: Limits) -> str:
     if existing is not None and existing.entry_id != moved.entry_id:
         raise NameTaken(name=name)
     _check_fits(moved, target, name, limits)
-    Entry.update(
-        parent=target.entry_id, name=name, name_key=paths.name_key(name), modified_at=_modified_at(moved)
-    ).where(Entry.entry_id == moved.entry_id).execute()
+    Entry.update(parent=target.entry_id, modified_at=_modified_at(moved), **name_columns(name)).where(
+        Entry.entry_id == moved.entry_id
+    ).execute()
     if name != moved.name:
         media.review(moved.version_id)
     record(

@@ -9,13 +9,13 @@ from typing import TYPE_CHECKING, Any
 from peewee import JOIN, Value, ValuesList, fn
 
 from cloudgrpc.core.accounts import items
-from cloudgrpc.core.files import paths
 from cloudgrpc.errors import CopyTooLarge, FolderCycle, InvalidField, NameTaken, VersionMoved
 from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.files import auto_free, purging, tree, versions
 from cloudgrpc.meta.files.changes import inside, record
+from cloudgrpc.meta.files.names import name_columns
 from cloudgrpc.meta.media_models import Media
 from cloudgrpc.meta.models import Entry, Extent, Version, new_id
 from cloudgrpc.meta.photos import media
@@ -266,8 +266,7 @@ def _make_top(source: Reached, target: Reached, name: str) -> str:
         account=target.owner_id,
         parent=target.entry_id,
         kind=source.kind,
-        name=name,
-        name_key=paths.name_key(name),
+        **name_columns(name),
         created_at=moment,
         modified_at=moment,
         modified_ns=original.modified_ns,
@@ -301,6 +300,7 @@ def _entries() -> Any:
         Entry.kind,
         Entry.name,
         Entry.name_key,
+        Entry.sort_key,
         twin.c.version_id,
         blank("now"),
         blank("now"),
@@ -317,6 +317,7 @@ def _entries() -> Any:
             Entry.kind,
             Entry.name,
             Entry.name_key,
+            Entry.sort_key,
             Entry.version_id,
             Entry.created_at,
             Entry.modified_at,

@@ -91,7 +91,7 @@ class LocatedEntry:
 class Page:
     folders: list[Folder]
     files: list[File]
-    last: tuple[str, str, str] | None  # kind, name key and ID of the last entry; None if no page follows
+    last: tuple[str, str, str] | None  # kind, key and ID of the last entry; None if no page follows
     rename_count: int = 0  # of the folder; 0 if the list has only one page
 
 
@@ -218,33 +218,39 @@ def page(
     prefix: str = "",
     with_digests: bool = True,
     kinds: Sequence[str] = KINDS,
+    is_natural: bool = False,
 ) -> Page:
     """Return up to `limit` entries of a folder whose names begin with `prefix`. Folders come first, sorted by name.
 
     With `with_trash`, the folder's owner also gets the entries that were moved from it to the trash. `after` is
     `Page.last` of the previous page, or None for the first page. Decrypting the digests takes most of the time.
+    `is_natural`: sort as people do, and not by code points. It allows no `prefix`.
 
     Raises: Missing.
     """
     folder = tree.reach_folder(person, folder_id)
     places = [False, True] if with_trash and folder.is_own and not tree.is_confined(person) else [False]
-    start = paths.name_key(prefix)
+    start, order = paths.name_key(prefix), order_column(is_natural=is_natural).name
     found: list[dict[str, Any]] = []
     for kind in kinds[KINDS.index(after[0]) if after else 0 :]:
         key, entry_id = max((start, ""), after[1:]) if after and after[0] == kind else (start, "")
         bounds = {"key": key, "entry_id": entry_id, "end": start + "\U0010ffff", "limit": limit + 1 - len(found)}
         # Each kind and each place has its own query. An index then returns the rows in order, so that few are read.
-        queries = (_of_kind(kind, in_trash, bool(prefix), with_digests) for in_trash in places)
+        queries = (_of_kind(kind, in_trash, bool(prefix), with_digests, is_natural) for in_trash in places)
         rows_of_kind = [row for query in queries for row in query.all_named(folder_id=folder.entry_id, **bounds)]
-        found += sorted(rows_of_kind, key=lambda row: (row["name_key"], row["entry_id"]))
+        found += sorted(rows_of_kind, key=lambda row: (row[order], row["entry_id"]))
         if len(found) > limit:
             break
     more, found = len(found) > limit, found[:limit]
     return Page(
         *views(found, person, is_own=folder.is_own),
-        last=(found[-1]["kind"], found[-1]["name_key"], found[-1]["entry_id"]) if more else None,
+        last=(found[-1]["kind"], found[-1][order], found[-1]["entry_id"]) if more else None,
         rename_count=rename_count(folder.entry_id) if more or after else 0,
     )
+
+
+def order_column(*, is_natural: bool) -> Any:
+    return Entry.sort_key if is_natural else Entry.name_key
 
 
 def rename_count(folder_id: str) -> int:
@@ -408,21 +414,21 @@ def locate(reached: Reached, person: Person) -> LocatedEntry:
 
 
 @functools.cache
-def _of_kind(kind: str, in_trash: bool, has_end: bool, with_digests: bool) -> Prepared:
+def _of_kind(kind: str, in_trash: bool, has_end: bool, with_digests: bool, is_natural: bool) -> Prepared:
     """Return a query for a folder's entries of one kind in the order of their names, after `key` and `entry_id`."""
 
     def build() -> Any:
-        key, folder_id = blank("key"), blank("folder_id")
+        key, folder_id, order = blank("key"), blank("folder_id"), order_column(is_natural=is_natural)
         is_trashed = (Entry.trashed_from_id == folder_id) & Entry.trashed_at.is_null(False)
         query = _files(_IS_NEWEST, JOIN.LEFT_OUTER, with_digests=with_digests).where(
             Entry.kind == kind,
             is_trashed if in_trash else Entry.parent == folder_id,
-            Entry.name_key >= key,  # apart from the next condition, so that the database can use an index
-            (Entry.name_key > key) | (Entry.entry_id > blank("entry_id")),
+            order >= key,  # apart from the next condition, so that the database can use an index
+            (order > key) | (Entry.entry_id > blank("entry_id")),
         )
         if has_end:
             query = query.where(Entry.name_key < blank("end"))
-        return query.order_by(Entry.name_key, Entry.entry_id).limit(blank("limit"))
+        return query.select_extend(order).order_by(order, Entry.entry_id).limit(blank("limit"))
 
     return Prepared(build)
 
@@ -440,7 +446,6 @@ def _files(version: peewee.Expression, join: str = JOIN.INNER, *, with_digests: 
             Entry.parent.alias("parent"),
             Entry.kind,
             Entry.name,
-            Entry.name_key,
             Entry.created_at,
             Entry.modified_at,
             Entry.trashed_at,

@@ -21,6 +21,7 @@ from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.files import auto_free, changes, copying, digests, scratch_files, tree, vacated_names, versions
+from cloudgrpc.meta.files.names import name_columns
 from cloudgrpc.meta.files.vacated_names import MOMENT_US
 from cloudgrpc.meta.models import DATABASE, IS_CONTENT, Copy, Entry, Extent, Version
 from cloudgrpc.meta.photos import media
@@ -208,7 +209,7 @@ def _continue(person: Person, old_id: str, new: Entry) -> bool:
             if old.trashed_at is None:
                 tree.reach(person, old_id).check_movable("file_id")
             Entry.update(parent=None).where(Entry.entry_id == new.entry_id).execute()
-            place = {"parent": new.parent_id, "name": new.name, "name_key": new.name_key}
+            place = {"parent": new.parent_id, **name_columns(new.name)}
             restored = {"trashed_at": None, "trashed_from_id": None, "trashed_path": ""}
             Entry.update(**place, **restored).where(Entry.entry_id == old_id).execute()
             if old.trashed_at is None:

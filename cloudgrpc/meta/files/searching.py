@@ -5,28 +5,30 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, cast
 
-from peewee import JOIN, SQL, fn
+from peewee import JOIN, SQL, NodeList, fn
 
 from cloudgrpc.core.paging import how_many_fit
 from cloudgrpc.meta.db import rows
 from cloudgrpc.meta.files import favourites, files, tree
 from cloudgrpc.meta.files.ancestry import Ancestry
 from cloudgrpc.meta.models import Entry, Version
+from cloudgrpc.meta.prepared import Prepared, blank
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Iterator
 
+    from cloudgrpc.core.files.name_patterns import NamePattern
     from cloudgrpc.meta.files.files import File, Folder
     from cloudgrpc.meta.files.tree import Person, Reached
 
-LOOKED_AT = 5000  # how many entries one call reads at most
+LOOKED_AT = 5000  # how many entries one call reads at most, besides those that an index rules out by their names
 
 
 @dataclass(frozen=True)
 class SearchFilter:
     """The conditions of a search. None and "" match everything."""
 
-    is_named: Callable[[str], bool] | None
+    name: NamePattern | None
     kind: str  # "file" or "folder"
     mime_type: str  # the beginning of the MIME type, in lower case
     larger_than: int | None  # bytes
@@ -48,9 +50,9 @@ def search(person: Person, folder_id: str, wanted: SearchFilter, after: str, lim
     Raises: Missing.
     """
     folder = tree.reach_folder(person, folder_id)
-    parts, last = _parts(folder, after)
+    entry_ids, last = _candidates(folder, wanted, after)
     paths: dict[str, str] = {}
-    for entry_id, names in _matches(folder.entry_id, parts, wanted):
+    for entry_id, names in _matches(folder.entry_id, entry_ids, wanted):
         paths[entry_id] = f"{folder.path.rstrip('/')}/{'/'.join(names)}"
         if len(paths) > limit:
             break
@@ -104,20 +106,18 @@ def newest_first(
     return found, (used[-1][0], used[-1][1]) if len(used) < len(read) else None
 
 
-def _parts(folder: Reached, after: str) -> tuple[list[Any], str]:
-    """Return conditions for the entries that this call reads, and the last ID among them, or "" if none remain.
+def _candidates(folder: Reached, wanted: SearchFilter, after: str) -> tuple[list[str], str]:
+    """Return the IDs of the entries that this call reads in order, and the last of them, or "" if none remain.
 
-    Each condition on Entry matches a few hundred entries. If the folder contains few entries, only those are read.
-    Otherwise the call reads the next entries of the whole drive, so that its duration is limited.
+    If the folder contains few entries, only those are read. Otherwise the call reads the next entries of the whole
+    drive whose names may match, so that its duration is limited.
     """
     below = None if folder.depth == 0 else _ids_below(folder.entry_id)
     if below is not None:
-        return [Entry.entry_id.in_(batch) for batch in tree.batches(sorted(one for one in below if one > after))], ""
-    in_drive = Entry.account == folder.owner_id
-    query = Entry.select(Entry.entry_id).where(in_drive & (Entry.entry_id > after)).order_by(Entry.entry_id)
-    ids = [entry_id for (entry_id,) in rows(query.limit(LOOKED_AT))]
-    parts = [in_drive & Entry.entry_id.between(batch[0], batch[-1]) for batch in tree.batches(ids)]
-    return parts, ids[-1] if len(ids) == LOOKED_AT else ""
+        return sorted(one for one in below if one > after), ""
+    like = "%".join(["", *(wanted.name.key_parts if wanted.name else ()), ""])
+    ids = _NAMED_LIKE.column(owner_id=folder.owner_id, after=after, like=like, limit=LOOKED_AT)
+    return ids, ids[-1] if len(ids) == LOOKED_AT else ""
 
 
 def _ids_below(folder_id: str) -> list[str] | None:
@@ -136,14 +136,14 @@ def _ids_below(folder_id: str) -> list[str] | None:
     return ids
 
 
-def _matches(folder_id: str, parts: list[Any], wanted: SearchFilter) -> Iterator[tuple[str, list[str]]]:
+def _matches(folder_id: str, entry_ids: list[str], wanted: SearchFilter) -> Iterator[tuple[str, list[str]]]:
     """Yield the IDs of matching entries below a folder in order, each with the names on its path."""
     query = Entry.select(Entry.entry_id, Entry.parent, Entry.name)
     query = query.join(Version, JOIN.LEFT_OUTER, on=(Version.version_id == Entry.version_id)).where(_condition(wanted))
     ancestry = Ancestry()
-    for part in parts:
-        found = rows(query.where(part).order_by(Entry.entry_id))
-        named = [row for row in found if wanted.is_named is None or wanted.is_named(row[2])]
+    for batch in tree.batches(entry_ids):
+        found = rows(query.where(Entry.entry_id.in_(batch)).order_by(Entry.entry_id))
+        named = [row for row in found if wanted.name is None or wanted.name.matches(row[2])]
         ancestry.learn(parent_id for _, parent_id, _ in named)
         for entry_id, parent_id, name in named:
             names = ancestry.names_below(parent_id, folder_id)
@@ -175,3 +175,15 @@ def _views(
         found += [Found(folder, paths[folder.folder_id]) for folder in folders]
         found += [Found(file, paths[file.file_id]) for file in found_files]
     return found
+
+
+# The index entry_account has all these columns.
+_NAMED_LIKE = Prepared(
+    lambda: (
+        Entry.select(Entry.entry_id)
+        .where(Entry.account == blank("owner_id"), Entry.entry_id > blank("after"))
+        .where(NodeList([Entry.sort_key, SQL("LIKE"), blank("like")]))  # peewee's own `like` is GLOB on SQLite
+        .order_by(Entry.entry_id)
+        .limit(blank("limit"))
+    )
+)

@@ -24,6 +24,7 @@ from cloudgrpc.meta.clock.confirmed import confirmed_now
 from cloudgrpc.meta.db import rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import changes, mass_deletions, tree
+from cloudgrpc.meta.files.names import name_columns
 from cloudgrpc.meta.models import Entry, Version
 from cloudgrpc.meta.prepared import blank, prepared
 
@@ -140,8 +141,7 @@ def restore(person: Person, entry_id: str, place: RestoreTarget, limits: Limits)
     tree.check_place(folder, name, limits, height, longest)
     Entry.update(
         parent=folder.entry_id,
-        name=name,
-        name_key=paths.name_key(name),
+        **name_columns(name),
         trashed_at=None,
         trashed_from_id=None,
         trashed_path="",

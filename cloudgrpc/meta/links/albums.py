@@ -143,7 +143,7 @@ def _add(person: Person, album_id: str, entry_ids: Sequence[str]) -> None:
         raise AlbumFull(most=MAX_MEMBERS, in_all=limit)
     found = []
     for batch in tree.batches(new_ids):
-        query = Entry.select(Entry.kind != "folder", fn.COALESCE(Media.taken_at, 0), Entry.name_key, Entry.entry_id)
+        query = Entry.select(Entry.kind != "folder", fn.COALESCE(Media.taken_at, 0), Entry.sort_key, Entry.entry_id)
         query = query.select_extend(Entry.parent).join(Media, JOIN.LEFT_OUTER, on=(Media.version == Entry.version_id))
         found += rows(query.where(Entry.entry_id.in_(batch), Entry.account == person.account_id))
     folders = _live_folders(own(person, album_id), [parent_id for *_, parent_id in found])

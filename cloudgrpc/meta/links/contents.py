@@ -5,12 +5,12 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.files.paths import name_key
 from cloudgrpc.errors import Missing
 from cloudgrpc.meta.files import files
 from cloudgrpc.meta.files.files import File, Folder
 from cloudgrpc.meta.links import albums
 from cloudgrpc.meta.models import Entry
+from cloudgrpc.text.collation import sort_key
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -62,12 +62,12 @@ def neighbour(guest: Guest, names: Sequence[str], file: File, *, backwards: bool
                 return str(next(iter(found), ""))
     if not file.parent_id:
         return ""
-    key = name_key(file.name)
+    key = sort_key(file.name)
     query = files.listed(with_digests=False).where(
         Entry.parent == file.parent_id,
         Entry.kind == "file",
-        Entry.name_key < key if backwards else Entry.name_key > key,
+        Entry.sort_key < key if backwards else Entry.sort_key > key,
         albums.HAS_TILE,
     )
-    row = query.order_by(Entry.name_key.desc() if backwards else Entry.name_key).first()
+    row = query.order_by(Entry.sort_key.desc() if backwards else Entry.sort_key).first()
     return row["name"] if row else ""

@@ -1,10 +1,13 @@
 """Search and order for people, working together, upkeep that follows what changed, and compressed chunks."""
 
-from peewee import Database
+from peewee import Database, PostgresqlDatabase
 from playhouse.migrate import SchemaMigrator
 
 STATEMENTS: list[str] = [
-    # Search and natural order.
+    # Search and natural order. `up` adds the column, whose collation differs by engine.
+    "CREATE INDEX entry_natural ON entry (parent_id, kind, sort_key, entry_id)",
+    "DROP INDEX entry_account",
+    "CREATE INDEX entry_account ON entry (account_id, entry_id, sort_key)",
     #
     # Authors, a shared folder's history and its trash.
     #
@@ -21,6 +24,8 @@ FILLS: list[str] = []
 
 
 def up(_migrator: SchemaMigrator, db: Database) -> None:
+    by_code_points = 'COLLATE "C"' if isinstance(db, PostgresqlDatabase) else ""
+    db.execute_sql(f"ALTER TABLE entry ADD COLUMN sort_key TEXT {by_code_points} NOT NULL DEFAULT ''")  # type: ignore[no-untyped-call]
     for statement in STATEMENTS:
         db.execute_sql(statement)  # type: ignore[no-untyped-call]
     fill(db)

@@ -17,6 +17,7 @@ from cloudgrpc.meta.models import Account, Cluster, Node, Session, Upload
 from cloudgrpc.meta.nodes import nodes
 from cloudgrpc.meta.nodes.node_admin import copies_left, copies_stuck
 from cloudgrpc.meta.payment_models import Payment
+from cloudgrpc.text.collation import sort_key
 
 if TYPE_CHECKING:
     from cloudgrpc.core.clock import ClockState
@@ -88,7 +89,7 @@ def overview() -> Overview:
 
 
 def node_records() -> list[NodeRecord]:
-    """Return all nodes in the order of their IDs."""
+    """Return all nodes in the natural order of their IDs."""
     states = {state.node_id: state for state in nodes.all_nodes()}
     return [
         NodeRecord(
@@ -97,7 +98,7 @@ def node_records() -> list[NodeRecord]:
             copies_left(row.node_id) if row.draining_at else 0,
             copies_stuck(row.node_id) if row.draining_at else 0,
         )
-        for row in Node.select().order_by(Node.node_id)
+        for row in sorted(Node.select(), key=lambda node: sort_key(node.node_id))
     ]
 
 

@@ -22,6 +22,7 @@ from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.models import Certificate, Event, Invite, Node, RemovedNode
 from cloudgrpc.meta.prepared import blank, prepared
+from cloudgrpc.text.collation import sort_key
 
 KEPT_US = 30 * 86400 * 1_000_000  # how long expired certificates and join codes are kept for lists
 LATE_US = 86400 * 1_000_000  # a machine whose clock is up to a day late may still accept expired certificates
@@ -254,7 +255,7 @@ def look() -> Found:
     moment = now()
     unused = Invite.select().where((Invite.expires_at > moment) & (Invite.used_by == ""))
     return Found(
-        list(Certificate.select().order_by(Certificate.node_id, Certificate.issued_at)),
+        sorted(Certificate.select(), key=lambda each: (sort_key(each.node_id), each.issued_at)),
         list(unused.order_by(Invite.expires_at)),
         moment,
     )

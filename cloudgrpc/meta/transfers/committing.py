@@ -15,7 +15,6 @@ from peewee import JOIN
 
 from cloudgrpc.core.accounts.items import NO_ITEMS
 from cloudgrpc.core.encryption.sealing import TAG_BYTES
-from cloudgrpc.core.files import paths
 from cloudgrpc.core.files.attributes import Attributes
 from cloudgrpc.core.files.temporary_names import is_temporary
 from cloudgrpc.errors import CloudError, Missing, UploadEnded
@@ -26,6 +25,7 @@ from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import auto_free, saves, vacated_names
 from cloudgrpc.meta.files.changes import record
+from cloudgrpc.meta.files.names import name_columns
 from cloudgrpc.meta.links import drops
 from cloudgrpc.meta.models import Account, Node, Receipt, Upload, UploadChunk, new_id
 from cloudgrpc.meta.photos import media
@@ -378,8 +378,7 @@ def _make_newest(upload: OpenUpload, target: Target, version_id: str, moment: in
         entry_id=entry_id,
         account_id=upload.owner_id,
         parent_id=target.folder_id,
-        name=upload.name,
-        name_key=paths.name_key(upload.name),
+        **name_columns(upload.name),
         version_id=version_id,
         now=moment,
     )

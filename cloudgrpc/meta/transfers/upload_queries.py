@@ -71,6 +71,7 @@ NEW_FILE = Prepared(
         kind="file",
         name=blank("name"),
         name_key=blank("name_key"),
+        sort_key=blank("sort_key"),
         version_id=blank("version_id"),
         created_at=blank("now"),
         modified_at=blank("now"),

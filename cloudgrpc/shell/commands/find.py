@@ -16,6 +16,7 @@ from cloudgrpc.terminal import dates, render
 from cloudgrpc.terminal.completion_hints import REMOTE, REMOTE_FOLDER, suggest
 from cloudgrpc.terminal.parser import Command, Parser, whole_number
 from cloudgrpc.terminal.sizes import size
+from cloudgrpc.text.collation import path_key
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
@@ -39,8 +40,8 @@ def _find_parser() -> Parser:
     parser = Parser(
         "find",
         """
-        Find files and folders below a folder, by a part of their name (upper and lower
-        case are the same), by a pattern with * ? [abc], or by type, size or age. An
+        Find files and folders below a folder, by a part of their name (case and accents
+        make no difference), by a pattern with * ? [abc], or by type, size or age. An
         argument that starts with / or shared:, ends with /, or is . or .. is the FOLDER.
         Any other argument is the NAME.
         """,
@@ -134,7 +135,8 @@ class FindCommands:
         where, name = split_words(args.words, args.name)
         now = self._session().now() if args.newer else datetime.now(UTC)
         request = wanted(name, args.type or "", args.larger, args.newer, now)
-        self._print(search(self._session(), self._places().folder(where), request), as_json=args.json)
+        found = (place for page in search(self._session(), self._places().folder(where), request) for place in page)
+        self._print(sorted(found, key=lambda place: path_key(place.path)), as_json=args.json)
 
     def _favourites(self, args: argparse.Namespace) -> None:
         from cloudgrpc.client.favourites import favourites, set_favourite
@@ -148,19 +150,18 @@ class FindCommands:
                 if not args.json:
                     print(f"{render.printable(place.path)} is {'no longer ' if args.remove else ''}a favourite.")
         if args.json or not args.paths:
-            self._print(iter([favourites(self._session())]), as_json=args.json)
+            self._print(favourites(self._session()), as_json=args.json)
         attempts.finish("changed")
 
-    def _print(self, pages: Iterator[list[RemotePlace]], *, as_json: bool) -> None:
+    def _print(self, found: list[RemotePlace], *, as_json: bool) -> None:
         places = self._places()
         if as_json:
-            render.print_json_list(_found_facts(pages))
+            render.print_json_list(_found_facts(found))
         elif sys.stdout.isatty():
-            _print_table(pages, places)
+            _print_table(found, places)
         else:
-            for page in pages:
-                for place in page:
-                    print(render.printable(places.near(place)))
+            for place in found:
+                print(render.printable(places.near(place)))
 
     def _du(self, args: argparse.Namespace) -> None:
         places, attempts = self._places(), Attempts()
@@ -229,20 +230,18 @@ def _is_folder_word(word: str) -> bool:
     return word.startswith(("/", SHARED)) or word in {".", ".."} or word.endswith("/") or ID.fullmatch(word) is not None
 
 
-def _found_facts(pages: Iterator[list[RemotePlace]]) -> Iterator[dict[str, object]]:
+def _found_facts(found: list[RemotePlace]) -> Iterator[dict[str, object]]:
     from cloudgrpc.shell.files.entries import facts
 
-    return (facts(place) for page in pages for place in page)
+    return map(facts, found)
 
 
-def _print_table(pages: Iterator[list[RemotePlace]], places: Places) -> None:
+def _print_table(found: list[RemotePlace], places: Places) -> None:
     from cloudgrpc.shell.files.entries import modified_cell, name_cell, name_style, size_cell
     from cloudgrpc.terminal.stream_table import StreamTable
 
-    table, count = StreamTable(["Size", "Modified", "Path"], right=["Size"]), 0
-    for page in pages:
-        count += len(page)
-        rows = [(size_cell(place), modified_cell(place), name_cell(place, places.near(place))) for place in page]
-        table.add(rows, [name_style(place) for place in page])
-    if not count:
+    if not found:
         print("Nothing found.")
+        return
+    rows = [(size_cell(place), modified_cell(place), name_cell(place, places.near(place))) for place in found]
+    StreamTable(["Size", "Modified", "Path"], right=["Size"]).add(rows, [name_style(place) for place in found])

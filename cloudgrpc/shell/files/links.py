@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.client import sharing
 from cloudgrpc.errors import LinkUnknown, Missing, UsageWrong
 from cloudgrpc.terminal import link_text, render, terminal
+from cloudgrpc.text.collation import path_key
 
 if TYPE_CHECKING:
     from cloudgrpc.client.places import Places, RemotePlace
@@ -44,10 +45,8 @@ class OwnLinks:
         if is_json:
             render.print_json_list(map(link_text.facts, sharing.links(self._session)))
         else:
-            print(
-                "\n".join(map(_block, sharing.links(self._session)))
-                or "You have no public links. Create one with: link PATH"
-            )
+            links = sorted(sharing.links(self._session), key=lambda link: path_key(link.path or link.name))
+            print("\n".join(map(_block, links)) or "You have no public links. Create one with: link PATH")
 
     def find(self, word: str) -> pb.LinkInfo:
         """Return the link with this ID, address or path. Raises: LinkUnknown, UsageWrong if several match."""

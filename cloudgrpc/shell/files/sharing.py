@@ -12,6 +12,7 @@ from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import InvalidField, ShareUnknown, UsageWrong
 from cloudgrpc.shell.files.changes import words_of
 from cloudgrpc.terminal import render, terminal
+from cloudgrpc.text.collation import path_key, sort_key
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -70,7 +71,7 @@ class Sharing:
         print(f"{words_of(place)} is no longer shared with you.")
 
     def print_mine(self, word: str | None) -> None:
-        shares = list(self._mine(word))
+        shares = sorted(self._mine(word), key=lambda share: (path_key(share.path), sort_key(share.shared_with_email)))
         if not shares:
             print("You do not share anything." if word is None else "You do not share it.")
             return
@@ -111,8 +112,8 @@ class Sharing:
 
     def _with_me(self) -> Iterator[tuple[str, pb.SharedFileEntry]]:
         """Yield everything that others share with the user, with the path that the user types for it."""
-        for owner, shares in sorted(shared_with_me(self._session).items()):
-            for _, share in sorted(shares.items()):
+        for owner, shares in sorted(shared_with_me(self._session).items(), key=lambda pair: sort_key(pair[0])):
+            for share in sorted(shares.values(), key=lambda share: (not share.entry.is_folder, sort_key(share.name))):
                 yield f"{SHARED}{owner}/{share.name}", share.entry
 
 

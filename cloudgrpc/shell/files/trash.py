@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import re
+from datetime import datetime
+from itertools import groupby
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client import changes, history
@@ -14,6 +16,7 @@ from cloudgrpc.shell.files.attempts import Attempts
 from cloudgrpc.shell.files.removal import agreed_to_delete
 from cloudgrpc.terminal import render, terminal
 from cloudgrpc.terminal.stream_table import StreamTable
+from cloudgrpc.text.collation import path_key
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -34,14 +37,13 @@ class Trash:
         self._places = places
 
     def print(self) -> None:
-        table = StreamTable(["ID", "Size", "Deleted", "Expires", "Path"], right=["Size"])
-        is_empty = True
-        for page in history.trash_pages(self._session):
-            table.add([_row(entry) for entry in page])
-            is_empty = is_empty and not page
-        if is_empty:
+        """Print the latest day of deletion first, and the items of a day in natural order."""
+        days = groupby(self.entries(), lambda entry: datetime.fromisoformat(entry.deleted_at).astimezone().date())
+        rows = [_row(entry) for _, day in days for entry in sorted(day, key=lambda entry: path_key(entry.path))]
+        if not rows:
             print("The trash is empty.")
             return
+        StreamTable(["ID", "Size", "Deleted", "Expires", "Path"], right=["Size"]).add(rows)
         if terminal.can_hint():
             terminal.hint(
                 "To restore something: restore NAME_OR_ID",

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.address import Address, address_of
+from cloudgrpc.text.collation import path_key
 
 if TYPE_CHECKING:
     from cloudgrpc.client.places import RemotePlace
@@ -43,4 +44,4 @@ class Sums:
         """Return the totals, largest first. The top folder comes last, with the total of everything."""
         top = str(self._top)
         below = [(path, total) for path, total in self.by_path.items() if path != top]
-        return [*sorted(below, key=lambda each: (-each[1].size, each[0])), (top, self.by_path[top])]
+        return [*sorted(below, key=lambda each: (-each[1].size, path_key(each[0]))), (top, self.by_path[top])]

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc.client.address import SHARED
 from cloudgrpc.client.history import trash_pages
 from cloudgrpc.client.payments import Payments, tiers
-from cloudgrpc.client.places import PAGE, sure_start
+from cloudgrpc.client.places import PAGE, natural_key, sure_start
 from cloudgrpc.core.files.paths import loose_key, name_key
 from cloudgrpc.errors import CloudError
 from cloudgrpc.shell.prompt.expected import expected
@@ -26,6 +26,7 @@ from cloudgrpc.terminal import render
 from cloudgrpc.terminal.completion_hints import Completes, mark_of
 from cloudgrpc.terminal.home_paths import expand_home
 from cloudgrpc.terminal.money import tier_title
+from cloudgrpc.text.collation import sort_key
 from cloudgrpc.text.letters import is_one_line
 
 if TYPE_CHECKING:
@@ -176,7 +177,8 @@ class Completer:
             yield Candidate("/", "../", is_whole=False)
         places = self._places()
         folder = places.at(places.address(head + slash))
-        for number, place in enumerate(_beginning_with(places, folder, start)):
+        found = sorted(islice(_beginning_with(places, folder, start), SHOWN + 1), key=natural_key)
+        for number, place in enumerate(found):
             if is_folder_wanted and not place.is_folder:
                 return  # folders come before files, so no more folders follow
             if number == SHOWN:
@@ -211,9 +213,14 @@ def _local(word: str, *, is_folder_wanted: bool = False) -> Iterator[Candidate]:
         return
     with os.scandir(expand_home(head + slash or ".")) as entries:
         found = sorted(
-            (entry.name, entry.is_dir())
-            for entry in entries
-            if entry.name.startswith(start) and (start or not entry.name.startswith(".")) and _can_be_typed(entry.name)
+            (
+                (entry.name, entry.is_dir())
+                for entry in entries
+                if entry.name.startswith(start)
+                and (start or not entry.name.startswith("."))
+                and _can_be_typed(entry.name)
+            ),
+            key=lambda each: sort_key(each[0]),
         )
     for number, (name, is_folder) in enumerate(each for each in found if each[1] or not is_folder_wanted):
         if number == SHOWN:

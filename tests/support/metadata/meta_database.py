@@ -25,6 +25,7 @@ from cloudgrpc.meta.nodes import nodes
 from cloudgrpc.meta.replication import consistency, copies, orphans, spread
 from cloudgrpc.meta.transfers import beginning, committing, uploads
 from cloudgrpc.meta.transfers.uploads import Planned, Stored, UploadRequest
+from cloudgrpc.text.collation import sort_key
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
@@ -180,6 +181,9 @@ class Meta:
             assert self.used(person.account_id) == self.counted(person.account_id)
         assert not self.run(consistency.accounts, "").faults
         assert not self.run(consistency.entries, "").faults
+        assert all(
+            key == sort_key(name) for name, key in self.rows("SELECT name, sort_key FROM entry WHERE name <> ''")
+        )
         self.sweep()
         named = {chunk_id for (chunk_id,) in self.rows("SELECT chunk_id FROM extent")}
         assert named == {

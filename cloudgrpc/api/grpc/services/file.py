@@ -106,7 +106,9 @@ class FileService(FileServiceServicer):
         if stamp and stamp == request.known_stamp:
             return pb.ListFilesResponse(success=True, stamp=stamp)
         if request.is_brief and request.page_size and not (request.include_deleted or request.name_prefix):
-            brief, token = await self._files.list_briefly(caller, folder_id, request.page_size, request.page_token)
+            brief, token = await self._files.list_briefly(
+                caller, folder_id, request.page_size, request.page_token, is_natural=request.natural_order
+            )
             return _check_size(serializers.brief_list(brief, token, stamp))
         page, token = await self._files.list(
             caller,
@@ -116,6 +118,7 @@ class FileService(FileServiceServicer):
             with_trash=request.include_deleted,
             prefix=request.name_prefix,
             with_digests=not request.without_checksums,
+            is_natural=request.natural_order,
         )
         response = pb.ListFilesResponse(
             success=True,

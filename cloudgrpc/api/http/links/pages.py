@@ -78,7 +78,9 @@ class LinkPages:
         if visit.is_album:
             items, more = await self._visits.album_page(visit, after, ROWS)
         else:
-            page, more = await self._files.list(visit.link.guest, folder.folder_id, ROWS, after, with_trash=False)
+            page, more = await self._files.list(
+                visit.link.guest, folder.folder_id, ROWS, after, with_trash=False, is_natural=True
+            )
             entries: list[File | Folder] = [*page.folders, *page.files]
             items = [Item(entry.name, entry) for entry in entries]
         found: dict[str, list[Item]] = {"folders": [], "tiles": [], "files": []}

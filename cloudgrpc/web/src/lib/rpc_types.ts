@@ -222,6 +222,7 @@ export interface ListFilesRequest {
   knownStamp?: string;
   withoutChecksums?: boolean;
   isBrief?: boolean;
+  naturalOrder?: boolean;
 }
 
 export interface ListFilesResponse {

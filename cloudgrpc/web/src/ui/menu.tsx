@@ -1,6 +1,7 @@
 /** A menu beside what it is about. On a phone, it comes from below. */
 import { Fragment, type JSX, type TargetedKeyboardEvent } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
+import { fold } from "../lib/collation.ts";
 import { showAbove } from "./above.ts";
 import { Icon } from "./parts.tsx";
 
@@ -109,12 +110,12 @@ function pressed(event: TargetedKeyboardEvent<HTMLElement>, close: () => void): 
   const items = itemsIn(event.currentTarget);
   const at = items.indexOf(document.activeElement as HTMLElement);
   const steps: Record<string, number> = { ArrowDown: at + 1, ArrowUp: at - 1, Home: 0, End: -1 };
-  const letter = event.key.length === 1 && event.key !== " " ? event.key.toLowerCase() : "";
+  const letter = event.key.length === 1 && event.key !== " " ? fold(event.key) : "";
   if (event.key in steps) items.at(steps[event.key] % items.length)?.focus();
   else if (event.key === "Escape" || event.key === "Tab") close();
   else if (letter) {
     const following = [...items.slice(at + 1), ...items.slice(0, at + 1)];
-    following.find((item) => item.textContent?.trim().toLowerCase().startsWith(letter))?.focus();
+    following.find((item) => fold(item.textContent ?? "").trim().startsWith(letter))?.focus();
   } else return;
   event.preventDefault();
   event.stopPropagation();

@@ -1,4 +1,5 @@
 /** Write the dates of photos, and understand those that people search for. */
+import { fold } from "../../lib/collation.ts";
 import { written } from "../../lib/format.ts";
 
 const MONTHS = [
@@ -31,7 +32,7 @@ export function dayName(day: string): string {
  * "2024" and "03". One of the two may be "". Return undefined if the words are no date.
  */
 export function dateIn(words: string): { year: string; month: string } | undefined {
-  const parts = words.normalize("NFD").replace(/\p{M}/gu, "").toLowerCase().match(/\p{L}+|\d+/gu) ?? [];
+  const parts = fold(words).match(/\p{L}+|\d+/gu) ?? [];
   const year = parts.find((part) => /^(19|20)\d\d$/.test(part)) ?? "";
   const [name, ...rest] = parts.filter((part) => part !== year);
   if (!name) return year ? { year, month: "" } : undefined;

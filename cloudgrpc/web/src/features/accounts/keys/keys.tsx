@@ -56,7 +56,7 @@ export function AccessKeys(): JSX.Element {
 
 function NewKey({ close, reload }: { close: () => void; reload: () => unknown }): JSX.Element {
   const work = useWork();
-  const top = useLoaded(() => call("FileService/ListFiles", { pageSize: 100 }));
+  const top = useLoaded(() => call("FileService/ListFiles", { pageSize: 100, naturalOrder: true }));
   const submit = submitted((fields) =>
     work.run(async () => {
       // Also after a failure: if only the answer was lost, the list shows the key so that it can be ended.

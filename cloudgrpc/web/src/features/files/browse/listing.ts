@@ -1,7 +1,6 @@
 /** The folder, the search or the other list that is shown, kept up to date. A preview steps through the same list. */
 import { batch, computed, effect, signal, untracked } from "@preact/signals";
 import { ApiError, call, isError, isOnline } from "../../../lib/api.ts";
-import { language } from "../../../lib/language.ts";
 import { address, go, parse, pathTo } from "../../../lib/router.ts";
 import { isSignedIn, refreshStorage } from "../../../lib/session.ts";
 import { type Entry, namesIn, type Parent } from "../entries.ts";
@@ -160,7 +159,7 @@ function open(path: string): void {
 
 export function show(fresh: Partial<Listing> & Pick<Listing, "entries">): void {
   const { path, entries: known } = listing.value;
-  const entries = isByDate(path) ? fresh.entries : sortedAgain(known, fresh.entries, comparing(language.value));
+  const entries = isByDate(path) ? fresh.entries : sortedAgain(known, fresh.entries, comparing());
   const gone = new Set(shownIds.value);
   for (const { id } of entries) gone.delete(id);
   batch(() => {

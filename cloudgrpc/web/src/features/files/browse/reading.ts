@@ -1,5 +1,6 @@
 /** Read a folder, the results of a search, or another list from the server, page by page. */
 import { call, pages } from "../../../lib/api.ts";
+import { fold } from "../../../lib/collation.ts";
 import { callOrRecall } from "../../../lib/offline.ts";
 import type { Address } from "../../../lib/router.ts";
 import { type Entry, entryOf, foundEntry, namesIn, OWN, type Parent, type Permission } from "../entries.ts";
@@ -45,6 +46,7 @@ async function* readFolder(address: Address): AsyncGenerator<Part> {
       pageToken,
       pageSize: pageToken ? PAGE : FIRST_PAGE,
       withStamp: !pageToken,
+      naturalOrder: true, // so that the first page is the top of the list
     })
   );
   for await (const { folders = [], files = [], stamp } of listed) {
@@ -88,7 +90,7 @@ async function* readResults(words: string): AsyncGenerator<Part> {
   const shares = pages((pageToken) => call("FileService/GetSharedFiles", { pageToken, pageSize: 1000 }));
   for await (const { sharedFiles = [] } of shares) {
     for (const { fileId = "", filename = "", isFolder, permission } of sharedFiles) {
-      const isFound = filename.normalize().toLowerCase().includes(words.normalize().toLowerCase());
+      const isFound = fold(filename).includes(fold(words));
       if (!isFound && !isFolder) continue;
       const { file, folder, path } = await call("FileService/ResolvePath", { folderId: fileId });
       const parent = { base: `/shared/${fileId}`, names: [], top: filename, permission: permission as Permission };

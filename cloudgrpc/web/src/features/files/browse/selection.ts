@@ -1,5 +1,6 @@
 /** Which files are selected, and where the keyboard is. */
 import { signal } from "@preact/signals";
+import { fold } from "../../../lib/collation.ts";
 
 export interface Selection {
   picked: ReadonlySet<string>;
@@ -81,13 +82,9 @@ export function typed(
   letters: string,
 ): string | undefined {
   const at = Math.max(0, entries.findIndex(({ id }) => id === current));
-  const wanted = plain(letters);
+  const wanted = fold(letters);
   // A single letter goes on to the next name, more letters may still mean the current one.
   const from = letters.length > 1 ? at : at + 1;
   const following = [...entries.slice(from), ...entries.slice(0, from)];
-  return following.find(({ name }) => plain(name.slice(0, 2 * letters.length)).startsWith(wanted))?.id;
-}
-
-function plain(text: string): string {
-  return text.normalize("NFD").replace(/\p{M}/gu, "").toLowerCase();
+  return following.find(({ name }) => fold(name.slice(0, 2 * letters.length)).startsWith(wanted))?.id;
 }

@@ -1,5 +1,5 @@
 /** The order of files and folders in a list. */
-import type { Language } from "../../../lib/language.ts";
+import { naturalOrder } from "../../../lib/collation.ts";
 import type { Entry } from "../entries.ts";
 
 export type Column = "name" | "changed" | "size";
@@ -16,9 +16,9 @@ export function clicked(order: Order, column: Column): Order {
   return { column, isDown: order.column === column ? !order.isDown : column !== "name" };
 }
 
-/** Folders first, then by name as people of this language expect it: "é" beside "e", 2 before 10. */
-export function comparing(language: Language): Compare {
-  const { compare } = new Intl.Collator(language, { numeric: true });
+/** Folders first, then by name as people expect it: "é" beside "e", 2 before 10. */
+export function comparing(): Compare {
+  const compare = naturalOrder();
   return (one, other) =>
     Number(other.isFolder) - Number(one.isFolder) || compare(one.name, other.name) || (one.id < other.id ? -1 : 1);
 }

@@ -6,7 +6,7 @@ function entry(name: string, more: Partial<Entry> = {}): Entry {
   return { id: name, name, isFolder: false, size: 0, modifiedAt: new Date(0), ...more } as Entry;
 }
 
-const compare = comparing("fr");
+const compare = comparing();
 const names = (entries: Entry[]) => entries.map(({ name }) => name);
 
 Deno.test("names are sorted as people expect, folders first", () => {

@@ -2,7 +2,6 @@
 import type { JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { call, pages } from "../../../lib/api.ts";
-import { language } from "../../../lib/language.ts";
 import { useLoaded } from "../../../lib/loading.ts";
 import { Shown } from "../../../ui/answers.tsx";
 import { openDialog } from "../../../ui/dialogs.tsx";
@@ -57,7 +56,7 @@ async function foldersIn(folderId: string): Promise<Entry[]> {
     found.push(...(page.folders ?? []).map((folder) => entryOf(folder, OWN)));
     if (page.files) break; // all folders come before the first file
   }
-  return found.sort(comparing(language.value));
+  return found.sort(comparing());
 }
 
 function Chooser({ title, button, entries, close }: Props): JSX.Element {

@@ -1,7 +1,8 @@
 /** Deleted files: bring them back, or delete them permanently. */
 import type { JSX } from "preact";
-import { useState } from "preact/hooks";
+import { useMemo, useState } from "preact/hooks";
 import { type Answers, call } from "../../../lib/api.ts";
+import { byName } from "../../../lib/collation.ts";
 import { errorText } from "../../../lib/errors.ts";
 import { daysBetween, daysLeft, size } from "../../../lib/format.ts";
 import { kindOf } from "../../../lib/kinds.ts";
@@ -117,7 +118,8 @@ interface RowsProps {
 
 function Rows({ entries, change, isWhole, readAll }: RowsProps): JSX.Element {
   const [selection, select] = useState(NOTHING);
-  const ids = entries.map(({ fileId = "" }) => fileId);
+  const shown = useMemo(() => byDayAndName(entries), [entries]);
+  const ids = shown.map(({ fileId = "" }) => fileId);
   const picked = entries.filter(({ fileId = "" }) => selection.picked.has(fileId));
   const pick = (id: string, { shiftKey }: MouseEvent) =>
     select(shiftKey ? extended(selection, ids, id) : toggled(selection, id));
@@ -162,7 +164,7 @@ function Rows({ entries, change, isWhole, readAll }: RowsProps): JSX.Element {
         </div>
       )}
       <ul class="items">
-        {entries.map((entry, at) => (
+        {shown.map((entry, at) => (
           <Row
             key={ids[at]}
             entry={entry}
@@ -174,6 +176,12 @@ function Rows({ entries, change, isWhole, readAll }: RowsProps): JSX.Element {
       </ul>
     </div>
   );
+}
+
+/** The latest day of deletion comes first, and within a day the order is that of a folder. */
+function byDayAndName(entries: Trashed[]): Trashed[] {
+  const dayOf = ({ deletedAt = "" }: Trashed) => new Date(deletedAt).setHours(0, 0, 0, 0);
+  return byName(entries, ({ name }) => name).sort((one, other) => dayOf(other) - dayOf(one));
 }
 
 interface RowProps {

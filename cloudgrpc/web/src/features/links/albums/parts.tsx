@@ -2,6 +2,7 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { call, pages } from "../../../lib/api.ts";
+import { byName } from "../../../lib/collation.ts";
 import { withoutMarks } from "../../../lib/marks.ts";
 import type { AlbumInfo } from "../../../lib/rpc_types.ts";
 import { Icon } from "../../../ui/parts.tsx";
@@ -13,7 +14,7 @@ export async function allAlbums(): Promise<AlbumInfo[]> {
   for await (const { albums = [] } of pages((pageToken) => call("SharingService/ListAlbums", { pageToken }))) {
     found.push(...albums);
   }
-  return found;
+  return byName(found, ({ name }) => name);
 }
 
 /** An album's cover, name and size, as the content of a link or a button. */

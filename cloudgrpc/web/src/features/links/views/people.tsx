@@ -2,6 +2,7 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { call, pages } from "../../../lib/api.ts";
+import { byName } from "../../../lib/collation.ts";
 import { moment } from "../../../lib/format.ts";
 import { useLoaded } from "../../../lib/loading.ts";
 import type { ShareEntry } from "../../../lib/rpc_types.ts";
@@ -17,7 +18,7 @@ export async function sharesOf(fileId: string): Promise<ShareEntry[]> {
   for await (const page of pages((pageToken) => call("SharingService/ListShares", { fileId, pageToken }))) {
     rows.push(...page.shares ?? []);
   }
-  return rows;
+  return byName(rows, ({ sharedWithEmail }) => sharedWithEmail);
 }
 
 export function People({ fileId }: { fileId: string }): JSX.Element {

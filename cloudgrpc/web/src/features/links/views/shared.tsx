@@ -1,6 +1,7 @@
 /** What others share with the person, and what the person shares. */
 import type { JSX } from "preact";
 import { type Answers, call, pages } from "../../../lib/api.ts";
+import { byName } from "../../../lib/collation.ts";
 import { errorText } from "../../../lib/errors.ts";
 import { when } from "../../../lib/format.ts";
 import { kindOf } from "../../../lib/kinds.ts";
@@ -43,7 +44,7 @@ function WithMe(): JSX.Element {
     const rows: Received[] = [];
     const listed = pages((pageToken) => call("FileService/GetSharedFiles", { pageSize: 1000, pageToken }));
     for await (const { sharedFiles = [] } of listed) rows.push(...sharedFiles);
-    return rows;
+    return byName(rows, ({ filename }) => filename);
   });
   const leave = async ({ shareToken, filename: name = "", sharedByEmail: who = "" }: Received) => {
     const isSure = await ask({
@@ -148,7 +149,7 @@ function byFile(shares: Given[], links: LinkInfo[]): SharedFile[] {
   };
   for (const link of links) fileOf(link, link.name ?? "").links.push(link);
   for (const share of shares) fileOf(share, nameOf(share)).shares.push(share);
-  return [...files.values()];
+  return byName([...files.values()], ({ name }) => name);
 }
 
 /** A shared file, then its links and the people who can open it. */

@@ -1,0 +1,37 @@
+"""Fill the columns of an entry that follow from its name."""
+
+from __future__ import annotations
+
+from cloudgrpc.core.files.paths import name_key
+from cloudgrpc.meta.models import DATABASE, Entry
+from cloudgrpc.meta.prepared import Prepared, blank
+from cloudgrpc.text.collation import sort_key
+
+PAGE = 2_000
+
+
+def name_columns(name: str) -> dict[str, str]:
+    """Return the values that each writer of a name must store."""
+    return {"name": name, "name_key": name_key(name), "sort_key": sort_key(name)}
+
+
+def add_sort_keys() -> None:
+    """Give their sort keys to the entries that an earlier release has stored."""
+    after = ""
+    while found := _WITHOUT_KEY.all(after=after):
+        given = ", ".join([f"({DATABASE.param}, {DATABASE.param})"] * len(found))
+        DATABASE.execute_sql(
+            f"UPDATE entry SET sort_key = given.column2 FROM (VALUES {given}) given WHERE entry_id = given.column1",  # noqa: S608 - placeholders
+            [value for entry_id, name in found for value in (entry_id, sort_key(name))],
+        )
+        after = found[-1][0]
+
+
+_WITHOUT_KEY = Prepared(
+    lambda: (
+        Entry.select(Entry.entry_id, Entry.name)
+        .where(Entry.entry_id > blank("after"), Entry.sort_key == "", Entry.name != "")
+        .order_by(Entry.entry_id)
+        .limit(PAGE)
+    )
+)

@@ -1,0 +1,82 @@
+"""Compare names as people do: in a search, and in the natural order of a list.
+
+This module owns both rules. `web/src/lib/collation.ts` is its translation for the page, and a test compares the two.
+The database stores `sort_key`, so a change here needs a migration that empties that column.
+"""
+
+from __future__ import annotations
+
+import re
+import unicodedata
+
+# Decomposing would make a space of the first, and of the second a key too long for an index.
+_BEFORE = str.maketrans({"\u00b4": "'", "\ufdfa": "\u0635\u0644\u0639\u0645"})
+# What Unicode does not decompose, with the letters of Cameroon's alphabet.
+_ALIKE = {
+    "'": "`\u2018\u2019\u201a\u201b\u2032\u02b9\u02bb\u02bc\ua78c",
+    '"': "«»“”„",
+    "-": "\u2010\u2012\u2013\u2014\u2212",
+    "a": "\u0251",
+    "ae": "æ",
+    "b": "ɓ",
+    "d": "đðɗ",
+    "e": "ɛəǝ",
+    "h": "ħ",
+    "i": "\u0131ɨ",
+    "l": "ł",
+    "n": "ŋ",
+    "o": "øɔ",
+    "oe": "œ",
+    "ss": "ß",
+    "th": "þ",
+    "u": "ʉ",
+    "y": "ƴ",
+    "\u03c3": "ς",
+}
+_PLAIN = str.maketrans({letter: plain for plain, letters in _ALIKE.items() for letter in letters})
+# Accents, the vowel points of Hebrew and Arabic, and invisible characters. Other scripts spell with their marks.
+_IGNORED = re.compile(
+    "[\u00ad\u0300-\u036f\u0591-\u05bd\u05bf\u05c1\u05c2\u05c7\u061c\u0640\u064b-\u065f\u0670\u1dc0-\u1dff"
+    "\u200b-\u200f\u202a-\u202e\u2060-\u2069\ufe00-\ufe0f\ufeff]"
+)
+
+# In the order of the Unicode Collation Algorithm. In a key they become "!" to "A", which sort before all letters.
+_SIGNS = " _-,;:!?.'\"()[]{}@*/\\&#%^+<=>|~$"
+_RANKS = {sign: chr(ord("!") + rank) for rank, sign in enumerate(_SIGNS)}
+_SYMBOL, _NUMBER = "B", "C"
+_NO_LETTER = re.compile(r"[0-9]+|[^a-z]")
+_KEPT_IN_KEY = re.compile(r"[1-9][0-9]*|[^\W\d_]+")
+
+
+def fold(text: str) -> str:
+    """Return one form for texts that differ only in case, accents, ligatures, or kinds of spaces and apostrophes."""
+    if text.isascii():
+        return text.lower().replace("`", "'")
+    letters = unicodedata.normalize("NFKD", text.translate(_BEFORE)).lower().translate(_PLAIN)
+    return unicodedata.normalize("NFC", _IGNORED.sub("", letters))
+
+
+def sort_key(name: str) -> str:
+    """Return a text whose code points give the natural order: signs, numbers by their value, then folded letters.
+
+    The name itself ends the key, so two names have one key only if they cannot be in one folder.
+    """
+    return f"{_NO_LETTER.sub(_ranked, fold(name))} {unicodedata.normalize('NFC', name)}"
+
+
+def path_key(path: str) -> list[str]:
+    """Return a key for the natural order of paths, in which a folder's contents follow it."""
+    return [sort_key(name) for name in path.split("/")]
+
+
+def key_parts(text: str) -> list[str]:
+    """Return runs of letters or digits that occur, in this order, in the key of each name that contains the text."""
+    return _KEPT_IN_KEY.findall(fold(text))
+
+
+def _ranked(found: re.Match[str]) -> str:
+    text = found[0]
+    if "0" <= text[0] <= "9":
+        digits = text.lstrip("0")
+        return f"{_NUMBER}{chr(ord('!') + len(digits))}{digits}"
+    return _RANKS.get(text) or (text if unicodedata.category(text)[0] in "LMN" else _SYMBOL + text)
