@@ -61,11 +61,12 @@ class SiteSettings(Site, frozen=True):
     def logo_path(self) -> str:
         return f"{LOGO_PATH}?v={self.logo}" if self.logo else ""
 
+    def blocks(self, email: str) -> bool:
+        return any(email.endswith((f"@{one.lower()}", f".{one.lower()}")) for one in self.blocked_domains)
+
     def admits(self, email: str, *, is_invited: bool) -> bool:
         """Return whether the owner of this address may create an account."""
-        if not is_invited and any(
-            email.endswith((f"@{one.lower()}", f".{one.lower()}")) for one in self.blocked_domains
-        ):
+        if not is_invited and self.blocks(email):
             return False
         if self.join == DOMAIN:
             mailbox, _, domain = email.rpartition("@")

@@ -38,7 +38,8 @@ def change_own(caller: Caller, email: str, proofs: tuple[str, str], configured: 
         raise SessionEnded
     check_enabled(account.disabled_at, account.disabled_reason)
     check_free(email)
-    if site.current(configured).join == DOMAIN:  # otherwise one address there could bring in any number of strangers
+    settings = site.current(configured)
+    if settings.join == DOMAIN or settings.blocks(email):  # or one good address would bring in any number of others
         invitations.check_admitted(email, configured)
     sessions.end_others(caller, visitor)
     move(account, email, visitor=visitor)
