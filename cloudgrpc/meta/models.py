@@ -54,6 +54,7 @@ class Cluster(Table):
     backup_made_at = BigIntegerField(null=True)  # when the restored backup was made; null if there was no restore
     fingerprint = TextField(default=new_id)  # each restore changes it, so that sync apps keep their newer files
     last_entry_number = BigIntegerField(default=1)  # on PostgreSQL only a lower bound, because a sequence counts there
+    skipped_receipt_number = BigIntegerField(default=0)  # new receipts count on from here after a restore
     sealing_since_at = BigIntegerField(null=True)  # set while old unencrypted data is being encrypted
     master_key_id = TextField(default="")  # every gateway must have this master key; "" before the first use of one
     digest_key_id = TextField(default="")  # the key with which the last started gateway digests codes and tokens

@@ -42,7 +42,7 @@ class Payment(Table):
     # The receipt. Its period is the one at that time, which a later purchase or refund may have changed.
     from_at = BigIntegerField(null=True)
     until_at = BigIntegerField(null=True)
-    receipt_number = BigIntegerField(null=True, unique=True)  # counts the payments of real money from 1, without gaps
+    receipt_number = BigIntegerField(null=True, unique=True)  # of real money; only a restore leaves a gap
     seller = TextField(default="")  # name, address and tax number, each on a line
     refunded_at = BigIntegerField(null=True)
     refund_reason = TextField(default="")

@@ -89,7 +89,8 @@ def told(data: bytes) -> Any:
 
 
 CHANGED = {
-    "cluster": "restored_at backup_made_at last_event_number master_key_id digest_key_id fingerprint last_entry_number",
+    "cluster": "restored_at backup_made_at last_event_number master_key_id digest_key_id fingerprint last_entry_number"
+    " skipped_receipt_number",
     "node": "is_online offline_since_at inventory_at",
     "admin_key": "revoked_at",
     "payment": "looks look_at",

@@ -13,12 +13,13 @@ from cloudgrpc.core.accounts.site import SiteSettings
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.payments.offers import Offer
 from cloudgrpc.errors import InvalidField, NotInvited, PoolPromised, QuotaExceeded, SoldOut, VoucherUsed
-from cloudgrpc.meta.accounts import account_admin, accounts, notices, overcommit
+from cloudgrpc.meta.accounts import account_admin, accounts, addresses, notices, overcommit
 from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
 from cloudgrpc.meta.clock.moments import Moments, Spans
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.payments import countdowns, payment_admin, payments, plans, shop_report, vouchers
 from cloudgrpc.meta.payments.payments import Order
+from support.metadata.backups import another, back_up, restore
 from support.metadata.meta_database import session, visitor
 from support.metadata.payments import PLENTY
 
@@ -126,6 +127,30 @@ def test_of_many_who_redeem_one_voucher_one_gets_it_and_receipts_have_no_gaps(da
     buy(database, people[0])
     assert again.receipt_number == 1
     assert database.rows("SELECT receipt_number FROM payment ORDER BY 1") == [(1,), (2,)]
+
+
+def test_receipt_numbers_that_were_given_after_a_backup_are_not_given_again_after_its_restore(
+    database, request, tmp_path
+):
+    alice = database.enroll(100)
+    buy(database, alice)
+    data = back_up(database)
+    buy(database, alice)
+    with another(request, "sqlite", tmp_path / "restored") as restored:
+        restore(restored, data)
+        buy(restored, alice)
+        buy(restored, alice)
+        kept, first, second = (number for (number,) in restored.rows("SELECT receipt_number FROM payment ORDER BY 1"))
+    assert (kept, first > 2, second) == (1, True, first + 1)
+
+
+def test_an_account_cannot_move_to_a_blocked_domain(database):
+    alice, email = database.enroll(100), "a@trash.example"
+    proofs = database.prove(alice.email), database.prove(email)
+    with pytest.raises(NotInvited):
+        database.run(
+            addresses.change_own, alice, email, proofs, SiteSettings(blocked_domains=("trash.example",)), visitor()
+        )
 
 
 def test_a_gift_adds_storage_but_no_revenue_and_no_receipt(database):

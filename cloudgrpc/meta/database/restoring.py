@@ -35,6 +35,7 @@ from cloudgrpc.meta.models import (
     new_id,
 )
 from cloudgrpc.meta.payment_models import Payment
+from cloudgrpc.meta.payments import receipt_numbers
 from cloudgrpc.meta.site_models import Invitation, SiteSetting
 from cloudgrpc.meta.transfers import uploads
 
@@ -90,6 +91,7 @@ def restore(file: BinaryIO, operator: str, *, with_keys: bool = False) -> Restor
     schema.fill_restored(header.schema)
     schema.fill_derived()
     entry_numbers.skip_lost(now() - header.made_at, has_numbers=NUMBERED_SINCE in header.schema)
+    receipt_numbers.skip_lost(now() - header.made_at)
     cluster_id = _begin_anew(header, own_keys)
     events.record(
         "cluster.restored",

@@ -4,6 +4,9 @@ from peewee import Database, PostgresqlDatabase
 from playhouse.migrate import SchemaMigrator
 
 STATEMENTS: list[str] = [
+    # Receipts after a restore.
+    "ALTER TABLE cluster ADD COLUMN skipped_receipt_number BIGINT NOT NULL DEFAULT 0",
+    #
     # Search and natural order. `up` adds the column, whose collation differs by engine.
     "CREATE INDEX entry_natural ON entry (parent_id, kind, sort_key, entry_id)",
     "DROP INDEX entry_account",

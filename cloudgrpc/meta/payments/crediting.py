@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from peewee import fn
-
 from cloudgrpc.core.accounts.notices import RECEIPT
 from cloudgrpc.core.payments import payment_states as states
 from cloudgrpc.core.payments.offers import REAL_MODES
@@ -13,7 +11,7 @@ from cloudgrpc.meta.accounts import notices, overcommit
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.models import Account
 from cloudgrpc.meta.payment_models import Countdown, Payment, Plan, StorageGrant
-from cloudgrpc.meta.payments import plans
+from cloudgrpc.meta.payments import plans, receipt_numbers
 from cloudgrpc.meta.payments.payment_changes import change
 
 
@@ -52,7 +50,7 @@ def complete(payment_id: str, account_id: str) -> bool:
             Plan.update(ended_at=None).where(Plan.account == account_id).execute()
     Countdown.delete().where(Countdown.account == account_id).execute()
     if payment.amount_xaf and payment.mode in REAL_MODES:
-        payment.receipt_number = (Payment.select(fn.MAX(Payment.receipt_number)).scalar() or 0) + 1
+        payment.receipt_number = receipt_numbers.last() + 1
     payment.save(only=[Payment.from_at, Payment.until_at, Payment.receipt_number])
     if payment.amount_xaf:
         notices.add(account.email, RECEIPT, _receipt(payment))
