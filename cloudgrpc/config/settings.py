@@ -93,6 +93,7 @@ class Encryption(Struct, frozen=True, forbid_unknown_fields=True):
     """Encryption of stored files."""
 
     at_rest: bool = True
+    compress: bool = True
     master_key: str = ""
     master_key_file: str = ""
     old_master_keys: Texts = ()

@@ -347,6 +347,7 @@ class Chunk(Table):
     created_at = BigIntegerField()
     unreferenced_at = BigIntegerField(null=True, index=True)  # since when no extent refers to it; null if one does
     is_sealed = BooleanField(default=False)  # whether it is encrypted, with the data key of its versions
+    saved_bytes = IntegerField(default=0)  # by compression; only an encrypted chunk of a file up to 8 MiB has any
     account_id = TextField(null=True)  # the drive that used it last; set only for an unreferenced chunk
 
     class Meta:
@@ -359,7 +360,7 @@ class Extent(Table):
     version = ForeignKeyField(Version, on_delete="CASCADE")
     position = IntegerField()  # 0, 1, 2 … without gaps; below 0 for previews, see `core.photos.media`
     chunk = ForeignKeyField(Chunk, on_delete="RESTRICT")
-    length = IntegerField()  # of the content, before encryption
+    length = IntegerField()  # of the content, before compression and encryption
 
     class Meta:
         table_name = "extent"
@@ -564,6 +565,7 @@ class UploadChunk(Table):
     position = IntegerField()
     length = IntegerField(null=True)  # of the content, before encryption; null until nodes have confirmed the chunk
     checksum = TextField(default="")  # XXH3-128 of the stored bytes, in hex
+    saved_bytes = IntegerField(default=0)  # by compression
 
     class Meta:
         table_name = "upload_chunk"

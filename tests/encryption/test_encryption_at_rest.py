@@ -34,7 +34,7 @@ FILM = MARKER * (CHUNK // len(MARKER) + 9)  # two chunks
 def cluster(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
     """Start two nodes, so that both hold every chunk. Closed accounts are deleted at once."""
     settings = {**CALM, "upkeep_round_s": 0.3, "upkeep_closed_account_s": 0.01}
-    return make_shared_cluster(nodes=2, capacity_gb=20, **settings)
+    return make_shared_cluster(nodes=2, capacity_gb=20, encryption_compress=False, **settings)
 
 
 @pytest.fixture

@@ -30,6 +30,7 @@ from cloudgrpc.meta import db, schema
 from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.system.meters import Meters
+from support.clients.file_transfers import content
 from support.clients.grpc_user import CALL_S
 from support.cluster import PATIENT, Cluster
 from support.every_rpc import admin_key
@@ -151,7 +152,7 @@ def test_bytes_of_files_are_counted_both_ways(site: Site, alice: User) -> None:
 
 def test_a_node_counts_what_its_disk_takes_and_gives(site: Site, alice: User) -> None:
     before = {node: site.scrape(node) for node in site.node_ports}
-    file_id = alice.upload("on disks", bytes(MIB + 3)).file_id
+    file_id = alice.upload("on disks", content(MIB + 3)).file_id
     alice.download(file_id)
     after = {node: site.scrape(node) for node in site.node_ports}
 

@@ -12,6 +12,7 @@ from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import NodeServiceStub
 from support.clients.admin_cli import admin, admin_json, exit_code_of
+from support.clients.file_transfers import content
 from support.clients.grpc_user import CALL_S, refused
 from support.cluster import PATIENT, Cluster
 from support.faults.backdating import execute
@@ -36,7 +37,7 @@ def test_deleted_files_make_room_unless_a_backup_needs_them_and_then_an_operator
     alice = tiny.enroll("alice@example.org")
 
     def is_stored() -> bool:
-        return not isinstance(told(lambda: alice.upload("file", bytes(CHUNK))), str)
+        return not isinstance(told(lambda: alice.upload("file", content(CHUNK))), str)
 
     def delete_a_minute_ago() -> None:
         alice.delete(alice.resolve("/file").file.file_id, permanent=True)
@@ -58,7 +59,7 @@ def test_deleted_files_make_room_unless_a_backup_needs_them_and_then_an_operator
     assert "The pool is 95% full: add a node, or free 8.0 MB" in status
     assert "loses 4.0 MB" in admin(tiny, "reclaim", "--dry-run")
     with refused("RESOURCE_EXHAUSTED", "pool_full"):
-        alice.upload("file", bytes(CHUNK))
+        alice.upload("file", content(CHUNK))
     assert "Freed 8.0 MB" in admin(tiny, "reclaim", "--yes")
     assert not tiny.chunk_files("node1")
     tiny.wait(lambda: not admin_json(tiny, "--status")["disk"]["used_bytes"])
@@ -99,13 +100,13 @@ def test_extra_versions_yield_to_a_full_pool(make_cluster: Callable[..., Cluster
     cluster = make_cluster(nodes=2, capacity_gb=18 / 1024, **settings, **PATIENT)
     ada, bob = cluster.enroll("ada@example.org"), cluster.enroll("bob@example.org")
     for size in (CHUNK, 1000):
-        ada.upload("thesis", bytes(size))
+        ada.upload("thesis", content(size))
         execute(cluster, "UPDATE version SET created_at = created_at - 86400000000")
     ada.upload("thesis", b"one")
     ada.upload("thesis", b"two")
     extra = "SELECT size_bytes FROM version WHERE is_extra ORDER BY 1"
     assert cluster.rows(extra) == [(1000,), (CHUNK,)]
-    bob.upload("film", bytes(CHUNK * 7 // 4))
+    bob.upload("film", content(CHUNK * 7 // 4))
     cluster.wait(lambda: len(cluster.rows(extra)) < 2)
     wait_rounds(cluster, 3)
     assert cluster.rows(extra) == [(1000,)]

@@ -13,6 +13,7 @@ import msgspec
 from cloudgrpc.chunks import sealed
 from cloudgrpc.chunks.base import CHUNK_ID
 from cloudgrpc.core.database.node_backups import BEFORE_ALL, Manifest, Piece, is_piece
+from cloudgrpc.core.encryption.sealing import TAG_BYTES
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.errors import BackupUnreadable, ChunkCorrupt, CloudError
 
@@ -107,9 +108,10 @@ class BackupStore:
             except CloudError as error:
                 reason = str(error).rstrip(".")
                 continue
+            length = len(chunk.data) - TAG_BYTES
             for key in self._keys():
                 try:
-                    return b"".join(await sealed.decrypted(piece.seal(key), piece.position, chunk, CHUNK_BYTES))
+                    return b"".join(await sealed.decrypted(piece.seal(key), piece.position, chunk, length, CHUNK_BYTES))
                 except ChunkCorrupt:
                     continue
         raise BackupUnreadable(reason=reason)

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import asyncio
 import logging
+import math
+import time
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import CloudError
@@ -22,12 +24,22 @@ class GatewayList:
         self.others: list[str] = []
         self._db = database
         self._address = address
+        self._older_until = math.inf if address else 0.0  # monotonic
+
+    @property
+    def all_read_zstd(self) -> bool:
+        """Whether no older gateway runs beside this one, as it does during a rolling upgrade."""
+        return time.monotonic() >= self._older_until
 
     async def run(self, round_s: float, lease_us: int) -> None:
         """Keep this gateway in the list and read the others, until cancelled."""
+        older_until = 0.0  # one round may miss an older gateway that has the same address
         while self._address:
             try:
-                self.others = await self._db.run(nodes.list_gateway, self._address, lease_us)
+                self.others, has_older = await self._db.run(nodes.list_gateway, self._address, lease_us)
+                if has_older:
+                    older_until = time.monotonic() + lease_us / 1_000_000
+                self._older_until = older_until
             except CloudError as error:
                 log.debug("the list of gateways was not read: %s", error)
             await asyncio.sleep(round_s)

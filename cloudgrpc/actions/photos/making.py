@@ -10,7 +10,6 @@ import secrets
 from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.transfers.downloads import Chunks
-from cloudgrpc.chunks.base import Chunk
 from cloudgrpc.chunks.sealed import closed
 from cloudgrpc.core.photos import media
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, chunk_count
@@ -94,7 +93,7 @@ class Making:
 
     async def _store(self, claimed: Claimed, seal: Seal | None, result: Result) -> None:
         made = {media.POSITIONS["thumbnail"]: result.thumbnail, media.POSITIONS["preview"]: result.preview}
-        chunks = {position: _chunk(seal, position, picture) for position, picture in made.items()}
+        chunks = {position: closed(seal, secrets.token_hex(16), position, [data]) for position, data in made.items()}
         planned = [(chunk.chunk_id, len(chunk.data)) for chunk in chunks.values()]
         await self._db.run(functools.partial(backlog.plan, is_sealed=seal is not None), planned)
         pictures = []
@@ -106,8 +105,3 @@ class Making:
         facts = Facts(result.width, result.height, result.duration_ms, result.taken)
         if not await self._db.run(backlog.finish, claimed, facts, pictures, self._grace_us):
             raise PreviewPending(name=claimed.name)
-
-
-def _chunk(seal: Seal | None, position: int, picture: bytes) -> Chunk:
-    chunk_id = secrets.token_hex(16)
-    return closed(seal, chunk_id, position, [picture]) if seal else Chunk.of_parts(chunk_id, [picture])

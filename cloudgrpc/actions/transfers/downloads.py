@@ -367,7 +367,7 @@ async def _decrypted(piece: Piece, blameless: set[str], store: Fetching) -> Byte
     # well cost 2 % of a download's CPU time.
     chunk = expected(await store.fetch(piece.chunk_id), piece.checksum)
     try:
-        return await decrypted(piece.seal, piece.position, chunk, PIECE_BYTES)
+        return await decrypted(piece.seal, piece.position, chunk, piece.length, PIECE_BYTES)
     except ChunkCorrupt:
         if checksum_of(chunk.data) == piece.checksum:
             blameless.add(store.name)

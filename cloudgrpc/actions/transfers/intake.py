@@ -2,7 +2,7 @@
 
 A receipt is the database's record that a chunk is stored, and on which nodes.
 
-chunk    seal -> checksum -> choose nodes -> send to all at once -> receipts     (one transaction for several receipts)
+chunk    compress -> seal -> checksum -> choose nodes -> send to all at once -> receipts     (several in a transaction)
 """
 
 from __future__ import annotations
@@ -16,12 +16,10 @@ from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.actions.transfers.arriving_chunk import ArrivingChunk
 from cloudgrpc.actions.transfers.budget import waiting_for_nodes
-from cloudgrpc.chunks.base import Chunk
 from cloudgrpc.chunks.lanes import MEASURED_BYTES
-from cloudgrpc.chunks.sealed import INLINE_BYTES, closed
-from cloudgrpc.core.encryption.sealing import TAG_BYTES
+from cloudgrpc.chunks.sealed import INLINE_BYTES, closed, saved_bytes
 from cloudgrpc.core.nodes.peers import VISITOR
-from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
+from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, DIRECT_BYTES
 from cloudgrpc.errors import CloudError, PeerSilent, UploadEnded
 from cloudgrpc.meta.replication import unused
 from cloudgrpc.meta.transfers import uploads
@@ -35,6 +33,7 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.nodes.nodes import Nodes
     from cloudgrpc.actions.transfers.budget import Budget, Slot
     from cloudgrpc.actions.transfers.storing import Storing
+    from cloudgrpc.chunks.base import Chunk
     from cloudgrpc.core.encryption.sealing import Seal
     from cloudgrpc.core.transfers.content import Content
     from cloudgrpc.errors import BadInput
@@ -65,6 +64,7 @@ class Parts:
     meters: Meters
     spool_folder: Path  # where slow chunks wait
     slow_s: float = SLOW_S
+    may_compress: Callable[[], bool] = lambda: True
 
 
 @dataclass(frozen=True)
@@ -81,11 +81,17 @@ class ChunkRange:
     is_guest: bool = False  # a visitor of a link of that account sends it
     start_bytes: int = 0  # the bytes of the file before this one are left out, also of the first chunk
     shift: int = 0  # a chunk is recorded under its position plus this, see `core.transfers.multipart`
+    may_grow: bool = False  # the file may be far longer than `size_bytes`
     unsent: set[str] = field(default_factory=set)  # IDs from `plan` whose chunks were not admitted yet
 
     @property
     def length(self) -> int:
         return self.length_of(self.positions)
+
+    @property
+    def suits_compression(self) -> bool:
+        """Whether the file is too short for tickets, with which clients derive a chunk's length from its size."""
+        return self.size_bytes <= DIRECT_BYTES and not self.may_grow
 
     def length_of(self, positions: range) -> int:
         start = max(positions.start * CHUNK_BYTES, self.start_bytes)
@@ -188,6 +194,7 @@ class Intake:
             parts.meters.transferred_bytes.labels("in").inc,
         )
         self._seal = seal
+        self._compresses = chunk_range.suits_compression and parts.may_compress()
         self._content = content
         self._note = note
         self._first = planned
@@ -260,7 +267,7 @@ class Intake:
             except BaseException:
                 slot.release()
                 raise
-            sending.create_task(self._send(chunk, slot)).add_done_callback(slot.release_after)
+            sending.create_task(self._send(chunk, length, slot)).add_done_callback(slot.release_after)
             del parts, chunk  # otherwise they would stay in memory, without a slot, until the next chunk arrives
         await self._reader.expect_end()
         self._has_all = True
@@ -298,12 +305,11 @@ class Intake:
     def _digest_and_seal(self, planned: Planned, parts: list[memoryview]) -> Chunk:
         if self._content is not None:
             self._content.add(planned.chunk_id, parts)
-        if self._seal is not None:
-            return closed(self._seal, planned.chunk_id, planned.position - self._range.shift, parts)
-        return Chunk.of_parts(planned.chunk_id, parts)
+        position = planned.position - self._range.shift
+        return closed(self._seal, planned.chunk_id, position, parts, compress=self._compresses)
 
-    async def _send(self, chunk: Chunk, slot: Slot) -> None:
-        storing = self._store(chunk)
+    async def _send(self, chunk: Chunk, length: int, slot: Slot) -> None:
+        storing = self._store(chunk, length)
         try:
             with waiting_for_nodes(slot):
                 await (_run_to_end(storing) if self._range.is_kept else storing)
@@ -337,15 +343,15 @@ class Intake:
         self._is_write_waiting = False
         return not self._has_all
 
-    async def _store(self, chunk: Chunk) -> None:
+    async def _store(self, chunk: Chunk, length: int) -> None:
         self._at_nodes += 1
         try:
             copies = await self._storing.store(chunk)
         finally:
             self._at_nodes -= 1
         self.quorum = min(self.quorum, copies.quorum)
-        length = len(chunk.data) - (TAG_BYTES if self._seal else 0)
-        self.unwritten.append(Stored(chunk.chunk_id, length, chunk.checksum, copies.node_ids))
+        saved = saved_bytes(self._seal, chunk, length)
+        self.unwritten.append(Stored(chunk.chunk_id, length, chunk.checksum, copies.node_ids, saved))
 
 
 def plan(position: int) -> Planned:

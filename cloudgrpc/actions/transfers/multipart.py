@@ -22,7 +22,7 @@ from cloudgrpc.actions.transfers.downloads import Chunks
 from cloudgrpc.actions.transfers.intake import EMPTY, ChunkRange, Intake
 from cloudgrpc.actions.transfers.recheck import rechecked
 from cloudgrpc.core.transfers.checksums import Checksums
-from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
+from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, DIRECT_BYTES
 from cloudgrpc.core.transfers.content import Content
 from cloudgrpc.core.transfers.multipart import Cut
 from cloudgrpc.errors import ChecksumWrong, CloudError, DataLost, UploadEnded, UploadSizeWrong, UploadUnknown
@@ -160,6 +160,7 @@ class MultipartUploads:
             wrong_size=UploadSizeWrong,
             start_bytes=part.start_bytes - part.lead_bytes,
             shift=shift,
+            may_grow=part.number != multipart.JOINED and not 0 < upload.announced_bytes <= DIRECT_BYTES,
         )
         read = rechecked(self._db, person, upload.parent_id, self._unless_dropped(upload, part, read))
         planned = chunk_range.plan()

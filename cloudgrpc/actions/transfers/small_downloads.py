@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.transfers import holders
 from cloudgrpc.actions.transfers.budget import waiting_for_nodes
-from cloudgrpc.chunks.base import checksum_of, expected
-from cloudgrpc.core.encryption.sealing import TAG_BYTES
+from cloudgrpc.chunks.base import Chunk, checksum_of, expected
+from cloudgrpc.chunks.sealed import opened
 from cloudgrpc.errors import ChunkCorrupt, CloudError
 from cloudgrpc.meta.transfers import small_downloads
 from cloudgrpc.network.rpc import BATCH_BYTES, SMALL_FILE_BYTES
@@ -19,7 +19,6 @@ if TYPE_CHECKING:
 
     from cloudgrpc.actions.nodes.nodes import NodeStore
     from cloudgrpc.actions.transfers.intake import Parts
-    from cloudgrpc.chunks.base import Chunk
     from cloudgrpc.meta.files.files import File, Piece
     from cloudgrpc.meta.files.tree import Person
 
@@ -112,9 +111,7 @@ def content_of(piece: Piece, stored: bytes | None) -> bytes | None:
     seal = piece.seal
     if stored is None or seal is None:
         return stored
-    content = bytearray(max(len(stored) - TAG_BYTES, 0))
     try:
-        seal.open(piece.chunk_id, 0, stored, memoryview(content))
+        return b"".join(opened(seal, 0, Chunk(piece.chunk_id, stored, piece.checksum), piece.length, SMALL_FILE_BYTES))
     except ChunkCorrupt:
         return None
-    return bytes(content)

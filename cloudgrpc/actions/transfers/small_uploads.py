@@ -1,7 +1,7 @@
 """Upload many small files with one message. All of them go through the steps of `uploads` at the same time.
 
 begin    reserve quota and open the uploads                              (one transaction)
-chunks   seal -> checksum -> choose nodes; chunks for one node are sent together
+chunks   compress -> seal -> checksum -> choose nodes; chunks for one node are sent together
 commit   record receipts, make each upload its file's newest version     (one transaction)
 abandon  drop the uploads whose chunk or commit failed                   (one transaction)
 """
@@ -18,8 +18,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.files.files import limits_of
 from cloudgrpc.actions.transfers.budget import waiting_for_nodes
-from cloudgrpc.chunks.base import Chunk
-from cloudgrpc.chunks.sealed import INLINE_BYTES, closed
+from cloudgrpc.chunks.sealed import INLINE_BYTES, closed, saved_bytes
 from cloudgrpc.core.transfers.checksums import for_upload
 from cloudgrpc.core.transfers.chunking import chunk_count
 from cloudgrpc.core.transfers.content import Content
@@ -34,7 +33,9 @@ if TYPE_CHECKING:
 
     from cloudgrpc.actions.nodes.nodes import Placing
     from cloudgrpc.actions.transfers.intake import Parts
+    from cloudgrpc.chunks.base import Chunk
     from cloudgrpc.config import Drive
+    from cloudgrpc.core.encryption.sealing import Seal
     from cloudgrpc.meta.transfers.beginning import Opened
     from cloudgrpc.meta.transfers.uploads import UploadRequest
 
@@ -79,20 +80,23 @@ class _Upload:
         """Whether the upload may still be open in the database although it will not be committed."""
         return not isinstance(self.outcome, Answer) and (self.opened is not None or self.outcome is None)
 
+    @property
+    def key(self) -> Seal | None:
+        return self.opened.seal if self.opened else None
+
     def note(self, begun: Answer | Opened | CloudError) -> None:
         if isinstance(begun, Answer | CloudError):
             self.outcome = begun
         else:
             self.opened = begun
 
-    def seal(self) -> None:
-        request, seal = self.file.request, self.opened and self.opened.seal
+    def seal(self, *, compress: bool) -> None:
+        request = self.file.request
         content = Content(for_upload(request.size_bytes, request.stated_checksums))
         for one in self.wanted.planned:
             parts = [self.file.content]
             content.add(one.chunk_id, parts)
-            sealed = closed(seal, one.chunk_id, one.position, parts) if seal else Chunk.of_parts(one.chunk_id, parts)
-            self.chunks.append(sealed)
+            self.chunks.append(closed(self.key, one.chunk_id, one.position, parts, compress=compress))
         self.digest, self.checksums = content.digest, content.checksums
         try:
             content.check_stated(request.name)
@@ -183,7 +187,7 @@ class SmallUploads:
                 upload.outcome = UploadEnded()
 
     async def _send_all(self, uploads: Sequence[_Upload]) -> None:
-        await _seal(uploads)
+        await _seal(uploads, compress=self._parts.may_compress())
         length = sum(len(chunk.data) for upload in uploads for chunk in upload.chunks)
         placing = await self._parts.storing.place_together(length)
         async with asyncio.TaskGroup() as sending:
@@ -197,7 +201,8 @@ class SmallUploads:
                 copies = await self._parts.storing.store(chunk, placing)
                 upload.quorum = copies.quorum
                 length = len(upload.file.content)
-                upload.stored.append(Stored(chunk.chunk_id, length, chunk.checksum, copies.node_ids))
+                saved = saved_bytes(upload.key, chunk, length)
+                upload.stored.append(Stored(chunk.chunk_id, length, chunk.checksum, copies.node_ids, saved))
         except CloudError as error:
             upload.outcome = error
 
@@ -215,10 +220,10 @@ def _new_id(prefix: str) -> str:
     return prefix + secrets.token_hex(16 - PREFIX_BYTES)
 
 
-async def _seal(uploads: Sequence[_Upload]) -> None:
+async def _seal(uploads: Sequence[_Upload], *, compress: bool) -> None:
     def work() -> None:
         for upload in uploads:
-            upload.seal()
+            upload.seal(compress=compress)
 
     if all(len(upload.file.content) < INLINE_BYTES for upload in uploads):
         work()

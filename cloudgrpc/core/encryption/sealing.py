@@ -8,7 +8,8 @@
 A content is the bytes of one version of a file. Copies of the file share its chunks, and therefore its data key.
 
 Each key has 32 random bytes and is wrapped as in RFC 3394. Chunks are encrypted with AES-256-GCM. The nonce is the
-beginning of the chunk's ID, which is random and never reused. AES-GCM also authenticates the chunk's ID and position.
+beginning of the chunk's ID, which is random and never reused. AES-GCM also authenticates the chunk's ID and position,
+and its codec if it is compressed.
 """
 
 from __future__ import annotations
@@ -32,6 +33,7 @@ if TYPE_CHECKING:
 
 KEY_BYTES = 32
 TAG_BYTES = 16  # length of the AES-GCM tag, which each encrypted chunk has at its end
+ZSTD = b"zstd"  # the codec of a compressed chunk
 SEALED = "sealed:"
 SEALS = 128  # of recent contents, which clients often ask for again at once
 ACCOUNT_KEYS = 4096  # how many unwrapped account keys are kept in memory
@@ -55,13 +57,15 @@ class Seal:
         """The key itself, for a client that may read or write this content."""
         return self._key
 
-    def close(self, chunk_id: str, position: int, parts: Sequence[bytes | memoryview], buffer: memoryview) -> None:
+    def close(
+        self, chunk_id: str, position: int, parts: Sequence[bytes | memoryview], buffer: memoryview, codec: bytes = b""
+    ) -> None:
         """Encrypt a chunk into `buffer`, and append the tag.
 
         `parts` are the pieces of the chunk in order. `buffer` must be exactly as long as all parts and the tag.
         Never encrypt twice with the same chunk ID: the nonce would repeat, which breaks AES-GCM.
         """
-        nonce, bound = _nonce_and_bound(chunk_id, position)
+        nonce, bound = _nonce_and_bound(chunk_id, position, codec)
         if len(parts) == 1:
             self._chunks.encrypt_into(nonce, parts[0], bound, buffer)
             return
@@ -72,15 +76,17 @@ class Seal:
             offset += encryptor.update_into(part, buffer[offset:])
         buffer[offset:] = encryptor.finalize() + encryptor.tag
 
-    def open(self, chunk_id: str, position: int, data: bytes | memoryview, *buffers: memoryview) -> None:
+    def open(
+        self, chunk_id: str, position: int, data: bytes | memoryview, *buffers: memoryview, codec: bytes = b""
+    ) -> None:
         """Decrypt a chunk, and fill `buffers` with it one after the other.
 
         The buffers must together be exactly as long as `data` without its tag.
 
-        Raises: ChunkCorrupt if the data was not encrypted with this key for this chunk ID and position. The buffers
-        then contain bytes that must not be used.
+        Raises: ChunkCorrupt if the data was not encrypted with this key for this chunk ID, position and codec. The
+        buffers then contain bytes that must not be used.
         """
-        nonce, bound = _nonce_and_bound(chunk_id, position)
+        nonce, bound = _nonce_and_bound(chunk_id, position, codec)
         try:
             if len(buffers) == 1:
                 self._chunks.decrypt_into(nonce, data, bound, buffers[0])
@@ -212,10 +218,10 @@ def master_id(wrapped: str) -> str:
     return wrapped.partition(":")[0]
 
 
-def _nonce_and_bound(chunk_id: str, position: int) -> tuple[bytes, bytes]:
+def _nonce_and_bound(chunk_id: str, position: int, codec: bytes) -> tuple[bytes, bytes]:
     """Return the nonce for a chunk, and the additional data that AES-GCM authenticates with the chunk."""
     whole = bytes.fromhex(chunk_id)
-    return whole[:_NONCE_BYTES], whole + _POSITION.pack(position)
+    return whole[:_NONCE_BYTES], whole + _POSITION.pack(position) + codec
 
 
 def _unwrapped(key: bytes, text: str, what: str) -> bytes:

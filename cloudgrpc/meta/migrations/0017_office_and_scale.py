@@ -21,6 +21,8 @@ STATEMENTS: list[str] = [
     # Repair, audit and totals.
     #
     # Compression.
+    "ALTER TABLE chunk ADD COLUMN saved_bytes INTEGER NOT NULL DEFAULT 0",
+    "ALTER TABLE upload_chunk ADD COLUMN saved_bytes INTEGER NOT NULL DEFAULT 0",
 ]
 
 FILLS: list[str] = []

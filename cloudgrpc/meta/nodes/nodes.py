@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from cloudgrpc.core.nodes.node_registration import NodeRegistration
 
 GATEWAY_LEASE = "gateway at "
+ZSTD_LEASE = "zstd at "
 
 
 @dataclass(frozen=True)
@@ -251,10 +252,18 @@ def take_lease(name: str, holder: str, lease_us: int) -> bool:
     return bool(_TAKE_LEASE.run(name=name, holder=holder, now=moment, until_at=moment + lease_us))
 
 
-def list_gateway(address: str, lease_us: int) -> list[str]:
-    """List a gateway's address for nodes for a while, as a lease. Return the addresses of the other gateways."""
-    take_lease(GATEWAY_LEASE + address, address, lease_us)
-    return _OTHER_GATEWAYS.column(address=address, now=now())
+def list_gateway(address: str, lease_us: int) -> tuple[list[str], bool]:
+    """List a gateway's address for nodes for a while, as a lease.
+
+    Return the addresses of the other gateways, and whether one is too old to read compressed chunks. Such a gateway
+    renews only the first of the two leases.
+    """
+    until_at = dict(_LEASES.all(now=now()))
+    addresses = {name.removeprefix(GATEWAY_LEASE) for name in until_at if name.startswith(GATEWAY_LEASE)}
+    has_older = any(until_at[GATEWAY_LEASE + one] > until_at.get(ZSTD_LEASE + one, 0) for one in addresses)
+    for name in (GATEWAY_LEASE, ZSTD_LEASE):
+        take_lease(name + address, address, lease_us)
+    return sorted(addresses - {address}), has_older
 
 
 def _forget_folder(node_id: str) -> None:
@@ -308,11 +317,7 @@ _AS_BEFORE = Prepared(
         & ~Node.is_read_only
     )
 )
-_OTHER_GATEWAYS = Prepared(
-    lambda: Lease.select(Lease.holder).where(
-        Lease.name.startswith(GATEWAY_LEASE) & (Lease.holder != blank("address")) & (Lease.until_at >= blank("now"))
-    )
-)
+_LEASES = Prepared(lambda: Lease.select(Lease.name, Lease.until_at).where(Lease.until_at >= blank("now")))
 _NEW_LEASE = Prepared(lambda: Lease.insert(name=blank("name"), holder=blank("holder"), until_at=0).on_conflict_ignore())
 _TAKE_LEASE = Prepared(
     lambda: Lease.update(holder=blank("holder"), until_at=blank("until_at")).where(

@@ -142,7 +142,7 @@ def versions(after: str, limit: int = PAGE) -> Page:
     )
     page = rows(query.where(Version.version_id > after).order_by(Version.version_id).limit(limit))
     sealed = Case(None, [(Chunk.is_sealed, 1)], 0)
-    is_mismatch = Case(None, [(Extent.length + TAG_BYTES * sealed != Chunk.length, 1)], 0)
+    is_mismatch = Case(None, [(Extent.length - Chunk.saved_bytes + TAG_BYTES * sealed != Chunk.length, 1)], 0)
     sums = (
         Extent.select(
             Extent.version,

@@ -92,11 +92,12 @@ def _adopt_chunks() -> Any:
     length = fn.COALESCE(UploadChunk.length, Case(None, [(is_last, rest)], CHUNK_BYTES))
     columns = {
         Chunk.chunk_id: UploadChunk.chunk_id,
-        Chunk.length: length + Case(None, [(is_sealed, TAG_BYTES)], 0),
+        Chunk.length: length - UploadChunk.saved_bytes + Case(None, [(is_sealed, TAG_BYTES)], 0),
         Chunk.checksum: UploadChunk.checksum,
         Chunk.created_at: _NOW,
         Chunk.unreferenced_at: _NOW,
         Chunk.is_sealed: is_sealed,
+        Chunk.saved_bytes: UploadChunk.saved_bytes,
         Chunk.account_id: Upload.account,
     }
     return Chunk.insert_from(UploadChunk.select(*columns.values()).join(Upload).where(_IS_MEANT), list(columns))

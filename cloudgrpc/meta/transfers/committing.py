@@ -110,6 +110,7 @@ class _ChunkRow:
     chunk_id: str
     length: int | None
     checksum: str
+    saved_bytes: int
     node_id: str | None
 
 
@@ -210,7 +211,9 @@ def _in_order(
         if position not in recorded:
             return None
         row, receipts = recorded[position][0], tuple(row.node_id or "" for row in recorded[position])
-        chunk = last.pop(row.chunk_id, None) or Stored(row.chunk_id, row.length or 0, row.checksum, receipts)
+        chunk = last.pop(row.chunk_id, None) or Stored(
+            row.chunk_id, row.length or 0, row.checksum, receipts, row.saved_bytes
+        )
         if not nodes.issuperset(chunk.node_ids):
             chunk = replace(chunk, node_ids=tuple(node_id for node_id in chunk.node_ids if node_id in nodes))
         chunks.append(chunk)
@@ -387,9 +390,14 @@ def _make_newest(upload: OpenUpload, target: Target, version_id: str, moment: in
 
 def _add_chunks(chunks: Sequence[Stored], moment: int, *, is_sealed: bool) -> None:
     for chunk in chunks:
-        chunk_id, length = chunk.chunk_id, chunk.length + (TAG_BYTES if is_sealed else 0)
+        chunk_id, length = chunk.chunk_id, chunk.length - chunk.saved_bytes + (TAG_BYTES if is_sealed else 0)
         queries.NEW_CHUNK.run(
-            chunk_id=chunk_id, length=length, checksum=chunk.checksum, is_sealed=is_sealed, now=moment
+            chunk_id=chunk_id,
+            length=length,
+            checksum=chunk.checksum,
+            is_sealed=is_sealed,
+            saved_bytes=chunk.saved_bytes,
+            now=moment,
         )
         for node_id in chunk.node_ids:
             queries.NEW_COPY.run(chunk_id=chunk_id, node_id=node_id, now=moment)
@@ -446,6 +454,7 @@ _CHUNKS = Records(
             UploadChunk.chunk_id,
             UploadChunk.length,
             UploadChunk.checksum,
+            UploadChunk.saved_bytes,
             Receipt.node_id,
         )
         .join(Receipt, JOIN.LEFT_OUTER)

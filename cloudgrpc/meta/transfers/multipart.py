@@ -15,6 +15,7 @@ from peewee import JOIN, SQL, fn
 
 from cloudgrpc.core.accounts import items
 from cloudgrpc.core.transfers import multipart as rules
+from cloudgrpc.core.transfers.chunking import DIRECT_BYTES
 from cloudgrpc.core.transfers.content import ids_digest
 from cloudgrpc.core.transfers.multipart import Part
 from cloudgrpc.errors import CloudError, TooManyParts, UploadBusy, UploadEnded, UploadUnknown
@@ -154,6 +155,9 @@ def lay_out(upload: Multipart, parts: Sequence[Part], quorum: int) -> Layout:
     pieces |= _of_part(joined, stored)
     arranged = rules.arrange(parts, {slot: piece.chunk_id for slot, piece in pieces.items()})
     safe: dict[int | None, Piece] = {slot: piece for slot, piece in pieces.items() if len(piece.holders) >= quorum}
+    if joined.size_bytes > DIRECT_BYTES:  # it was announced as shorter, and tickets need chunks of full length
+        for slot in _COMPRESSED.column(upload_id=row.upload_id):
+            safe.pop(slot, None)
     ready = [safe.get(slot) or safe.get(chunk.ready_slot) for slot, chunk in zip(joined.slots, arranged, strict=True)]
     return Layout(joined, ready, [chunk.cuts for chunk in arranged], pieces)
 
@@ -313,6 +317,11 @@ _STORED = Prepared(
             UploadChunk.position < blank("stop"),
             UploadChunk.length.is_null(False),
         )
+    )
+)
+_COMPRESSED = Prepared(
+    lambda: UploadChunk.select(UploadChunk.position).where(
+        UploadChunk.upload == blank("upload_id"), UploadChunk.saved_bytes > 0
     )
 )
 _HAND_OVER = Prepared(

@@ -49,9 +49,9 @@ RENEW = Prepared(
     )
 )
 FILL = Prepared(
-    lambda: UploadChunk.update(length=blank("length"), checksum=blank("checksum")).where(
-        (UploadChunk.chunk_id == blank("chunk_id")) & (UploadChunk.upload == blank("upload_id"))
-    )
+    lambda: UploadChunk.update(
+        length=blank("length"), checksum=blank("checksum"), saved_bytes=blank("saved_bytes")
+    ).where((UploadChunk.chunk_id == blank("chunk_id")) & (UploadChunk.upload == blank("upload_id")))
 )
 RECEIPT = Prepared(lambda: Receipt.insert(chunk=blank("chunk_id"), node_id=blank("node_id")))
 OWNERS = Prepared(lambda: Upload.select(Upload.account).distinct().where(Upload.upload_id.in_(some("ids"))))
@@ -119,6 +119,7 @@ NEW_CHUNK = Prepared(
         checksum=blank("checksum"),
         created_at=blank("now"),
         is_sealed=blank("is_sealed"),
+        saved_bytes=blank("saved_bytes"),
     )
 )
 NEW_COPY = Prepared(

@@ -120,6 +120,7 @@ class Stored:
     length: int  # of the content, before encryption
     checksum: str
     node_ids: tuple[str, ...]
+    saved_bytes: int = 0  # by compression
 
 
 def select_rows() -> Any:
@@ -234,7 +235,8 @@ def plan(upload_id: str, planned: Sequence[Planned]) -> None:
 
 def _write_receipts(upload_id: str, stored: Sequence[Stored]) -> None:
     for one in stored:
-        if not queries.FILL.run(upload_id=upload_id, chunk_id=one.chunk_id, length=one.length, checksum=one.checksum):
+        facts = {"length": one.length, "checksum": one.checksum, "saved_bytes": one.saved_bytes}
+        if not queries.FILL.run(upload_id=upload_id, chunk_id=one.chunk_id, **facts):
             raise UploadEnded
         for node_id in one.node_ids:
             queries.RECEIPT.run(chunk_id=one.chunk_id, node_id=node_id)

@@ -262,15 +262,24 @@ def build_components(
     accounts = Accounts(database, digest_key, external.deliver, overcommit, config.limits, site=site, budget=mails)
     own_account = OwnAccount(database, config.upkeep.closed_account_s)
     meters = Meters()
-    budget = Budget()
-    direct_nodes = DirectNodes(nodes)
+    budget, direct_nodes = Budget(), DirectNodes(nodes)
     replication = build_replication(config, database, nodes, budget, meters)
     scrub = Scrub(database, nodes, config.upkeep, lambda: budget.busy, meters)
     garbage_collector = GarbageCollector(database, nodes, config.upkeep)
     trash, versions = Trash(database, config.drive), Versions(database, config.drive)
     reclaiming = Reclaiming(database, nodes, garbage_collector, trash, config)
     storing = Storing(database, nodes, reclaiming)
-    parts = Parts(database, nodes, storing, budget, config.drive.silence_s, meters, config.data_folder)
+    gateways = GatewayList(database, address_for_nodes(config, trust) if config.database.host else "")
+    parts = Parts(
+        database,
+        nodes,
+        storing,
+        budget,
+        config.drive.silence_s,
+        meters,
+        config.data_folder,
+        may_compress=lambda: config.encryption.compress and gateways.all_read_zstd,
+    )
     downloads = Downloads(parts)
     checksums = ContentChecksums(database, downloads, Throttle(config.upkeep.scrub_mib_s, lambda: budget.busy))
     sharing, uploads = Sharing(database), Uploads(parts, config.drive)
@@ -384,7 +393,7 @@ def build_components(
         feed=feed,
         nodes=nodes,
         tunnels=tunnels,
-        gateways=GatewayList(database, address_for_nodes(config, trust) if config.database.host else ""),
+        gateways=gateways,
         node_care=NodeAdmin(database, nodes),
         upkeep=Upkeep(
             database,

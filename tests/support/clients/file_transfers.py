@@ -40,6 +40,11 @@ def content(size: int) -> bytes:
     return blake3(b"%d" % size).digest(size)
 
 
+def prose(size: int) -> bytes:
+    """Return bytes that compress to about half, unlike those of `content`."""
+    return content(size // 2 + 1).translate(bytes(range(128)) * 2).hex().encode()[:size]
+
+
 def digest(data: bytes) -> str:
     return f"blake3:{blake3(data).hexdigest()}"
 

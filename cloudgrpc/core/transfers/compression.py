@@ -1,0 +1,62 @@
+"""Compress a chunk with zstd if that is worth it, and decompress it within its known length."""
+
+from __future__ import annotations
+
+import sys
+from typing import TYPE_CHECKING
+
+if sys.version_info >= (3, 14):
+    from compression import zstd
+else:
+    from backports import zstd
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+LEVEL = 1  # level 3 saved at most 1.5 points more
+MIN_BYTES = 4 << 10  # a shorter chunk takes one block of a disk anyway
+MAX_SHARE = 0.9  # of its length, that a compressed chunk may have
+SAMPLES, SAMPLE_BYTES = 4, 16 << 10  # several places, because photos begin with text and documents hold photos
+WINDOW_LOG = 22  # 4 MiB, so that no frame asks for more memory than a chunk has
+
+
+def compressed(parts: Sequence[bytes | memoryview]) -> bytes | None:
+    """Return the joined parts as a zstd frame, or None unless that saves a tenth. A sample is tried first."""
+    length = sum(map(len, parts))
+    if length < MIN_BYTES:
+        return None
+    if length > SAMPLES * SAMPLE_BYTES and _smaller(b"".join(_samples(parts, length))) is None:
+        return None
+    return _smaller(b"".join(parts))
+
+
+def decompressed(frame: bytes | memoryview, length: int, piece_bytes: int) -> list[memoryview] | None:
+    """Return a frame's content in pieces, or None unless it has exactly `length` bytes. No more is ever unpacked."""
+    reader = zstd.ZstdDecompressor(options={zstd.DecompressionParameter.window_log_max: WINDOW_LOG})
+    pieces: list[memoryview] = []
+    try:
+        for start in range(0, length, piece_bytes):
+            wanted = min(piece_bytes, length - start)
+            pieces.append(memoryview(reader.decompress(b"" if start else frame, wanted)))
+            if len(pieces[-1]) < wanted:
+                return None
+        has_more = not reader.eof and reader.decompress(b"", 1)
+    except (zstd.ZstdError, EOFError):
+        return None
+    return pieces if reader.eof and not has_more and not reader.unused_data else None
+
+
+def _smaller(data: bytes) -> bytes | None:
+    frame = zstd.compress(data, LEVEL)
+    return frame if len(frame) <= MAX_SHARE * len(data) else None
+
+
+def _samples(parts: Sequence[bytes | memoryview], length: int) -> Iterator[bytes | memoryview]:
+    """Yield the middle of each of SAMPLES equal sections, without joining all parts."""
+    section = length // SAMPLES
+    for number in range(SAMPLES):
+        start = number * section + (section - SAMPLE_BYTES) // 2
+        for part in parts:
+            if -SAMPLE_BYTES < start < len(part):
+                yield part[max(start, 0) : start + SAMPLE_BYTES]
+            start -= len(part)

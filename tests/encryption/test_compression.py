@@ -1,0 +1,202 @@
+"""Compressed files take less of the nodes' disks, and nobody else notices."""
+
+from __future__ import annotations
+
+import hashlib
+import io
+import time
+import zipfile
+from contextlib import suppress
+from typing import TYPE_CHECKING
+
+import pytest
+
+from apps.test_chunking import Parts
+from backups.test_lost_gateway import lose_the_gateway
+from cloudgrpc.chunks.disk import HEADER
+from cloudgrpc.core.encryption.sealing import TAG_BYTES
+from cloudgrpc.meta.nodes import nodes
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+from encryption.test_encryption_at_rest import restart_gateway
+from support.clients.admin_cli import admin, admin_json
+from support.clients.app_client import App
+from support.clients.cookie_client import Browser
+from support.clients.dav_client import Dav
+from support.clients.file_transfers import CHUNK, MIB, Unfinished, content, digest, prose, someone
+from support.clients.grpc_user import CALL_S, small_file
+from support.cluster import CALM, PATIENT
+from uploads.test_http_uploads import Upload
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+    from pathlib import Path
+
+    from support.clients.grpc_user import User
+    from support.cluster import Cluster
+    from support.metadata.meta_database import Meta
+    from support.servers.postgres import Database
+
+NOTE, BOOK = prose(20_000), prose(CHUNK + 100_000)
+
+
+@pytest.fixture
+def ada(anna: User) -> User:
+    """A user of a gateway that has seen that no older one runs."""
+    anna.cluster.wait(
+        lambda: not anna.cluster.database or anna.cluster.rows("SELECT 1 FROM lease WHERE name LIKE 'z%'")
+    )
+    return anna
+
+
+def on_disk(user: User, name: str) -> int:
+    """Return the bytes of one copy of a file on the nodes, after comparing them with the database."""
+    cluster, total = user.cluster, 0
+    for chunk_id in cluster.chunks_of(user.resolve(f"/{name}").file.file_id):
+        length = (cluster.node_folder(cluster.holders(chunk_id)[0]) / chunk_id[:2] / chunk_id).stat().st_size
+        assert cluster.rows(f"SELECT length FROM chunk WHERE chunk_id = '{chunk_id}'") == [(length - HEADER.size,)]
+        total += length - HEADER.size - TAG_BYTES
+    return total
+
+
+def send_in_parts(app: App, name: str, data: bytes, cut: int, announced: int | None) -> None:
+    parts = Parts(app, name).begin(f"/{name}", **({"OC_Total_Length": str(announced)} if announced else {}))
+    parts.put(1, data[:cut])
+    parts.put(2, data[cut:])
+    parts.finish(f"/{name}", OC_Total_Length=str(len(data)))
+
+
+def test_text_is_compressed_by_every_way_up_and_the_quota_counts_its_own_size(ada: User) -> None:
+    app = App(ada)
+    ada.upload("stream", BOOK)
+    ada.upload_small(small_file("batch", NOTE))
+    resumed = Unfinished(ada, "resumed", BOOK)
+    resumed.put(1, 1)
+    assert resumed.status().stored_bytes == len(BOOK) - CHUNK
+    resumed.put(0, 1)
+    resumed.finish()
+    tus = Upload(Browser(ada), BOOK, "tus")
+    tus.send(0, MIB)
+    tus.send(MIB)
+    app("PUT", "/webdav", 201, BOOK)
+    send_in_parts(app, "parts", BOOK, 3 * MIB, len(BOOK))
+    files = {**dict.fromkeys(["stream", "resumed", "tus", "webdav", "parts"], BOOK), "batch": NOTE}
+    for name, data in files.items():
+        assert on_disk(ada, name) < len(data) * 0.6, name
+        assert ada.download(ada.resolve(f"/{name}").file.file_id) == data
+    assert ada.storage().used_bytes == sum(map(len, files.values()))
+
+
+def test_a_compressed_file_comes_down_by_every_way_and_in_ranges(ada: User) -> None:
+    folder, dav = ada.mkdir("f"), Dav(ada)
+    book = ada.upload("book", BOOK, folder=folder).file_id
+    notes = [one.file_id for one in ada.upload_small(*(small_file(f"n{n}", NOTE, folder=folder) for n in range(8)))]
+    request = pb.DownloadFilesRequest(session_token=ada.token, file_ids=notes)
+    assert [one.content for one in ada.cluster.files.DownloadFiles(request, timeout=CALL_S).files] == [NOTE] * 8
+    assert [dav.read(f"/f/n{number}") for number in range(8)] == [NOTE] * 8  # enough to be read ahead
+    for start, stop in ((0, 1), (MIB - 1, MIB + 1), (CHUNK - 3, CHUNK + 3), (len(BOOK) - 9, len(BOOK))):
+        assert dav("GET", "/f/book", 206, Range=f"bytes={start}-{stop - 1}").content == BOOK[start:stop]
+    assert Browser(ada).get(f"/files/{book}/book").content == BOOK
+    with zipfile.ZipFile(io.BytesIO(Browser(ada).get("/zip", params={"id": folder}).content)) as archive:
+        assert (archive.read("f/book"), archive.read("f/n7")) == (BOOK, NOTE)
+    assert hashlib.sha1(BOOK, usedforsecurity=False).hexdigest() in dav.checksums("/f")["book"]
+
+
+def test_copies_versions_and_duplicates_share_the_compressed_chunks(ada: User) -> None:
+    cluster, friend = ada.cluster, someone(ada.cluster)
+    book = ada.upload("book", BOOK).file_id
+    chunks = cluster.chunks_of(book)
+    ada.upload("book", b"shorter")
+    request = pb.RestoreVersionRequest(session_token=ada.token, file_id=book, version=1)
+    cluster.history.RestoreVersion(request, timeout=CALL_S)
+    ada.share(book, friend.email)
+    copy = pb.CopyFileRequest(session_token=friend.token, file_id=book, new_name="book")
+    cluster.files.CopyFile(copy, timeout=CALL_S)
+    metadata = pb.FileMetadata(filename="twin", file_size=len(BOOK))
+    twin = pb.CopyContentRequest(session_token=ada.token, metadata=metadata, checksum=digest(BOOK))
+    cluster.uploads.CopyContent(twin, timeout=CALL_S)
+    for user, path in ((ada, "/book"), (ada, "/twin"), (friend, "/book")):
+        file_id = user.resolve(path).file.file_id
+        assert (cluster.chunks_of(file_id), user.download(file_id)) == (chunks, BOOK)
+
+
+def test_a_file_that_clients_fetch_with_tickets_is_not_compressed_even_if_it_was_announced_as_short(ada: User) -> None:
+    long = prose(2 * CHUNK + 5000)
+    ada.upload("long", long)
+    send_in_parts(App(ada), "grown", long, CHUNK, CHUNK)
+    assert on_disk(ada, "long") == on_disk(ada, "grown") == len(long)
+    assert ada.download(ada.resolve("/grown").file.file_id) == long
+
+
+def test_an_abandoned_upload_leaves_chunks_of_their_stored_length(ada: User) -> None:
+    upload = Unfinished(ada, "book", BOOK)
+    upload.put(0, 1)
+    upload.cancel()
+    ((chunk_id, length),) = ada.cluster.rows(f"SELECT chunk_id, length FROM chunk WHERE account_id = '{ada.user_id}'")
+    assert ada.cluster.chunk_files("node1")[chunk_id].stat().st_size == HEADER.size + length < CHUNK
+
+
+@pytest.mark.slow
+def test_compressed_chunks_are_scrubbed_repaired_checked_and_restored(make_cluster: Callable[..., Cluster]) -> None:
+    cluster = make_cluster(nodes=2, cluster_secret="known to all processes of this cluster", **PATIENT)
+    ada = cluster.enroll("ada@example.org")
+    book = ada.upload("book", BOOK).file_id
+    ada.upload("photo", content(MIB))
+    path = cluster.chunk_files("node1")[cluster.chunks_of(book)[0]]
+    whole = path.read_bytes()
+    path.write_bytes(whole[:-1] + bytes([whole[-1] ^ 1]))
+    admin(cluster, "scrub", "--yes")
+    cluster.wait(lambda: bytes_if_any(path) == whole, what="the repair")
+    cluster.wait(lambda: not cluster.rows("SELECT 1 FROM copy WHERE state <> 'good'"), what="its record")
+    admin(cluster, "check")
+    admin(cluster, "backup", cluster.folder / "drive.backup")
+    lose_the_gateway(cluster, None)
+    admin(cluster, "restore", cluster.folder / "drive.backup", "--yes")
+    cluster.start_nodes("node1", "node2")
+    cluster.wait(lambda: not admin_json(cluster, "reconcile")["nodes_waiting"], what="every node looked at")
+    admin(cluster, "check")
+    assert cluster.login(ada.email).download(book) == BOOK
+
+
+def bytes_if_any(path: Path) -> bytes:
+    with suppress(FileNotFoundError):
+        return path.read_bytes()
+    return b""
+
+
+@pytest.mark.slow
+def test_the_setting_stops_compression_and_leaves_files_readable(make_cluster: Callable[..., Cluster]) -> None:
+    cluster = make_cluster(nodes=2, **CALM)
+    ada = cluster.enroll("ada@example.org")
+    before = ada.upload("before", NOTE).file_id
+    restart_gateway(cluster, encryption_compress=False)
+    ada.upload("stream", NOTE)
+    ada.upload_small(small_file("batch", NOTE))
+    assert on_disk(ada, "before") < on_disk(ada, "stream") == on_disk(ada, "batch") == len(NOTE)
+    assert ada.download(before) == NOTE
+
+
+@pytest.mark.slow
+def test_nothing_is_compressed_while_an_older_gateway_runs(
+    make_cluster: Callable[..., Cluster], postgres_database: Database
+) -> None:
+    cluster = make_cluster(nodes=2, database=postgres_database, **PATIENT)
+    ada = cluster.enroll("ada@example.org")
+
+    def is_compressed() -> bool:
+        ada.upload("note", NOTE)
+        return on_disk(ada, "note") < len(NOTE)
+
+    cluster.wait(is_compressed)
+    until_at = int((time.time() + 3600) * 1e6)
+    cluster.change(f"INSERT INTO lease (name, holder, until_at) VALUES ('gateway at old:1', 'old:1', {until_at})")
+    cluster.wait(lambda: not is_compressed())
+    cluster.change("DELETE FROM lease WHERE holder = 'old:1'")
+    cluster.wait(is_compressed)
+
+
+def test_an_older_gateway_is_noticed_also_under_the_same_address(database: Meta) -> None:
+    hour_us = 3600 * 10**6
+    assert database.run(nodes.list_gateway, "a", hour_us) == ([], False)
+    assert database.run(nodes.list_gateway, "b", hour_us) == (["a"], False)
+    database.run(nodes.take_lease, f"{nodes.GATEWAY_LEASE}b", "b", 2 * hour_us)
+    assert database.run(nodes.list_gateway, "b", hour_us) == (["a"], True)
