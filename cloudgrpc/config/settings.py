@@ -255,6 +255,7 @@ class Web(Struct, frozen=True, forbid_unknown_fields=True):
     public_url: Annotated[str, Meta(pattern="^(https?://[^/?#@]+/?)?$")] = ""
     admin: bool = True
     security_contact: str = ""
+    utc_offset_h: Annotated[float, Meta(ge=-12, le=14)] = 1
 
 
 class Apps(Struct, frozen=True, forbid_unknown_fields=True):

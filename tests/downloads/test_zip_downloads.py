@@ -15,6 +15,7 @@ import requests
 from support.clients.cookie_client import Browser
 from support.clients.file_transfers import CHUNK, MIB, content, someone
 from support.program import free_port
+from support.unzippers import lengths_by_all
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -73,9 +74,17 @@ def test_the_own_drive_arrives_without_a_folder_around_it(browser: Browser) -> N
     assert 'filename="files.zip"' in answer.headers["Content-Disposition"]
 
 
-def test_dates_are_those_of_the_last_change(browser: Browser) -> None:
+def test_android_and_other_programs_read_a_whole_drive(user: User, browser: Browser, tmp_path: Path) -> None:
+    folder, sizes = user.mkdir("Été"), {"empty": 0, "long": CHUNK + 5, "reçu": 9}
+    for name, size in sizes.items():
+        user.upload(name, content(size), folder=folder)
+    (tmp_path / "a.zip").write_bytes(browser.get("/zip?id=").content)
+    assert lengths_by_all(tmp_path / "a.zip") == {"Été/": 0, **{f"Été/{name}": size for name, size in sizes.items()}}
+
+
+def test_windows_gets_the_time_of_the_last_change_in_cameroon(browser: Browser) -> None:
     (info,) = opened(browser.get("/zip", params={"id": browser.upload("a.txt", b"1")["fileId"]})).infolist()
-    changed_at = datetime.datetime(*info.date_time, tzinfo=datetime.UTC).timestamp()
+    changed_at = datetime.datetime(*info.date_time, tzinfo=datetime.timezone(datetime.timedelta(hours=1))).timestamp()
     assert abs(changed_at - time.time()) < 60
 
 

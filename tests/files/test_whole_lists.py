@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from cloudgrpc import Drive
-from cloudgrpc.actions.files import archiving
+from cloudgrpc.actions.transfers import archiving
 from cloudgrpc.client.places import ROOT_PLACE, Places, WorkingFolder
 from cloudgrpc.client.transfers import sync
 from cloudgrpc.client.transfers.excludes import Excludes

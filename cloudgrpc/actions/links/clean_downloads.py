@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections import OrderedDict
+from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -14,7 +15,7 @@ from cloudgrpc.errors import Missing, PositionStays
 from cloudgrpc.meta.files import files
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Sequence
 
     from cloudgrpc.actions.transfers.downloads import Opened, Write
     from cloudgrpc.actions.transfers.intake import Parts
@@ -56,6 +57,15 @@ class CleanDownloads(Downloads):
 
     async def small(self, opened: Opened) -> None:  # noqa: ARG002 - every file takes the way through `send`
         return None
+
+    async def batch(self, person: Person, file_ids: Sequence[str]) -> list[tuple[File, bytes]]:
+        """Leave out also the files that cannot be cleaned, which `open` reports."""
+        copies = []
+        for file, content in await super().batch(person, file_ids):
+            with suppress(position.Uncleanable):
+                copy = await _cleaned(file.name, file.mime_type, content)
+                copies.append((replace(file, size_bytes=len(copy), digest=""), copy))
+        return copies
 
     async def _cleaning(self, file: File) -> Cleaning:
         if file.version_id not in self._known:
@@ -103,12 +113,16 @@ class CleanDownloads(Downloads):
 
 async def clean_jpeg(picture: bytes) -> bytes:
     """Return a thumbnail without a position, which one from a client may have. Raises: Missing."""
-
-    async def read(offset: int, length: int) -> bytes:
-        return picture[offset : offset + length]
-
     try:
-        cleaning = await position.clean("", "image/jpeg", len(picture), read)
+        return await _cleaned("", "image/jpeg", picture)
     except position.Uncleanable as error:
         raise Missing(what="The thumbnail") from error
-    return bytes(cleaning.apply(0, picture[: cleaning.size_bytes]))
+
+
+async def _cleaned(name: str, mime_type: str, content: bytes) -> bytes:
+    async def read(offset: int, length: int) -> bytes:
+        await asyncio.sleep(0)  # as in `_examine`
+        return content[offset : offset + length]
+
+    cleaning = await position.clean(name, mime_type, len(content), read)
+    return bytes(cleaning.apply(0, content[: cleaning.size_bytes]))

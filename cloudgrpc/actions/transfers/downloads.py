@@ -146,7 +146,8 @@ class Downloads:
     def __init__(self, parts: Parts) -> None:
         self._db, self._nodes, self._budget = parts.db, parts.nodes, parts.budget
         self._silence_s = parts.silence_s
-        self._ahead = ReadAhead(parts.db, SmallDownloads(parts))
+        self._batches = SmallDownloads(parts)
+        self._ahead = ReadAhead(parts.db, self._batches)
         self._count: Callable[[int], object] = parts.meters.transferred_bytes.labels("out").inc
 
     async def open(
@@ -204,6 +205,10 @@ class Downloads:
             content = await self.piece(file.name, piece)
         self._count(opened.length)
         return content[opened.offset : opened.end]
+
+    async def batch(self, person: Person, file_ids: Sequence[str]) -> list[tuple[File, bytes]]:
+        """Do as `SmallDownloads.download`."""
+        return await self._batches.download(person, file_ids)
 
     async def piece(self, name: str, piece: Piece) -> bytes:
         """Return one chunk of the file `name`. Raises: DataLost, CopiesUnreachable."""

@@ -7,11 +7,9 @@ files are compressed already.
 from __future__ import annotations
 
 import stat
-import struct
-import time
+from contextlib import aclosing
 from typing import TYPE_CHECKING
 from urllib.parse import parse_qs
-from zipfile import ZipFile, ZipInfo
 
 from cloudgrpc.api.grpc.services import serializers
 from cloudgrpc.api.http import conditional
@@ -20,7 +18,8 @@ from cloudgrpc.api.http.http_calls import body_of
 from cloudgrpc.api.http.streamed_response import StreamedResponse
 from cloudgrpc.core.files import paths
 from cloudgrpc.core.files.attributes import stays_inside
-from cloudgrpc.errors import InvalidField, Missing, PositionStays
+from cloudgrpc.core.files.zip_format import UNIX, WINDOWS, ZipEntry, ZipWriter
+from cloudgrpc.errors import InvalidField
 from cloudgrpc.meta.files.files import File
 
 if TYPE_CHECKING:
@@ -30,10 +29,10 @@ if TYPE_CHECKING:
     from starlette.responses import Response
     from starlette.routing import Route
 
-    from cloudgrpc.actions.files.archiving import Archiving, Member
+    from cloudgrpc.actions.transfers.archiving import Archiving
     from cloudgrpc.actions.transfers.downloads import Downloads
     from cloudgrpc.api.http.http_calls import HttpCalls
-    from cloudgrpc.api.http.streamed_response import Buffer, Write
+    from cloudgrpc.api.http.streamed_response import Write
     from cloudgrpc.meta.files.files import Folder
     from cloudgrpc.meta.files.tree import Person
 
@@ -49,14 +48,7 @@ LEFT_OUT = (
 )
 PACKET_BYTES = 64 << 10  # less is collected before it is sent
 FILE_MODE, FOLDER_MODE = 0o644, 0o755  # if none is stored
-WINDOWS = 0  # as the system that made an entry
 WINDOWS_FILE, WINDOWS_FOLDER = 0x20, 0x10
-FIRST_DATE, LAST_DATE = (1980, 1, 1, 0, 0, 0), (2107, 12, 31, 23, 59, 58)  # that a zip archive can hold
-# The date of change in UTC: type, length, which dates follow, seconds since 1970. The usual date of a zip archive is in
-# the time of an unknown zone.
-DATE = struct.Struct("<HHBI")
-DATE_TYPE, MODIFIED = 0x5455, 1
-DATE_RANGE_S = range(-(1 << 31), 1 << 32)  # the usual date tells readers whether the number has a sign
 
 
 def routes(calls: HttpCalls, archiving: Archiving, downloads: Downloads) -> list[Route]:
@@ -92,71 +84,42 @@ class ZipDownload:
         return StreamedResponse(write_body, {**headers, "Cache-Control": "no-store"})
 
     async def _send(self, caller: Person, selected: Sequence[File | Folder], write: Write) -> None:
-        output = _Output(write)
-        with ZipFile(output, "w") as archive:  # type: ignore[call-overload]  # zipfile needs only what _Output has
-            async for member in self._archiving.members(caller, selected):
-                if isinstance(member.entry, File):
-                    await self._add_file(caller, archive, member, output)
+        archive, output = ZipWriter(self._archiving.utc_offset_s), _Output(write)
+        async with aclosing(self._archiving.contents(caller, selected, self._downloads)) as members:
+            async for member, content in members:
+                if content is None:
+                    await output.add(archive.whole(_entry(f"{member.path}.txt", member.entry), LEFT_OUT.encode()))
+                elif isinstance(content, bytes):
+                    await output.add(archive.whole(_entry(member.path, member.entry), content))
                 else:
-                    await self._archiving.check_access(caller)
-                    archive.mkdir(_info(member.path, member.entry))
-                await output.send()
-        await output.send(is_end=True)
-
-    async def _add_file(self, caller: Person, archive: ZipFile, member: Member, output: _Output) -> None:
-        try:
-            opened = await self._downloads.open(caller, member.entry.file_id)  # type: ignore[union-attr]
-        except PositionStays:
-            await self._archiving.check_access(caller)
-            archive.writestr(_info(f"{member.path}.txt", member.entry), LEFT_OUT)
-            return
-        except Missing:
-            if await self._archiving.is_deleted(caller, member):
-                return
-            raise
-        await self._archiving.check_access(caller)
-        info = _info(member.path, opened.file)
-        info.file_size = opened.length  # decides whether the file needs the format for more than 2 GiB
-        with archive.open(info, "w") as file:
-
-            async def write_piece(piece: memoryview) -> None:
-                file.write(piece)
-                await output.send()
-
-            await self._downloads.send(opened, write_piece, output.delivered_bytes)
+                    await output.add(archive.begin(_entry(member.path, member.entry), content.length))
+                    await self._downloads.send(
+                        content, lambda piece: output.add(archive.add(piece)), write.delivered_bytes
+                    )
+                    await output.add(archive.end())
+        for piece in archive.finish(PACKET_BYTES):
+            await output.add(piece)
+        await output.flush()
 
 
 class _Output:
-    """What an archive is written to. It cannot seek, and holds what was not sent yet."""
+    """Lets short pieces wait for more."""
 
     def __init__(self, write: Write) -> None:
-        self.delivered_bytes = write.delivered_bytes
         self._write = write
-        self._waiting: list[Buffer] = []
+        self._waiting: list[bytes] = []
+        self._waiting_bytes = 0
 
-    def write(self, data: Buffer) -> int:
+    async def add(self, data: bytes) -> None:
         self._waiting.append(data)
-        return len(data)
+        self._waiting_bytes += len(data)
+        if self._waiting_bytes >= PACKET_BYTES:
+            await self.flush()
 
-    def flush(self) -> None:
-        """Do nothing, because only `send` can wait for the client."""
-
-    async def send(self, *, is_end: bool = False) -> None:
-        """Send what was written, but let short pieces wait for more."""
-        if sum(map(len, self._waiting)) < PACKET_BYTES and not is_end:
-            return
-        waiting, self._waiting = self._waiting, []
-        short: list[Buffer] = []
-        for data in waiting:
-            if len(data) < PACKET_BYTES:
-                short.append(data)
-                continue
-            if short:
-                await self._write(b"".join(short))
-                short = []
+    async def flush(self) -> None:
+        data, self._waiting, self._waiting_bytes = b"".join(self._waiting), [], 0
+        if data:
             await self._write(data)
-        if short:
-            await self._write(b"".join(short))
 
 
 async def _form(request: Request) -> dict[str, list[str]]:
@@ -169,19 +132,12 @@ async def _form(request: Request) -> dict[str, list[str]]:
     return parse_qs(text, keep_blank_values=True)
 
 
-def _info(path: str, entry: File | Folder) -> ZipInfo:
-    modified_ns = entry.attributes.modified_ns
+def _entry(path: str, entry: File | Folder) -> ZipEntry:
+    modified_ns, is_file = entry.attributes.modified_ns, isinstance(entry, File)
     seconds = entry.modified_at // 1_000_000 if modified_ns is None else modified_ns // 1_000_000_000
-    info = ZipInfo(path, min(max(time.gmtime(seconds)[:6], FIRST_DATE), LAST_DATE))
-    if seconds in DATE_RANGE_S:
-        info.extra = DATE.pack(DATE_TYPE, DATE.size - 4, MODIFIED, seconds % (1 << 32))
-    if entry.attributes.is_foreign:
-        info.create_system = WINDOWS  # has neither modes nor links, so unzip applies the umask
-        info.external_attr = WINDOWS_FILE if isinstance(entry, File) else WINDOWS_FOLDER
-    else:
-        info.external_attr = _mode(path, entry) << 16 | (0 if isinstance(entry, File) else WINDOWS_FOLDER)
-    info.CRC = 0  # mkdir expects it
-    return info
+    if entry.attributes.is_foreign:  # Windows has neither modes nor links, so unzip applies the umask
+        return ZipEntry(path, seconds, WINDOWS, WINDOWS_FILE if is_file else WINDOWS_FOLDER)
+    return ZipEntry(path, seconds, UNIX, _mode(path, entry) << 16 | (0 if is_file else WINDOWS_FOLDER))
 
 
 def _mode(path: str, entry: File | Folder) -> int:

@@ -29,7 +29,6 @@ from cloudgrpc.actions.events.audit import Audit
 from cloudgrpc.actions.events.event_feed import EventFeed
 from cloudgrpc.actions.events.history import History
 from cloudgrpc.actions.events.trimming import Trimming
-from cloudgrpc.actions.files.archiving import Archiving
 from cloudgrpc.actions.files.files import Files, limits_of
 from cloudgrpc.actions.files.searching import Searching
 from cloudgrpc.actions.files.sharing import Sharing
@@ -69,6 +68,7 @@ from cloudgrpc.actions.replication.reclaiming import Reclaiming
 from cloudgrpc.actions.replication.repair import Repair
 from cloudgrpc.actions.replication.scrub import Scrub
 from cloudgrpc.actions.replication.surplus_copies import SurplusCopies
+from cloudgrpc.actions.transfers.archiving import Archiving
 from cloudgrpc.actions.transfers.budget import Budget
 from cloudgrpc.actions.transfers.checksums import ContentChecksums
 from cloudgrpc.actions.transfers.deduplication import Deduplication
@@ -364,7 +364,7 @@ def build_components(
         clean_downloads=CleanDownloads(parts),
         visits=Visits(database, link_key, passwords, uploads, is_enabled=config.links.enabled),
         searching=Searching(database),
-        archiving=Archiving(database),
+        archiving=Archiving(database, round(config.web.utc_offset_h * 3600)),
         previews=previews,
         preview_scheduler=preview_scheduler,
         uploads=uploads,

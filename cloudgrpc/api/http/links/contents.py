@@ -20,9 +20,9 @@ if TYPE_CHECKING:
     from starlette.requests import Request
     from starlette.responses import Response
 
-    from cloudgrpc.actions.files.archiving import Archiving
     from cloudgrpc.actions.links.visits import Visit, Visits
     from cloudgrpc.actions.photos.previews import Previews
+    from cloudgrpc.actions.transfers.archiving import Archiving
     from cloudgrpc.actions.transfers.downloads import Downloads
     from cloudgrpc.api.http.http_calls import HttpCalls
     from cloudgrpc.core.photos.media import Size

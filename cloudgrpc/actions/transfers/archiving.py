@@ -1,0 +1,195 @@
+"""List and read the files and folders that are downloaded as one archive. Small files are read in batches."""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import asynccontextmanager, suppress
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+from weakref import WeakValueDictionary
+
+from cloudgrpc.core.files.archive_names import FolderNames
+from cloudgrpc.core.files.paged_lists import Passes
+from cloudgrpc.core.nodes.peers import VISITOR
+from cloudgrpc.errors import ArchiveTooLarge, Missing, PositionStays
+from cloudgrpc.meta.files import files, tree
+from cloudgrpc.meta.files.files import File, Folder
+from cloudgrpc.meta.links.visits import Guest
+from cloudgrpc.meta.transfers import access
+from cloudgrpc.network.rpc import BATCH_FILES, PIECE_BYTES, SMALL_FILE_BYTES
+
+if TYPE_CHECKING:
+    from collections.abc import AsyncGenerator, AsyncIterator, Sequence
+
+    from cloudgrpc.actions.transfers.downloads import Downloads, Opened
+    from cloudgrpc.meta.db import Database
+    from cloudgrpc.meta.files.tree import Person
+
+    Content = bytes | Opened | None  # None: the link hides positions, and that of this file cannot be removed
+
+MAX_ENTRIES = 100_000  # an archive's list of contents stays in memory to its end, with 55 bytes and the path of each
+SELECTED_AT_ONCE = 100
+PAGE = 250
+
+
+@dataclass(frozen=True)
+class Member:
+    """A file or folder in an archive. `folder_id`: the folder that was listed to find it, "" for the selection."""
+
+    path: str  # a folder's ends with a slash
+    entry: File | Folder
+    folder_id: str
+
+    @property
+    def size_bytes(self) -> int:
+        return self.entry.size_bytes if isinstance(self.entry, File) else 0
+
+    @property
+    def is_small(self) -> bool:
+        return self.size_bytes <= SMALL_FILE_BYTES
+
+
+class Archiving:
+    """`utc_offset_s`: of the zone in which archives state local times."""
+
+    def __init__(self, database: Database, utc_offset_s: int) -> None:
+        self.utc_offset_s = utc_offset_s
+        self._db = database
+        self._turns: WeakValueDictionary[tuple[object, ...], asyncio.Lock] = WeakValueDictionary()
+
+    async def select(self, person: Person, entry_ids: Sequence[str]) -> list[File | Folder]:
+        """Find the entries to download. The ID "" is the root folder. Raises: Missing, ArchiveTooLarge."""
+        found: list[File | Folder] = []
+        for start in range(0, len(entry_ids), SELECTED_AT_ONCE):
+            async with self._turn(person):
+                found += await self._db.read(_find, person, entry_ids[start : start + SELECTED_AT_ONCE])
+        folders = [one.folder_id for one in found if isinstance(one, Folder)]
+        async with self._turn(person):
+            if len(found) + await self._db.read(tree.count_below, folders, MAX_ENTRIES) > MAX_ENTRIES:
+                raise ArchiveTooLarge(most=MAX_ENTRIES)
+        return found
+
+    async def contents(
+        self, person: Person, selected: Sequence[File | Folder], downloads: Downloads
+    ) -> AsyncGenerator[tuple[Member, Content]]:
+        """Yield the entries with all that is in them, each folder before its contents.
+
+        The access is checked after each look-up, so the archive holds no name and no version from after its end.
+        Raises: Missing, and as `access.check_person`.
+        """
+        async for batch in _batches(self._members(person, selected)):
+            small = await self._read_small(person, batch, downloads)
+            for member in batch:
+                if isinstance(member.entry, Folder):
+                    yield member, b""
+                elif member.entry.file_id in small:
+                    file, content = small.pop(member.entry.file_id)
+                    yield Member(member.path, file, member.folder_id), content
+                elif opened := await self._open(person, member, member.entry.file_id, downloads):
+                    yield opened
+
+    @asynccontextmanager
+    async def _turn(self, person: Person) -> AsyncIterator[None]:
+        """Let one archive of an account work at a time, and one of its links, in which visitors' addresses alternate.
+
+        So a thousand archives cost other calls no more than one. No turn waits for a client.
+        """
+        party = (person.account_id, isinstance(person, Guest))
+        async with (
+            self._turns.setdefault((*party, VISITOR.get().host), asyncio.Lock()),
+            self._turns.setdefault(party, asyncio.Lock()),
+        ):
+            yield
+
+    async def _read_small(
+        self, person: Person, batch: Sequence[Member], downloads: Downloads
+    ) -> dict[str, tuple[File, bytes]]:
+        """Return the small files of a batch by their IDs. Those that are missing must be opened one by one."""
+        file_ids = [one.entry.file_id for one in batch if isinstance(one.entry, File) and one.is_small]
+        found: list[tuple[File, bytes]] = []
+        if batch[0].is_small:
+            async with self._turn(person):
+                with suppress(Missing):
+                    found = await downloads.batch(person, file_ids) if file_ids else []
+                await self._db.look(access.check_person, person)
+        return {file.file_id: (file, content) for file, content in found}
+
+    async def _open(
+        self, person: Person, member: Member, file_id: str, downloads: Downloads
+    ) -> tuple[Member, Content] | None:
+        """Return None for a file that was deleted since it was listed."""
+        async with self._turn(person):
+            try:
+                opened = await downloads.open(person, file_id)
+            except PositionStays:
+                opened = None
+            except Missing:
+                if await self._is_deleted(person, member):
+                    return None
+                raise
+            await self._db.look(access.check_person, person)
+        return Member(member.path, opened.file if opened else member.entry, member.folder_id), opened
+
+    async def _is_deleted(self, person: Person, member: Member) -> bool:
+        """Return whether a missing member was deleted. Otherwise, the person lost access to it."""
+        try:
+            await self._db.read(tree.reach_folder, person, member.folder_id)
+        except Missing:
+            return False
+        return bool(member.folder_id)
+
+    async def _members(self, person: Person, selected: Sequence[File | Folder]) -> AsyncIterator[Member]:
+        names = FolderNames()
+        for entry in selected:
+            async for member in self._with_contents(person, entry, "", "", names):
+                yield member
+
+    async def _with_contents(
+        self, person: Person, entry: File | Folder, folder_id: str, path: str, names: FolderNames
+    ) -> AsyncIterator[Member]:
+        if isinstance(entry, File):
+            yield Member(path + names.add(entry.name), entry, folder_id)
+            return
+        if entry.name:  # the root folder has none, and its contents are at the top of the archive
+            path, names = f"{path}{names.add(entry.name)}/", FolderNames()
+            yield Member(path, entry, folder_id)
+        async for child in self._children(person, entry):
+            async for member in self._with_contents(person, child, entry.folder_id, path, names):
+                yield member
+
+    async def _children(self, person: Person, folder: Folder) -> AsyncIterator[File | Folder]:
+        passes, after, renames = Passes(folder.name or "/"), None, 0
+        while True:
+            async with self._turn(person):
+                page = await self._db.read(
+                    files.page, person, folder.folder_id, with_trash=False, after=after, limit=PAGE, with_digests=False
+                )
+            children: list[File | Folder] = [*page.folders, *page.files]
+            for child in children:
+                if passes.is_new(child.file_id if isinstance(child, File) else child.folder_id):
+                    yield child
+            renames, after = renames if after else page.rename_count, page.last
+            if after is None and passes.is_complete(renames, page.rename_count):
+                return
+
+
+async def _batches(members: AsyncIterator[Member]) -> AsyncIterator[list[Member]]:
+    """Group consecutive small members, up to the bytes that any stalled download holds. A large one is alone."""
+    batch, batch_bytes = list[Member](), 0
+    async for member in members:
+        if batch and (
+            not member.is_small or len(batch) == BATCH_FILES or batch_bytes + member.size_bytes > PIECE_BYTES
+        ):
+            yield batch
+            batch, batch_bytes = [], 0
+        if member.is_small:
+            batch.append(member)
+            batch_bytes += member.size_bytes
+        else:
+            yield [member]
+    if batch:
+        yield batch
+
+
+def _find(person: Person, entry_ids: Sequence[str]) -> list[File | Folder]:
+    return [files.resolve(person, entry_id, []).entry for entry_id in entry_ids]

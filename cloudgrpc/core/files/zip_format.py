@@ -1,0 +1,157 @@
+"""Write a zip archive from front to back, so that programs can also read it that way (APPNOTE 6.3).
+
+Java's ZipInputStream, which Android's apps use, sets two rules that Python's zipfile does not keep. Only a deflated
+entry may have its checksum after its content, so such content goes into deflate's uncompressed blocks. And the lengths
+after it have 64 bits exactly if they need them.
+"""
+
+from __future__ import annotations
+
+import struct
+import zlib
+from dataclasses import dataclass
+from datetime import UTC, datetime
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+UNIX, WINDOWS = 3, 0  # the system that made an entry
+FIRST_S, LAST_S = 315_532_800, 4_354_819_198  # the years 1980 to 2107, which the usual date can hold
+UTC_RANGE_S = range(-(1 << 31), 1 << 32)  # the usual date tells readers whether the number has a sign
+BLOCK_BYTES = 0xFFFF
+
+_MAX_16, _MAX_32 = 0xFFFF, 0xFFFF_FFFF  # each also means: see the field of zip64
+_STORED, _DEFLATED = 0, 8
+_HAS_DESCRIPTOR, _IS_UTF8 = 0x8, 0x800
+_VERSION, _VERSION_64 = 20, 45
+_FACTS = struct.Struct("<HHHIIIIHH")  # version, flags, method, date, CRC, both lengths, those of name and extra fields
+_PLACE = struct.Struct("<HHHII")  # length of the comment, disk, internal and external attributes, offset
+_BLOCK = struct.Struct("<BHH")  # whether it is the last, its length, and the complement of that
+_UTC = struct.Struct("<HHBI")  # type, length, which dates follow, seconds since 1970
+_END_64 = struct.Struct("<4sQHHIIQQQQ")
+_END_64_LOCATOR = struct.Struct("<4sIQI")
+_END = struct.Struct("<4sHHHHIIH")
+
+
+@dataclass(frozen=True)
+class ZipEntry:
+    path: str  # a folder's ends with a slash
+    modified_s: int  # since 1970
+    system: int
+    attributes: int  # as that system writes them
+
+
+@dataclass
+class _Record:
+    entry: ZipEntry
+    offset: int
+    size_bytes: int
+    stored_bytes: int
+    is_streamed: bool
+    crc: int = 0
+
+    @property
+    def is_long(self) -> bool:
+        return self.stored_bytes >= _MAX_32
+
+
+class ZipWriter:
+    """Each method returns the next bytes of the archive.
+
+    `utc_offset_s`: of the zone for the usual dates. Windows takes these as local time, and ignores those in UTC.
+    """
+
+    def __init__(self, utc_offset_s: int) -> None:
+        self._utc_offset_s = utc_offset_s
+        self._offset = self._count = self._added_bytes = 0
+        self._directory = bytearray()
+        self._streamed: _Record
+
+    def whole(self, entry: ZipEntry, content: bytes) -> bytes:
+        """Add a folder or a short file."""
+        record = _Record(entry, self._offset, len(content), len(content), is_streamed=False, crc=zlib.crc32(content))
+        self._list(record)
+        return self._joined(self._header(record), content)
+
+    def begin(self, entry: ZipEntry, size_bytes: int) -> bytes:
+        """Begin a file. `add` must get exactly so many bytes before `end`."""
+        stored_bytes = size_bytes + (-(-size_bytes // BLOCK_BYTES) + 1) * _BLOCK.size
+        padding = _block(0) if stored_bytes == _MAX_32 else b""  # readers disagree whether this length needs zip64
+        self._streamed = _Record(entry, self._offset, size_bytes, stored_bytes + len(padding), is_streamed=True)
+        self._added_bytes = 0
+        return self._joined(self._header(self._streamed), padding)
+
+    def add(self, piece: memoryview) -> bytes:
+        self._streamed.crc = zlib.crc32(piece, self._streamed.crc)
+        parts: list[bytes | memoryview] = []
+        while piece:
+            filled = self._added_bytes % BLOCK_BYTES
+            if not filled:
+                parts.append(_block(min(BLOCK_BYTES, self._streamed.size_bytes - self._added_bytes)))
+            parts.append(piece[: BLOCK_BYTES - filled])
+            self._added_bytes += len(parts[-1])
+            piece = piece[len(parts[-1]) :]
+        return self._joined(*parts)
+
+    def end(self) -> bytes:
+        record = self._streamed
+        self._list(record)
+        lengths = struct.pack("<IQQ" if record.is_long else "<III", record.crc, record.stored_bytes, record.size_bytes)
+        return self._joined(_block(0, is_last=True), b"PK\x07\x08", lengths)
+
+    def finish(self, piece_bytes: int) -> Iterator[bytes]:
+        """Yield the list of contents, with which the archive ends."""
+        count, length, start = self._count, len(self._directory), self._offset
+        if count >= _MAX_16 or max(length, start) >= _MAX_32:
+            rest = _END_64.size - 12
+            self._directory += _END_64.pack(
+                b"PK\x06\x06", rest, _VERSION_64, _VERSION_64, 0, 0, count, count, length, start
+            )
+            self._directory += _END_64_LOCATOR.pack(b"PK\x06\x07", 0, start + length, 1)
+        count = min(count, _MAX_16)
+        self._directory += _END.pack(b"PK\x05\x06", 0, 0, count, count, min(length, _MAX_32), min(start, _MAX_32), 0)
+        for offset in range(0, len(self._directory), piece_bytes):
+            yield bytes(self._directory[offset : offset + piece_bytes])
+
+    def _joined(self, *parts: bytes | memoryview) -> bytes:
+        data = b"".join(parts)
+        self._offset += len(data)
+        return data
+
+    def _header(self, record: _Record) -> bytes:
+        if record.is_long:
+            return b"PK\x03\x04" + b"".join(self._described(record, _MAX_32, _MAX_32, [0, 0]))
+        length = 0 if record.is_streamed else record.size_bytes
+        return b"PK\x03\x04" + b"".join(self._described(record, length, length, []))
+
+    def _list(self, record: _Record) -> None:
+        lengths, wide = (record.stored_bytes, record.size_bytes), []
+        if record.is_long or record.offset >= _MAX_32:  # unzip misreads a lone offset after certain lengths
+            lengths, wide = (_MAX_32, _MAX_32), [record.size_bytes, record.stored_bytes, record.offset]
+        facts, names = self._described(record, *lengths, wide)
+        place = _PLACE.pack(0, 0, 0, record.entry.attributes, _MAX_32 if wide else record.offset)
+        self._directory += b"PK\x01\x02" + bytes([_VERSION_64, record.entry.system]) + facts + place + names
+        self._count += 1
+
+    def _described(self, record: _Record, stored_bytes: int, size_bytes: int, wide: list[int]) -> tuple[bytes, bytes]:
+        """Return what both headers of an entry have: the fixed fields, and the name with the extra fields."""
+        name, seconds = record.entry.path.encode(), record.entry.modified_s
+        extra = struct.pack(f"<HH{len(wide)}Q", 1, 8 * len(wide), *wide) if wide else b""
+        if seconds in UTC_RANGE_S:
+            extra += _UTC.pack(0x5455, _UTC.size - 4, 1, seconds % (1 << 32))
+        flags, method = (_IS_UTF8 | _HAS_DESCRIPTOR, _DEFLATED) if record.is_streamed else (_IS_UTF8, _STORED)
+        version, date = _VERSION_64 if wide else _VERSION, _usual_date(seconds + self._utc_offset_s)
+        facts = _FACTS.pack(version, flags, method, date, record.crc, stored_bytes, size_bytes, len(name), len(extra))
+        return facts, name + extra
+
+
+def _block(length: int, *, is_last: bool = False) -> bytes:
+    return _BLOCK.pack(is_last, length, length ^ 0xFFFF)
+
+
+def _usual_date(seconds: int) -> int:
+    year, month, day, hour, minute, second = datetime.fromtimestamp(
+        min(max(seconds, FIRST_S), LAST_S), UTC
+    ).timetuple()[:6]
+    return (year - 1980) << 25 | month << 21 | day << 16 | hour << 11 | minute << 5 | second // 2

@@ -1,0 +1,89 @@
+"""Archives read small files in batches, and many of them make nobody else wait."""
+
+from __future__ import annotations
+
+import asyncio
+from typing import TYPE_CHECKING
+
+import pytest
+
+from cloudgrpc.actions.transfers.archiving import Archiving
+from cloudgrpc.actions.transfers.small_uploads import SmallFile
+from cloudgrpc.core.nodes.peers import VISITOR, Visitor
+from cloudgrpc.meta.files import changes, files
+from support.metadata.meta_database import upload_request
+from support.metadata.transfers import Gateway, three_nodes
+
+if TYPE_CHECKING:
+    from cloudgrpc.meta.accounts.accounts import Caller
+    from support.metadata.meta_database import Meta
+
+pytestmark = pytest.mark.quick
+
+
+class Drive:
+    """A gateway whose nodes record the address for which they are asked, and how many are asked at once."""
+
+    def __init__(self, database: Meta) -> None:
+        self.gateway = Gateway(database, three_nodes(database))
+        self.archiving = Archiving(database.database, 0)
+        self.asked: list[str] = []
+        self.at_once = self.max_at_once = 0
+        for store in self.gateway.stores.values():
+            store.fetch_each = self._recorded(store.fetch_each)
+
+    def _recorded(self, fetch_each):
+        async def recorded(chunk_ids):
+            self.asked.append(VISITOR.get().host)
+            self.at_once += 1
+            self.max_at_once = max(self.max_at_once, self.at_once)
+            await asyncio.sleep(0.01)
+            self.at_once -= 1
+            return await fetch_each(chunk_ids)
+
+        return recorded
+
+    async def fill(self, person: Caller, count: int) -> dict[str, bytes]:
+        contents = {f"{number:02}.txt": b"%d" % number for number in range(count)}
+        small = [SmallFile(upload_request(person, name, len(data)), data) for name, data in contents.items()]
+        await self.gateway.small_uploads.upload(person.account_id, small)
+        return contents
+
+    async def archive(self, person: Caller, host: str = "") -> dict[str, object]:
+        VISITOR.set(Visitor(host=host))
+        selected = await self.archiving.select(person, [""])
+        members = self.archiving.contents(person, selected, self.gateway.downloads)
+        return {member.path: content async for member, content in members}
+
+
+def test_a_node_is_asked_once_for_64_small_files(database: Meta, alice: Caller) -> None:
+    async def work() -> None:
+        drive = Drive(database)
+        contents = await drive.fill(alice, 128)
+        assert await drive.archive(alice) == contents
+        assert len(drive.asked) == 2
+
+    asyncio.run(work())
+
+
+def test_a_file_that_is_deleted_before_its_batch_is_read_is_left_out(database: Meta, alice: Caller) -> None:
+    async def work() -> None:
+        drive = Drive(database)
+        await drive.fill(alice, 70)
+        members = drive.archiving.contents(alice, await drive.archiving.select(alice, [""]), drive.gateway.downloads)
+        await anext(members)
+        database.run(changes.trash, alice, database.run(files.resolve, alice, "", ["69.txt"]).entry.file_id)
+        assert len([member async for member, _ in members]) == 68
+
+    asyncio.run(work())
+
+
+def test_many_archives_of_one_address_work_in_turn_and_let_another_address_pass(database: Meta, alice: Caller) -> None:
+    async def work() -> None:
+        drive = Drive(database)
+        await drive.fill(alice, 1)
+        await asyncio.gather(*(drive.archive(alice, host) for host in ["greedy"] * 20 + ["other"]))
+        assert drive.max_at_once == 1
+        assert drive.asked[0] == "other"
+
+    asyncio.run(work())

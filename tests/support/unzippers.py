@@ -1,0 +1,25 @@
+"""Read zip archives with the programs that people have."""
+
+from __future__ import annotations
+
+import subprocess
+import zipfile
+from pathlib import Path
+
+from support.installed import installed
+
+
+def lengths_by_all(path: Path) -> dict[str, int]:
+    """Return the length of each entry, after Python, unzip, bsdtar and Java have verified all of them."""
+    with zipfile.ZipFile(path) as archive:
+        assert archive.testzip() is None
+        lengths = {info.filename: info.file_size for info in archive.infolist()}
+    subprocess.run([installed("unzip"), "-tqq", path], check=True)
+    with subprocess.Popen(["cat", path], stdout=subprocess.PIPE) as pipe:  # in which it cannot seek
+        words = [installed("bsdtar"), "-xOf", "-"]
+        subprocess.run(words, stdin=pipe.stdout, stdout=subprocess.DEVNULL, env={"LC_ALL": "C.UTF-8"}, check=True)
+    with path.open("rb") as file:
+        words = [installed("java"), str(Path(__file__).with_name("ReadZip.java"))]
+        lines = subprocess.run(words, stdin=file, stdout=subprocess.PIPE, check=True).stdout.decode().splitlines()
+    assert lines == [f"{length} {name}" for name, length in lengths.items()]
+    return lengths
