@@ -24,6 +24,7 @@ if TYPE_CHECKING:
 
     Answer = TypeVar("Answer")
 
+LAST_ID = "f" * 32  # to list what follows it, a node hardly reads its disk
 CHUNK_ID = re.compile(r"[0-9a-f]{32}\Z")
 CHECKSUM = re.compile(r"[0-9a-f]{32}\Z")
 

@@ -22,9 +22,20 @@ from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING
 
-from cloudgrpc.chunks.base import CHUNK_ID, Chunk, DiskUsage, FreeSpace, check_after, check_chunk, check_id, checksum_of
+from cloudgrpc.chunks.base import (
+    CHUNK_ID,
+    LAST_ID,
+    Chunk,
+    DiskUsage,
+    FreeSpace,
+    check_after,
+    check_chunk,
+    check_id,
+    checksum_of,
+)
 from cloudgrpc.chunks.durable import FULL_ERRNOS, NewFile, Os, in_turn, write_together
 from cloudgrpc.chunks.folder import PREFIXES, Identity, NodeFolder
+from cloudgrpc.chunks.listings import Listings
 from cloudgrpc.chunks.read_only import ReadOnly
 from cloudgrpc.chunks.tombstones import Tombstones
 from cloudgrpc.errors import ChunkCorrupt, ChunkMissing, ChunkRefused, CloudError, DiskFailed, DiskFull, InvalidField
@@ -68,6 +79,7 @@ class DiskStore:
         if folder.trouble is not None:
             self._read_only.note_failure(folder.trouble)
         self._tombstones = Tombstones(clock)
+        self._listings = Listings()
         self._counting = threading.Lock()
         # One writer per subfolder at a time, so that checks made before a rename still hold after it.
         self._writing = {prefix: threading.Lock() for prefix in PREFIXES}
@@ -206,7 +218,7 @@ class DiskStore:
         files: dict[int, NewFile] = {}
         with contextlib.ExitStack() as locks:
             for prefix in sorted({chunk.chunk_id[:2] for chunk in chunks}):  # sorted: a fixed order prevents deadlocks
-                locks.enter_context(self._writing[prefix])
+                locks.enter_context(self._changing(prefix))
             for number, chunk in enumerate(chunks):
                 try:
                     file = self._prepare(chunk, may_replace=may_replace)
@@ -277,7 +289,7 @@ class DiskStore:
             try:
                 return make(self._read(path))
             except ChunkCorrupt:
-                with self._writing[path.parent.name]:
+                with self._changing(path.parent.name):
                     # Read again under the lock: a writer may have replaced the damaged file meanwhile.
                     try:
                         return make(self._read(path))
@@ -326,7 +338,7 @@ class DiskStore:
         This needs no flush: a file that reappears after a power failure is garbage-collected again.
         """
         path = self._folder.of(chunk_id)
-        with self._writing[path.parent.name]:
+        with self._changing(path.parent.name):
             self._tombstones.add(chunk_id)
             try:
                 stored_bytes = _stored_bytes(path.stat().st_size)
@@ -343,12 +355,27 @@ class DiskStore:
     def _page(self, after: str, limit: int) -> list[str]:
         ids: list[str] = []
         with self._failures():
+            if after == LAST_ID:  # a probe, which only asks whether the disk can be read
+                next(self._chunks_in(after[:2]), None)
+                return []
             for prefix in PREFIXES:
-                if len(ids) >= limit:
-                    break
-                if prefix >= after[:2]:
-                    ids += sorted(entry.name for entry in self._chunks_in(prefix) if entry.name > after)
-        return ids[:limit]
+                if len(ids) < limit and prefix >= after[:2]:
+                    modified_ns = (self._folder.path / prefix).stat().st_mtime_ns
+                    ids += self._listings.page(
+                        prefix, modified_ns, after, limit - len(ids), partial(self._list, prefix)
+                    )
+        return ids
+
+    def _list(self, prefix: str) -> list[str]:
+        return sorted(entry.name for entry in self._chunks_in(prefix))
+
+    @contextlib.contextmanager
+    def _changing(self, prefix: str) -> Iterator[None]:
+        with self._writing[prefix]:
+            try:
+                yield
+            finally:
+                self._listings.note_write(prefix)
 
     def _chunks_in(self, prefix: str) -> Iterator[os.DirEntry[str]]:
         with os.scandir(f"{self._folder.path}/{prefix}") as entries:

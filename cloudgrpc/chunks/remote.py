@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 import grpc
 
-from cloudgrpc.chunks.base import Chunk, check_after, check_chunk, check_id, checksum_of
+from cloudgrpc.chunks.base import LAST_ID, Chunk, check_after, check_chunk, check_id, checksum_of
 from cloudgrpc.chunks.line import Line, Load
 from cloudgrpc.chunks.put_batches import PutBatcher
 from cloudgrpc.core.nodes.upkeep_limits import UpkeepLimits
@@ -41,7 +41,6 @@ SLOWEST_READ = 4 << 20  # bytes per second; a node whose disk reads chunks more 
 # chunks delayed the answer to the node's last ping by 20 s. Every call to a node can safely be repeated.
 AGED, PING_LATE = "max_age", "ping timeout"
 TRIES = 5  # tries of such a call; limited, because the node controls the error text
-LAST_ID = "f" * 32  # to list what follows it, a node reads only one folder
 
 
 class _Calls:

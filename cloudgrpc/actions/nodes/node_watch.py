@@ -9,6 +9,7 @@ import time
 from collections import defaultdict
 from typing import TYPE_CHECKING, Protocol
 
+from cloudgrpc.chunks.base import LAST_ID
 from cloudgrpc.errors import CloudError, DiskFailed, NodeUnavailable
 
 if TYPE_CHECKING:
@@ -120,7 +121,7 @@ class NodeWatch:
         """Make a small call that reads the node's disk, and return whether it succeeded."""
         began = self._clock()
         try:
-            await store.page("f" * 32, 1)  # after the last ID, so that the node reads only one folder
+            await store.page(LAST_ID, 1)
         except CloudError as error:
             log.debug("%s does not answer a probe: %s", node_id, error)
             self._failing_since.setdefault(node_id, self._clock())
