@@ -85,7 +85,7 @@ class Upkeep:
     async def run(self) -> None:
         """Run all tasks until cancelled."""
         async with asyncio.TaskGroup() as rounds:
-            for chore in (self._watch_nodes, *self._harmless):
+            for chore in (self._watch_nodes, self._replication.audit.round, *self._harmless):
                 rounds.create_task(self._every(chore))
             for chore in (self._abandon_expired, self._end_lapsed, self._replication.note_drained, *self._chores):
                 rounds.create_task(self._every(self._unless_paused(chore)))
@@ -106,13 +106,12 @@ class Upkeep:
         """
         wanted = self._nodes.repair_wanted
         while True:
-            is_wanted = wanted.is_set()
             wanted.clear()
             is_more = False
 
-            async def tend(is_wanted: bool = is_wanted) -> None:
+            async def tend() -> None:
                 nonlocal is_more
-                is_more = await self._replication.round(is_wanted)
+                is_more = await self._replication.round()
 
             await self._lead(LEASE, self._unless_paused(tend))
             if not is_more:

@@ -57,7 +57,7 @@ KINDS = {
     "collecting.stopped": "too many files on a node are unknown, so nothing is deleted there",
     "copies.given_up": "surplus copies are deleted from a node",
     "copy.bad": "a copy of a chunk is missing or damaged and will be restored",
-    "copy.made": "a copy of a chunk was created",
+    "copy.made": "a batch of copies was created on a node",
     "entry.changed": "the time or mode of a file or folder was changed",
     "entry.copied": "a file or folder was copied",
     "entry.moved": "a file or folder was moved or renamed",

@@ -50,6 +50,8 @@ class Cluster(Table):
     created_at = BigIntegerField()
     last_event_number = BigIntegerField(default=0)  # the highest Event.number given so far
     repair_asked_at = BigIntegerField(default=0)  # repair does not wait for nodes that went offline before this
+    # An upload with fewer copies leaves an AuditNote. The audit sets this; it is 0 in a small drive, which needs none.
+    copies_expected = IntegerField(default=0)
     restored_at = BigIntegerField(null=True)  # when it was restored, or found lost; set while it is read-only
     backup_made_at = BigIntegerField(null=True)  # when the restored backup was made; null if there was no restore
     fingerprint = TextField(default=new_id)  # each restore changes it, so that sync apps keep their newer files
@@ -451,7 +453,7 @@ class Node(Table):
     registered_at = BigIntegerField()
     last_heartbeat_at = BigIntegerField()
     offline_since_at = BigIntegerField(null=True)  # null if online
-    inventory_at = BigIntegerField(null=True)  # when its files were last compared with the recorded copies
+    inventory_at = BigIntegerField(null=True)  # when the last complete comparison with its copies began
     is_collecting = BooleanField(default=True)  # false if too many of its files are unknown; then none is deleted
     zone = TextField(default="")  # "" if the node counts as its own zone
     read_only_reason = TextField(default="")  # for operators

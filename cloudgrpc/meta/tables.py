@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from cloudgrpc.meta.audit_models import AuditNote, AuditRange, RangeTally, TotalTally
 from cloudgrpc.meta.backup_models import Original
 from cloudgrpc.meta.favourite_models import Favourite
 from cloudgrpc.meta.key_models import AccessKey, DeletingKey
@@ -93,6 +94,10 @@ TABLES: list[type[Table]] = [
     Node,
     Copy,
     Stray,
+    AuditRange,
+    RangeTally,
+    TotalTally,
+    AuditNote,
     Upload,
     UploadChunk,
     UploadPart,

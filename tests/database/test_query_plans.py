@@ -38,7 +38,7 @@ from cloudgrpc.meta.files.copying import CopyTo
 from cloudgrpc.meta.files.searching import SearchFilter
 from cloudgrpc.meta.files.sharing import Terms
 from cloudgrpc.meta.files.trash import RestoreTarget
-from cloudgrpc.meta.models import DATABASE, Entry, new_id
+from cloudgrpc.meta.models import DATABASE, Copy, Entry, new_id
 from cloudgrpc.meta.monitoring import overview
 from cloudgrpc.meta.nodes import certificates, node_admin, nodes
 from cloudgrpc.meta.photos import timeline
@@ -426,7 +426,6 @@ def test_no_statement_of_the_care_of_nodes_reads_a_whole_table(database: Meta, s
     check(
         database,
         statements,
-        partial(spread.signs, HOUR),
         partial(spread.unneeded_on, "node1", 10),
         partial(spread.give_up, [Spare(chunk_id, "pool", ["node1"])], 1),
         partial(copies.mark_bad, chunk_id, "node1", "test"),
@@ -463,9 +462,8 @@ def test_what_a_look_at_all_copies_found_is_looked_up_without_reading_them_all(
     chunk_id, _ = (database.chunks_of(database.put(alice, new_id(), 10, on=["node1", "node2"]))[0] for _ in range(2))
     database.lose(chunk_id, "node2")
     survey = database.run(spread.look, 3, HOUR)
-    assert {group.mixed for group in survey.groups} == {0, 1}
     for group in survey.groups:
-        check(database, statements, partial(spread.find, survey, [([group], HOUR)], 10), sorts=False)
+        check(database, statements, partial(spread.find, [([group], HOUR)], 10), sorts=False)
     check(database, statements, partial(copies.short, survey, 10, {chunk_id}), sorts=False)
 
 
@@ -522,7 +520,7 @@ def test_no_statement_of_sealing_what_was_stored_before_reads_a_whole_table(
 
 
 def test_a_scan_would_be_noticed(database: Meta, statements: Statements) -> None:
-    database.run(meta_database.shortages, 2, HOUR, 10)  # must read every copy
+    database.run(Copy.select().where(Copy.created_at > 0).count)
     database.run(tree.bytes_below, Entry.name == "a")
     assert set().union(*(database.run(scanned, sql, values) for sql, values in list(statements.seen))) >= {
         "copy",

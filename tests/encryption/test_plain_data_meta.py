@@ -491,11 +491,10 @@ def test_what_files_need_and_is_plain_is_counted(database: Meta, alice: Caller) 
     database.put(alice, "sealed", 40)
     with sealing_with(None):
         database.orphan(alice)
-    assert database.read(plain_data.count) == (2, 30)
     counted = database.read(census.count, 2)
     assert (counted.unsealed, counted.bytes_unsealed) == (2, 30)
     seal_all(database)
-    assert database.read(plain_data.count) == (0, 0)
+    assert database.read(census.count, 2).unsealed == 0
 
 
 # The master key

@@ -1,4 +1,4 @@
-"""Counts over whole tables: chunks by the state of their copies, files, and payments by status.
+"""The totals of a small drive: chunks by the state of their copies, files, and payments by status.
 
 Tested on both engines.
 """
@@ -13,7 +13,7 @@ import pytest
 
 from cloudgrpc.meta.files import changes, trash
 from cloudgrpc.meta.files.trash import RestoreTarget
-from cloudgrpc.meta.models import Chunk, Copy
+from cloudgrpc.meta.models import Copy
 from cloudgrpc.meta.monitoring import census
 from support.metadata.meta_database import LIMITS, Meta
 
@@ -121,23 +121,6 @@ def test_only_live_files_are_counted(database: Meta, alice: Caller) -> None:
     database.run(changes.purge, alice, inner)
     database.run(changes.trash, alice, other)
     assert count(database).files == 0
-
-
-def test_a_count_reads_neither_chunks_nor_copies_row_by_row(database: Meta, alice: Caller) -> None:
-    """The indexes hold every column that is counted.
-
-    With a million chunks, reading the rows would take four times as long.
-    """
-    if database.is_postgres:
-        pytest.skip("what PostgreSQL does depends on what it knows of the tables")
-    steps = database.run(_plan_of_the_count)
-    assert any("COVERING INDEX chunk_census" in step for step in steps), steps
-    assert not any(step.startswith("SCAN") and "COVERING" not in step for step in steps if "chunk" in step), steps
-
-
-def _plan_of_the_count() -> list[str]:
-    sql, values = census.counted(2, NODES).sql()
-    return [row[3] for row in Chunk._meta.database.execute_sql(f"EXPLAIN QUERY PLAN {sql}", values).fetchall()]
 
 
 def test_payments_are_counted_by_status(database: Meta, alice: Caller) -> None:

@@ -302,7 +302,6 @@ def test_a_verified_copy_is_good_whether_it_is_new_or_was_bad(database: Meta, al
     assert database.run(copies.add_good, chunk_id, "node1")
     assert database.run(copies.add_good, chunk_id, "node3")
     assert [database.state(chunk_id, one) for one in NODES] == ["good"] * 3
-    assert database.events("copy.made") == 2
 
 
 def test_a_copy_that_is_doomed_or_of_a_chunk_that_is_going_is_not_taken(database: Meta, alice: Caller) -> None:

@@ -83,12 +83,12 @@ class Town:
         return await self.repair.make_missing(survey, stop)
 
 
-def fill(node_id: str, count: int, length: int = 1) -> list[str]:
+def fill(node_id: str, count: int, length: int = 1, prefix: str = "0") -> list[str]:
     """Create chunks with one copy each, and return their ids.
 
     They are inserted directly, since so many uploads take long.
     """
-    ids = [new_id() for _ in range(count)]
+    ids = [prefix + new_id()[1:] for _ in range(count)]
     Chunk.insert_many([{"chunk_id": one, "length": length, "checksum": "c", "created_at": 1} for one in ids]).execute()
     Copy.insert_many([{"chunk": one, "node": node_id, "state": "good", "created_at": 1} for one in ids]).execute()
     return ids
@@ -99,7 +99,7 @@ def test_more_chunks_than_are_planned_at_once_that_cannot_be_copied_do_not_hold_
     database: Meta, failure: CloudError
 ) -> None:
     town = Town(database, failure)
-    sick, (well,) = database.run(fill, "sick", BATCH + MORE), database.run(fill, "well", 1)
+    sick, (well,) = database.run(fill, "sick", BATCH + MORE), database.run(fill, "well", 1, prefix="f")
 
     async def main() -> None:
         assert await town.round() == (True, True)

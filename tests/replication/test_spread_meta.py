@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import functools
-import itertools
 from typing import TYPE_CHECKING
 
 import pytest
@@ -42,12 +41,12 @@ def put(database: Meta, person: Caller, *on: str, length: int = 10) -> str:
     return chunk_id
 
 
-def look(database: Meta, factor: int = 2, *, with_sizes: bool = False) -> Survey:
-    return database.read(spread.look, factor, HOUR, with_sizes=with_sizes)
+def look(database: Meta, factor: int = 2) -> Survey:
+    return database.read(spread.look, factor, HOUR)
 
 
-def groups(database: Meta, *, with_sizes: bool = False) -> dict[frozenset[str], tuple[int, int]]:
-    return {group.holders: (group.chunks, group.size_bytes) for group in look(database, with_sizes=with_sizes).groups}
+def groups(database: Meta) -> dict[frozenset[str], tuple[int, int]]:
+    return {group.holders: (group.chunks, group.size_bytes) for group in look(database).groups}
 
 
 def short(database: Meta, factor: int = 2) -> dict[str, Shortage]:
@@ -76,8 +75,7 @@ def test_chunks_are_counted_by_the_nodes_of_their_good_copies(database: Meta, al
     for node_id in ("node1", "node2"):
         database.lose(lost, node_id)
     expected = {("node1", "node2"): (3, 6), ("node1", "node3"): (1, 7), ("node1",): (1, 20), ("node2",): (1, 20)}
-    assert groups(database, with_sizes=True) == {frozenset(key): value for key, value in expected.items()}
-    assert groups(database) == {frozenset(key): (chunks, 0) for key, (chunks, _) in expected.items()}
+    assert groups(database) == {frozenset(key): value for key, value in expected.items()}
 
 
 def test_a_look_knows_the_nodes_and_how_many_copies_are_wanted(database: Meta, alice: Caller) -> None:
@@ -97,51 +95,34 @@ def test_a_look_knows_the_nodes_and_how_many_copies_are_wanted(database: Meta, a
     assert not any(one.takes for one in choosy.members.values())
 
 
-def test_the_signs_change_with_the_nodes_and_not_with_their_fill(database: Meta, alice: Caller) -> None:
-    seen = [database.read(spread.signs, HOUR)]
-    database.sql("UPDATE node SET used_bytes = 17 WHERE node_id = 'node1'")
-    assert database.read(spread.signs, HOUR) == seen[0]
-    database.set_offline("node1", for_us=SECOND)
-    seen.append(database.read(spread.signs, HOUR))
-    seen.append(database.read(spread.signs, SECOND))  # offline for longer than this delay
-    database.run(node_admin.drain, "node2", 2, "key")
-    seen.append(database.read(spread.signs, SECOND))
-    database.run(node_admin.ask_for_repair, "key", is_now=False)  # even at a gateway that does not lead
-    seen.append(database.read(spread.signs, SECOND))
-    assert all(one != other for one, other in itertools.combinations(seen, 2))
-
-
 def test_chunks_are_found_by_their_groups_up_to_a_limit_and_a_length(database: Meta, alice: Caller) -> None:
     pair = [put(database, alice, "node1", "node2", length=length) for length in (1, 5, 9)]
     put(database, alice, "node1", "node3")
     database.orphan(alice, on=["node1", "node2"])
     survey = look(database)
     wanted = [group for group in survey.groups if group.holders == {"node1", "node2"}]
-    found = database.read(spread.find, survey, [(wanted, 100)], 100)
+    found = database.read(spread.find, [(wanted, 100)], 100)
     assert {one.chunk_id for one in found} == set(pair)
     assert all(set(one.holders) == {"node1", "node2"} and one.checksum == f"sum-{one.chunk_id}" for one in found)
-    assert {one.chunk_id for one in database.read(spread.find, survey, [(wanted, 5)], 100)} == set(pair[:2])
-    assert len(database.read(spread.find, survey, [(wanted, 100), (wanted, 100)], 2)) == 2
+    assert {one.chunk_id for one in database.read(spread.find, [(wanted, 5)], 100)} == set(pair[:2])
+    assert len(database.read(spread.find, [(wanted, 100), (wanted, 100)], 2)) == 2
 
 
-@pytest.mark.parametrize("with_sizes", [False, True])
-def test_chunks_are_found_by_their_good_copies_whatever_others_they_have(
-    database: Meta, alice: Caller, with_sizes: bool
-) -> None:
+def test_chunks_are_found_by_their_good_copies_whatever_others_they_have(database: Meta, alice: Caller) -> None:
     whole, bad, doomed = (put(database, alice, "node1", "node2") for _ in range(3))
     database.sql(f"INSERT INTO copy VALUES ('{bad}', 'node3', 'bad', 1), ('{doomed}', 'node3', 'doomed', 1)")
     alone, gone = put(database, alice, "node1", "node2"), database.orphan(alice, on=["node1", "node2", "node3"])
     for chunk_id in (alone, gone):
         database.lose(chunk_id, "node2")
     every = put(database, alice, "node1", "node2", "node3")
-    survey = look(database, with_sizes=with_sizes)
+    survey = look(database)
     expected = {("node1", "node2"): {whole, bad, doomed}, ("node1",): {alone}, ("node1", "node2", "node3"): {every}}
     for holders, chunk_ids in expected.items():
         wanted = [group for group in survey.groups if group.holders == set(holders)]
-        found = database.read(spread.find, survey, [(wanted, 100)], 100)
+        found = database.read(spread.find, [(wanted, 100)], 100)
         assert sorted(one.chunk_id for one in found) == sorted(chunk_ids)
         assert {frozenset(one.holders) for one in found} == {frozenset(holders)}
-    found = database.read(spread.find, survey, [(survey.groups, 100)], 100)
+    found = database.read(spread.find, [(survey.groups, 100)], 100)
     assert sorted(one.chunk_id for one in found) == sorted(set().union(*expected.values()))
 
 

@@ -51,7 +51,13 @@ class NodeAdmin:
 
         Raises: NodeUnknown, NodeNotEmpty, NodeNotOffline.
         """
-        lost = await self._db.run(node_admin.remove, node_id, operator.name, is_lost=is_lost)
+        forgotten, after = 0, ""
+        while is_lost:
+            count, after = await self._db.run(node_admin.forget_spare, node_id, after)
+            forgotten += count
+            if not after:
+                break
+        lost = await self._db.run(node_admin.remove, node_id, operator.name, is_lost=is_lost, forgotten=forgotten)
         log.warning("%s was removed by %s, with %d copies", node_id, operator.name, lost.copies)
         self._wake_upkeep()
         return lost

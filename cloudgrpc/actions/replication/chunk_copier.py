@@ -27,7 +27,7 @@ log = logging.getLogger(__name__)
 
 AT_ONCE = 4  # copies made at the same time
 LOOK_S = 0.2  # between two checks whether a node is free for a copy
-BATCH = 2000  # chunks planned together, because finding them means reading all copies, which takes seconds
+BATCH = 2000  # chunks planned together
 BATCH_S = 30.0  # longest time for one batch; a new survey follows, because more urgent work may have appeared
 
 
@@ -104,6 +104,8 @@ class ChunkCopier:
                     workers.create_task(work())
         except ExceptionGroup as failures:
             raise failures.exceptions[0] from failures
+        if carried.made:
+            await self._db.run(copies.report_made, carried.made)
         return carried
 
     def _take_free(self, queue: list[CopyOrder]) -> CopyOrder | None:

@@ -6,6 +6,8 @@
 from __future__ import annotations
 
 import logging
+import math
+from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from cloudgrpc.chunks.base import expected
@@ -25,11 +27,27 @@ if TYPE_CHECKING:
 
 log = logging.getLogger(__name__)
 
-PAGE = 1_000
+PAGE = 2_000
+MIN_PAGES = 3  # of each node in a round, so that a small node's inventory takes one round
 DELETES = 1_000  # chunks in one message to a node
 # If the database does not know a larger share of a node's files, it is probably wrong or empty. So nothing is deleted
 # on that node.
 UNKNOWN_PART = 0.01
+
+
+@dataclass
+class Inventory:
+    """The progress of a node's inventory."""
+
+    node: NodeState  # as it was at the beginning
+    began_at: int
+    after: str = ""
+    files: int = 0
+    unknown: int = 0
+
+    def is_of(self, node: NodeState) -> bool:
+        """Return False if the node has another folder now, or if another gateway has made an inventory since."""
+        return (self.node.instance_id, self.node.inventory_at) == (node.instance_id, node.inventory_at)
 
 
 class GarbageCollector:
@@ -38,11 +56,12 @@ class GarbageCollector:
         self._nodes = nodes
         self._settings = settings
         self._is_listing = False
+        self._inventories: dict[str, Inventory] = {}
 
     async def take_inventories(self) -> None:
         """Find differences between the files on nodes and the copies in the database. Delete nothing.
 
-        Only nodes are compared whose last inventory is old enough.
+        Each call continues with the nodes whose last inventory is old enough.
         """
         if await self._db.look(restore_mode.awaits_backup):
             return
@@ -52,7 +71,7 @@ class GarbageCollector:
                 node = (await self._nodes.view()).get(node_id)
                 try:
                     if node is not None:
-                        await self._take_inventory(node)
+                        await self._continue_inventory(node)
                 except CloudError as error:  # continue with the next node; the next call retries this one
                     log.warning("no inventory of %s: %s", node_id, error)
         finally:
@@ -77,29 +96,55 @@ class GarbageCollector:
     def _grace_us(self) -> int:
         return int(self._settings.grace_s * 1_000_000)
 
-    async def _take_inventory(self, node: NodeState) -> None:
-        store = self._nodes.store(node)
+    async def _continue_inventory(self, node: NodeState) -> None:
+        inventory = self._inventories.get(node.node_id)
+        if inventory is None or not inventory.is_of(node):
+            inventory = self._inventories[node.node_id] = Inventory(node, await self._db.read(now))
+        enough = inventory.files + self._files_per_round(node, inventory)
+        while inventory.files < enough:
+            await self._compare_page(node, inventory)
+            if not inventory.after:
+                del self._inventories[node.node_id]
+                await self._end_inventory(inventory)
+                return
+
+    def _files_per_round(self, node: NodeState, inventory: Inventory) -> float:
+        """Return the pace that spreads an inventory over the period in which it is due. A late one does not pause."""
+        left_s = ((node.inventory_at or 0) - node.read_at) / 1_000_000 + 2 * self._settings.inventory_s
+        if node.inventory_at is None or left_s <= self._settings.round_s:
+            return math.inf
+        return max(MIN_PAGES * PAGE, (node.chunk_count - inventory.files) * self._settings.round_s / left_s)
+
+    async def _compare_page(self, node: NodeState, inventory: Inventory) -> None:
         wanted, _ = await self._nodes.copies()
-        after, files, unknown, missing = "", 0, 0, 0
-        while True:
-            listed_at = await self._db.read(now)
-            listed = without_pieces(await store.page(after, PAGE))
-            last = listed[-1] if len(listed) == PAGE else ""
-            found = await self._db.run(orphans.compare_page, node.node_id, listed, (after, last), listed_at, wanted)
-            files, unknown, missing = files + len(listed), unknown + found.unknown, missing + found.missing
-            if not last:
-                break
-            after = last
+        listed_at, bound = await self._db.read(orphans.begin_page, node.node_id, inventory.after, nodes.COPIES_AT_ONCE)
+        listed = without_pieces(await self._nodes.store(node).page(inventory.after, PAGE))
+        last = listed[-1] if len(listed) == PAGE else ""
+        if bound and (not last or bound < last):
+            listed, last = [chunk_id for chunk_id in listed if chunk_id <= bound], bound
+        page = node.node_id, listed, (inventory.after, last), listed_at, wanted
+        found = await self._db.read(orphans.differences, *page)
+        if found.changes_rows and (missing := (await self._db.run(orphans.compare_page, *page)).missing):
+            log.warning("%d chunks are missing on %s", missing, node.node_id)
+            self._nodes.repair_wanted.set()
+        inventory.after = last
+        inventory.files += len(listed)
+        inventory.unknown += found.unknown
+
+    async def _end_inventory(self, inventory: Inventory) -> None:
+        node, files, unknown = inventory.node, inventory.files, inventory.unknown
         is_collecting = unknown <= files * UNKNOWN_PART
         if not is_collecting:
             log.error("%d of %d files on %s are unknown: nothing is deleted there", unknown, files, node.node_id)
         await self._db.run(
-            nodes.note_inventory, node.node_id, is_collecting=is_collecting, files=files, unknown=unknown
+            nodes.note_inventory,
+            node.node_id,
+            is_collecting=is_collecting,
+            files=files,
+            unknown=unknown,
+            began_at=inventory.began_at,
         )
         self._nodes.forget_view()
-        if missing:
-            log.warning("%d chunks are missing on %s", missing, node.node_id)
-            self._nodes.repair_wanted.set()
 
     async def _doom_strays(self, node: NodeState) -> None:
         factor = self._nodes.settings.replication_factor

@@ -48,19 +48,16 @@ class Rebalance:
         self._meters = meters
         self._is_going = False
 
-    async def even_out(self, survey: Survey, factor: int, delay_us: int, takers: Sequence[str], stop: Stop) -> int:
-        """Move one batch of copies, and return how many were moved. `survey`: a recent survey, without chunk sizes."""
+    async def even_out(self, survey: Survey, stop: Stop) -> int:
+        """Move one batch of copies, and return how many were moved."""
         gap = self._settings.rebalance_percent / 100 * (STOP_SHARE if self._is_going else 1)
-        # Comparing the usage that nodes report costs nothing. Only a large difference justifies a survey with sizes.
-        move = None
-        if _difference(list(survey.members.values())) > gap:
-            survey = await self._db.read(spread.look, factor, delay_us, takers, with_sizes=True)
-            move = next_move(survey, gap)
+        # The totals may lack the newest uploads, so the usage that the nodes report must show the difference too.
+        move = next_move(survey, gap) if _difference(list(survey.members.values())) > gap else None
         self._is_going = move is not None
         return await self._move(survey, move, stop) if move else 0
 
     async def _move(self, survey: Survey, move: Move, stop: Stop) -> int:
-        found = await self._db.read(spread.find, survey, [(move.groups, move.max_bytes)], BATCH)
+        found = await self._db.read(spread.find, [(move.groups, move.max_bytes)], BATCH)
         held = bounded(found, min(move.max_bytes, self._throttle.batch_bytes))
         orders = [_order(one, move.target) for one in held]
         made = (await self._copier.carry(orders, lambda _: self._throttle, stop)).made

@@ -43,7 +43,7 @@ class Reclaiming:
             backup_us=int(config.upkeep.grace_s * 1_000_000),
         )
         self._copies = config.cluster.replication_factor
-        # An inventory that ended this long after a chunk's last use has seen every file that a late sender left.
+        # An inventory that began this long after a chunk's last use has seen every file that a late sender left.
         self._settled_us = int((config.upkeep.inventory_s + config.drive.upload_lease_s) * 1_000_000)
         self._outdated: dict[str, int] = {}  # node -> its last heartbeat from before it deleted chunks
         self._report_s = REPORT_HEARTBEATS * config.cluster.heartbeat_s + VIEW_S

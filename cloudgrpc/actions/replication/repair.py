@@ -70,6 +70,7 @@ class Repair:
         self._meters = meters
         self._checked_at: dict[tuple[str, str], float] = {}
         self._backoff = RepairBackoff()
+        self._bad_after = ""  # the examination of bad copies continues after this chunk ID
 
     async def make_missing(self, survey: Survey, stop: Stop) -> tuple[bool, bool]:
         """Restore one batch of missing copies.
@@ -98,24 +99,21 @@ class Repair:
         self._meters.repaired_bytes.inc(sum(order.length for order in made))
         if made:
             log.info("restored %d missing copies", len(made))
-        factor = self._nodes.settings.replication_factor
-        while needless := await self._db.read(copies.needless_bad, factor, BATCH):
-            await self._db.run(copies.drop_bad, needless, factor)
-            if len(needless) < BATCH:
-                break
         return bool(made or (carried.failed and not is_last)), bool(orders)
 
     async def paused(self) -> set[str]:
         return await self._copier.paused()
 
-    async def look_at_doubts(self) -> None:
-        """Read the bad copies of chunks that have no good copy left. If one is readable now, mark it as good.
-
-        A bad copy can become readable when a disk or folder that was missing on a node is back.
-        """
+    async def examine_bad(self) -> None:
+        """Forget some bad copies that were replaced, and try those of chunks that have no good copy left."""
+        if (span := await self._db.read(copies.next_bad, self._bad_after, BATCH)) is None:
+            return
+        self._bad_after, factor = span.last, self._nodes.settings.replication_factor
+        if needless := await self._db.read(copies.needless_bad, factor, BATCH, span):
+            await self._db.run(copies.drop_bad, needless, factor)
         moment = time.monotonic()
         self._checked_at = {pair: at for pair, at in self._checked_at.items() if moment - at < RECHECK_S}
-        for doubt in await self._db.read(copies.doubts, DOUBTS):
+        for doubt in await self._db.read(copies.doubts, DOUBTS, span):
             if (doubt.chunk_id, doubt.node_id) not in self._checked_at:
                 self._checked_at[doubt.chunk_id, doubt.node_id] = moment
                 await self._recheck(doubt)
@@ -133,6 +131,7 @@ class Repair:
         return repair.plan(short, takers, online, lambda: random.uniform(1e-9, 1), zones)  # noqa: S311 - no secret
 
     async def _recheck(self, doubt: Doubt) -> None:
+        """Mark a bad copy as good if it is readable now, as when a disk or folder that was missing is back."""
         view = await self._nodes.view()
         if doubt.node_id not in view:
             return
@@ -142,4 +141,5 @@ class Repair:
         except CloudError as error:
             log.warning("chunk %s has no intact copy, and %s has none either: %s", doubt.chunk_id, doubt.node_id, error)
         else:
-            await self._db.run(copies.add_good, doubt.chunk_id, doubt.node_id)
+            if await self._db.run(copies.add_good, doubt.chunk_id, doubt.node_id):
+                log.info("the copy of chunk %s on %s is readable again", doubt.chunk_id, doubt.node_id)

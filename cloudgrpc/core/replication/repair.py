@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 
 # Repair always keeps this share of its full rate, because missing copies must not wait until users are inactive.
 MIN_PART = 0.25
-# After a check of all copies, pause 20 times as long as it took, so that checks take less than a twentieth of the time.
+# After counting a range, the audit pauses 20 times as long as that took, so that a slow disk is not kept busy.
 REST_PARTS = 20
 FIRST_SETBACK_S, LONGEST_SETBACK_S = 30.0, 3600.0
 
@@ -92,7 +92,7 @@ def adapted(mib_s: float, busy: float) -> float:
 
 
 def rest_s(looked_s: float) -> float:
-    """Return the pause after a check of all copies that found nothing to do. `looked_s` is how long the check took."""
+    """Return the pause after the audit has counted a range, which took `looked_s`."""
     return looked_s * REST_PARTS
 
 

@@ -35,12 +35,11 @@ class Member:
 
 @dataclass(frozen=True)
 class Group:
-    """Chunks whose good copies are on the same nodes. `key` has the IDs of these nodes, separated by commas."""
+    """Needed chunks whose good copies are on the same nodes. `key` has their IDs, separated by commas."""
 
     key: str
     chunks: int
-    size_bytes: int = 0  # of all its chunks; 0 in a survey without sizes
-    mixed: int = 0  # how many of its chunks also have copies that are not good; 0 in a survey with sizes
+    size_bytes: int  # of one copy of all its chunks
 
     @property
     def holders(self) -> frozenset[str]:
@@ -49,7 +48,7 @@ class Group:
 
 @dataclass(frozen=True)
 class Survey:
-    """Where all good copies were at one moment. Chunks without a good copy are in no group."""
+    """Where the good copies were when they were counted. Chunks without a good copy are in no group."""
 
     groups: Sequence[Group]
     members: Mapping[str, Member]
@@ -109,22 +108,6 @@ def lacking(holders: Collection[str], members: Mapping[str, Member], wanted: int
     return Lack(len(counted), copies, more_zones, max_free_bytes, is_urgent=readable < wanted)
 
 
-def by_scarcest(survey: Survey, groups: Iterable[Group]) -> dict[str, list[Group]]:
-    """Return the groups by node, each under the one of its nodes that has the fewest chunks.
-
-    On that node, a search finds the chunks of the group fastest.
-    """
-    chunks_by_node: Counter[str] = Counter()
-    for group in survey.groups:
-        for node_id in group.holders:
-            chunks_by_node[node_id] += group.chunks
-    found: dict[str, list[Group]] = {}
-    for group in groups:
-        scarcest = min(group.holders, key=lambda node_id: (chunks_by_node[node_id], node_id))
-        found.setdefault(scarcest, []).append(group)
-    return found
-
-
 def surplus(holders: Iterable[str], members: Mapping[str, Member], wanted: int) -> list[str]:
     """Return the nodes whose copies can be deleted, provided that the other copies are intact.
 
@@ -148,8 +131,7 @@ def next_move(survey: Survey, gap: float) -> Move | None:
     """Return what to move from a fuller node to an emptier one, or None if the nodes are balanced.
 
     The fullness of the two nodes must differ by more than `gap` (0 to 1). It is calculated from the good copies in the
-    survey, whose groups must have sizes. The nodes' own reports would be out of date, and would include chunks that are
-    about to be deleted.
+    survey. The nodes' own reports would be out of date, and would include chunks that are about to be deleted.
 
     No move takes a node past the mean fullness of all nodes, so nothing moves back later. A chunk is only moved if
     `surplus` then selects its copy on the fuller node, so that this copy gets deleted.

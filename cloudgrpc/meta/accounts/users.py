@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from peewee import fn
+from peewee import SQL, fn
 
 from cloudgrpc.errors import UserUnknown
 from cloudgrpc.meta.accounts import sessions
@@ -13,7 +13,6 @@ from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.events import event_lists
 from cloudgrpc.meta.files import files, tree
 from cloudgrpc.meta.models import Account, Entry, Session
-from cloudgrpc.meta.monitoring.census import IS_FILE
 from cloudgrpc.meta.payment_models import Payment
 from cloudgrpc.text.collation import fold
 
@@ -28,6 +27,8 @@ USERS_AT_ONCE = 1000  # how many accounts a search reads per query
 FILES_AT_ONCE = 1000  # how many files are read per query, to find those outside the trash
 FILES_LOOKED_AT = 20_000  # how many files are read at most to find an account's newest ones
 Place = tuple[int, str]  # creation time and ID of the last account on a page, after which the next page begins
+# This must be written exactly as in the partial index of files. Otherwise SQLite would read every entry.
+IS_FILE = SQL("kind = 'file'")
 IS_NOT_REMOVED = Account.root_id != ""  # false for a removed account whose rows are still being deleted
 
 

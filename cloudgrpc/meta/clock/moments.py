@@ -45,6 +45,7 @@ from peewee import SQL, Select, fn
 from cloudgrpc.core.accounts import otp
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.webdav.locks import LONGEST_S
+from cloudgrpc.meta.audit_models import AuditRange
 from cloudgrpc.meta.files.share_names import RESERVED_US
 from cloudgrpc.meta.key_models import AccessKey, DeletingKey
 from cloudgrpc.meta.link_models import Link, LinkDownload, Notice
@@ -155,6 +156,7 @@ def _waits(spans: Spans) -> list[Limit]:
         Limit(Node.answered_at),  # keeps an unreachable node online
         Limit(Node.offline_since_at),  # delays repair
         Limit(Node.inventory_at),  # stops inventories
+        Limit(AuditRange.counted_at),  # keeps a range from being counted
         Limit(Node.scrub_began_at),  # stops scrubs
         Limit(Cluster.repair_asked_at),  # cancels repair_delay_s
         Limit(MailedCode.sent_at),  # uses up the mail budget

@@ -9,6 +9,7 @@ from peewee import BooleanField
 
 from cloudgrpc.core.database.backup_format import FORMAT, Counts, Header, Heading, Packer
 from cloudgrpc.meta import schema
+from cloudgrpc.meta.audit_models import AuditNote, AuditRange, RangeTally, TotalTally
 from cloudgrpc.meta.db import is_postgres, lift_timeouts, now
 from cloudgrpc.meta.files.tree import below
 from cloudgrpc.meta.key_models import AccessKey, DeletingKey
@@ -47,7 +48,7 @@ BATCH = 2_000  # how many rows are in memory at once
 # thumbnails again, which would be most of a backup. What is known about the clock and other backups would be outdated.
 # Waiting mails would be sent twice. An access key may have been ended since the backup, because it was stolen.
 # A countdown to a deletion begins again, because the owner may have paid since.
-# A restore abandons unfinished uploads, so their tails are of no use.
+# A restore abandons unfinished uploads, so their tails are of no use. The audit counts everything again.
 LEFT_OUT: frozenset[type[Table]] = frozenset(
     {
         Pace,
@@ -59,6 +60,10 @@ LEFT_OUT: frozenset[type[Table]] = frozenset(
         AccessKey,
         DeletingKey,
         Stray,
+        AuditRange,
+        RangeTally,
+        TotalTally,
+        AuditNote,
         Thumbnail,
         UploadPart,
         UploadTail,

@@ -126,12 +126,6 @@ def end() -> bool:
     return True
 
 
-def count() -> tuple[int, int]:
-    """Return the number of unencrypted chunks that files need, and their total size in bytes."""
-    ((chunks, size),) = rows(_plain_chunks().select(fn.COUNT(SQL("*")), fn.COALESCE(fn.SUM(Chunk.length), 0)))
-    return int(chunks), int(size)
-
-
 def versions(after: str, limit: int) -> list[str]:
     """Return the IDs of versions without a key, in order, beginning after `after`."""
     query = prepared(

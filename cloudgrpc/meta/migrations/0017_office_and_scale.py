@@ -3,6 +3,8 @@
 from peewee import Database, PostgresqlDatabase
 from playhouse.migrate import SchemaMigrator
 
+TALLY = """chunks BIGINT NOT NULL, size_bytes BIGINT NOT NULL, previews BIGINT NOT NULL, history_bytes BIGINT NOT NULL,
+    unsealed BIGINT NOT NULL, bytes_unsealed BIGINT NOT NULL, deleted_bytes BIGINT NOT NULL, files BIGINT NOT NULL"""
 STATEMENTS: list[str] = [
     # Receipts after a restore.
     "ALTER TABLE cluster ADD COLUMN skipped_receipt_number BIGINT NOT NULL DEFAULT 0",
@@ -19,6 +21,17 @@ STATEMENTS: list[str] = [
     # Signing in by a link, and the operator's contact.
     #
     # Repair, audit and totals.
+    "CREATE TABLE audit_range (after_id TEXT PRIMARY KEY, last_id TEXT NOT NULL, counted_at BIGINT NOT NULL)",
+    "CREATE INDEX audit_range_counted ON audit_range (counted_at)",
+    f"""CREATE TABLE range_tally (
+        after_id TEXT NOT NULL, holders TEXT NOT NULL, shortest_bytes BIGINT, {TALLY},
+        PRIMARY KEY (after_id, holders))""",
+    "CREATE INDEX range_tally_holders ON range_tally (holders, after_id)",
+    f"CREATE TABLE total_tally (holders TEXT PRIMARY KEY, {TALLY})",
+    "CREATE TABLE audit_note (chunk_id TEXT NOT NULL, note_id TEXT NOT NULL, PRIMARY KEY (chunk_id, note_id))",
+    "ALTER TABLE cluster ADD COLUMN copies_expected INTEGER NOT NULL DEFAULT 0",
+    "CREATE INDEX copy_bad ON copy (chunk_id) WHERE state = 'bad'",
+    "DROP INDEX chunk_census",
     #
     # Compression.
     "ALTER TABLE chunk ADD COLUMN saved_bytes INTEGER NOT NULL DEFAULT 0",

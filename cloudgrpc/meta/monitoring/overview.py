@@ -1,4 +1,4 @@
-"""Read the cluster's totals and its nodes for operators. `census` has the totals for which whole tables are read."""
+"""Read the cluster's totals and its nodes for operators. `census` has the totals of files and chunks."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from cloudgrpc.meta.database import node_backups
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.models import Account, Cluster, Node, Session, Upload
 from cloudgrpc.meta.nodes import nodes
-from cloudgrpc.meta.nodes.node_admin import copies_left, copies_stuck
+from cloudgrpc.meta.nodes.node_admin import about_copies_left, copies_stuck
 from cloudgrpc.meta.payment_models import Payment
 from cloudgrpc.text.collation import sort_key
 
@@ -95,7 +95,7 @@ def node_records() -> list[NodeRecord]:
         NodeRecord(
             row,
             states[row.node_id],
-            copies_left(row.node_id) if row.draining_at else 0,
+            about_copies_left(row.node_id) if row.draining_at else 0,
             copies_stuck(row.node_id) if row.draining_at else 0,
         )
         for row in sorted(Node.select(), key=lambda node: sort_key(node.node_id))

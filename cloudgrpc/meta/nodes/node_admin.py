@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any
 
 from peewee import SQL, fn
@@ -28,7 +28,8 @@ from cloudgrpc.meta.models import (
     Stray,
     Version,
 )
-from cloudgrpc.meta.nodes import certificates
+from cloudgrpc.meta.nodes import certificates, nodes
+from cloudgrpc.meta.replication import audit, tallies
 from cloudgrpc.meta.replication.copies import staying_nodes
 from cloudgrpc.meta.replication.spread import NOT_GOOD
 
@@ -106,6 +107,15 @@ def copies_left(node_id: str) -> int:
     )
 
 
+def about_copies_left(node_id: str) -> int:
+    """Return `copies_left`, but take a large number from the totals of the audit instead of counting."""
+    some = Copy.select(Copy.chunk).where(Copy.node == node_id).limit(nodes.COPIES_AT_ONCE).count()
+    if some < nodes.COPIES_AT_ONCE:
+        return copies_left(node_id)
+    totals = tallies.totals().tallies
+    return max(int(some), sum(tally.chunks for holders, tally in totals.items() if node_id in holders.split(",")))
+
+
 def copies_stuck(node_id: str) -> int:
     """Return how many copies on a node are bad but cannot be replaced, because no node has a good copy."""
     return int(_last_copies(node_id).where((Copy.state == "bad") & NOT_GOOD).count())
@@ -130,11 +140,28 @@ def loss(node_id: str) -> Loss:
     return _loss(node_id)
 
 
-def remove(node_id: str, operator: str, *, is_lost: bool) -> Loss:
+def forget_spare(node_id: str, after: str) -> tuple[int, str]:
+    """Prepare the removal of a lost node: delete the rows of its next copies if another node has a good one.
+
+    Return how many, and the chunk ID after which to continue, or "" at the end. If the node returns instead of being
+    removed, its inventory finds these files again. Raises: NodeUnknown, NodeNotOffline.
+    """
+    if _locked_node(node_id).is_online:
+        raise NodeNotOffline(node_id=node_id)
+    its = Copy.select(Copy.chunk).where(Copy.node == node_id, Copy.chunk > after).order_by(Copy.chunk)
+    batch = [chunk_id for (chunk_id,) in rows(its.limit(nodes.COPIES_AT_ONCE))]
+    if len(batch) < nodes.COPIES_AT_ONCE:
+        return 0, ""  # `remove` takes the rest
+    is_meant = (Copy.node == node_id) & (Copy.chunk > after) & (Copy.chunk <= batch[-1])
+    audit.note(batch)
+    return int(Copy.delete().where(is_meant & _is_good_elsewhere(node_id)).execute()), batch[-1]
+
+
+def remove(node_id: str, operator: str, *, is_lost: bool, forgotten: int = 0) -> Loss:
     """Remove an empty node, or with `is_lost` an offline node and all its copies.
 
     Its data folder can never join again, and its certificates and join codes are revoked. A simultaneous upload keeps
-    its copies on the other nodes, and fails if these are too few.
+    its copies on the other nodes, and fails if these are too few. `forgotten`: by `forget_spare` before.
     Raises: NodeUnknown, NodeNotEmpty, NodeNotOffline.
     """
     if is_postgres():
@@ -147,6 +174,8 @@ def remove(node_id: str, operator: str, *, is_lost: bool) -> Loss:
     if not is_lost and _holds_any(node_id):
         raise NodeNotEmpty(node_id=node_id, copies=f"{copies_left(node_id):,}")
     lost = _loss(node_id)
+    lost = replace(lost, copies=lost.copies + forgotten)
+    audit.note(chunk_id for (chunk_id,) in rows(Copy.select(Copy.chunk).where(Copy.node == node_id)))
     Copy.delete().where(Copy.node == node_id).execute()
     Receipt.delete().where(Receipt.node_id == node_id).execute()
     Stray.delete().where(Stray.node == node_id).execute()
@@ -208,14 +237,14 @@ def _last_copies(node_id: str) -> Any:
 
     It includes bad copies, which may still be readable.
     """
+    is_needed = (Copy.state != "doomed") & Chunk.unreferenced_at.is_null()
+    return Copy.select().join(Chunk).where((Copy.node == node_id) & is_needed & ~_is_good_elsewhere(node_id))
+
+
+def _is_good_elsewhere(node_id: str) -> Any:
     other = Copy.alias()
-    elsewhere = other.select().where((other.chunk == Copy.chunk) & (other.node != node_id) & (other.state == "good"))
-    return (
-        Copy.select()
-        .join(Chunk)
-        .where(
-            (Copy.node == node_id) & (Copy.state != "doomed") & Chunk.unreferenced_at.is_null() & ~fn.EXISTS(elsewhere)
-        )
+    return fn.EXISTS(
+        other.select().where((other.chunk == Copy.chunk) & (other.node != node_id) & (other.state == "good"))
     )
 
 

@@ -10,16 +10,18 @@ from peewee import fn
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import NodeIdTaken, NodeRemoved, NodeUnknown
 from cloudgrpc.meta.clock import confirmed
-from cloudgrpc.meta.db import locked, now
+from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.models import Cluster, Copy, Lease, Node, Receipt, RemovedNode, Stray
 from cloudgrpc.meta.prepared import Prepared, blank, insert_row, prepared, update_row
+from cloudgrpc.meta.replication import audit
 
 if TYPE_CHECKING:
     from cloudgrpc.core.nodes.node_registration import NodeRegistration
 
 GATEWAY_LEASE = "gateway at "
 ZSTD_LEASE = "zstd at "
+COPIES_AT_ONCE = 5000  # of a lost node; a transaction for all of them could block the database for minutes
 
 
 @dataclass(frozen=True)
@@ -222,9 +224,10 @@ def due_for_inventory(age_us: int) -> list[str]:
     return due.column(before=now() - age_us)
 
 
-def note_inventory(node_id: str, *, is_collecting: bool, files: int, unknown: int) -> None:
+def note_inventory(node_id: str, *, is_collecting: bool, files: int, unknown: int, began_at: int | None = None) -> None:
     """Record a complete inventory, and whether garbage collection on the node continues.
 
+    `began_at`: it has seen every file that is older than this; None for now.
     Raises: NodeUnknown if the node was removed meanwhile.
     """
     before = prepared(lambda: locked(Node.select(Node.is_collecting).where(Node.node_id == blank("id")))).one(
@@ -234,7 +237,7 @@ def note_inventory(node_id: str, *, is_collecting: bool, files: int, unknown: in
         raise NodeUnknown(node_id=node_id)
     prepared(
         lambda: Node.update(inventory_at=blank("now"), is_collecting=blank("flag")).where(Node.node_id == blank("id"))
-    ).run(id=node_id, now=now(), flag=is_collecting)
+    ).run(id=node_id, now=began_at or now(), flag=is_collecting)
     if before[0] != is_collecting:
         stopped = "nothing is deleted there; check that this is the right database"
         effect = "unused chunks are deleted there again" if is_collecting else stopped
@@ -270,9 +273,14 @@ def _forget_folder(node_id: str) -> None:
     """Mark the copies in a node's old data folder as bad, because it now has another folder.
 
     The rows are kept, because the old folder may come back. Bad copies are tried before any data counts as lost.
+    This changes only the first batch. The inventory that follows at once finds the others missing.
     """
-    Copy.update(state="bad").where((Copy.node == node_id) & (Copy.state == "good")).execute()
-    Copy.delete().where((Copy.node == node_id) & (Copy.state == "doomed")).execute()
+    its = Copy.select(Copy.chunk).where(Copy.node == node_id).order_by(Copy.chunk).limit(COPIES_AT_ONCE)
+    first = [chunk_id for (chunk_id,) in rows(its)]
+    is_first = (Copy.node == node_id) & (Copy.chunk <= (first[-1] if first else ""))
+    Copy.update(state="bad").where(is_first & (Copy.state == "good")).execute()
+    Copy.delete().where(is_first & (Copy.state == "doomed")).execute()
+    audit.note(first)
     Receipt.delete().where(Receipt.node_id == node_id).execute()
     Stray.delete().where(Stray.node == node_id).execute()
     Node.update(

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from peewee import fn
+from peewee import SQL, fn
 
 from cloudgrpc.core.replication.placement import wanted_copies
 from cloudgrpc.core.replication.repair import Shortage
@@ -14,15 +14,19 @@ from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files.files import Holder
 from cloudgrpc.meta.models import Chunk, Copy, Node, Receipt, Stray
-from cloudgrpc.meta.prepared import prepared, records
-from cloudgrpc.meta.replication import spread
-from cloudgrpc.meta.replication.spread import NOT_GOOD
+from cloudgrpc.meta.prepared import blank, prepared, records
+from cloudgrpc.meta.replication import audit, spread
+from cloudgrpc.meta.replication.tallies import ALL, END, Span
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
 
+    from cloudgrpc.core.replication.repair import CopyOrder
     from cloudgrpc.core.replication.spread import Group, Lack, Member, Survey
     from cloudgrpc.meta.replication.spread import Held
+
+# This must be written exactly as in the partial index of bad copies. Otherwise SQLite does not use it.
+IS_BAD = Copy.state == SQL("'bad'")
 
 
 @dataclass(frozen=True)
@@ -58,6 +62,8 @@ def mark_bad(chunk_id: str, node_id: str, reason: str) -> bool:
         .execute()
     )
     deleted_receipts = Receipt.delete().where((Receipt.chunk == chunk_id) & (Receipt.node_id == node_id)).execute()
+    if changed:
+        audit.note([chunk_id])
     if changed or deleted_receipts:
         events.record(
             "copy.bad",
@@ -87,8 +93,23 @@ def add_good(chunk_id: str, node_id: str) -> bool:
         Copy.create(chunk=chunk_id, node=node_id, state="good", created_at=now())
     else:
         Copy.update(state="good", created_at=now()).where((Copy.chunk == chunk_id) & (Copy.node == node_id)).execute()
-    events.record("copy.made", f"chunk {chunk_id} was copied to {node_id}", node_id=node_id, chunk_id=chunk_id)
+    audit.note([chunk_id])
     return True
+
+
+def report_made(orders: Sequence[CopyOrder]) -> None:
+    """Record one event for each node that got copies in a batch."""
+    for node_id in sorted({order.target for order in orders}):
+        its = [order for order in orders if order.target == node_id]
+        what = f"{len(its):,} chunks were" if its[1:] else f"chunk {its[0].chunk_id} was"
+        events.record(
+            "copy.made",
+            f"{what} copied to {node_id}",
+            node_id=node_id,
+            chunk_id=its[0].chunk_id,
+            copies=len(its),
+            bytes=sum(order.length for order in its),
+        )
 
 
 def staying_nodes() -> int:
@@ -111,8 +132,7 @@ def short(survey: Survey, limit: int, waiting: Collection[str] = frozenset()) ->
     for group, lack in lacks.items():
         if lack:
             ranks.setdefault((not lack.is_urgent, lack.counted, -lack.max_free_bytes), []).append(group)
-    candidates = spread.find(survey, [(ranks[rank], -rank[2]) for rank in sorted(ranks)], limit + len(waiting))
-    chosen = [one for one in candidates if one.chunk_id not in waiting][:limit]
+    chosen = spread.find([(ranks[rank], -rank[2]) for rank in sorted(ranks)], limit, waiting)
     barred = _barred([one.chunk_id for one in chosen]) if chosen else {}
     return [
         _shortage(one, found[frozenset(one.holders)], survey.members, barred.get(one.chunk_id, frozenset()))
@@ -135,13 +155,29 @@ def _shortage(chunk: Held, lack: Lack, members: Mapping[str, Member], barred: fr
     )
 
 
-def doubts(limit: int) -> list[Doubt]:
+def next_bad(after: str, limit: int) -> Span | None:
+    """Return the span of the next `limit` bad copies, or None if there is no bad copy at all.
+
+    A replaced disk leaves millions of them, so each round examines only some. After the last come the first again.
+    """
+    query = prepared(
+        lambda: (
+            Copy.select(Copy.chunk)
+            .where(IS_BAD, Copy.chunk > blank("after"))
+            .order_by(Copy.chunk)
+            .limit(blank("limit"))
+        )
+    )
+    if ids := query.column(after=after, limit=limit):
+        return Span(after, ids[-1] if len(ids) == limit else END)
+    return next_bad("", limit) if after else None
+
+
+def doubts(limit: int, span: Span = ALL) -> list[Doubt]:
     """Return bad copies that are worth another try, because no online node has a good copy of the chunk.
 
     The order is random, so that copies which stay bad do not keep others out of the list.
     """
-    if not _is_any_bad():
-        return []
     other = Copy.alias()
     its_node = Node.alias()
     readable = (
@@ -154,28 +190,23 @@ def doubts(limit: int) -> list[Doubt]:
         .join(Chunk)
         .switch(Copy)
         .join(Node)
-        .where(
-            (Copy.state == "bad") & NOT_GOOD & Node.is_online & Chunk.unreferenced_at.is_null() & ~fn.EXISTS(readable)
-        )
+        .where(_is_bad_in(span), Node.is_online, Chunk.unreferenced_at.is_null(), ~fn.EXISTS(readable))
         .order_by(fn.RANDOM())
         .limit(limit)
     )
     return records(Doubt, query)
 
 
-def needless_bad(factor: int, limit: int) -> list[tuple[str, str]]:
+def needless_bad(factor: int, limit: int, span: Span = ALL) -> list[tuple[str, str]]:
     """Return the chunk and node of bad copies whose chunks have enough good copies again."""
-    if not _is_any_bad():
-        return []
-    bad = Copy.select(Copy.chunk, Copy.node).where((Copy.state == "bad") & NOT_GOOD)
+    bad = Copy.select(Copy.chunk, Copy.node).where(_is_bad_in(span))
     return rows(bad.where(_has_enough(factor)).limit(limit))
 
 
 def drop_bad(pairs: Sequence[tuple[str, str]], factor: int) -> None:
     """Delete the rows of these bad copies if their chunks still have enough good copies.
 
-    If a node still has such a file, its next inventory records it as a stray. `needless_bad` is a separate function,
-    because it only reads. After the loss of a node it takes seconds, which would block SQLite's only writer.
+    If a node still has such a file, its next inventory records it as a stray.
     """
     has_enough = _has_enough(factor)
     for chunk_id, node_id in pairs:
@@ -183,8 +214,8 @@ def drop_bad(pairs: Sequence[tuple[str, str]], factor: int) -> None:
         Copy.delete().where(is_bad_copy & has_enough).execute()
 
 
-def _is_any_bad() -> bool:
-    return bool(prepared(lambda: Copy.select(Copy.node).where(Copy.state == "bad", NOT_GOOD).limit(1)).one())
+def _is_bad_in(span: Span) -> Any:
+    return IS_BAD & (Copy.chunk > span.after) & (Copy.chunk <= span.last)
 
 
 def _has_enough(factor: int) -> Any:

@@ -23,14 +23,17 @@ from cloudgrpc.meta.database.restore_mode import is_restored
 from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.events import events
 from cloudgrpc.meta.models import Chunk, Copy, Extent, Node, Stray, UploadChunk
-from cloudgrpc.meta.prepared import Prepared, blank, prepared, some, spread
+from cloudgrpc.meta.prepared import Prepared, blank, prepared
+from cloudgrpc.meta.replication import audit
 from cloudgrpc.meta.replication.copies import staying_nodes
 from cloudgrpc.meta.replication.spread import NOT_GOOD
+from cloudgrpc.meta.replication.tallies import END, within
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
 BATCH = 400  # how many IDs one statement takes
+NAMED = 10  # if a page lacks more copies than this, they share one event
 
 
 @dataclass(frozen=True)
@@ -39,6 +42,21 @@ class Findings:
 
     unknown: int  # files that are in no table; many of them suggest that this is the wrong database
     missing: int  # copies that are recorded as good, but whose files are missing
+
+
+@dataclass(frozen=True)
+class Differences:
+    """How a page of a node's inventory differs from the database, by chunk IDs."""
+
+    missing: list[str]  # good copies without a file
+    strays_gone: set[str]
+    new_strays: set[str]
+    rescued: set[str]  # files without a copy row, whose chunks are needed and have too few copies
+    unknown: int  # as in Findings
+
+    @property
+    def changes_rows(self) -> bool:
+        return bool(self.missing or self.strays_gone or self.new_strays or self.rescued)
 
 
 @dataclass(frozen=True)
@@ -123,8 +141,17 @@ def forget_bare(chunks: Any, age_us: int, limit: int) -> int:
     return int(Chunk.delete().where(Chunk.chunk_id.in_([one for one in unused if one not in named])).execute())
 
 
-def compare_page(node_id: str, listed: Sequence[str], span: tuple[str, str], listed_at: int, wanted: int) -> Findings:
-    """Compare a page of a node's inventory with the database, in both directions.
+def begin_page(node_id: str, after: str, max_copies: int) -> tuple[int, str]:
+    """Return `listed_at` for the next page of an inventory, and the ID at which it must end, or "" for any.
+
+    Without that limit, the single page of an emptied node would change all its copies in one transaction.
+    """
+    row = _COPY_AT.one(node_id=node_id, after=after, skipped=max_copies - 1)
+    return now(), row[0] if row else ""
+
+
+def differences(node_id: str, listed: Sequence[str], span: tuple[str, str], listed_at: int, wanted: int) -> Differences:
+    """Compare a page of a node's inventory with the database, in both directions. This only reads.
 
     The page covers all IDs after the first one in `span`, up to the second one, or to the end if that is "".
     `listed_at` is the database's time before the node was asked. Copies that were recorded later may be missing from
@@ -132,27 +159,44 @@ def compare_page(node_id: str, listed: Sequence[str], span: tuple[str, str], lis
     """
     if not prepared(lambda: Node.select(Node.node_id).where(Node.node_id == blank("id"))).one(id=node_id):
         raise NodeUnknown(node_id=node_id)
-    on_node = set(listed)
-    # Read the chunks of uploads before the copies. If an upload is committed in between, its chunks are then in at
-    # least one of the two results.
-    planned = prepared(lambda: UploadChunk.select(UploadChunk.chunk_id).where(UploadChunk.chunk_id.in_(some("ids"))))
-    on_the_way = {chunk_id for ids in spread("ids", listed) for chunk_id in planned.column(**ids)}
-    copies = rows(Copy.select(Copy.chunk, Copy.state).where((Copy.node == node_id) & _within(Copy.chunk, span)))
-    missing = 0
-    for chunk_id in [one for one, state in copies if state == "good" and one not in on_node]:
-        still_good = (Copy.chunk == chunk_id) & (Copy.node == node_id) & (Copy.state == "good")
-        # A moment in the future comes from a clock that was ahead.
-        if (
-            Copy.update(state="bad")
-            .where(still_good & ~Copy.created_at.between(listed_at, now() + TOLERANCE_US))
-            .execute()
-        ):
-            missing += 1
-            events.record("copy.bad", f"chunk {chunk_id} is missing on {node_id}", node_id=node_id, chunk_id=chunk_id)
-    if _HAS_STRAYS.one(node_id=node_id):
-        _forget_strays_that_went(node_id, on_node, span)
-    without_copy = on_node - on_the_way - {chunk_id for chunk_id, _ in copies}
-    return Findings(unknown=_record_strays(node_id, without_copy, wanted) if without_copy else 0, missing=missing)
+    on_node, page = set(listed), {"node_id": node_id, "after": span[0], "last": span[1] or END}
+    copies, strays = set(_COPIES_IN.column(**page)), dict(_STRAYS_IN.all(**page))
+    # Read the copies again after the chunks of uploads. A chunk whose upload is committed meanwhile is then in at least
+    # one of the results.
+    unrecorded = on_node - copies
+    unrecorded -= _among(UploadChunk.chunk_id, unrecorded)
+    unrecorded -= _among(Copy.chunk, unrecorded, Copy.node == node_id)
+    good = _good_copies(unrecorded)
+    rescued = {one for one in _among(Extent.chunk, unrecorded) if good.get(one, 0) < wanted and not strays.get(one)}
+    absent = copies - on_node
+    return Differences(
+        missing=sorted(_among(Copy.chunk, absent, _was_good(node_id, listed_at))) if absent else [],
+        strays_gone=strays.keys() - on_node,
+        new_strays=unrecorded - rescued - strays.keys(),
+        rescued=rescued,
+        unknown=len(unrecorded - _among(Chunk.chunk_id, unrecorded)),
+    )
+
+
+def compare_page(node_id: str, listed: Sequence[str], span: tuple[str, str], listed_at: int, wanted: int) -> Findings:
+    """Find the `differences` of a page, and record them.
+
+    Most files without a copy row become strays. But if a chunk is needed and has too few copies, its file is recorded
+    as a bad copy, unless the node must delete it. Bad copies are tried before any data counts as lost, and repair
+    replaces them.
+    """
+    found, moment = differences(node_id, listed, span, listed_at, wanted), now()
+    for batch in _batches(found.rescued):
+        Copy.insert_many(
+            [{"chunk": one, "node": node_id, "state": "bad", "created_at": moment} for one in batch]
+        ).on_conflict_ignore().execute()
+    for batch in _batches(found.rescued | found.strays_gone):
+        Stray.delete().where((Stray.node == node_id) & Stray.chunk_id.in_(batch)).execute()
+    for batch in _batches(found.new_strays):
+        Stray.insert_many(
+            [{"node": node_id, "chunk_id": one, "first_seen_at": moment} for one in batch]
+        ).on_conflict_ignore().execute()
+    return Findings(found.unknown, _record_missing(node_id, set(found.missing), listed_at))
 
 
 def due_strays(node_id: str, grace_us: int, factor: int, limit: int) -> list[DueStray]:
@@ -220,39 +264,29 @@ def _is_any_older(age_us: int) -> bool:
     return bool(query.one(before=confirmed_now() - age_us))
 
 
-def _record_strays(node_id: str, ids: set[str], wanted: int) -> int:
-    """Record files that are not recorded as copies. Return how many of them belong to no known chunk.
-
-    Most files are recorded as strays. But if a chunk is needed and has too few copies, its file is recorded as a bad
-    copy, unless the node must delete it. Bad copies are tried before any data counts as lost, and repair replaces them.
-    """
-    moment = now()
-    good = _good_copies(ids)
-    short = {one for one in _among(Extent.chunk, ids) if good.get(one, 0) < wanted}
-    short -= _among(Stray.chunk_id, short, (Stray.node == node_id) & Stray.doomed_at.is_null(False))
-    for batch in _batches(short):
-        Copy.insert_many(
-            [{"chunk": one, "node": node_id, "state": "bad", "created_at": moment} for one in batch]
-        ).on_conflict_ignore().execute()
-        Stray.delete().where((Stray.node == node_id) & Stray.chunk_id.in_(batch)).execute()
-    for batch in _batches(ids - short):
-        Stray.insert_many(
-            [{"node": node_id, "chunk_id": one, "first_seen_at": moment} for one in batch]
-        ).on_conflict_ignore().execute()
-    return len(ids - _among(Chunk.chunk_id, ids))
+def _was_good(node_id: str, listed_at: int) -> Any:
+    """Return the condition for good copies on a node that were recorded before it made its list."""
+    # A moment in the future comes from a clock that was ahead.
+    is_newer = Copy.created_at.between(listed_at, now() + TOLERANCE_US)
+    return (Copy.node == node_id) & (Copy.state == "good") & ~is_newer
 
 
-def _forget_strays_that_went(node_id: str, on_node: set[str], span: tuple[str, str]) -> None:
-    for (chunk_id,) in rows(
-        Stray.select(Stray.chunk_id).where((Stray.node == node_id) & _within(Stray.chunk_id, span))
-    ):
-        if chunk_id not in on_node:
-            Stray.delete().where((Stray.node == node_id) & (Stray.chunk_id == chunk_id)).execute()
-
-
-def _within(column: object, span: tuple[str, str]) -> object:
-    after, last = span
-    return (column > after) & (column <= last) if last else (column > after)  # type: ignore[operator]
+def _record_missing(node_id: str, ids: set[str], listed_at: int) -> int:
+    """Mark copies as bad if they still are as `differences` saw them. Return how many."""
+    missing: list[str] = []
+    for batch in _batches(ids):
+        query = Copy.select(Copy.chunk).where(Copy.chunk.in_(batch), _was_good(node_id, listed_at))
+        still = [chunk_id for (chunk_id,) in rows(locked(query.order_by(Copy.chunk)))]
+        Copy.update(state="bad").where(Copy.chunk.in_(still), Copy.node == node_id).execute()
+        missing += still
+    audit.note(missing)
+    if len(missing) > NAMED:
+        message = f"{len(missing):,} chunks are missing on {node_id}"
+        events.record("copy.bad", message, node_id=node_id, chunk_id=missing[0], copies=len(missing))
+    else:
+        for chunk_id in missing:
+            events.record("copy.bad", f"chunk {chunk_id} is missing on {node_id}", node_id=node_id, chunk_id=chunk_id)
+    return len(missing)
 
 
 def _is_referenced(chunk_id: str) -> bool:
@@ -279,6 +313,21 @@ def _batches(ids: set[str]) -> Iterator[list[str]]:
 
 
 # These run for each node in every round.
+_COPIES_IN = Prepared(lambda: Copy.select(Copy.chunk).where(Copy.node == blank("node_id"), within(Copy.chunk)))
+_COPY_AT = Prepared(
+    lambda: (
+        Copy.select(Copy.chunk)
+        .where(Copy.node == blank("node_id"), Copy.chunk > blank("after"))
+        .order_by(Copy.chunk)
+        .limit(1)
+        .offset(blank("skipped"))
+    )
+)
+_STRAYS_IN = Prepared(
+    lambda: Stray.select(Stray.chunk_id, Stray.doomed_at.is_null(False)).where(
+        Stray.node == blank("node_id"), within(Stray.chunk_id)
+    )
+)
 _IS_COLLECTING = Prepared(
     lambda: Node.select(Node.node_id).where((Node.node_id == blank("node_id")) & Node.is_collecting)
 )

@@ -11,7 +11,7 @@ from dataclasses import dataclass, replace
 from functools import cache
 from typing import TYPE_CHECKING, Any
 
-from peewee import JOIN
+from peewee import JOIN, fn
 
 from cloudgrpc.core.accounts.items import NO_ITEMS
 from cloudgrpc.core.encryption.sealing import TAG_BYTES
@@ -27,9 +27,10 @@ from cloudgrpc.meta.files import auto_free, saves, vacated_names
 from cloudgrpc.meta.files.changes import record
 from cloudgrpc.meta.files.names import name_columns
 from cloudgrpc.meta.links import drops
-from cloudgrpc.meta.models import Account, Node, Receipt, Upload, UploadChunk, new_id
+from cloudgrpc.meta.models import Account, Cluster, Node, Receipt, Upload, UploadChunk, new_id
 from cloudgrpc.meta.photos import media
 from cloudgrpc.meta.prepared import Prepared, Records, blank, inserted_together, some, spread
+from cloudgrpc.meta.replication import audit
 from cloudgrpc.meta.transfers import upload_queries as queries
 from cloudgrpc.meta.transfers import uploads
 from cloudgrpc.meta.transfers.upload_targets import rounds
@@ -192,15 +193,23 @@ def _with_sender(upload: OpenUpload | None, holder_of: Callable[[str], Person]) 
 
 
 def _chunks_of(sent: Sequence[Sent]) -> dict[str, list[Stored] | None]:
-    """Return each upload's chunks in order, or None if there is a gap. Receipts of removed nodes are left out."""
+    """Return each upload's chunks in order, or None if there is a gap. Receipts of removed nodes are left out.
+
+    Chunks with too few copies are noted for repair.
+    """
     recorded = _CHUNKS.among([one.upload_id for one in sent])
     named = {row.node_id for row in recorded if row.node_id}
     named.update(node_id for one in sent for chunk in one.stored for node_id in chunk.node_ids)
-    nodes = {node_id for ids in spread("ids", sorted(named)) for node_id in _NODES.column(**ids)}
+    found = [row for ids in spread("ids", sorted(named)) for row in _NODES.all(**ids)]
+    nodes, counting = {node_id for node_id, _, _ in found}, {node_id for node_id, counts, _ in found if counts}
+    expected = max((copies or 0 for _, _, copies in found), default=0)
     by_upload = defaultdict[str, dict[int, list[_ChunkRow]]](dict)
     for row in recorded:
         by_upload[row.upload_id].setdefault(row.position, []).append(row)
-    return {one.upload_id: _in_order(by_upload[one.upload_id], one.stored, nodes) for one in sent}
+    chunks = {one.upload_id: _in_order(by_upload[one.upload_id], one.stored, nodes) for one in sent}
+    every = (chunk for its in chunks.values() for chunk in its or ())
+    audit.note(chunk.chunk_id for chunk in every if len(counting.intersection(chunk.node_ids)) < expected)
+    return chunks
 
 
 def _in_order(
@@ -438,8 +447,13 @@ def _open_uploads() -> Any:
 
 
 def _nodes() -> Any:
-    """Return a query for those of some nodes that exist. None of them can be removed until the transaction ends."""
-    query = Node.select(Node.node_id).where(Node.node_id.in_(some("ids")))
+    """Return a query for those of some nodes that exist. None of them can be removed until the transaction ends.
+
+    Each row also says whether its copies count, and how many a chunk needs, which saves uploads a statement.
+    """
+    counts = Node.is_online & Node.draining_at.is_null()
+    expected = Cluster.select(fn.MAX(Cluster.copies_expected))
+    query = Node.select(Node.node_id, counts, expected).where(Node.node_id.in_(some("ids")))
     return query.for_update("FOR KEY SHARE") if is_postgres() else query  # type: ignore[arg-type]
 
 

@@ -59,6 +59,7 @@ from cloudgrpc.actions.payments.shop import Shop
 from cloudgrpc.actions.photos.making import Making
 from cloudgrpc.actions.photos.previews import Previews
 from cloudgrpc.actions.photos.scheduling import Scheduler
+from cloudgrpc.actions.replication.audit import ChunkAudit
 from cloudgrpc.actions.replication.chunk_copier import ChunkCopier, Throttle
 from cloudgrpc.actions.replication.consistency import ConsistencyCheck
 from cloudgrpc.actions.replication.garbage_collection import GarbageCollector
@@ -190,7 +191,6 @@ class GatewayComponents:
     readiness: Readiness
     health: HealthReporter
     speeds: Speeds
-    census: Census
     overviews: Overviews
     people: UserAdmin
     site: SiteAdmin
@@ -209,7 +209,6 @@ class GatewayComponents:
         await self.accounts.close()
         await self.site.close()
         await self.readiness.close()
-        await self.census.close()
         await self.checksums.close()
         await self.preview_scheduler.close()
         await self.audit.close()
@@ -409,7 +408,6 @@ def build_components(
         readiness=readiness,
         health=HealthReporter(readiness.look, _served(hears_nodes=trust is None)),
         speeds=Speeds(meters, Traffic(config.data_folder)),
-        census=census,
         overviews=overviews,
         people=UserAdmin(database, overcommit),
         site=SiteAdmin(database, site),
@@ -437,6 +435,7 @@ def build_replication(
         database,
         nodes,
         settings,
+        audit=ChunkAudit(database, config.cluster.replication_factor),
         repair=Repair(database, nodes, copier, meters, fast=fast, slow=slow),
         extras=surplus,
         rebalance=Rebalance(database, copier, surplus, meters, throttle=slow, settings=settings),

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from typing import TYPE_CHECKING, Any
 
 import grpc
@@ -25,7 +26,9 @@ def cut(data: bytes) -> Iterator[bytes]:
 
 
 def copies_made_at(cluster: Cluster) -> list[int]:
-    return [at for (at,) in cluster.rows("SELECT at FROM event WHERE kind = 'copy.made'")]
+    """Return for each copy that repair made when its batch was recorded."""
+    batches = cluster.rows("SELECT at, details FROM event WHERE kind = 'copy.made'")
+    return [at for at, details in batches for _ in range(json.loads(details)["copies"])]
 
 
 def failures_of(cluster: Cluster, node: str) -> int:

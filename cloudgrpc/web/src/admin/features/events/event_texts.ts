@@ -33,7 +33,7 @@ export const frenchEvents: Record<string, string> = {
   "collecting.stopped": "Nettoyage arrêté",
   "copies": "Copies en trop supprimées",
   "copy.bad": "Copie abîmée ou absente",
-  "copy.made": "Copie créée",
+  "copy.made": "Copies créées",
   "entry": "Élément modifié",
   "entry.copied": "Élément copié",
   "entry.purged": "Élément supprimé",

@@ -1,0 +1,58 @@
+"""The chunk audit: count the ranges of IDs in which something changed, and all ranges in turn."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from typing import TYPE_CHECKING
+
+from cloudgrpc.core.replication.repair import rest_s
+from cloudgrpc.meta.replication import audit
+
+if TYPE_CHECKING:
+    from cloudgrpc.meta.db import Database
+    from cloudgrpc.meta.replication.tallies import Span
+
+NOTED_AT_ONCE = 32  # ranges; as many as a batch of repairs may touch
+OVERDUE_AT_ONCE = 16
+
+
+class ChunkAudit:
+    """Keeps the totals by which status, repair and rebalance go. `factor`: the wanted number of copies."""
+
+    def __init__(self, database: Database, factor: int) -> None:
+        self._db = database
+        self._factor = factor
+        self._counting = asyncio.Lock()
+        self._after = ""  # the search for notes continues here, so that busy ranges cannot starve the others
+        self._rest_until = 0.0
+
+    async def round(self) -> None:
+        """Count what has changed, and the range whose turn it is."""
+        await self.follow_notes()
+        async with self._counting:
+            for _ in range(OVERDUE_AT_ONCE):
+                if (span := await self._db.read(audit.overdue)) is None:
+                    break
+                await self._count(span)
+            if (began := time.monotonic()) < self._rest_until:
+                return
+            ranges = await self._count(await self._db.read(audit.oldest))
+            self._rest_until = time.monotonic() + rest_s(time.monotonic() - began) / max(ranges, 1)
+
+    async def follow_notes(self) -> bool:
+        """Count some of the ranges in which copies have changed. Return whether those were all."""
+        async with self._counting:
+            for _ in range(NOTED_AT_ONCE):
+                if (span := await self._db.read(audit.noted, self._after)) is None:
+                    return True
+                await self._count(span)
+                self._after = span.last
+        return False
+
+    async def _count(self, span: Span) -> int:
+        """Count a span, and return how many ranges it now has."""
+        done = await self._db.read(audit.recount, span)
+        if done.changes_rows:
+            await self._db.run(audit.store, done, self._factor)
+        return len(done.counted)

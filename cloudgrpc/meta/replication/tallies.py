@@ -1,0 +1,175 @@
+"""Count the chunks and files in a range of IDs, and read the totals that the audit keeps."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from peewee import SQL, Case, fn
+
+from cloudgrpc.core.replication.tally import NOBODY, NOTHING, Tally
+from cloudgrpc.meta.audit_models import AuditRange, RangeTally, TotalTally
+from cloudgrpc.meta.db import is_postgres, now
+from cloudgrpc.meta.models import DATABASE, Chunk, Copy, Entry, Extent, Version
+from cloudgrpc.meta.prepared import Prepared, blank, prepared, some, spread
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator
+
+END = "z" * 33  # sorts after every ID
+RANGES_AT_ONCE = 16
+
+
+class Span(NamedTuple):
+    """The IDs after `after`, up to and including `last`."""
+
+    after: str
+    last: str
+
+
+ALL = Span("", END)
+
+
+@dataclass(frozen=True)
+class Counted:
+    """The contents of a span. Both mappings are by holders."""
+
+    span: Span
+    tallies: dict[str, Tally]
+    shortest_bytes: dict[str, int]  # the length of the shortest needed chunk
+
+
+@dataclass(frozen=True)
+class Totals:
+    """The tallies of the whole drive by holders, and when the oldest part of them was counted."""
+
+    tallies: dict[str, Tally]
+    counted_at: int
+
+
+def totals() -> Totals:
+    """Return the kept totals. A drive that has none, such as a small one, is counted now."""
+    (oldest_at,) = prepared(lambda: AuditRange.select(fn.MIN(AuditRange.counted_at))).one()
+    if oldest_at is None:
+        return Totals(count(ALL).tallies, now())
+    return Totals({row.pop("holders"): Tally(**row) for row in _TOTALS.all_named()}, oldest_at)
+
+
+def count(span: Span) -> Counted:
+    """Count a span from the rows of its chunks and entries."""
+    without_compiling()
+    bounds = span._asdict()
+    newest = _NEWEST_IN.all(**bounds)
+    files = [folder_id for folder_id, kind in _ENTRIES_IN.all(**bounds) if kind == "file"]
+    live_folders = _live({*files, *(folder_id for _, folder_id in newest)})
+    live = {chunk_id for chunk_id, folder_id in newest if folder_id in live_folders}
+    previews = set(_PREVIEWS_IN.column(**bounds))
+    sums: defaultdict[str, Counter[str]] = defaultdict(Counter)
+    shortest: dict[str, int] = {}
+    for chunk_id, length, is_sealed, holders, unused_copies in _CHUNKS_IN.all(**bounds):
+        its = sums[holders]
+        if unused_copies is not None:
+            its["deleted_bytes"] += length * unused_copies
+            continue
+        shortest[holders] = min(length, shortest.get(holders, length))
+        its["chunks"] += 1
+        its["size_bytes"] += length
+        if chunk_id in previews:
+            its["previews"] += 1
+        if chunk_id not in live:
+            its["history_bytes"] += length
+        if not is_sealed:
+            its.update(unsealed=1, bytes_unsealed=length)
+    sums[NOBODY]["files"] = sum(folder_id in live_folders for folder_id in files)
+    tallies = {holders: replace(NOTHING, **its) for holders, its in sums.items() if its.total()}
+    return Counted(span, tallies, shortest)
+
+
+def spans_with(holders: str, max_bytes: int) -> Iterator[Span]:
+    """Yield the spans that had needed chunks with these holders and up to this length when they were counted."""
+    if not prepared(lambda: AuditRange.select(AuditRange.after_id).where(AuditRange.after_id == "")).one():
+        yield ALL
+        return
+    first = ""
+    while page := _RANGES_WITH.all(holders=holders, max_bytes=max_bytes, first=first):
+        yield from (Span(*row) for row in page)
+        first = page[-1][1]
+
+
+def holders_of_chunk() -> Any:
+    """Return an SQL expression that joins the IDs of the nodes with a good copy of a Chunk.
+
+    The IDs must be sorted, or one group would get two names. SQLite reads them in order from an index.
+    """
+    joined = fn.STRING_AGG(Copy.node, SQL("',' ORDER BY node_id")) if is_postgres() else fn.GROUP_CONCAT(Copy.node)
+    return Copy.select(fn.COALESCE(joined, NOBODY)).where(Copy.chunk == Chunk.chunk_id, Copy.state == "good")
+
+
+def within(column: Any) -> Any:
+    """Return the condition that a column is in the span that the placeholders `after` and `last` describe."""
+    return (column > blank("after")) & (column <= blank("last"))
+
+
+def without_compiling() -> None:
+    """Keep PostgreSQL from compiling this transaction's queries, which takes longer than reading a range."""
+    if is_postgres():
+        DATABASE.execute_sql("SET LOCAL jit = off")
+
+
+def _live(folder_ids: Iterable[str | None]) -> set[str]:
+    """Return the folders among and above these that are neither deleted nor below a deleted one."""
+    children: defaultdict[str | None, list[str]] = defaultdict(list)
+    seen, todo = set[str](), {one for one in folder_ids if one}
+    while todo:
+        seen |= todo
+        read = (row for ids in spread("ids", sorted(todo)) for row in _PARENTS.all(**ids))
+        found = [(entry_id, parent_id) for entry_id, parent_id, deleted_at in read if deleted_at is None]
+        for entry_id, parent_id in found:
+            children[parent_id].append(entry_id)
+        todo = {parent_id for _, parent_id in found if parent_id} - seen
+    live = children[None]
+    for entry_id in live:  # the list grows meanwhile
+        live.extend(children[entry_id])
+    return set(live)
+
+
+# These use look-ups for each row. With joins, PostgreSQL may read the other table whole.
+def _chunks_in() -> Any:
+    on_disk = Copy.select(fn.COUNT(SQL("*"))).where(Copy.chunk == Chunk.chunk_id, Copy.state != "bad")
+    unused_copies = Case(None, [(Chunk.unreferenced_at.is_null(False), on_disk)])
+    columns = Chunk.chunk_id, Chunk.length, Chunk.is_sealed, holders_of_chunk(), unused_copies
+    return Chunk.select(*columns).where(within(Chunk.chunk_id))
+
+
+def _newest_in() -> Any:
+    """Return the query for each extent's chunk, and the folder of its file if its version is the newest."""
+    if_newest = Case(None, [(Entry.version_id == Version.version_id, Entry.parent)])
+    folder = Entry.select(if_newest).where(Entry.entry_id == Version.entry)
+    of_version = Version.select(folder).where(Version.version_id == Extent.version)
+    return Extent.select(Extent.chunk, of_version).where(within(Extent.chunk))
+
+
+def _ranges_with() -> Any:
+    last_id = AuditRange.select(AuditRange.last_id).where(AuditRange.after_id == RangeTally.after_id)
+    return (
+        RangeTally.select(RangeTally.after_id, last_id)
+        .where(RangeTally.holders == blank("holders"), RangeTally.after_id >= blank("first"))
+        .where(RangeTally.shortest_bytes <= blank("max_bytes"))
+        .order_by(RangeTally.after_id)
+        .limit(RANGES_AT_ONCE)
+    )
+
+
+_TOTALS = Prepared(TotalTally.select)
+_CHUNKS_IN = Prepared(_chunks_in)
+_NEWEST_IN = Prepared(_newest_in)
+_RANGES_WITH = Prepared(_ranges_with)
+# SQLite uses the partial index only if its condition has no parameter.
+_PREVIEWS_IN = Prepared(lambda: Extent.select(Extent.chunk).where(SQL("position < 0"), within(Extent.chunk)))
+_ENTRIES_IN = Prepared(lambda: Entry.select(Entry.parent, Entry.kind).where(within(Entry.entry_id)))
+_PARENTS = Prepared(
+    lambda: Entry.select(Entry.entry_id, Entry.parent, fn.COALESCE(Entry.trashed_at, Entry.purged_at)).where(
+        Entry.entry_id.in_(some("ids"))
+    )
+)
