@@ -1,16 +1,19 @@
-"""Measure one gateway against two, and what the metadata of many files costs, on PostgreSQL.
+"""Measure one gateway against two on PostgreSQL, and what the upkeep of many files costs on both engines.
 
 The files of the second part exist only as generated rows. The tests' PostgreSQL does not flush its commits.
 """
 
 from __future__ import annotations
 
+import asyncio
 import os
+import statistics
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, closing
+from contextlib import ExitStack, closing, suppress
 from dataclasses import dataclass, replace
+from functools import partial
 from itertools import count, cycle
 from shutil import copytree
 from typing import TYPE_CHECKING, Any
@@ -22,12 +25,18 @@ from environment import ROOT, say
 sys.path.insert(0, str(ROOT / "tests"))
 
 from cloudgrpc import config
+from cloudgrpc.actions.replication.audit import ChunkAudit
+from cloudgrpc.actions.replication.chunk_copier import BATCH
+from cloudgrpc.actions.replication.garbage_collection import PAGE
 from cloudgrpc.meta import db
 from cloudgrpc.meta.monitoring import census
-from cloudgrpc.meta.replication import spread
+from cloudgrpc.meta.nodes.nodes import COPIES_AT_ONCE
+from cloudgrpc.meta.replication import audit, copies, orphans, spread
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin_key
 from support.cluster import CALM, Cluster
+from support.metadata import generated
+from support.metadata.meta_database import settings_of
 from support.reaper import Reaper
 from support.servers.postgres import Postgres
 
@@ -36,12 +45,12 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from support.clients.grpc_user import User
+    from support.servers.postgres import Database
 
 Figures = dict[str, float]
 MIB = 1 << 20
 NODES, COPIES, USERS, TRANSFER_MIB = 3, 2, 8, 8
-GOAL_FILES, FILE_BYTES, CHUNKS = 100_000_000, 10_000_000, 3  # 1 PB; CHUNKS for each file
-START = "start of the gateway, s"
+REPEATS = 9
 SETTINGS: dict[str, Any] = {
     **CALM,
     "capacity_gb": 1000,
@@ -49,27 +58,13 @@ SETTINGS: dict[str, Any] = {
     "limits_calls_per_second": 1_000_000,
     "limits_peer_calls_per_second": 1_000_000,
 }
-# IDs, digests and keys differ in each row, as real ones do. Otherwise a backup would compress too well.
-FILL = """
-CREATE TEMPORARY VIEW f AS SELECT generate_series(%(first)s, %(end)s - 1) AS n;
-CREATE TEMPORARY VIEW c AS SELECT n, p, md5('c' || n || '-' || p) AS id FROM f, generate_series(0, %(chunks)s - 1) p;
-INSERT INTO entry (entry_id, account_id, parent_id, kind, name, name_key, created_at, modified_at)
-    SELECT md5('d' || n / 100), account_id, root_id, 'folder', 'd' || n, 'd' || n, created_at, created_at
-    FROM f, account WHERE mod(n, 100) = 0;
-INSERT INTO entry (entry_id, account_id, parent_id, kind, name, name_key, version_id, created_at, modified_at)
-    SELECT md5('f' || n), account_id, md5('d' || n / 100), 'file', 'recording-' || n, 'recording-' || n,
-        md5('v' || n), created_at + n, created_at + n FROM f, account;
-INSERT INTO version (version_id, entry_id, number, size_bytes, digest, wrapped_key, mime_type, made_by, created_at)
-    SELECT md5('v' || n), md5('f' || n), 1, %(bytes)s, encode(sha512(int8send(n)), 'base64'),
-        encode(sha384(int8send(n)), 'base64'), 'video/mp4', email, created_at + n FROM f, account;
-INSERT INTO chunk (chunk_id, length, checksum, is_sealed, created_at)
-    SELECT id, %(bytes)s / %(chunks)s, encode(sha256(id::bytea), 'hex'), true, created_at + n FROM c, account;
-INSERT INTO extent (version_id, position, chunk_id, length) SELECT md5('v' || n), p, id, %(bytes)s / %(chunks)s FROM c;
-INSERT INTO copy (chunk_id, node_id, state, created_at)
-    SELECT id, 'node' || 1 + mod(n + p + k, %(nodes)s), 'good', created_at + n
-    FROM c, generate_series(1, %(copies)s) k, account;
-DROP VIEW c, f;
-"""
+# The default intervals, but nothing that would notice that no node has the generated chunks, and no hourly backup.
+UPKEEP: dict[str, Any] = {
+    "cluster_offline_after_s": 600,
+    "upkeep_inventory_s": 1_000_000,
+    "upkeep_scrub_days": 10_000,
+    "upkeep_backup_s": 0,
+}
 
 
 @dataclass(frozen=True)
@@ -84,11 +79,13 @@ class Scale:
 
 
 def measure(disk: Path, files: int, seconds: float) -> Scale:
-    """Run each kind of load for `seconds`. Then measure the rows of a quarter of `files`, and of all."""
+    """Run each kind of load for `seconds`. Then measure upkeep with a tenth of `files`, and with all."""
     with ExitStack() as cleanup:
         server = Postgres(cleanup.enter_context(closing(Reaper())))
         cleanup.callback(server.stop)
-        return Scale(_gateways(disk, server, seconds), _metadata(disk, server, files))
+        gateways = _gateways(disk, server, seconds)
+        on_sqlite = _metadata(disk / "SQLite", None, files, seconds)
+        return Scale(gateways, on_sqlite | _metadata(disk / "PostgreSQL", server.fresh_database(), files, seconds))
 
 
 def _gateways(disk: Path, server: Postgres, seconds: float) -> dict[str, Figures]:
@@ -146,55 +143,115 @@ def _load(users: list[User], at_once: int, work: Callable[[User], object], secon
     return calls / (time.monotonic() - began), (cpu_s() - before_s) * 1000 / calls
 
 
-def _metadata(disk: Path, server: Postgres, files: int) -> dict[str, Figures]:
-    place, few = server.fresh_database(), files // 4
-    settings = config.Database(host=place.host, port=place.port, name=place.name, user=place.user)
-    with (
-        closing(Cluster(disk / "rows", NODES, database=place, quick=False, **SETTINGS)) as cluster,
-        closing(db.open_database(settings, disk)) as database,
-    ):
-        cluster.start().enroll("person@example.org")
-        cluster.kill(*cluster.programs)  # nodes would report that they have none of these chunks
-        _fill(database, 0, few)
-        small = _costs(cluster, database, few)
-        _fill(database, few, files)
-        large = _costs(cluster, database, files)
-    # A start reads no files or chunks. The other figures are taken to grow in proportion.
-    goal = {name: float(f"{value * GOAL_FILES / files:.2g}") for name, value in large.items() if name != START}
-    return {f"{few:,} files": small, f"{files:,} files": large, "100 M files, 1 PB (extrapolated)": goal}
+def _metadata(folder: Path, place: Database | None, files: int, seconds: float) -> dict[str, Figures]:
+    columns = {}
+    with closing(Cluster(folder, NODES, database=place, quick=False, capacity_gb=100_000, **UPKEEP)) as cluster:
+        account_id = cluster.start().enroll("person@example.org").user_id
+        cluster.wait(lambda: not cluster.rows("SELECT 1 FROM node WHERE inventory_at IS NULL"), what="inventories")
+        for first, end in ((0, files // 10), (files // 10, files)):
+            cluster.stop_gateway()
+            with closing(
+                db.open_database(settings_of(place) if place else config.Database(), cluster.data)
+            ) as database:
+                _fill(database, account_id, first, end)
+                figures = _of_database(database, end)
+            columns[f"{folder.name}, {end:,} files"] = figures | _of_gateway(cluster, idle_s=12 * seconds)
+    return columns
 
 
-def _fill(database: db.Database, first: int, end: int) -> None:
+def _fill(database: db.Database, account_id: str, first: int, end: int) -> None:
     say(f"generating the rows of {end:,} files …")
-    shape = {"first": first, "end": end, "chunks": CHUNKS, "bytes": FILE_BYTES, "nodes": NODES, "copies": COPIES}
-    engine: Any = database.engine
-    with engine.connection_context(), engine.connection().cursor() as cursor:
-        cursor.execute("SET statement_timeout = 0")
-        cursor.execute("SET session_replication_role = replica")  # skips the slow checks of foreign keys
-        cursor.execute(FILL, shape)
-        cursor.execute("VACUUM ANALYZE")
+    database.call(generated.files, account_id, first, end, NODES)
+    for table in ("audit_range", "range_tally", "total_tally"):  # as after an upgrade or a restore
+        _sql(database, f"DELETE FROM {table}")  # noqa: S608 - our own tables
+    if db.is_postgres():
+        engine: Any = database.engine
+        with engine.connection_context(), engine.connection().cursor() as cursor:
+            cursor.execute("SET statement_timeout = 0")
+            cursor.execute("VACUUM ANALYZE")
 
 
-def _costs(cluster: Cluster, database: db.Database, files: int) -> Figures:
-    ((size_bytes,),) = cluster.rows("SELECT pg_database_size(current_database())")
-    figures: Figures = {"database, MB": size_bytes / 1e6}
-
-    def timed(name: str, work: Callable[[], Any]) -> Any:
-        began = time.monotonic()
-        result = work()
-        figures[name] = time.monotonic() - began
-        return result
-
-    timed("repair scan, s", lambda: database.call(spread.look, COPIES, 0))
-    counted = timed("count for status and metrics, s", lambda: database.call(census.count, COPIES))
-    if (counted.files, counted.chunks, counted.lost) != (files, files * CHUNKS, 0):
+def _of_database(database: db.Database, files: int) -> Figures:
+    """Measure the parts of upkeep that would need nodes with the chunks."""
+    say("measuring the audit, repair and inventories …")
+    figures = {"first count of all, s": _seconds(lambda: asyncio.run(ChunkAudit(database, COPIES).round()))}
+    counted = database.call(census.count, COPIES)
+    if (counted.files, counted.chunks, counted.lost) != (files, files * generated.CHUNKS, 0):
         raise RuntimeError(f"the generated rows are not those of {files} files: {counted}")
-    timed(START, cluster.start_gateway)
-    request = pb.BackupMetadataRequest(admin_key=admin_key(cluster))
-    pieces = cluster.admin.BackupMetadata(request, wait_for_ready=True)
-    figures["backup, MB"] = timed("backup, s", lambda: sum(len(piece.data) for piece in pieces)) / 1e6
-    cluster.stop_gateway()
-    return figures
+    _sql(database, "UPDATE node SET is_online = FALSE, offline_since_at = 1 WHERE node_id = 'node1'")
+    figures["repair batch of 2,000 chunks, ms"] = 1000 * statistics.median(_repair_s(database) for _ in range(REPEATS))
+    _sql(database, "UPDATE node SET is_online = TRUE, offline_since_at = NULL")
+    figures["inventories, ms a minute"] = 1000 * NODES * _inventory_s(database) * 60 / config.Upkeep().inventory_s
+    postgres_bytes, sqlite_bytes = "pg_database_size(current_database())", "page_count * page_size"
+    size = postgres_bytes if db.is_postgres() else f"{sqlite_bytes} FROM pragma_page_count, pragma_page_size"
+    return figures | {"database, MB": _sql(database, f"SELECT {size}")[0][0] / 1e6}
+
+
+def _repair_s(database: db.Database) -> float:
+    """Return the time to find a batch of node1's chunks, and to count their ranges again."""
+
+    async def batch() -> None:
+        survey = await database.read(spread.look, COPIES, 0)
+        short = await database.read(copies.short, survey, BATCH)
+        await database.run(audit.note, [one.chunk_id for one in short])
+        await ChunkAudit(database, COPIES).follow_notes()
+
+    return _seconds(lambda: asyncio.run(batch()))
+
+
+def _inventory_s(database: db.Database) -> float:
+    """Return the time to compare all pages of a node that has its chunks."""
+    found = _sql(database, "SELECT chunk_id FROM copy WHERE node_id = 'node1' ORDER BY chunk_id")
+    ids = ["", *(chunk_id for (chunk_id,) in found)]
+
+    async def compare() -> None:
+        for start in range(1, len(ids), PAGE):
+            after, listed = ids[start - 1], ids[start : start + PAGE]
+            listed_at, _ = await database.read(orphans.begin_page, "node1", after, COPIES_AT_ONCE)
+            await database.read(orphans.differences, "node1", listed, (after, listed[-1]), listed_at, COPIES)
+
+    return _seconds(lambda: asyncio.run(compare()))
+
+
+def _of_gateway(cluster: Cluster, idle_s: float) -> Figures:
+    say("measuring a gateway …")
+    figures = {"start of the gateway, s": _seconds(cluster.start_gateway)}
+    status = partial(cluster.admin.GetSystemStatus, pb.SystemStatusRequest(admin_key=admin_key(cluster)))
+    status(wait_for_ready=True)
+    figures["status call, ms"] = 1000 * statistics.median(_seconds(status) for _ in range(5 * REPEATS))
+    time.sleep(config.Upkeep().round_s)  # the first round compiles its queries
+    before = _cpu_s(cluster)
+    time.sleep(idle_s)
+    used_s = sum(cpu_s - before.get(pid, 0) for pid, cpu_s in _cpu_s(cluster).items())
+    figures["idle minute without inventories, CPU ms"] = 1000 * used_s * 60 / idle_s
+    began = time.monotonic()
+    pieces = cluster.admin.BackupMetadata(pb.BackupMetadataRequest(admin_key=admin_key(cluster)))
+    figures["backup, MB"] = sum(len(piece.data) for piece in pieces) / 1e6
+    return figures | {"backup, s": time.monotonic() - began}
+
+
+def _cpu_s(cluster: Cluster) -> dict[int, float]:
+    """Return the CPU time of the gateway and of the PostgreSQL processes that serve it, by process."""
+    serving = "SELECT pid FROM pg_stat_activity WHERE datname = current_database() AND pid <> pg_backend_pid()"
+    used = {}
+    for (pid,) in [(cluster.gateway.pid,), *(cluster.rows(serving) if cluster.database else [])]:
+        with suppress(psutil.NoSuchProcess):
+            used[pid] = sum(psutil.Process(pid).cpu_times()[:2])
+    return used
+
+
+def _seconds(work: Callable[[], object]) -> float:
+    began = time.monotonic()
+    work()
+    return time.monotonic() - began
+
+
+def _sql(database: db.Database, statement: str) -> list[Any]:
+    def run() -> list[Any]:
+        cursor = database.engine.execute_sql(statement)  # type: ignore[no-untyped-call]
+        return list(cursor.fetchall()) if cursor.description else []
+
+    return database.call(run)
 
 
 def _table(columns: dict[str, Figures]) -> str:
