@@ -263,3 +263,44 @@ def test_an_owner_sees_and_discards_a_guests_unfinished_upload(visit, user, scre
     tab.page.get_by_role("dialog").locator("[type=submit]").click()
     expect(tab.page.locator(".items li", has_text="film.mp4")).to_have_count(0)
     assert user.cluster.used_bytes(user.email) == (0, 1 << 20)
+
+
+def test_tiles_on_a_phone_have_a_menu_and_show_what_tells_their_names_apart(visit, user):
+    for name in ("IMG_20260314_101502.txt", "WhatsApp Image 2026-03-14 at 10.15.07.txt"):
+        user.upload(name, b"x")
+    tab = visit(user, "/", "phone")
+    tab.press("As pictures")
+    ends = tab.page.locator(".tile .ext")
+    expect(ends).to_have_text(["101502.txt", "at 10.15.07.txt"])
+    for end in ends.all():
+        expect(end).to_be_in_viewport(ratio=0.95)
+    tab.is_accessible()
+    tab.menu("IMG_20260314_101502.txt", "Delete")
+    expect(ends).to_have_count(1)
+
+
+@pytest.mark.parametrize(("screen", "advice"), [("phone", "from this phone"), ("desktop", "Drop files here")])
+def test_an_empty_folder_advises_what_the_device_can_do_and_the_trash_has_its_name(visit, user, screen, advice):
+    tab = visit(user, "/", screen)
+    tab.sees(advice)
+    expect(tab.page.locator("a[href='/trash']:visible")).to_have_text("Trash")
+
+
+def test_a_new_name_without_the_ending_is_asked_about(visit, user):
+    user.upload("a.pdf", b"x")
+    tab = visit(user)
+
+    def rename(old, new):
+        tab.menu(old, "Rename")
+        tab.field("New name").fill(new)
+        tab.keys("Enter")
+
+    rename("a.pdf", "b")
+    tab.sees("Keep the ending “.pdf”?")
+    tab.keys("Escape")
+    rename("a.pdf", "c")
+    tab.press("Keep .pdf")
+    rename("c.pdf", "d.PDF")
+    rename("d.PDF", "e.txt")
+    tab.press("Rename anyway")
+    tab.lists("e.txt")

@@ -6,6 +6,7 @@ import copy
 import os
 
 import pytest
+from playwright.sync_api import expect
 
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.file_transfers import CHUNK, MIB, content
@@ -99,7 +100,13 @@ def test_after_a_reload_only_the_rest_is_sent(halfway, user, line, film):
     halfway.page.goto("about:blank")
     line.cut()
     halfway.page.goto("/")
-    halfway.sees("1 upload was cut off.")
+    halfway.sees("1 upload was cut off")
+    assert halfway.page.locator(".note").bounding_box()["height"] < 50
+    halfway.press("Storage", "link")
+    expect(halfway.page.get_by_text("was cut off")).to_have_count(0)
+    halfway.press("Files", "link")
+    halfway.press("View")
+    expect(halfway.page.get_by_role("dialog")).to_contain_text("film.bin")
     before = line.up.count
     with halfway.page.expect_file_chooser() as chooser:
         halfway.press("Choose files")

@@ -1,6 +1,7 @@
 /** Small parts that many views share. */
 import type { ComponentChildren, JSX } from "preact";
 import { errorText } from "../lib/errors.ts";
+import { tailAt } from "../lib/name_parts.ts";
 import type { Kind } from "../lib/kinds.ts";
 import { withoutMarks } from "../lib/marks.ts";
 
@@ -29,11 +30,10 @@ export function KindIcon({ kind }: { kind: Kind }): JSX.Element {
   return <Icon name={`k-${kind}`} class={`kind ${kind}`} />;
 }
 
-/** A name whose middle is cut where it is narrow, never its ending. */
+/** A name whose middle is cut where it is narrow, never its end. */
 export function FileName({ name: stored, isFolder = false }: { name: string; isFolder?: boolean }): JSX.Element {
   const name = withoutMarks(stored);
-  const dot = isFolder ? -1 : name.lastIndexOf(".");
-  const cut = dot > 0 && name.length - dot <= 8 ? dot : name.length;
+  const cut = tailAt(name, isFolder);
   return (
     <bdi class="file">
       <span class="stem">{name.slice(0, cut)}</span>

@@ -38,8 +38,13 @@ export const t = translator(outer, {
   "Skip them": "Les ignorer",
   "Which ones?": "Lesquels ?",
   "This folder is empty": "Ce dossier est vide",
-  "Drop files here, paste them, or choose them from your phone.":
-    "Déposez des fichiers ici, collez-les ou choisissez-les sur votre téléphone.",
+  "Drop files here, paste them, or choose them.": "Déposez des fichiers ici, collez-les ou choisissez-les.",
+  "Add photos and files from this phone.": "Ajoutez des photos et des fichiers de ce téléphone.",
+  "Keep the ending “{ending}”?": "Garder l’extension « {ending} » ?",
+  "Without it, phones and computers may no longer open this file.":
+    "Sans elle, les téléphones et les ordinateurs risquent de ne plus ouvrir ce fichier.",
+  "Keep {ending}": "Garder {ending}",
+  "Rename anyway": "Renommer quand même",
   "Add files": "Ajouter des fichiers",
   "The folder is opening": "Ouverture du dossier",
   "This folder did not open": "Ce dossier ne s’est pas ouvert",

@@ -18,8 +18,9 @@ export const t = translator(outer, {
   "Waits for the connection": "Attend la connexion",
   "Uploads wait for the connection": "Les envois attendent la connexion",
   "{done} is kept and will not be sent again.": "{done} sont enregistrés et ne seront pas renvoyés.",
-  "{n} uploads were cut off. Choose the same files again, and they continue where they stopped.":
-    "{n} envois ont été coupés. Choisissez à nouveau les mêmes fichiers : ils reprendront où ils en étaient.",
+  "{n} uploads were cut off": "{n} envois ont été coupés",
+  "Choose the same files again, and they continue where they stopped.":
+    "Choisissez à nouveau les mêmes fichiers : ils reprendront où ils en étaient.",
   "Choose files": "Choisir les fichiers",
   "Drop to upload to {folder}": "Déposez pour envoyer dans {folder}",
   "Your storage is full": "Votre espace est plein",
@@ -43,9 +44,10 @@ export const t = translator(outer, {
   "Your paid storage has run out": "Votre espace payant a expiré",
 }, {
   "The other {n} are uploaded.": ["The other one is uploaded.", "L’autre est envoyé."],
-  "{n} uploads were cut off. Choose the same files again, and they continue where they stopped.": [
-    "{n} upload was cut off. Choose the same file again, and it continues where it stopped.",
-    "{n} envoi a été coupé. Choisissez à nouveau le même fichier : il reprendra où il en était.",
+  "{n} uploads were cut off": ["{n} upload was cut off", "{n} envoi a été coupé"],
+  "Choose the same files again, and they continue where they stopped.": [
+    "Choose the same file again, and it continues where it stopped.",
+    "Choisissez à nouveau le même fichier : il reprendra où il en était.",
   ],
   "{n} files are waiting. You need {size} more.": [
     "{n} file is waiting. You need {size} more.",

@@ -5,6 +5,7 @@ import { toast } from "../../../ui/dialogs.tsx";
 import { hide, refresh, rewrite } from "../browse/listing.ts";
 import { NOTHING, selection } from "../browse/selection.ts";
 import { currentDestination } from "../destination.ts";
+import { confirmEnding } from "../dialogs/ending.tsx";
 import { askForName } from "../dialogs/name.tsx";
 import { drive } from "../drive.ts";
 import type { Entry } from "../entries.ts";
@@ -28,7 +29,9 @@ export async function newFolder(): Promise<void> {
 }
 
 /** Raises: ApiError. */
-export async function rename(entry: Entry, name: string): Promise<void> {
+export async function rename(entry: Entry, typed: string): Promise<void> {
+  const name = await confirmEnding(entry, typed);
+  if (name === undefined || name === entry.name) return;
   const renameTo = (newName: string) => call("FileService/RenameFile", { fileId: entry.id, newName });
   await renameTo(name);
   await report({ done: [entry], failed: [] }, t("Renamed to “{name}”.", { name }), () => renameTo(entry.name));

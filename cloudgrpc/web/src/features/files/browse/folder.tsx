@@ -11,6 +11,7 @@ import { newFolder } from "../actions/changes.ts";
 import { t } from "../words.ts";
 import { dropOnCrumb } from "./dragging.ts";
 import { LayoutButtons } from "./heads.tsx";
+import { HAS_MOUSE } from "./layout.ts";
 import { List } from "./list.tsx";
 import { listing, nameOf, refresh } from "./listing.ts";
 
@@ -89,7 +90,9 @@ function EmptyFolder({ addFiles }: { addFiles: () => void }): JSX.Element {
       <h2>{t("This folder is empty")}</h2>
       {listing.value.permission === "read" ? <p>{t("You can read this folder, but not change it.")}</p> : (
         <>
-          <p>{t("Drop files here, paste them, or choose them from your phone.")}</p>
+          <p>
+            {t(HAS_MOUSE ? "Drop files here, paste them, or choose them." : "Add photos and files from this phone.")}
+          </p>
           <div class="buttons">
             <button type="button" class="button main" onClick={addFiles}>
               <Icon name="plus" />

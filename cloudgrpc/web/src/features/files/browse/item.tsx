@@ -13,6 +13,7 @@ import { selectStem } from "../dialogs/name.tsx";
 import { addressOf, type Entry, isChangeable } from "../entries.ts";
 import { thumbnailUrl } from "../thumbnails.ts";
 import { t } from "../words.ts";
+import { HAS_MOUSE } from "./layout.ts";
 import { isFolderList, listing, nameOf } from "./listing.ts";
 import { renaming } from "./selection.ts";
 
@@ -26,7 +27,6 @@ interface Props {
   isRenamed: boolean;
 }
 
-const HAS_MOUSE = matchMedia("(pointer: fine)").matches; // a finger's long press selects, so it cannot drag
 const LINGER_MS = 120; // pictures that only fly by while scrolling are not loaded
 
 const seen = new Set<string>();
@@ -49,12 +49,17 @@ export function Item({ entry, number, isTile, isPicked, isCurrent, isRenamed }: 
       </span>
     </div>
   );
+  const more = (
+    <div class="actions" role="gridcell">
+      <IconButton icon="more" name={t("More for {name}", { name })} aria-haspopup="menu" tabIndex={-1} />
+    </div>
+  );
   const row = {
     "data-id": id,
     "aria-rowindex": number,
     "aria-selected": isPicked,
     tabIndex: isCurrent ? 0 : -1,
-    draggable: HAS_MOUSE && !isRenamed && isChangeable(entry),
+    draggable: HAS_MOUSE && !isRenamed && isChangeable(entry), // a finger's long press selects instead
   };
   if (isTile) {
     return (
@@ -67,6 +72,7 @@ export function Item({ entry, number, isTile, isPicked, isCurrent, isRenamed }: 
           {isRenamed && <NameInput entry={entry} />}
         </div>
         {pick}
+        {more}
       </div>
     );
   }
@@ -95,9 +101,7 @@ export function Item({ entry, number, isTile, isPicked, isCurrent, isRenamed }: 
       </div>
       <div class="quiet" role="gridcell">{changed}</div>
       <div class="quiet num" role="gridcell">{bytes}</div>
-      <div class="actions" role="gridcell">
-        <IconButton icon="more" name={t("More for {name}", { name })} aria-haspopup="menu" tabIndex={-1} />
-      </div>
+      {more}
     </div>
   );
 }
@@ -171,7 +175,9 @@ function NameInput({ entry }: { entry: Entry }): JSX.Element {
   const pressed = (event: KeyboardEvent) => {
     event.stopPropagation();
     if (event.key === "Escape") end();
-    if (event.key === "Enter" && !event.isComposing) save();
+    if (event.key !== "Enter" || event.isComposing) return;
+    event.preventDefault(); // or it would also answer a question about the name
+    save();
   };
   return (
     <input

@@ -10,3 +10,5 @@ export function stored<T>(key: string, first: T): Signal<T> {
   choice.subscribe((value) => globalThis.localStorage?.setItem(key, JSON.stringify(value)));
   return choice;
 }
+
+export const HAS_MOUSE = globalThis.matchMedia?.("(pointer: fine)").matches;

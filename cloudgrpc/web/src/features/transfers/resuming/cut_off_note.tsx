@@ -1,27 +1,56 @@
 /** The note that asks for files again whose uploads were cut off. */
 import type { JSX } from "preact";
-import { Icon } from "../../../ui/parts.tsx";
+import { address } from "../../../lib/router.ts";
+import { openDialog } from "../../../ui/dialogs.tsx";
+import { submitted } from "../../../ui/forms.ts";
+import { FileName, IconButton } from "../../../ui/parts.tsx";
 import { t } from "../words.ts";
 import { continueCutOff, cutOff, dropCutOff, namesOf } from "./cut_off.ts";
 
-const MAX_NAMES = 3;
+const MAX_NAMES = 5;
 
+/** One line, and only above folders. */
 export function CutOffNote(): JSX.Element | null {
-  const uploads = cutOff.value;
-  if (!uploads.length) return null;
-  const names = namesOf(uploads);
+  const n = cutOff.value.length;
+  if (!n || !["files", "shared"].includes(address.value.place)) return null;
   return (
-    <div class="note">
-      <Icon name="upload" />
-      <p>
-        {t("{n} uploads were cut off. Choose the same files again, and they continue where they stopped.", {
-          n: uploads.length,
-        })} <span class="quiet">{names.slice(0, MAX_NAMES).join(", ")}{names.length > MAX_NAMES && " …"}</span>
-      </p>
-      <button type="button" class="button" onClick={continueCutOff}>{t("Choose files")}</button>
-      <button type="button" class="button plain" aria-label={t("Remove")} onClick={dropCutOff}>
-        <Icon name="close" />
+    <div class="note cut-off">
+      <p>{t("{n} uploads were cut off", { n })}</p>
+      <button type="button" class="button plain" onClick={() => openDialog((close) => <Question close={close} />)}>
+        {t("View")}
       </button>
     </div>
+  );
+}
+
+function Question({ close }: { close: () => void }): JSX.Element {
+  const n = cutOff.value.length;
+  const names = namesOf(cutOff.value);
+  const closing = (run: () => unknown) => () => {
+    close();
+    run();
+  };
+  return (
+    <form onSubmit={submitted(closing(continueCutOff))}>
+      <header>
+        <h2>{t("{n} uploads were cut off", { n })}</h2>
+        <IconButton icon="close" name={t("Close")} onClick={() => close()} />
+      </header>
+      <div class="body">
+        <p>{t("Choose the same files again, and they continue where they stopped.", { n })}</p>
+        <ul class="quiet">
+          {names.slice(0, MAX_NAMES).map((name) => (
+            <li key={name}>
+              <FileName name={name} />
+            </li>
+          ))}
+          {names.length > MAX_NAMES && <li>{t("and {n} more", { n: names.length - MAX_NAMES })}</li>}
+        </ul>
+      </div>
+      <footer>
+        <button type="button" class="button" onClick={closing(dropCutOff)}>{t("Remove")}</button>
+        <button type="submit" class="button main">{t("Choose files")}</button>
+      </footer>
+    </form>
   );
 }

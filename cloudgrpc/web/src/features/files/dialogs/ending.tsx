@@ -1,0 +1,26 @@
+/** Warn before a new name drops or changes a file's ending. */
+import { endingOf } from "../../../lib/name_parts.ts";
+import { openDialog } from "../../../ui/dialogs.tsx";
+import { submitted } from "../../../ui/forms.ts";
+import type { Entry } from "../entries.ts";
+import { t } from "../words.ts";
+
+/** Return the name to use, or undefined after Escape. */
+export async function confirmEnding(entry: Entry, name: string): Promise<string | undefined> {
+  const ending = entry.isFolder ? "" : endingOf(entry.name);
+  if (name.toLowerCase().endsWith(ending.toLowerCase())) return name;
+  return await openDialog<string>((close) => (
+    <form onSubmit={submitted(() => close(name + ending))}>
+      <header>
+        <h2>{t("Keep the ending “{ending}”?", { ending })}</h2>
+      </header>
+      <div class="body">
+        <p>{t("Without it, phones and computers may no longer open this file.")}</p>
+      </div>
+      <footer>
+        <button type="button" class="button" onClick={() => close(name)}>{t("Rename anyway")}</button>
+        <button type="submit" class="button main" autofocus>{t("Keep {ending}", { ending })}</button>
+      </footer>
+    </form>
+  ));
+}
