@@ -28,6 +28,7 @@ FIRST_STYLES = ("ui", "features/files/browse", "features/transfers", "app")
 BUNDLES = {
     "admin.js": "src/admin/app/main.tsx",
     "markdown.js": "src/features/files/preview/markdown.ts",
+    "help.js": "src/features/help/guide.ts",
     "qr.js": "src/features/accounts/connect/qr.ts",
     "drop.js": "src/features/links/drop_form.ts",
     "worker.js": "src/features/transfers/contents/worker.ts",

@@ -41,7 +41,7 @@ confirmation, unless --yes is given:
                                    change its name or its address
   user remove WHO                  delete an account and its files now
   invite [add|revoke EMAIL]        list, send or withdraw invitations
-  site [set|reset]                 who may join; name, logo, terms and seller
+  site [set|reset]                 who may join; name, logo, terms and contact
   price [set|remove|reset|example] the storage tiers for sale
   voucher [add|list|revoke]        codes that are each worth a tier
   sales [--csv]                    revenue by month and renewals, or receipts

@@ -107,6 +107,18 @@ def site_faults(site: Site) -> list[str]:
             for key in ("seller_name", "seller_address", "seller_tax_id")
         ),
         (is_url and site.terms_url.isprintable(), "terms_url: must be an address such as https://example.org/terms"),
+        (
+            re.fullmatch(r"(?a)([\w.+'-]{1,64}@[\w-]{1,63}(\.[\w-]{1,63}){1,5})?", site.contact_email),
+            "contact_email: must be an address such as help@example.org",
+        ),
+        (
+            re.fullmatch(r"(\+?[0-9]([ .-]?[0-9]){2,14})?", site.contact_phone),
+            "contact_phone: must be a number such as +237 670 00 00 00",
+        ),
+        (
+            re.fullmatch(r"(\+[1-9]([ .-]?[0-9]){6,14})?", site.contact_whatsapp),
+            "contact_whatsapp: must be a number with its country code, such as +237 670 00 00 00",
+        ),
     ]
     return [fault for holds, fault in rules if not holds]
 

@@ -298,6 +298,9 @@ class Site(Struct, frozen=True, forbid_unknown_fields=True):
     seller_name: str = ""
     seller_address: str = ""
     seller_tax_id: str = ""
+    contact_email: str = ""
+    contact_phone: str = ""
+    contact_whatsapp: str = ""
 
 
 class Admin(Struct, frozen=True, forbid_unknown_fields=True):

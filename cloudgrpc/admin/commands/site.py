@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.commands import common
-from cloudgrpc.core.accounts.site import LOGO_BYTES, RULES, logo_type
+from cloudgrpc.core.accounts.site import CONTACT, LOGO_BYTES, RULES, SELLER, logo_type
 from cloudgrpc.errors import LocalFile, UsageWrong
 from cloudgrpc.terminal import render
 from cloudgrpc.terminal.parser import Parser
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 PROG = "cloudgrpc admin site"
 LISTS = ("domains", "blocked_domains")
-SETTINGS = ("join", *LISTS, "name", "text", "terms_url", "logo", "seller_name", "seller_address", "seller_tax_id")
+SETTINGS = ("join", *LISTS, "name", "text", "terms_url", "logo", *SELLER, *CONTACT)
 
 
 def parsed(words: Sequence[str]) -> argparse.Namespace:
@@ -52,6 +52,9 @@ def parser_of(_subcommand: str) -> Parser:
     change.add_argument("--seller-name", metavar="NAME", help="your name on receipts")
     change.add_argument("--seller-address", metavar="TEXT", help="your postal address on receipts, in one line")
     change.add_argument("--seller-tax-id", metavar="ID", help="your tax number on receipts")
+    change.add_argument("--contact-email", metavar="EMAIL", help="where customers get help by mail")
+    change.add_argument("--contact-phone", metavar="NUMBER", help="where customers get help by phone")
+    change.add_argument("--contact-whatsapp", metavar="NUMBER", help="the same by WhatsApp, with the country code")
     common.add_yes(change)
     reset = actions.add("reset", lambda _: None, "Use the values of [site] again.", f"{PROG} reset name logo")
     reset.set_defaults(handler=_reset)
@@ -108,4 +111,4 @@ def _words(value: str | list[str]) -> str:
 
 def _print(site: pb.SiteResponse) -> None:
     for name, value in _facts(site).items():
-        common.print_status(f"{name:<15} {_words(value)}{'  (set by an operator)' if name in site.overridden else ''}")
+        common.print_status(f"{name:<16} {_words(value)}{'  (set by an operator)' if name in site.overridden else ''}")

@@ -41,4 +41,13 @@ def routes(calls: HttpCalls, site: SiteAdmin) -> list[Route]:
 
 def public_facts(site: SiteSettings) -> dict[str, str]:
     """Return what every visitor may know. The domains are left out, because they may name the operator's customers."""
-    return {"name": site.name, "logo": site.logo_path, "text": site.text, "termsUrl": site.terms_url, "join": site.join}
+    return {
+        "name": site.name,
+        "logo": site.logo_path,
+        "text": site.text,
+        "termsUrl": site.terms_url,
+        "join": site.join,
+        "email": site.contact_email,
+        "phone": site.contact_phone,
+        "whatsapp": site.contact_whatsapp,
+    }

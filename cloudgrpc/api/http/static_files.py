@@ -31,6 +31,7 @@ KINDS = {
     ".svg": "image/svg+xml",
     ".html": "text/html; charset=utf-8",
     ".webmanifest": "application/manifest+json",
+    ".webp": "image/webp",
     ".woff2": "font/woff2",
 }
 COMPRESSED = frozenset({".js", ".css", ".svg", ".html", ".webmanifest", ".json"})

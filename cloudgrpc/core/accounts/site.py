@@ -17,6 +17,8 @@ if TYPE_CHECKING:
     from cloudgrpc.config import Config
 
 RULES = OPEN, INVITATION, DOMAIN, CLOSED = ("open", "invitation", "domain", "closed")
+SELLER = ("seller_name", "seller_address", "seller_tax_id")
+CONTACT = ("contact_email", "contact_phone", "contact_whatsapp")
 LOGO_PATH = "/logo"
 LOGO_BYTES = 128 << 10
 MAX_TIERS = 50

@@ -8,6 +8,7 @@ import msgspec
 
 from cloudgrpc.config import Tier
 from cloudgrpc.core.accounts.operators import Role
+from cloudgrpc.core.accounts.site import CONTACT, SELLER
 from cloudgrpc.core.units import rfc3339
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb.cloud_storage_pb2_grpc import AdminServiceServicer
@@ -76,5 +77,5 @@ def _values(settings: pb.SiteSettings) -> dict[str, Any]:
         "tiers": [{name: getattr(tier, name) for name in Tier.__struct_fields__} for tier in settings.tiers],
         "logo": settings.logo,
         "blocked_domains": sorted({domain.strip().removeprefix("@").lower() for domain in settings.blocked_domains}),
-        **{name: getattr(settings, name).strip() for name in ("seller_name", "seller_address", "seller_tax_id")},
+        **{name: getattr(settings, name).strip() for name in (*SELLER, *CONTACT)},
     }

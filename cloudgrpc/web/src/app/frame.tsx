@@ -26,7 +26,7 @@ export function Frame({ children }: { children: ComponentChildren }): JSX.Elemen
   const { place } = address.value;
   const { frame } = currentRoute();
   const closesAt = account.value?.closesAt;
-  const content = closesAt && place !== "account" ? <Closed /> : children;
+  const content = closesAt && !["account", "help"].includes(place) ? <Closed /> : children;
   const lastPlace = useRef(place);
   useLayoutEffect(() => {
     if (place === lastPlace.current) return;

@@ -3,6 +3,7 @@ export { address } from "../lib/router.ts";
 export * from "../features/accounts/later.ts";
 export * from "../features/backup/later.ts";
 export * from "../features/files/later.ts";
+export * from "../features/help/later.ts";
 export * from "../features/links/later.ts";
 export * from "../features/payments/later.ts";
 export * from "../features/photos/later.ts";

@@ -20,7 +20,7 @@ interface Start {
   version?: string;
   /** The colour of the sync apps, or "" if they are turned off. */
   appColor?: string;
-  site?: { name: string; logo: string; text: string; termsUrl: string; join: string };
+  site?: Record<"name" | "logo" | "text" | "termsUrl" | "join" | "email" | "phone" | "whatsapp", string>;
 }
 
 /** What the gateway wrote into index.html. */

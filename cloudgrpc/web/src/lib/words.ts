@@ -8,6 +8,8 @@ export const t = translator(outer, {
   "E-mail address": "Adresse e-mail",
   "Change": "Modifier",
   "Terms": "Conditions",
+  "Help": "Aide",
+  "Contact us:": "Contactez-nous :",
   "{mail} is not admitted here. Check the address, or ask the operator for an invitation.":
     "L’adresse {mail} n’est pas admise ici. Vérifiez-la, ou demandez une invitation au responsable.",
   "That is not the code. {n} tries left.": "Ce n’est pas le bon code. Encore {n} essais.",

@@ -1,4 +1,4 @@
-/** The drive's name and logo, which its operator may have chosen. */
+/** The drive's name, logo and contact, which its operator may have chosen. */
 import type { JSX } from "preact";
 import { start } from "../lib/session.ts";
 import { t } from "../lib/words.ts";
@@ -34,6 +34,21 @@ export function showLogoInTab(): void {
 
 export function Terms(): JSX.Element | null {
   return start.site?.termsUrl ? <a href={start.site.termsUrl} target="_blank" rel="noreferrer">{t("Terms")}</a> : null;
+}
+
+/** How to reach the operator. Nothing appears if no way is set. */
+export function Contact(): JSX.Element | null {
+  const { email, phone, whatsapp } = start.site ?? {};
+  const digits = (number: string) => number.replace(/[^+\d]/g, "");
+  if (!email && !phone && !whatsapp) return null;
+  return (
+    <address class="contact">
+      {t("Contact us:")}
+      {email && <a href={`mailto:${email}`}>{email}</a>}
+      {phone && <a href={`tel:${digits(phone)}`}>{phone}</a>}
+      {whatsapp && <a href={`https://wa.me/${digits(whatsapp).slice(1)}`} target="_blank" rel="noreferrer">WhatsApp</a>}
+    </address>
+  );
 }
 
 export function Brand(): JSX.Element {

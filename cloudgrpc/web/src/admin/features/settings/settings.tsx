@@ -12,6 +12,7 @@ import { ActionButton, question } from "../../ui/questions.tsx";
 import { type Sentence, t } from "./words.ts";
 
 const MAX_LOGO_BYTES = 128 << 10;
+const NUMBER = "+237 670 00 00 00";
 const RULES: Record<string, Sentence> = {
   open: "Everybody",
   invitation: "Invited people",
@@ -69,6 +70,7 @@ export function SettingsPage(): JSX.Element {
 function Settings({ site }: { site: SiteResponse }): JSX.Element {
   const { name, text, termsUrl, tiers = [], blockedDomains = [], sellerName, sellerAddress, sellerTaxId } =
     site.settings ?? {};
+  const { contactEmail, contactPhone, contactWhatsapp } = site.settings ?? {};
   return (
     <ul class="items">
       <Joining site={site} />
@@ -107,6 +109,20 @@ function Settings({ site }: { site: SiteResponse }): JSX.Element {
       </Setting>
       <Setting site={site} icon="info" title="Text on the sign-in page" text={text} names={["text"]}>
         <Lines label={t("Plain text")} name="text" maxLength={1000} defaultValue={text} />
+      </Setting>
+      <Setting
+        site={site}
+        icon="chat"
+        title="Contact for customers"
+        text={[contactEmail, contactPhone, contactWhatsapp && `WhatsApp ${contactWhatsapp}`].filter(Boolean).join(
+          " · ",
+        )}
+        names={["contact_email", "contact_phone", "contact_whatsapp"]}
+      >
+        <Field label={t("E-mail address")} name="contactEmail" type="email" defaultValue={contactEmail} />
+        <Field label={t("Phone")} name="contactPhone" type="tel" placeholder={NUMBER} defaultValue={contactPhone} />
+        <Field label="WhatsApp" name="contactWhatsapp" type="tel" placeholder={NUMBER} defaultValue={contactWhatsapp} />
+        <p class="hint">{t("Everybody sees it, also before signing in.")}</p>
       </Setting>
       <Setting site={site} icon="link" title="Link to the terms" text={termsUrl} names={["terms_url"]}>
         <Field label={t("Address")} name="termsUrl" type="url" defaultValue={termsUrl} />

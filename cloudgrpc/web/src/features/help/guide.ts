@@ -1,0 +1,152 @@
+/** The text of the guide: the bundle help.js. tests/support/help_pictures.py takes its pictures. */
+import type { Bilingual } from "../../lib/language.ts";
+
+export interface Topic {
+  /** Its pictures are public/help-NAME-en.webp and -fr.webp. */
+  name: string;
+  title: Bilingual;
+  /** What the picture shows. */
+  picture: Bilingual;
+  /** Words of the page stand between stars. A test checks that the page still has them. */
+  steps: Bilingual[];
+}
+
+export const GUIDE: Topic[] = [
+  {
+    name: "sign-in",
+    title: ["Sign in", "Se connecter"],
+    picture: ["The form for the code", "Le formulaire du code"],
+    steps: [
+      [
+        "Enter your e-mail address, and press *Send me a code*. There is no password.",
+        "Saisissez votre adresse e-mail et appuyez sur *Recevoir un code*. Il n’y a pas de mot de passe.",
+      ],
+      [
+        "Open your mail. Nothing there? Look in the spam folder.",
+        "Ouvrez votre messagerie. Rien ? Regardez dans les indésirables.",
+      ],
+      [
+        "Come back and type the six digits, or press the link in the mail. Both work for 5 minutes.",
+        "Revenez saisir les six chiffres, ou appuyez sur le lien du message. Ils sont valables 5 minutes.",
+      ],
+      [
+        "On somebody else’s device, untick *Stay signed in on this device for 30 days*.",
+        "Sur l’appareil de quelqu’un d’autre, décochez *Rester connecté 30 jours sur cet appareil*.",
+      ],
+      ["Give your code to nobody, not even to us.", "Ne donnez votre code à personne, pas même à nous."],
+    ],
+  },
+  {
+    name: "photos",
+    title: ["Back up your photos", "Sauvegarder vos photos"],
+    picture: ["The page that backs up a phone", "La page de sauvegarde du téléphone"],
+    steps: [
+      ["Press *Add*, then *Back up this phone*.", "Appuyez sur *Ajouter*, puis sur *Sauvegarder ce téléphone*."],
+      [
+        "Press *Choose photos*. You can choose all of them: only the new ones are sent.",
+        "Appuyez sur *Choisir des photos*. Vous pouvez tout choisir : seules les nouvelles sont envoyées.",
+      ],
+      [
+        "The page says how much data it needs. *Smaller copies* and *Only on Wi-Fi* cost less.",
+        "La page indique les données nécessaires. *Copies réduites* et *Seulement en Wi-Fi* coûtent moins cher.",
+      ],
+      [
+        "Press *Back up*, and keep the page open until it has finished. You find them under *Photos*.",
+        "Appuyez sur *Sauvegarder* et gardez la page ouverte jusqu’à la fin. Vous les retrouvez dans *Photos*.",
+      ],
+    ],
+  },
+  {
+    name: "computer",
+    title: ["Connect a computer", "Connecter un ordinateur"],
+    picture: ["The steps for connecting a device", "Les étapes pour connecter un appareil"],
+    steps: [
+      [
+        "On the computer, open *Account*, then *Connect a device*.",
+        "Sur l’ordinateur, ouvrez *Compte*, puis *Connecter un appareil*.",
+      ],
+      [
+        "Install the free app that the page names, and give it the address shown there.",
+        "Installez l’application gratuite indiquée, et donnez-lui l’adresse affichée.",
+      ],
+      ["Your browser opens. Press *Allow*.", "Votre navigateur s’ouvre. Appuyez sur *Autoriser*."],
+      [
+        "Choose a folder. It now stays the same on the computer and here: what you delete in it goes to the trash here, too.",
+        "Choisissez un dossier. Il reste identique sur l’ordinateur et ici : ce que vous y supprimez va aussi dans la corbeille ici.",
+      ],
+    ],
+  },
+  {
+    name: "share",
+    title: ["Share", "Partager"],
+    picture: ["The window for sharing a folder", "La fenêtre de partage d’un dossier"],
+    steps: [
+      [
+        "Press ⋮ beside a file or folder, then *Share*.",
+        "Appuyez sur ⋮ à côté d’un fichier ou d’un dossier, puis sur *Partager*.",
+      ],
+      [
+        "For anybody, without an account: press *Create a link*, and send it by WhatsApp or mail.",
+        "Pour tout le monde, sans compte : appuyez sur *Créer un lien* et envoyez-le par WhatsApp ou par e-mail.",
+      ],
+      [
+        "To work together: enter e-mail addresses, choose *can read* or *can change*, and press *Invite*.",
+        "Pour travailler ensemble : saisissez des adresses e-mail, choisissez *peut lire* ou *peut modifier*, puis *Inviter*.",
+      ],
+      [
+        "*Shared* lists what others share with you, and what you share. You can end a share there.",
+        "*Partagés* montre ce qu’on partage avec vous et ce que vous partagez. Vous pouvez y arrêter un partage.",
+      ],
+    ],
+  },
+  {
+    name: "pay",
+    title: ["Pay for more storage", "Payer plus d’espace"],
+    picture: ["The choice of how much storage to buy", "Le choix de l’espace à acheter"],
+    steps: [
+      [
+        "Open *Storage*, press *Buy storage*, and choose how much. The prices in the picture are examples.",
+        "Ouvrez *Espace*, appuyez sur *Acheter de l’espace* et choisissez la quantité. Les prix de l’image sont des exemples.",
+      ],
+      [
+        "Enter the MTN MoMo or Orange Money number that pays.",
+        "Saisissez le numéro MTN MoMo ou Orange Money qui paie.",
+      ],
+      [
+        "Confirm on that phone with your secret code. This page never asks for it.",
+        "Confirmez sur ce téléphone avec votre code secret. Cette page ne le demande jamais.",
+      ],
+      [
+        "The storage is added as soon as you have paid. Your receipt is under *Storage*.",
+        "L’espace est ajouté dès que vous avez payé. Votre reçu se trouve dans *Espace*.",
+      ],
+      [
+        "Money has left, but no storage came? Do not pay again. Contact us with the payment’s *Reference*.",
+        "L’argent est parti, mais l’espace n’arrive pas ? Ne payez pas une deuxième fois. Contactez-nous avec la *Référence* du paiement.",
+      ],
+    ],
+  },
+  {
+    name: "restore",
+    title: ["Get something back", "Récupérer un fichier"],
+    picture: ["The trash with deleted files", "La corbeille avec des fichiers supprimés"],
+    steps: [
+      [
+        "Deleted just now? Press *Undo* at the bottom of the page.",
+        "Vous venez de le supprimer ? Appuyez sur *Annuler* en bas de la page.",
+      ],
+      [
+        "Later, open *Files*, then *Trash*, and press the round arrow, *Restore*. The trash says how long it keeps each file.",
+        "Plus tard, ouvrez *Fichiers*, puis *Corbeille*, et appuyez sur la flèche ronde, *Restaurer*. La corbeille indique combien de temps elle garde chaque fichier.",
+      ],
+      [
+        "Overwritten? Press ⋮ beside the file, then *Details and versions*, and restore an older version.",
+        "Fichier écrasé ? Appuyez sur ⋮ à côté du fichier, puis sur *Détails et versions*, et restaurez une ancienne version.",
+      ],
+      [
+        "Lost a phone? Your files are still here. Sign in elsewhere, open *Account*, and sign the phone out.",
+        "Téléphone perdu ? Vos fichiers sont toujours là. Connectez-vous ailleurs, ouvrez *Compte* et déconnectez le téléphone.",
+      ],
+    ],
+  },
+];

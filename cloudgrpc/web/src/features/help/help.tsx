@@ -1,0 +1,56 @@
+/** A short guide with pictures, and the operator's contact. Strangers see it, too. */
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import { inLanguage, language } from "../../lib/language.ts";
+import { useLoaded } from "../../lib/loading.ts";
+import { t } from "../../lib/words.ts";
+import { Shown } from "../../ui/answers.tsx";
+import { Contact } from "../../ui/brand.tsx";
+import type { Topic } from "./guide.ts";
+
+let tries = 0;
+
+/** The text is a bundle of its own, because every phone that installs the page loads later.js. */
+async function loadGuide(): Promise<Topic[]> {
+  // Chrome remembers that an address failed, so each new try needs another one.
+  const address = new URL(`/static/help.js?try=${tries}`, location.href).href;
+  const loaded: typeof import("./guide.ts") = await import(address).catch((error) => {
+    tries++;
+    throw error;
+  });
+  return loaded.GUIDE;
+}
+
+export function HelpPage(): JSX.Element {
+  return (
+    <div class="guide">
+      <h1 class="title">{t("Help")}</h1>
+      <Shown of={useLoaded(loadGuide)}>
+        {(topics) => <div>{topics.map((topic) => <Chapter key={topic.name} topic={topic} />)}</div>}
+      </Shown>
+      <Contact />
+    </div>
+  );
+}
+
+/** Its picture loads when it is opened. */
+function Chapter({ topic: { name, title, steps, picture } }: { topic: Topic }): JSX.Element {
+  const [isOpen, setOpen] = useState(false);
+  return (
+    <details onToggle={(event) => setOpen(event.currentTarget.open)}>
+      <summary>{inLanguage(title)}</summary>
+      <div class="topic">
+        <ol>
+          {steps.map((step) => (
+            <li key={step[0]}>
+              {inLanguage(step).split("*").map((part, at) => at % 2 ? <b key={at}>{part}</b> : part)}
+            </li>
+          ))}
+        </ol>
+        {isOpen && (
+          <img src={`/static/help-${name}-${language.value}.webp`} alt={inLanguage(picture)} width="360" height="600" />
+        )}
+      </div>
+    </details>
+  );
+}

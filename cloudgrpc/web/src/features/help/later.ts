@@ -1,0 +1,2 @@
+/** The guide for customers: what loads on demand. */
+export { HelpPage } from "./help.tsx";
