@@ -167,7 +167,7 @@ class AmountRefused(BadInput):
 class CodeWrong(BadInput):
     code = "code_wrong"
     words = "The code is wrong. Attempts left: {left}."
-    hint = "Enter the newest code; older codes no longer work."
+    hint = "Enter the code from the newest mail."
 
 
 class LinkTooLong(BadInput):
@@ -630,6 +630,12 @@ class CodeSpent(NotNow):
     code = "code_spent"
     words = "There is no valid code for {email}: it was used, has expired, was tried too often or was never sent."
     hint = "Request a new code."
+
+
+class SignInLinkWrong(NotNow):
+    code = "sign_in_link_wrong"
+    words = "This link was not sent to {email}, or it was used or has expired."
+    hint = "Check the address, or request a new code."
 
 
 class PaymentEnded(NotNow):

@@ -55,24 +55,24 @@ class Mailer:
         self._is_closed = False
         self._faults: list[str] = []  # of the latest mails, if they failed for another reason than their address
 
-    async def send_code(self, email: str, code: str) -> None:
-        """Send a code, and return when the mail server has accepted the mail.
+    async def send_code(self, email: str, code: str, link: str = "") -> None:
+        """Send a code with its link, and return when the mail server has accepted the mail.
 
         Raises: MailBusy, MailFailed; the log has the reason.
         """
-        await self._deliver(email, lambda: compose(self._settings, email, code), code)
+        await self._deliver(email, lambda: compose(self._settings, email, code, link), code, link)
 
     async def send_notice(self, email: str, subject: str, text: str) -> None:
         """Send plain text, as `send_code` sends a code."""
         await self._deliver(email, lambda: _plain(self._settings, email, subject, text))
 
-    async def _deliver(self, email: str, write: Callable[[], EmailMessage], code: str = "") -> None:
+    async def _deliver(self, email: str, write: Callable[[], EmailMessage], code: str = "", link: str = "") -> None:
         delivery, what = Delivery(self._settings.timeout_s), "code" if code else "notice"
         try:
             await self._send(delivery, email, write())
         except (OSError, ValueError, SMTPException, _NotSent, SignInPaused) as error:
             words = f"no {what} was mailed to {email}: {delivery.step}: {_reason(error, self._settings.timeout_s)}"
-            log.warning("%s", words := _loggable(words, [*_secrets(self._settings), code]))
+            log.warning("%s", words := _loggable(words, [*_secrets(self._settings), link.rpartition(".")[2], code]))
             if not isinstance(error, SMTPRecipientsRefused | ValueError):
                 self._faults = [*self._faults, words.partition(": ")[2]][-FAILING:]
             # Not `from error`: the server's message may quote the code, and a traceback would show it.
@@ -158,14 +158,15 @@ class _NotSent(Exception):
     pass
 
 
-def compose(mail: Mail, email: str, code: str) -> EmailMessage:
+def compose(mail: Mail, email: str, code: str, link: str = "") -> EmailMessage:
     """Build the mail with a sign-in code. Raises: ValueError for an address or name that a header cannot contain."""
     name = mail.sender_name
     subject = f"{code} is your {name} code"  # code first, as phones show the beginning
-    message = _plain(mail, email, subject, TEXT.format(name=name, code=code, minutes=VALID_MINUTES))
-    message.add_alternative(
-        HTML.format(name=html.escape(name), code=code, minutes=VALID_MINUTES), subtype="html", cte="quoted-printable"
-    )
+    text = TEXT.format(name=name, code=code, link=link and TEXT_LINK.format(link), minutes=VALID_MINUTES)
+    button = link and HTML_LINK.format(html.escape(link))
+    page = HTML.format(name=html.escape(name), code=code, link=button, minutes=VALID_MINUTES)
+    message = _plain(mail, email, subject, text)
+    message.add_alternative(page, subtype="html", cte="quoted-printable")
     return message
 
 
@@ -191,9 +192,18 @@ TEXT = """\
 Your sign-in code for {name}:
 
     {code}
-
+{link}
 It is valid for {minutes} minutes. Tell it to nobody.
 If you did not ask for it, ignore this mail.
+
+Votre code de connexion est valable {minutes} minutes. Ne le donnez à personne.
+Si vous ne l'avez pas demandé, ignorez ce message.
+"""
+TEXT_LINK = """
+Or sign in with this link. Do not pass it on.
+Ou connectez-vous avec ce lien. Ne le transmettez pas.
+
+{}
 """
 
 HTML = """\
@@ -203,10 +213,16 @@ HTML = """\
 <body style="margin:0;padding:24px;font-family:Helvetica,Arial,sans-serif;font-size:16px;color:#222;background:#fff">
 <p style="margin:0 0 16px">Your sign-in code for {name}:</p>
 <p style="margin:0 0 16px;font-size:36px;font-weight:bold;letter-spacing:6px">{code}</p>
-<p style="margin:0 0 8px">It is valid for {minutes} minutes. Tell it to nobody.</p>
-<p style="margin:0;color:#666">If you did not ask for it, ignore this mail.</p>
+{link}<p style="margin:0 0 8px">It is valid for {minutes} minutes. Tell it to nobody.</p>
+<p style="margin:0 0 16px;color:#666">If you did not ask for it, ignore this mail.</p>
+<p lang="fr" style="margin:0 0 8px">Votre code de connexion est valable {minutes} minutes. Ne le donnez à personne.</p>
+<p lang="fr" style="margin:0;color:#666">Si vous ne l'avez pas demandé, ignorez ce message.</p>
 </body>
 </html>
+"""
+HTML_LINK = """\
+<p style="margin:0 0 24px"><a href="{}" style="display:inline-block;padding:12px 20px;border-radius:4px;
+background:#1f4488;color:#fff;font-weight:bold;text-decoration:none">Sign in / Se connecter</a></p>
 """
 
 

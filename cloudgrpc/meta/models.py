@@ -138,12 +138,14 @@ class Account(Table):
 
 
 class OtpChallenge(Table):
-    """The newest sign-in code that was sent to an e-mail address. A new code replaces the older one."""
+    """The sign-in code that was sent to an e-mail address. While it is valid, every further mail repeats it."""
 
     email = TextField(primary_key=True)  # or the name of its known devices: see core.accounts.parties.subject
     digest = TextField()  # keyed digest of the code, which itself is not stored
     expires_at = BigIntegerField()
     attempts = IntegerField(default=0)  # wrong entries so far; after otp.MAX_ATTEMPTS the code is invalid
+    seed = TextField(default="")  # gives the code and the link again, but only with the digest key; "" if not mailed
+    link_digest = TextField(default="")  # keyed digest of the token in the mail's link
 
     class Meta:
         table_name = "otp_challenge"

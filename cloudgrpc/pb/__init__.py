@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 14cf0c9a641a2c4654f4901cb52c3045200df288a2f24829f3d37d9d0288c2f3
+# sha256 of the proto: 1517306e4a662ee123f66a56c2ea63fbc675f05dd7506d2dcab35bf00e5bdb35

@@ -34,21 +34,25 @@ class SendOTPRequest(_message.Message):
     EMAIL_FIELD_NUMBER: _builtins.int
     ACCEPT_RECENT_FIELD_NUMBER: _builtins.int
     DEVICE_TOKEN_FIELD_NUMBER: _builtins.int
+    LINK_PATH_FIELD_NUMBER: _builtins.int
     email: _builtins.str
     accept_recent: _builtins.bool
     """if it is too early for another code but the last one is still valid, succeed without one"""
     device_token: _builtins.str
     """from the last VerifyOTPResponse, if there was one"""
+    link_path: _builtins.str
+    """such as "/shared": the mail also gets a link that signs in on the page and opens this path"""
     def __init__(
         self,
         *,
         email: _builtins.str = ...,
         accept_recent: _builtins.bool = ...,
         device_token: _builtins.str = ...,
+        link_path: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["accept_recent", b"accept_recent", "device_token", b"device_token", "email", b"email"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["accept_recent", b"accept_recent", "device_token", b"device_token", "email", b"email", "link_path", b"link_path"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -95,20 +99,24 @@ class VerifyOTPRequest(_message.Message):
     EMAIL_FIELD_NUMBER: _builtins.int
     OTP_FIELD_NUMBER: _builtins.int
     DEVICE_TOKEN_FIELD_NUMBER: _builtins.int
+    LINK_TOKEN_FIELD_NUMBER: _builtins.int
     email: _builtins.str
     otp: _builtins.str
     device_token: _builtins.str
     """the same as in SendOTPRequest"""
+    link_token: _builtins.str
+    """instead of otp: the end of the mail's link, after its last dot"""
     def __init__(
         self,
         *,
         email: _builtins.str = ...,
         otp: _builtins.str = ...,
         device_token: _builtins.str = ...,
+        link_token: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["device_token", b"device_token", "email", b"email", "otp", b"otp"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["device_token", b"device_token", "email", b"email", "link_token", b"link_token", "otp", b"otp"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -8401,6 +8409,9 @@ class SiteSettings(_message.Message):
     SELLER_NAME_FIELD_NUMBER: _builtins.int
     SELLER_ADDRESS_FIELD_NUMBER: _builtins.int
     SELLER_TAX_ID_FIELD_NUMBER: _builtins.int
+    CONTACT_EMAIL_FIELD_NUMBER: _builtins.int
+    CONTACT_PHONE_FIELD_NUMBER: _builtins.int
+    CONTACT_WHATSAPP_FIELD_NUMBER: _builtins.int
     join: _builtins.str
     """"open", "invitation", "domain" (these domains, and invited people) or "closed" """
     name: _builtins.str
@@ -8414,6 +8425,11 @@ class SiteSettings(_message.Message):
     """these three stand on receipts"""
     seller_address: _builtins.str
     seller_tax_id: _builtins.str
+    contact_email: _builtins.str
+    """these three tell customers where to get help; everybody can read them"""
+    contact_phone: _builtins.str
+    contact_whatsapp: _builtins.str
+    """with the country code, such as +237 670 00 00 00"""
     @_builtins.property
     def domains(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """such as example.org; a subdomain needs its own entry"""
@@ -8438,10 +8454,13 @@ class SiteSettings(_message.Message):
         seller_name: _builtins.str = ...,
         seller_address: _builtins.str = ...,
         seller_tax_id: _builtins.str = ...,
+        contact_email: _builtins.str = ...,
+        contact_phone: _builtins.str = ...,
+        contact_whatsapp: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["blocked_domains", b"blocked_domains", "domains", b"domains", "join", b"join", "logo", b"logo", "name", b"name", "seller_address", b"seller_address", "seller_name", b"seller_name", "seller_tax_id", b"seller_tax_id", "terms_url", b"terms_url", "text", b"text", "tiers", b"tiers"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["blocked_domains", b"blocked_domains", "contact_email", b"contact_email", "contact_phone", b"contact_phone", "contact_whatsapp", b"contact_whatsapp", "domains", b"domains", "join", b"join", "logo", b"logo", "name", b"name", "seller_address", b"seller_address", "seller_name", b"seller_name", "seller_tax_id", b"seller_tax_id", "terms_url", b"terms_url", "text", b"text", "tiers", b"tiers"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

@@ -75,7 +75,7 @@ def test_a_code_too_many_changes_nothing(database: Meta) -> None:
 
 def test_a_code_that_could_not_be_delivered_is_void_and_the_next_may_come_at_once(database: Meta) -> None:
     database.run(accounts.remember_code, EMAIL, "lost", [ONCE], visitor())
-    database.run(accounts.forget_code, EMAIL, ONCE.name, visitor())
+    database.run(accounts.forget_code, EMAIL, "lost", ONCE.name, visitor())
     assert database.run(OtpChallenge.select().count) == 0
     database.run(accounts.remember_code, EMAIL, "next", [ONCE], visitor())
     assert database.events("code.undelivered") == 1

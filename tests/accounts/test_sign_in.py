@@ -180,14 +180,17 @@ def test_guessing_in_parallel_gives_no_more_attempts(cluster: Cluster, email: st
     assert outcomes(lambda _: verify(cluster, email, wrong), 16) == {"code_wrong": 5, "code_spent": 11}
 
 
-def test_a_new_code_voids_the_old_one(cluster: Cluster, email: str) -> None:
-    old = cluster.send_code(email)
-    new = old
-    while new == old:  # two random codes are equal once in a million times
-        new = cluster.send_code(email)
-    with refused("INVALID_ARGUMENT", "code_wrong"):
-        verify(cluster, email, old)
-    assert verify(cluster, email, new)
+def test_asking_again_repeats_the_code_for_five_minutes_and_gives_no_further_attempts(
+    cluster: Cluster, email: str
+) -> None:
+    code = cluster.send_code(email)
+    for left in (4, 3, 2):
+        with refused("INVALID_ARGUMENT", "code_wrong") as errors:
+            verify(cluster, email, another(code))
+        assert f"Attempts left: {left}." in str(errors[0])
+        change(cluster, f"UPDATE otp_challenge SET expires_at = expires_at - 150000000 WHERE email = '{email}'")
+        assert cluster.send_code(email) == code
+    assert verify(cluster, email, code)
 
 
 def test_a_code_works_once_even_when_typed_twice_at_the_same_time(cluster: Cluster, email: str) -> None:

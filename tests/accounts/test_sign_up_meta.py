@@ -10,9 +10,10 @@ import pytest
 
 from cloudgrpc.core.accounts import otp
 from cloudgrpc.core.accounts.otp import Verdict
-from cloudgrpc.errors import AccountUnknown, AlreadyEnrolled, PoolPromised, ProofMissing, SessionEnded
+from cloudgrpc.errors import AccountUnknown, AlreadyEnrolled, PoolPromised, ProofMissing, SessionEnded, SignInLinkWrong
 from cloudgrpc.meta.accounts import accounts, sessions
 from cloudgrpc.meta.accounts.accounts import NewSession
+from cloudgrpc.meta.accounts.mail_budget import Grant
 from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
 from cloudgrpc.meta.files import files, tree
 from cloudgrpc.meta.files.files import StorageUsage
@@ -60,12 +61,50 @@ def test_a_code_typed_many_times_at_once_is_good_once(database: Meta) -> None:
     assert database.run(Proof.select().count) == 1
 
 
-def test_a_new_code_voids_the_older_one_and_starts_its_attempts_anew(database: Meta) -> None:
-    database.run(accounts.remember_code, EMAIL, "old", [], visitor())
-    judge(database, "wrong")
-    database.run(accounts.remember_code, EMAIL, "new", [], visitor())
-    assert judge(database, "old") == (Verdict.WRONG, otp.MAX_ATTEMPTS - 1)
-    assert judge(database, "new") == (Verdict.OK, 0)
+def remember(database: Meta, code: str, grant: Grant = Grant.MAIL) -> str:
+    """Ask for a code whose seed and link have its name, and return the code that the mail would hold."""
+    storing = functools.partial(accounts.remember_code, seed=code, link_digest=code)
+    return database.run(storing, EMAIL, code, [], visitor(), lambda: grant).seed
+
+
+def test_a_valid_code_is_repeated_and_only_a_spent_one_is_replaced(database: Meta) -> None:
+    assert [remember(database, code) for code in ("first", "second")] == ["first", "first"]
+    assert [judge(database, "second")[0] for _ in range(otp.MAX_ATTEMPTS)] == [Verdict.WRONG] * otp.MAX_ATTEMPTS
+    assert remember(database, "third") == "third"
+    assert judge(database, "first") == (Verdict.WRONG, otp.MAX_ATTEMPTS - 1)
+    database.age("otp_challenge", "expires_at", otp.VALID_US)
+    assert remember(database, "fourth") == "fourth"
+    assert judge(database, "fourth") == (Verdict.OK, 0)
+    assert remember(database, "fifth") == "fifth"
+
+
+def test_a_second_mail_that_fails_or_is_not_sent_spoils_no_code(database: Meta) -> None:
+    remember(database, "first")
+    remember(database, "unsent", Grant.NO_MAIL)
+    remember(database, "lost")
+    database.run(accounts.forget_code, EMAIL, "lost", "", visitor())
+    assert judge(database, "first") == (Verdict.OK, 0)
+
+
+def test_the_attempts_do_not_tell_whether_a_code_was_mailed(database: Meta) -> None:
+    for left in (4, 3):
+        remember(database, "unsent", Grant.NO_MAIL)
+        assert judge(database, "wrong") == (Verdict.WRONG, left)
+    assert remember(database, "mailed") == "mailed"
+    assert judge(database, "mailed") == (Verdict.OK, 0)
+
+
+def test_a_link_expires_with_its_code(database: Meta) -> None:
+    remember(database, "link")
+    database.age("otp_challenge", "expires_at", otp.VALID_US)
+    with pytest.raises(SignInLinkWrong):
+        database.run(accounts.use_link, EMAIL, "link", new_id(), visitor())
+
+
+def test_a_link_used_many_times_at_once_is_good_once(database: Meta) -> None:
+    remember(database, "link")
+    database.race([functools.partial(accounts.use_link, EMAIL, "link", new_id(), visitor()) for _ in range(8)])
+    assert database.run(Proof.select().count) == 1
 
 
 def test_after_five_wrong_ones_the_right_code_is_refused_too(database: Meta) -> None:

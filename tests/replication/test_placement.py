@@ -114,7 +114,7 @@ async def town(meta: Meta, folder: Path) -> AsyncIterator[Town]:
         yield Town(house, meta, alice, f"127.0.0.1:{port}", folder, stack)
 
 
-async def _no_mail(email: str, code: str) -> None:
+async def _no_mail(email: str, code: str, _link: str) -> None:
     raise AssertionError(f"a code {code} for {email}")
 
 

@@ -180,6 +180,13 @@ def test_it_shows_the_code_that_a_person_needs_and_keeps_it_out_of_the_logs(demo
 
 
 @pytest.mark.usefixtures("alice")
+def test_it_shows_the_other_mails_too(demo: Demo) -> None:
+    assert demo.shell("share", "kept.txt", "bob@example.com").returncode == Exit.OK
+    wait(lambda: "  | Sign in with this e-mail address to open it." in demo.screen, "the mail", demo)
+    assert "kept.txt" in demo.screen.partition("Mail for bob@example.com")[2]
+
+
+@pytest.mark.usefixtures("alice")
 def test_a_person_buys_storage_with_a_test_number(demo: Demo) -> None:
     tier, phone = re.findall(r"pay --gateway \S+ buy --tier (\w+) --phone (\d+)", demo.screen)[0]
     bought = demo.shell("pay", "buy", "--tier", tier, "--phone", phone, "--yes", "--json")

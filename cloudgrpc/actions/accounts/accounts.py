@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import base64
 import hashlib
 import hmac
 import logging
@@ -18,7 +19,7 @@ from cloudgrpc.actions.accounts.rate_limiter import RateLimiter
 from cloudgrpc.core.accounts import parties
 from cloudgrpc.core.accounts.access_keys import is_access_key
 from cloudgrpc.core.accounts.devices import DeviceKey
-from cloudgrpc.core.accounts.otp import Verdict, check_email
+from cloudgrpc.core.accounts.otp import Verdict, check_email, check_link_path, sign_in_link
 from cloudgrpc.core.accounts.rate_limit import RateLimit, in_seconds
 from cloudgrpc.core.nodes.peers import VISITOR
 from cloudgrpc.core.units import day
@@ -56,6 +57,7 @@ DAY_US = 24 * 3600 * 1_000_000
 SESSION_US = DAY_US
 LASTING_SESSION_US = 30 * DAY_US  # from its last use
 TOKEN_BYTES = 32
+LINK_TOKEN_DIGITS = 32  # hexadecimal
 CODE = re.compile(r"[0-9]{6}\Z")
 NAME_LETTERS = 200
 
@@ -63,20 +65,22 @@ NAME_LETTERS = 200
 class Accounts:
     """Enrolls users and signs them in.
 
-    `deliver(email, code)`: sends a code to its owner; `promise`: the quota of a new account, and the limit on the sum
-    of all quotas; `budget`: None if codes are not mailed; `site`: the settings of the configuration.
+    `deliver(email, code, link)`: sends a code to its owner; `promise`: the quota of a new account, and the limit on the
+    sum of all quotas; `budget`: None if codes are not mailed; `site`: the settings of the configuration; `page`: the
+    address of the drive's page, "" if there is none.
     """
 
     def __init__(
         self,
         database: Database,
         digest_key: str,
-        deliver: Callable[[str, str], Awaitable[None]],
+        deliver: Callable[[str, str, str], Awaitable[None]],
         promise: OvercommitPolicy,
         limits: Limits,
         *,
         site: SiteSettings,
         budget: MailBudget | None = None,
+        page: str = "",
     ) -> None:
         self.devices = DeviceKey(digest_key)
         self._db = database
@@ -88,6 +92,7 @@ class Accounts:
         self._tries = parties.SignInLimit("tries", limits.tries_per_hour, limits.peer_tries_per_hour)
         self._budget = budget
         self._site = site
+        self._page = page
         self._rate_limiter = RateLimiter(limits.calls_per_second)
         self._touched: dict[str, float] = {}  # session, or key and address -> when its last use was recorded
         self._touching: set[asyncio.Task[None]] = set()
@@ -101,8 +106,10 @@ class Accounts:
         """Count the rest of this call against the device of a token, if it is valid."""
         VISITOR.set(self.devices.identify(VISITOR.get(), device_token))
 
-    async def send_code(self, email: str) -> tuple[str, bool]:
-        """Create a code and deliver it. Return the address in its stored form, and whether only accounts get a mail.
+    async def send_code(self, email: str, link_path: str = "") -> tuple[str, bool]:
+        """Deliver a code. Return the address in its stored form, and whether only accounts get a mail.
+
+        A code that is still valid is sent again. With `link_path`, the mail has a link that signs in and opens it.
 
         Neither the result nor its timing tells who has an account or an invitation. So addresses that may not join
         get a code too, and a mail from the reserve is not waited for.
@@ -110,27 +117,36 @@ class Accounts:
         Raises: InvalidField, TooManyCodes, MailBudgetSpent, MailBusy, MailFailed.
         """
         address, visitor = check_email(email), VISITOR.get()
-        code = pyotp.HOTP(pyotp.random_base32()).at(secrets.randbelow(1 << 31))
+        path, fresh = check_link_path(link_path), secrets.token_hex(16)
+        code, token = self._code_and_token(fresh)
         waiting = self._resend_limit(parties.subject(address, visitor))
         unused = [*self._codes.for_failures(address, visitor), *self._unused_mails(address, visitor).of_party]
         rules = [waiting, self._codes.for_all(address, visitor), *unused]
         digest = self._digest("code", f"{address}:{code}")
         mail_id = secrets.token_hex(16)
         spend = partial(mail_budget.take, self._budget, mail_id, address, visitor) if self._budget else None
-        grant = await self._db.run(accounts.remember_code, address, digest, rules, visitor, spend)
+        remember = partial(accounts.remember_code, seed=fresh, link_digest=self._digest("link", token))
+        kept = await self._db.run(remember, address, digest, rules, visitor, spend)
+        grant, (code, token) = kept.grant, self._code_and_token(kept.seed)
+        link = sign_in_link(self._page, path, token) if self._page and path else ""
         if grant is Grant.RESERVE:
-            _start(self._mail(address, code, mail_id), self._mailing, "a sign-in code was not delivered")
+            _start(self._mail(address, code, link, mail_id), self._mailing, "a sign-in code was not delivered")
         elif grant is Grant.MAIL:
             try:
-                await self._mail(address, code, mail_id)
+                await self._mail(address, code, link, mail_id)
             except (CloudError, asyncio.CancelledError):
-                await self._db.run(accounts.forget_code, address, waiting.name, visitor)
+                await self._db.run(accounts.forget_code, address, digest, waiting.name, visitor)
                 raise
         return address, grant is not Grant.MAIL
 
-    async def _mail(self, address: str, code: str, mail_id: str) -> None:
+    def _code_and_token(self, seed: str) -> tuple[str, str]:
+        """Derive a code and its link's token. The stored seed gives neither without the digest key."""
+        secret = base64.b32encode(bytes.fromhex(self._digest("code seed", seed))).decode()
+        return pyotp.HOTP(secret).at(0), self._digest("link seed", seed)[:LINK_TOKEN_DIGITS]
+
+    async def _mail(self, address: str, code: str, link: str, mail_id: str) -> None:
         try:
-            await self._deliver(address, code)
+            await self._deliver(address, code, link)
         except CloudError:  # if the caller left instead, the mail may have been sent
             await self._db.run(mail_budget.give_back, mail_id, self._unused_mails(address, VISITOR.get()).all)
             raise
@@ -175,9 +191,20 @@ class Accounts:
             raise CodeWrong(left=left)
         if verdict is Verdict.SPENT:
             raise CodeSpent(email=address)
-        unused = [*self._codes.for_failures(address, visitor), *self._unused_mails(address, visitor).all]
-        await self._db.run(rate_limits.refund, [*failures, *unused])
+        await self._db.run(rate_limits.refund, [*failures, *self._until_used(address, visitor)])
         return token, self.devices.token_with(visitor, address, secrets.token_hex(16))
+
+    async def verify_link(self, email: str, link_token: str) -> tuple[str, str]:
+        """Do the same as `verify_code` with the token of a mail's link. Raises: InvalidField, SignInLinkWrong."""
+        address, visitor, token = check_email(email), VISITOR.get(), secrets.token_urlsafe(TOKEN_BYTES)
+        digests = self._digest("link", link_token), self._digest("proof", token)
+        if await self._db.run(accounts.use_link, address, *digests, visitor) == address:  # known devices paid nothing
+            await self._db.run(rate_limits.refund, self._until_used(address, visitor))
+        return token, self.devices.token_with(visitor, address, secrets.token_hex(16))
+
+    def _until_used(self, address: str, visitor: Visitor) -> list[RateLimit]:
+        """Return the limits that a mail counts against until somebody uses it."""
+        return [*self._codes.for_failures(address, visitor), *self._unused_mails(address, visitor).all]
 
     async def enroll(self, email: str, full_name: str, token: str, *, stays: bool = False) -> tuple[str, Caller]:
         """Create an account, and return the token of its first session and its owner.

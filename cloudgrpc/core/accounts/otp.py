@@ -1,7 +1,8 @@
-"""Check sign-in codes and e-mail addresses."""
+"""Check sign-in codes, their links, and e-mail addresses."""
 
 from __future__ import annotations
 
+import base64
 import hmac
 import re
 from dataclasses import dataclass
@@ -19,6 +20,8 @@ PEER_PROOF_VALID_US = 60 * 1_000_000
 # Stricter than RFC 5322 on purpose: no quoting, no comments, one @, a domain with a dot.
 EMAIL = re.compile(r"[^\s@\"<>()\[\]\\,;:]{1,64}@(?:[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?\.)+[a-z0-9-]{2,63}\Z")
 EMAIL_BYTES = 254
+OWN_PATH = re.compile(r"/(?![/\\])[!-~]*\Z")  # browsers read // and /\ as another site
+LINK_PATH_LETTERS = 1500  # mail programs cut longer links
 
 
 class Verdict(Enum):
@@ -37,6 +40,10 @@ class SentCode:
     digest: str
     expires_at: int
     attempts: int
+    seed: str = ""
+
+    def is_valid(self, now: int) -> bool:
+        return now < self.expires_at and self.attempts < MAX_ATTEMPTS
 
 
 def check_code(sent: SentCode | None, typed_digest: str, now: int) -> Verdict:
@@ -44,9 +51,26 @@ def check_code(sent: SentCode | None, typed_digest: str, now: int) -> Verdict:
 
     The caller must record the attempt.
     """
-    if sent is None or now >= sent.expires_at or sent.attempts >= MAX_ATTEMPTS:
+    if sent is None or not sent.is_valid(now):
         return Verdict.SPENT
     return Verdict.OK if hmac.compare_digest(sent.digest, typed_digest) else Verdict.WRONG
+
+
+def check_link_path(path: str) -> str:
+    """Return the path that a link opens after signing in, or "" for no link. Raises: InvalidField."""
+    if path and not OWN_PATH.match(path):
+        raise InvalidField(field="link_path", reason="must be a percent-encoded path of the page, such as /shared")
+    return path if len(path) <= LINK_PATH_LETTERS else "/"
+
+
+def sign_in_link(page: str, path: str, token: str) -> str:
+    """Return the link for a mail. `page`: the address of the drive's page.
+
+    Browsers send a fragment to no server. The address is left out on purpose: the link works only for somebody who
+    names it, so neither for a mail scanner nor for a victim to whom it was forwarded. The path is encoded, because
+    anybody can request a mail and must not write words into it.
+    """
+    return f"{page}/signin#{base64.urlsafe_b64encode(path.encode()).decode().rstrip('=')}.{token}"
 
 
 def check_email(email: str, field: str = "email") -> str:

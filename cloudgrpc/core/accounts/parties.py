@@ -36,7 +36,11 @@ def subject(email: str, visitor: Visitor) -> str:
 
     Devices that have verified the address before have their own, which strangers can neither use up nor spoil.
     """
-    return f"{email} on known devices" if visitor.has_verified(email) else email
+    return on_known_devices(email) if visitor.has_verified(email) else email
+
+
+def on_known_devices(email: str) -> str:
+    return f"{email} on known devices"
 
 
 def mailbox(email: str) -> str:

@@ -18,6 +18,7 @@ from cloudgrpc.errors import (
     AlreadyEnrolled,
     ProofMissing,
     SessionEnded,
+    SignInLinkWrong,
     TooManyCodes,
     TooManyTries,
 )
@@ -76,6 +77,12 @@ class _SessionRow(AccountRow):
 
 ACCOUNT_COLUMNS = [getattr(Account, column.name) for column in fields(AccountRow)]
 _CODE = Prepared(lambda: locked(OtpChallenge.select().where(OtpChallenge.email == blank("email"))))
+_CODE_COLUMNS = ("digest", "expires_at", "attempts", "seed", "link_digest")
+_STORE_CODE = Prepared(
+    lambda: OtpChallenge.insert(**{name: blank(name) for name in ("email", *_CODE_COLUMNS)}).on_conflict(
+        conflict_target=[OtpChallenge.email], preserve=[getattr(OtpChallenge, name) for name in _CODE_COLUMNS]
+    )
+)
 _FORGET_CODE = Prepared(lambda: OtpChallenge.delete().where(OtpChallenge.email == blank("email")))
 _CALLER = Records(_SessionRow, lambda: _callers().where(Session.digest == blank("digest")))
 _CALLER_BY_ID = Records(_SessionRow, lambda: _callers().where(Session.session_id == blank("session_id")))
@@ -91,31 +98,55 @@ class NewSession:
     is_renewed: bool = False  # each use lets it last for another `valid_us`
 
 
+@dataclass(frozen=True)
+class Remembered:
+    """Whether a mail may be sent, and the seed of the code that it must hold."""
+
+    grant: Grant
+    seed: str
+
+
 def remember_code(
-    email: str, digest: str, rules: Sequence[RateLimit], visitor: Visitor, spend: Callable[[], Grant] | None = None
-) -> Grant:
-    """Store a new sign-in code for an e-mail address. An older code for the address becomes invalid.
+    email: str,
+    digest: str,
+    rules: Sequence[RateLimit],
+    visitor: Visitor,
+    spend: Callable[[], Grant] | None = None,
+    *,
+    seed: str = "",
+    link_digest: str = "",
+) -> Remembered:
+    """Store a new sign-in code for an e-mail address, or prolong the one that is still valid.
+
+    So there is never more than one code to guess, and asking again gives no further attempts.
 
     `rules` are the rate limits for requesting codes. Raises: TooManyCodes if one of them is exceeded.
 
-    `spend` takes the mail from a budget, and its result is returned. Raises: MailBudgetSpent.
+    `spend` takes the mail from a budget. Raises: MailBudgetSpent.
     """
     wait = rate_limits.take(rules)
     if wait:
         raise TooManyCodes(seconds=in_seconds(wait))
     grant = spend() if spend else Grant.MAIL
     if grant is Grant.NO_MAIL:
-        digest = "unsent"  # only a guess could match, and the limits on mails do not count these
-    prepared(
-        lambda: OtpChallenge.insert(
-            email=blank("email"), digest=blank("digest"), expires_at=blank("until"), attempts=0
-        ).on_conflict(
-            conflict_target=[OtpChallenge.email],
-            preserve=[OtpChallenge.digest, OtpChallenge.expires_at, OtpChallenge.attempts],
+        digest, seed, link_digest = "unsent", "", ""  # only a guess could match, and no limit on mails counts these
+    moment, subject = now(), parties.subject(email, visitor)
+    sent = _sent_code(subject)
+    valid = sent if sent and sent.is_valid(moment) else None
+    if valid and valid.seed:
+        seed = valid.seed
+        update_row(OtpChallenge.email, subject, expires_at=moment + otp.VALID_US)
+    else:
+        _STORE_CODE.run(
+            email=subject,
+            digest=digest,
+            expires_at=moment + otp.VALID_US,
+            attempts=valid.attempts if valid else 0,  # also for an unsent one, or they would tell who has an account
+            seed=seed,
+            link_digest=link_digest,
         )
-    ).run(email=parties.subject(email, visitor), digest=digest, until=now() + otp.VALID_US)
     events.record("code.made", f"a sign-in code for {email} was created", visitor=visitor)
-    return grant
+    return Remembered(grant, seed)
 
 
 def resend_limit(subject: str) -> str:
@@ -133,9 +164,13 @@ def wait_with_valid_code(subject: str, rule: RateLimit) -> int:
     )
 
 
-def forget_code(email: str, rule: str, visitor: Visitor) -> None:
-    """Delete a code that could not be delivered. Reset the rate limit `rule`, so that a new code can be requested."""
-    _FORGET_CODE.run(email=parties.subject(email, visitor))
+def forget_code(email: str, digest: str, rule: str, visitor: Visitor) -> None:
+    """Delete the code with this digest, which could not be delivered. A code from an earlier mail stays.
+
+    Reset the rate limit `rule`, so that a new mail can be requested.
+    """
+    subject = parties.subject(email, visitor)
+    OtpChallenge.delete().where(OtpChallenge.email == subject, OtpChallenge.digest == digest).execute()
     rate_limits.give_back(rule)
     events.record("code.undelivered", f"the sign-in code for {email} could not be delivered", visitor=visitor)
 
@@ -166,23 +201,45 @@ def judge_code(
         events.record("code.wrong", f"a wrong sign-in code was entered for {email}", visitor=visitor, left=left)
         return verdict, left
     if verdict is Verdict.OK:
-        _FORGET_CODE.run(email=subject)
-        rate_limits.give_back(resend_limit(subject))  # its owner may need the next one at once, for a second device
-        insert_row(
-            Proof,
-            digest=proof_digest,
-            email=email,
-            expires_at=moment + otp.PROOF_VALID_US,
-            peer=visitor.connection,
-            peer_expires_at=moment + otp.PEER_PROOF_VALID_US,
-        )
-        events.record("code.verified", f"{email} was verified", visitor=visitor)
+        _accept(email, subject, proof_digest, visitor)
     return verdict, 0
+
+
+def use_link(email: str, link_digest: str, proof_digest: str, visitor: Visitor) -> str:
+    """Exchange a mail's link for a proof, as `judge_code` does with its code. Return the subject that it was kept for.
+
+    A link cannot be guessed, so it has no limit on attempts, and the wrong codes of a stranger do not spoil it.
+
+    Raises: SignInLinkWrong.
+    """
+    moment = now()
+    for subject in (parties.on_known_devices(email), email):  # it may be opened in any browser
+        row = _CODE.named(email=subject)
+        if row and row["link_digest"] == link_digest and moment < row["expires_at"]:
+            _accept(email, subject, proof_digest, visitor)
+            return subject
+    raise SignInLinkWrong(email=email)
+
+
+def _accept(email: str, subject: str, proof_digest: str, visitor: Visitor) -> None:
+    """Replace a code and its link by the proof that the address was verified."""
+    moment = now()
+    _FORGET_CODE.run(email=subject)
+    rate_limits.give_back(resend_limit(subject))  # its owner may need the next one at once, for a second device
+    insert_row(
+        Proof,
+        digest=proof_digest,
+        email=email,
+        expires_at=moment + otp.PROOF_VALID_US,
+        peer=visitor.connection,
+        peer_expires_at=moment + otp.PEER_PROOF_VALID_US,
+    )
+    events.record("code.verified", f"{email} was verified", visitor=visitor)
 
 
 def _sent_code(subject: str) -> SentCode | None:
     row = _CODE.named(email=subject)
-    return SentCode(row["digest"], row["expires_at"], row["attempts"]) if row else None
+    return SentCode(row["digest"], row["expires_at"], row["attempts"], row["seed"]) if row else None
 
 
 def enroll(

@@ -19,6 +19,8 @@ STATEMENTS: list[str] = [
     # Invitation links.
     #
     # Signing in by a link, and the operator's contact.
+    "ALTER TABLE otp_challenge ADD COLUMN seed TEXT NOT NULL DEFAULT ''",
+    "ALTER TABLE otp_challenge ADD COLUMN link_digest TEXT NOT NULL DEFAULT ''",
     #
     # Repair, audit and totals.
     "CREATE TABLE audit_range (after_id TEXT PRIMARY KEY, last_id TEXT NOT NULL, counted_at BIGINT NOT NULL)",

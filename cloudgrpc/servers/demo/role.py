@@ -43,6 +43,7 @@ GATEWAY_READY = "  listens on"  # the beginning of the line that the gateway pri
 PAGE = "  web"  # the beginning of the gateway's line with the address of the page
 CONSOLE = "  console"
 SANDBOX_READY = "Campay sandbox"  # the beginning of the line that the sandbox prints when it is ready
+MAIL = ("Mail for ", "  | ")  # the beginnings of the lines of a mail that the gateway prints
 OTP_LINE = re.compile(r"OTP code for (\S+): ([0-9]{6}) ")
 
 
@@ -173,6 +174,8 @@ class DemoCluster:
         if code:
             self._report(line)
             self.codes.put((code[1], code[2]))
+        elif line.startswith(MAIL):
+            self._report(line)
         elif line.startswith(PAGE):
             self.page = line.removeprefix(PAGE).strip()
         elif line.startswith(CONSOLE):

@@ -258,7 +258,10 @@ def build_components(
     digest_key = shared_secret(config, DIGEST)
     mails = MailBudget(config.limits.codes_per_day, config.limits.code_reserve_percent) if config.mail.is_on else None
     site = configured(config)
-    accounts = Accounts(database, digest_key, external.deliver, overcommit, config.limits, site=site, budget=mails)
+    page = page_address(config, trust).rstrip("/") if config.web.port or config.web.public_url else ""
+    accounts = Accounts(
+        database, digest_key, external.deliver, overcommit, config.limits, site=site, budget=mails, page=page
+    )
     own_account = OwnAccount(database, config.upkeep.closed_account_s)
     meters = Meters()
     budget, direct_nodes = Budget(), DirectNodes(nodes)
@@ -283,7 +286,6 @@ def build_components(
     checksums = ContentChecksums(database, downloads, Throttle(config.upkeep.scrub_mib_s, lambda: budget.busy))
     sharing, uploads = Sharing(database), Uploads(parts, config.drive)
     groups = UploadGroups(SmallUploads(parts, config.drive, refused=lambda _: None))  # each request reports its own
-    page = page_address(config, trust).rstrip("/") if config.web.port or config.web.public_url else ""
     link_key, passwords = LinkKey(digest_key), Passwords(database, config.links.password_tries_per_hour)
     reconciler = PaymentReconciler(database, external.campay, config.payments.look_s)
     restored_payments = RestoredPayments(database, external.campay, reconciler)

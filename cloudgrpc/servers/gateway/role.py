@@ -289,10 +289,16 @@ def _mail(config: Config) -> str:
     return f"{mail.host}:{mail.port} as {mail.user or mail.sender}"
 
 
-async def _print_code(email: str, code: str) -> None:
+async def _print_code(email: str, code: str, link: str) -> None:
     """Print a sign-in code to standard output. Never log it, because other people can read the log."""
-    await asyncio.to_thread(print, f"OTP code for {email}: {code} (valid 5 minutes)", flush=True)
+    await _print_mail(f"OTP code for {email}: {code} (valid 5 minutes)", link)
 
 
 async def _print_notice(email: str, _subject: str, text: str) -> None:
-    await asyncio.to_thread(print, f"Mail for {email}, not sent because [mail] is not set: {text}", flush=True)
+    await _print_mail(f"Mail for {email}, not sent because [mail] is not set:", text)
+
+
+async def _print_mail(first_line: str, text: str) -> None:
+    """Mark each line of the text, so that `demo-cluster` can pass it on."""
+    quoted = "".join(f"  | {line}\n" for line in text.splitlines())
+    await asyncio.to_thread(print, f"{first_line}\n{quoted}", end="", flush=True)

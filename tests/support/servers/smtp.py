@@ -81,6 +81,12 @@ class Received:
         return str(cast("EmailMessage", found).get_content())
 
     @property
+    def link(self) -> str:
+        """The link that signs in."""
+        (found,) = re.findall(r"\S+/signin#\S+", self.part("plain"))
+        return str(found)
+
+    @property
     def code(self) -> str:
         """The sign-in code, which is at the start of the subject."""
         found = re.match(r"\d{6}\b", str(self.message["Subject"]))

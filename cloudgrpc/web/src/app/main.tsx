@@ -20,8 +20,8 @@ const LOOK_AGAIN_MS = 5000;
 const INSTALL_MS = 2000; // the first view has the line to itself
 
 function App(): JSX.Element {
-  if (!isSignedIn.value) return <SignInPage />;
   const Page = currentRoute().view;
+  if (!isSignedIn.value || Page === SignInPage) return <SignInPage />;
   return (
     <Frame>
       <Page />
@@ -65,7 +65,7 @@ effect(() => {
 effect(() => {
   const { place, parts } = address.value;
   const name = place === "files" && parts.at(-1) ||
-    (isSignedIn.value ? inLanguage(currentRoute().title) : t("Sign in"));
+    (isSignedIn.value || place === "help" ? inLanguage(currentRoute().title) : t("Sign in"));
   document.title = `${withoutMarks(name)} – ${siteName}`;
 });
 effect(() => {

@@ -3,6 +3,7 @@ import type { JSX } from "preact";
 import type { Bilingual } from "../lib/language.ts";
 import { address } from "../lib/router.ts";
 import { lazyView } from "../ui/lazy.tsx";
+import { SignInPage } from "../features/accounts/index.ts";
 import { FolderPage } from "../features/files/index.ts";
 import { chooseFiles } from "../features/transfers/index.ts";
 
@@ -31,6 +32,8 @@ export const ROUTES: Record<string, Route> = {
   storage: { title: ["Storage", "Espace"], view: later("StoragePage"), icon: "storage" },
   account: { title: ["Account", "Compte"], view: later("AccountPage"), icon: "person" },
   connect: { title: ["Connect a device", "Connecter un appareil"], view: later("ConnectPage") },
+  help: { title: ["Help", "Aide"], view: later("HelpPage"), icon: "info", isRailOnly: true },
+  signin: { title: ["Sign in", "Connexion"], view: SignInPage, frame: "none" },
   search: { title: ["Results", "Résultats"], view: later("ResultsPage") },
   backup: { title: ["Back up this phone", "Sauvegarder ce téléphone"], view: later("BackupPage") },
   preview: { title: ["Details", "Détails"], view: later("PreviewPage"), frame: "none" },

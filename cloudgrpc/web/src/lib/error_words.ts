@@ -10,6 +10,7 @@ export const frenchErrors: Record<string, string> = {
 
   // sign-in and account
   code_wrong: "Ce n’est pas le bon code. Essais restants : {left}.",
+  sign_in_link_wrong: "Ce lien n’a pas été envoyé à {email}, ou il a déjà servi, ou il a expiré.",
   code_spent: "Il n’y a pas de code valable pour {email} : il a servi, expiré ou été essayé trop souvent.",
   not_invited: "{email} n’a pas de compte ici et ne peut pas en obtenir. Demandez une invitation au responsable.",
   joining_closed: "Les inscriptions sont fermées, une invitation ne servirait donc à rien.",

@@ -8,6 +8,8 @@ import { workerAddress } from "./scripts.ts";
 export const STAYS = "stay-signed-in";
 /** In localStorage: how far an unfinished backup has come. */
 export const UNFINISHED_BACKUP = "unfinished-backup";
+/** In localStorage: the step that waits for a mailed code. */
+export const CODE_STEP = "code-step";
 const OWNER = "cached-account";
 const ANSWERS = "answers";
 const MAX_ANSWERS = 300;
@@ -79,7 +81,7 @@ export async function forgetAll(): Promise<void> {
 }
 
 async function forgetAccount(): Promise<void> {
-  localStorage.removeItem(UNFINISHED_BACKUP);
+  for (const key of [UNFINISHED_BACKUP, CODE_STEP]) localStorage.removeItem(key);
   await Promise.all([
     forgetAnswers(),
     ...[inUploads, inKeptFiles].map((inStore) => inStore("readwrite", (store) => store.clear())),

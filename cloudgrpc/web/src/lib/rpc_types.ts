@@ -4,6 +4,7 @@ export interface SendOTPRequest {
   email?: string;
   acceptRecent?: boolean;
   deviceToken?: string;
+  linkPath?: string;
 }
 
 export interface SendOTPResponse {
@@ -18,6 +19,7 @@ export interface VerifyOTPRequest {
   email?: string;
   otp?: string;
   deviceToken?: string;
+  linkToken?: string;
 }
 
 export interface VerifyOTPResponse {
@@ -1727,6 +1729,9 @@ export interface SiteSettings {
   sellerName?: string;
   sellerAddress?: string;
   sellerTaxId?: string;
+  contactEmail?: string;
+  contactPhone?: string;
+  contactWhatsapp?: string;
 }
 
 export interface TierSetting {

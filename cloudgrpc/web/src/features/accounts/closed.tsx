@@ -5,6 +5,7 @@ import { errorText } from "../../lib/errors.ts";
 import { day } from "../../lib/format.ts";
 import { account, refreshAccount, refreshSelling, refreshStorage } from "../../lib/session.ts";
 import { Empty } from "../../ui/answers.tsx";
+import { Contact } from "../../ui/brand.tsx";
 import { toast } from "../../ui/dialogs.tsx";
 import { useWork } from "../../ui/forms.ts";
 import { refresh } from "../files/index.ts";
@@ -18,6 +19,7 @@ export function ClosedPage(): JSX.Element {
       <h1 class="title">{t("This account is closed")}</h1>
       <p>{t("Its files will be deleted on {day}. Until then you can open it again.", { day: day(at) })}</p>
       <ReopenButton />
+      <Contact />
     </Empty>
   );
 }

@@ -1,17 +1,22 @@
-/** Sign-in and enrolment by a mailed code: as a page, and as a dialog when a session ends in the middle. */
+/** Sign-in and enrolment by a mailed code or link: as a page, and as a dialog when a session ends in the middle. */
 import type { JSX } from "preact";
-import { useEffect, useState } from "preact/hooks";
-import { ApiError, call } from "../../lib/api.ts";
+import { useEffect, useRef } from "preact/hooks";
+import { ApiError, call, isError } from "../../lib/api.ts";
 import { size } from "../../lib/format.ts";
 import { STAYS } from "../../lib/offline.ts";
+import { address, go } from "../../lib/router.ts";
 import { account, isSignedIn, signOut, start } from "../../lib/session.ts";
-import { Brand, Terms } from "../../ui/brand.tsx";
+import { Brand, Contact, Terms } from "../../ui/brand.tsx";
 import { openDialog } from "../../ui/dialogs.tsx";
 import { submitted, useWork } from "../../ui/forms.ts";
 import { LanguageSwitch } from "../../ui/language_switch.tsx";
+import { lazyView } from "../../ui/lazy.tsx";
+import { Link } from "../../ui/link.tsx";
 import { FieldError, Filled } from "../../ui/parts.tsx";
-import { codeCaveat, CodeField, codeLabel, NewCode, sendCode, verify } from "./code_form.tsx";
+import { CAVEATS, CodeField, CodeQuestion, NewCode } from "./code_form.tsx";
+import { endStep, keepStep, prove, sendCode, type Step, stepOf, withProofs } from "./code_step.ts";
 import { PublicPrices } from "./public_prices.tsx";
+import { here, linkIn, type SignInLink } from "./sign_in_link.ts";
 import { type Sentence, t } from "./words.ts";
 
 const WHO_JOINS: Record<string, Sentence> = {
@@ -21,9 +26,19 @@ const WHO_JOINS: Record<string, Sentence> = {
   closed: "No password. This drive takes no new accounts.",
 };
 
+const Help = lazyView<typeof import("../help/later.ts")>("HelpPage");
+/** Tells the other tabs who has signed in, because a mail's link opens a new one. */
+const tabs = new BroadcastChannel("signed in");
+
+/** All that a stranger sees, and the page of a mail's link. */
 export function SignInPage(): JSX.Element {
-  const [sent, setSent] = useState<{ email: string; nextAt: number } | undefined>(undefined);
-  const [email, setEmail] = useState("");
+  const { place } = address.value;
+  const step = stepOf("signIn");
+  const link = place === "signin" ? linkIn(location.hash) : undefined;
+  const last = useRef({ path: "/", email: "" }).current;
+  if (place !== "help") last.path = link?.path ?? here();
+  if (step) last.email = step.email;
+  useEffect(() => whenSignedInElsewhere(() => enter(last.path)), []);
   return (
     <>
       <div class="band" />
@@ -31,17 +46,16 @@ export function SignInPage(): JSX.Element {
         <div>
           <Brand />
         </div>
-        {sent ? <CodeStep {...sent} back={() => setSent(undefined)} /> : (
-          <MailStep
-            email={email}
-            next={(address, nextAt) => {
-              setEmail(address);
-              setSent({ email: address, nextAt });
-            }}
-          />
-        )}
-        {!sent && <PublicPrices />}
+        {place === "help"
+          ? <Help />
+          : step || link
+          ? <ProofStep key={link?.token} step={step} link={link} />
+          : <MailStep email={last.email} />}
+        {place !== "help" && <Contact />}
         <footer class="foot">
+          {place === "help"
+            ? <Link href={last.path}>{t("Sign in")}</Link>
+            : !link && <Link href="/help">{t("Help")}</Link>}
           <Terms />
           <LanguageSwitch />
         </footer>
@@ -50,75 +64,126 @@ export function SignInPage(): JSX.Element {
   );
 }
 
-function MailStep({ email, next }: { email: string; next: (email: string, nextAt: number) => void }): JSX.Element {
+function MailStep({ email }: { email: string }): JSX.Element {
   const work = useWork();
-  const submit = submitted(({ email }) => work.run(async () => next(email, await sendCode(email))));
+  const submit = submitted(({ email }) => work.run(() => sendCode({ purpose: "signIn", email, path: here() })));
   return (
-    <form onSubmit={submit}>
-      <h1>{t("Your files, on every phone and computer")}</h1>
-      {start.site?.text && <p class="welcome" dir="auto">{start.site.text}</p>}
-      <div class="field">
-        <label for="mail">{t("E-mail address")}</label>
-        <input
-          class="input"
-          id="mail"
-          name="email"
-          type="email"
-          autocomplete="email"
-          inputMode="email"
-          required
-          defaultValue={email}
-          placeholder="aicha@example.cm"
-          aria-invalid={!!work.error}
-          aria-describedby="mail-error"
-        />
-        <FieldError id="mail-error" error={work.error} />
-      </div>
-      <button type="submit" class="button main wide" aria-disabled={work.isBusy}>{t("Send me a code")}</button>
-      <p class="hint">
-        {t(WHO_JOINS[start.site?.join ?? "open"], { free: size(start.newAccountBytes) })}
-      </p>
-    </form>
+    <>
+      <form onSubmit={submit}>
+        <h1>{t("Your files, on every phone and computer")}</h1>
+        {start.site?.text && <p class="welcome" dir="auto">{start.site.text}</p>}
+        <AddressField label={t("E-mail address")} email={email} error={work.error} />
+        <button type="submit" class="button main wide" aria-disabled={work.isBusy}>{t("Send me a code")}</button>
+        <p class="hint">
+          {t(WHO_JOINS[start.site?.join ?? "open"], { free: size(start.newAccountBytes) })}
+        </p>
+      </form>
+      <PublicPrices />
+    </>
   );
 }
 
-function CodeStep({ email, nextAt, back }: { email: string; nextAt: number; back: () => void }): JSX.Element {
+function AddressField({ label, email, error }: { label: string; email: string; error: unknown }): JSX.Element {
+  return (
+    <div class="field">
+      <label for="mail">{label}</label>
+      <input
+        class="input"
+        id="mail"
+        name="email"
+        type="email"
+        autocomplete="email"
+        inputMode="email"
+        required
+        defaultValue={email}
+        placeholder="aicha@example.cm"
+        aria-invalid={!!error}
+        aria-describedby="mail-error"
+      />
+      <FieldError id="mail-error" error={error} />
+    </div>
+  );
+}
+
+/** Ask for the code. A link asks for the address instead, which it does not hold: see `sign_in_link` of the gateway. */
+function ProofStep({ step, link }: { step: Step | undefined; link: SignInLink | undefined }): JSX.Element {
   const work = useWork();
-  const [proof, setProof] = useState("");
-  const [isNew, setNew] = useState(false);
-  const submit = submitted(({ code, name, stays }) =>
+  const isProved = !!step?.proofs?.[step.email];
+  const submit = submitted(({ email = step?.email ?? "", code, name, stays }) =>
     work.run(async () => {
-      const verificationToken = proof || await verify(email, code);
-      const staySignedIn = stays === "on";
-      setProof(verificationToken);
-      localStorage.setItem(STAYS, staySignedIn ? "yes" : "no");
-      if (isNew) await call("AuthService/Enroll", { email, fullName: name, verificationToken, staySignedIn });
-      else if (!await signIn(email, verificationToken, staySignedIn)) return setNew(true);
-      isSignedIn.value = true;
+      // An installed page that the phone has closed starts again at "/".
+      const path = link?.path ?? (here() === "/" ? step?.path : undefined) ?? here();
+      const asked: Step = { ...step, purpose: "signIn", email, path };
+      const verificationToken = await prove(asked, link ? { linkToken: link.token } : { otp: code });
+      const request = { email, verificationToken, staySignedIn: stays === "on" };
+      localStorage.setItem(STAYS, request.staySignedIn ? "yes" : "no");
+      try {
+        await withProofs<unknown>(
+          step?.isNew ? call("AuthService/Enroll", { ...request, fullName: name }) : call("AuthService/Login", request),
+        );
+      } catch (error) {
+        if (!isError(error, "account_unknown")) throw error;
+        return keepStep({ ...asked, proofs: { [email]: verificationToken }, isNew: true });
+      }
+      tabs.postMessage(email.trim().toLowerCase());
+      enter(path);
     })
   );
   const { error } = work;
-  const where = t(codeCaveat.value ?? "We sent six digits to {mail}.");
   return (
     <form onSubmit={submit}>
-      <h1>{t("Enter the code")}</h1>
-      <p>
-        <Filled sentence={where} place="{mail}">
-          <b>{email}</b>
-        </Filled>{" "}
-        <button type="button" class="text-button" onClick={back}>{t("Change")}</button>
-      </p>
-      <CodeField label={t("Code")} isDone={!!proof} error={proof ? undefined : error} />
-      {isNew && <NameField error={error} />}
+      <h1>{t(link || isProved ? "Sign in" : "Enter the code")}</h1>
+      {link && account.value && (
+        <div class="note">
+          <p>{t("You are signed in as {mail}.", { mail: account.value.email ?? "" })}</p>
+          <a class="button" href={link.path}>{t("Continue")}</a>
+        </div>
+      )}
+      {step && (!link || isProved) && (
+        <p>
+          <Filled
+            sentence={isProved ? "{mail}" : t(step.caveat ? CAVEATS[step.caveat] : "We sent six digits to {mail}.")}
+            place="{mail}"
+          >
+            <b>{step.email}</b>
+          </Filled>{" "}
+          <button type="button" class="text-button" onClick={endStep}>{t("Change")}</button>
+        </p>
+      )}
+      {!isProved && !link && <CodeField label={t("Code")} error={error} />}
+      {!isProved && link && (
+        <>
+          <p>{t("The link works only with the address that it was sent to. Never enter somebody else’s.")}</p>
+          <AddressField label={t("Your e-mail address")} email={step?.email ?? ""} error={error} />
+        </>
+      )}
+      {step?.isNew && <NameField error={error} />}
       <label class="check">
         <input type="checkbox" name="stays" defaultChecked={localStorage.getItem(STAYS) !== "no"} />
         {t("Stay signed in on this device for 30 days")}
       </label>
-      {proof && !isNew && <FieldError id="signin-error" error={error} />}
+      {isProved && !step?.isNew && <FieldError id="signin-error" error={error} />}
       <button type="submit" class="button main wide" aria-disabled={work.isBusy}>{t("Open my files")}</button>
-      {!proof && <NewCode email={email} from={nextAt} />}
+      {!isProved && (link
+        ? !account.value && <a class="hint" href={link.path}>{t("Sign in with a code")}</a>
+        : step && <NewCode step={step} />)}
     </form>
   );
+}
+
+/** Show the drive at this address. It replaces a link's page in the tab's history. */
+function enter(path: string): void {
+  endStep();
+  if (isSignedIn.value) return location.replace(path); // nothing of the account before may stay
+  go(path, { replace: true });
+  isSignedIn.value = true;
+}
+
+/** Return how to stop listening. */
+function whenSignedInElsewhere(run: (email: string) => unknown): () => void {
+  const listener = ({ data }: MessageEvent) => run(data);
+  tabs.addEventListener("message", listener);
+  return () => tabs.removeEventListener("message", listener);
 }
 
 function NameField({ error }: { error: unknown }): JSX.Element {
@@ -153,13 +218,19 @@ export async function signInByDialog(): Promise<void> {
 
 function AgainDialog({ email, close }: { email: string; close: (isDone: boolean) => void }): JSX.Element {
   const work = useWork();
-  const [nextAt, setNextAt] = useState(0);
+  const kept = stepOf("signIn");
+  const step = kept?.email === email ? kept : undefined;
+  const done = () => {
+    endStep();
+    close(true);
+  };
+  useEffect(() => whenSignedInElsewhere((other) => other === email && done()), []);
   useEffect(() => {
     // Not before somebody looks: a forgotten tab must not send mails.
     const begin = () => {
       if (document.hidden) return;
       document.removeEventListener("visibilitychange", begin);
-      work.run(async () => setNextAt(await sendCode(email)));
+      work.run(() => sendCode({ purpose: "signIn", email, path: here() }));
     };
     document.addEventListener("visibilitychange", begin);
     begin();
@@ -168,8 +239,9 @@ function AgainDialog({ email, close }: { email: string; close: (isDone: boolean)
   const submit = submitted(({ code }) =>
     work.run(async () => {
       const staySignedIn = localStorage.getItem(STAYS) !== "no";
-      await call("AuthService/Login", { email, verificationToken: await verify(email, code), staySignedIn });
-      close(true);
+      const verificationToken = await prove(step ?? { purpose: "signIn", email }, { otp: code });
+      await withProofs(call("AuthService/Login", { email, verificationToken, staySignedIn }));
+      done();
     })
   );
   return (
@@ -179,8 +251,8 @@ function AgainDialog({ email, close }: { email: string; close: (isDone: boolean)
       </header>
       <div class="body">
         <p>{t("Your session has ended. Nothing is lost: your uploads resume afterwards.")}</p>
-        <CodeField label={codeLabel(email)} error={work.error} />
-        {nextAt > 0 && <NewCode email={email} from={nextAt} />}
+        <CodeQuestion email={email} step={step} error={work.error} />
+        <Contact />
       </div>
       <footer>
         <button type="button" class="button" onClick={signOut}>{t("Sign out")}</button>
@@ -188,15 +260,4 @@ function AgainDialog({ email, close }: { email: string; close: (isDone: boolean)
       </footer>
     </form>
   );
-}
-
-/** Return whether the account exists. If not, the same proof can create it. */
-async function signIn(email: string, verificationToken: string, staySignedIn: boolean): Promise<boolean> {
-  try {
-    await call("AuthService/Login", { email, verificationToken, staySignedIn });
-    return true;
-  } catch (error) {
-    if (error instanceof ApiError && error.code === "account_unknown") return false;
-    throw error;
-  }
 }

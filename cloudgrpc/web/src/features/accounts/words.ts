@@ -17,11 +17,16 @@ export const t = translator(outer, {
     "Pas de mot de passe. Nouveau ? Utilisez l’adresse de votre organisation, ou celle qui a été invitée.",
   "No password. This drive takes no new accounts.": "Pas de mot de passe. Les inscriptions sont fermées.",
   "Code": "Code",
+  "Your e-mail address": "Votre adresse e-mail",
+  "The link works only with the address that it was sent to. Never enter somebody else’s.":
+    "Le lien ne fonctionne qu’avec l’adresse qui l’a reçu. Ne saisissez jamais celle de quelqu’un d’autre.",
+  "You are signed in as {mail}.": "Vous êtes connecté en tant que {mail}.",
+  "Sign in with a code": "Se connecter avec un code",
   "Your name": "Votre nom",
   "Asked once, as this address is new here.": "Demandé une seule fois, car cette adresse est nouvelle.",
   "Stay signed in on this device for 30 days": "Rester connecté 30 jours sur cet appareil",
-  "No mail? Look in the spam folder. You can ask for a new code in {time}.":
-    "Pas de message ? Regardez dans les indésirables. Nouveau code possible dans {time}.",
+  "No mail? Look in the spam folder. You can ask again in {time}.":
+    "Pas de message ? Regardez dans les indésirables. Nouvel envoi possible dans {time}.",
   "Sign in again to continue": "Reconnectez-vous pour continuer",
   "Code sent to {mail} if it has an account. New accounts get none for some hours.":
     "Code envoyé à {mail} si cette adresse a un compte. Pas de nouveau compte pendant quelques heures.",
@@ -32,8 +37,8 @@ export const t = translator(outer, {
   "Only {size} left. Uploads stop when it is full.":
     "Il ne reste que {size}. Les envois s’arrêtent quand l’espace est plein.",
   "No mail? Look in the spam folder.": "Pas de message ? Regardez dans les indésirables.",
-  "Send a new code": "Recevoir un nouveau code",
-  "A new code is on its way.": "Un nouveau code est en route.",
+  "Send the mail again": "Renvoyer le message",
+  "A new mail is on its way.": "Un nouveau message est en route.",
   "Your session has ended. Nothing is lost: your uploads resume afterwards.":
     "Votre session a pris fin. Rien n’est perdu : vos envois reprendront ensuite.",
   "This account is closed": "Ce compte est fermé",

@@ -1,6 +1,6 @@
 /** The person's account: name, address, language, devices, history, export, and closing it. */
 import type { JSX } from "preact";
-import { useEffect, useState } from "preact/hooks";
+import { useEffect } from "preact/hooks";
 import { type Answers, call } from "../../../lib/api.ts";
 import { errorText } from "../../../lib/errors.ts";
 import { day, when } from "../../../lib/format.ts";
@@ -10,14 +10,15 @@ import { withoutMarks } from "../../../lib/marks.ts";
 import type { AccessKeyInfo } from "../../../lib/rpc_types.ts";
 import { account, refreshAccount, signOut, start } from "../../../lib/session.ts";
 import { Shown } from "../../../ui/answers.tsx";
-import { Terms } from "../../../ui/brand.tsx";
+import { Contact, Terms } from "../../../ui/brand.tsx";
 import { openDialog, toast } from "../../../ui/dialogs.tsx";
 import { submitted, useWork } from "../../../ui/forms.ts";
 import { Link } from "../../../ui/link.tsx";
 import { Icon } from "../../../ui/parts.tsx";
 import { follow } from "../../files/index.ts";
 import { ReopenButton } from "../closed.tsx";
-import { CodeField, codeLabel, NewCode, sendCode, verify } from "../code_form.tsx";
+import { CodeQuestion } from "../code_form.tsx";
+import { endStep, prove, sendCode, stepOf, withProofs } from "../code_step.ts";
 import { AccessKeys } from "../keys/keys.tsx";
 import { deviceName, isPhone } from "./devices.ts";
 import { EmailDialog } from "./email_dialog.tsx";
@@ -26,12 +27,27 @@ import { t } from "./words.ts";
 
 export function AccountPage(): JSX.Element {
   const { email, closesAt } = account.value ?? {};
+  useEffect(() => {
+    // The page was loaded again while one of these waited for its code.
+    if (email && stepOf("close")) closeAccount();
+    if (email && stepOf("changeAddress")) changeAddress();
+  }, [!email]);
   return (
     <div class="column">
       <section>
         <h1 class="title">{t("Account")}</h1>
         {closesAt && <Closed at={closesAt} />}
         <Person />
+      </section>
+      <section>
+        <h2>{t("Help")}</h2>
+        <div class="buttons">
+          <Link class="button" href="/help">
+            <Icon name="info" />
+            {t("Open the guide")}
+          </Link>
+        </div>
+        <Contact />
       </section>
       <section>
         <div>
@@ -55,6 +71,14 @@ export function AccountPage(): JSX.Element {
       <Terms />
     </div>
   );
+}
+
+function changeAddress(): void {
+  openDialog((close) => <EmailDialog close={close} />).then(endStep);
+}
+
+function closeAccount(): void {
+  openDialog((close) => <CloseDialog close={close} />).then(endStep);
 }
 
 function Person(): JSX.Element {
@@ -107,7 +131,7 @@ function Person(): JSX.Element {
             <button
               type="button"
               class="button plain"
-              onClick={() => openDialog((close) => <EmailDialog close={close} />)}
+              onClick={changeAddress}
             >
               {t("Change")}
             </button>
@@ -248,7 +272,7 @@ function Close(): JSX.Element {
         <button
           type="button"
           class="button bad"
-          onClick={() => openDialog((close) => <CloseDialog close={close} />)}
+          onClick={closeAccount}
         >
           {t("Close the account")}
         </button>
@@ -262,12 +286,12 @@ function Close(): JSX.Element {
 function CloseDialog({ close }: { close: () => void }): JSX.Element {
   const email = account.value?.email ?? "";
   const work = useWork();
-  const [nextAt, setNextAt] = useState(0);
-  useEffect(() => work.run(async () => setNextAt(await sendCode(email))), []);
+  const step = stepOf("close");
+  useEffect(() => void (step || work.run(() => sendCode({ purpose: "close", email }))), []);
   const submit = submitted(({ code }) =>
     work.run(async () => {
-      const verificationToken = await verify(email, code);
-      await call("AuthService/CloseAccount", { verificationToken });
+      const verificationToken = await prove(step ?? { purpose: "close", email }, { otp: code });
+      await withProofs(call("AuthService/CloseAccount", { verificationToken }));
       await refreshAccount();
       close();
     })
@@ -279,8 +303,7 @@ function CloseDialog({ close }: { close: () => void }): JSX.Element {
       </header>
       <div class="body">
         <p>{t("You can open it again for some time, usually 30 days. Then your files are deleted.")}</p>
-        <CodeField label={codeLabel(email)} error={work.error} />
-        {nextAt > 0 && <NewCode email={email} from={nextAt} />}
+        <CodeQuestion email={email} step={step} error={work.error} />
       </div>
       <footer>
         <button type="button" class="button" onClick={close}>{t("Cancel")}</button>

@@ -1,38 +1,42 @@
 /** Change the account's address: ask for the new one, then for a code from each. */
 import type { JSX, TargetedInputEvent } from "preact";
-import { useRef, useState } from "preact/hooks";
-import { call, isError } from "../../../lib/api.ts";
+import { useState } from "preact/hooks";
+import { call } from "../../../lib/api.ts";
 import { account, refreshAccount } from "../../../lib/session.ts";
 import { toast } from "../../../ui/dialogs.tsx";
 import { submitted, useWork } from "../../../ui/forms.ts";
 import { FieldError } from "../../../ui/parts.tsx";
-import { CodeField, codeLabel, NewCode, sendCode, verify } from "../code_form.tsx";
+import { CodeQuestion } from "../code_form.tsx";
+import { prove, sendCode, stepOf, withProofs } from "../code_step.ts";
 import { t } from "./words.ts";
 
 export function EmailDialog({ close }: { close: () => void }): JSX.Element {
   const [present] = useState(account.value?.email ?? "");
-  const [wanted, setWanted] = useState("");
-  const [asked, setAsked] = useState<{ email: string; nextAt: number } | undefined>(undefined);
-  // By address. A code works only once, so its proof must outlast a failure of the next step.
-  const proofs = useRef(new Map<string, string>()).current;
+  const step = stepOf("changeAddress");
+  const [wanted, setWanted] = useState(step?.newEmail ?? "");
   const work = useWork();
+  const [isAsking, setAsking] = useState(!!step && !step.proofs?.[step.email]);
+  const asked = isAsking ? step : undefined;
 
   const advance = async (newEmail: string) => {
-    const email = [present, newEmail].find((each) => !proofs.has(each));
-    if (email) return setAsked({ email, nextAt: await sendCode(email) });
-    const [verificationToken = "", newVerificationToken = ""] = [proofs.get(present), proofs.get(newEmail)];
-    await call("AuthService/ChangeEmail", { newEmail, verificationToken, newVerificationToken });
+    const { proofs = {} } = stepOf("changeAddress") ?? {};
+    const email = [present, newEmail].find((each) => !proofs[each]);
+    if (email) {
+      await sendCode({ purpose: "changeAddress", email, newEmail, proofs });
+      return setAsking(true);
+    }
+    const [verificationToken, newVerificationToken] = [proofs[present], proofs[newEmail]];
+    await withProofs(call("AuthService/ChangeEmail", { newEmail, verificationToken, newVerificationToken }));
     await refreshAccount();
     toast(t("Your address is now {mail}.", { mail: newEmail }));
     close();
   };
   const submit = submitted(({ email = wanted, code }) =>
     work.run(async () => {
-      if (asked) proofs.set(asked.email, await verify(asked.email, code));
+      if (asked) await prove(asked, { otp: code });
       setWanted(stored(email));
       await advance(stored(email)).catch((error) => {
-        if (isError(error, "proof_missing")) proofs.clear(); // they have expired
-        setAsked(undefined);
+        setAsking(false);
         throw error;
       });
     })
@@ -48,8 +52,7 @@ export function EmailDialog({ close }: { close: () => void }): JSX.Element {
           ? (
             <>
               <p>{t(isLast ? "Code 2 of 2: your new address" : "Code 1 of 2: your present address")}</p>
-              <CodeField label={codeLabel(asked.email)} error={work.error} />
-              <NewCode email={asked.email} from={asked.nextAt} />
+              <CodeQuestion email={asked.email} step={asked} error={work.error} />
             </>
           )
           : <AddressStep present={present} wanted={wanted} error={work.error} />}

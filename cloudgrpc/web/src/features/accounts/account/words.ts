@@ -3,6 +3,7 @@ import { translator } from "../../../lib/language.ts";
 import { t as outer } from "../words.ts";
 
 export const t = translator(outer, {
+  "Open the guide": "Ouvrir le guide",
   "This device": "Cet appareil",
   "Last used {when}": "Dernière utilisation : {when}",
   "Language": "Langue",
