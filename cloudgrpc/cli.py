@@ -21,7 +21,7 @@ from cloudgrpc import __version__
 from cloudgrpc.about.flags import add_about
 from cloudgrpc.admin.flags import add_admin, add_certs, add_secrets, on_database_parser
 from cloudgrpc.doctor.flags import add_doctor
-from cloudgrpc.errors import CloudError, Exit, OutputFailed, Unexpected
+from cloudgrpc.errors import CloudError, Exit, OutputFailed, SystemUnsupported, Unexpected
 from cloudgrpc.setup import service_user
 from cloudgrpc.setup.flags import add_setup
 from cloudgrpc.system import executable, late_imports
@@ -54,6 +54,7 @@ ABOUT = {
     "man": "cloudgrpc.about.manual.role",
     "config": "cloudgrpc.about.settings",
 }
+ON_WINDOWS = {MODULES["shell"], MODULES["admin"], ABOUT["version"], ABOUT["completion"]}
 SERVERS = (("gateway",), ("node",), ("demo-cluster",), ("pay", "sandbox"))
 VIEWS = ("status", "users", "nodes", "payments", "events", "monitor")  # `admin status` means `admin --status`
 DECODER = "decode-previews"  # the gateway starts this role, and no help shows it
@@ -117,6 +118,8 @@ def run(argv: Sequence[str]) -> int:
     """Run the role that the arguments name, and return the exit code."""
     args = parsed(argv)
     try:
+        if sys.platform == "win32" and args.module not in ON_WINDOWS:
+            raise SystemUnsupported(role=" ".join([args.role, *getattr(args, "words", [])[:1]]))
         if args.role in service_user.OPERATORS_ROLES:
             service_user.take_over(args, argv)
         if args.role in ABOUT:

@@ -1595,6 +1595,12 @@ class SeveralInTrash(CloudError):
     hint = "Use the ID of the one you mean."
 
 
+class SystemUnsupported(UsageWrong):
+    code = "system_unsupported"
+    words = "cloudgrpc {role} needs Linux, macOS or WSL."
+    hint = "On Windows, use shell, pay and admin with a gateway that runs there."
+
+
 class OperatorUnsupported(UsageWrong):
     code = "operator_unsupported"
     words = "This shell does not support {operator}, so the line was not run."
@@ -1643,6 +1649,18 @@ class LocalFile(CloudError):
     exit_code = Exit.NOT_NOW
     words = "{path}: {reason}."
     hint = "Check the path and its permissions."
+
+
+class NameUnfit(LocalFile):
+    code = "name_unfit"
+    words = "{path} was skipped, because {reason}."
+    hint = "Rename it in the drive, or download it to another path."
+
+
+class FileInUse(LocalFile):
+    code = "file_in_use"
+    words = "{path} is open in another program and was skipped."
+    hint = "Close the file in that program, and try again."
 
 
 class FileChanged(CloudError):

@@ -22,6 +22,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import time
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -30,7 +31,8 @@ if TYPE_CHECKING:
 
 ROOT = Path(__file__).resolve().parent.parent
 VENV = ROOT / ".venv"
-PYTHON = VENV / "bin" / "python"
+IS_WINDOWS = sys.platform == "win32"
+PYTHON = VENV / "Scripts" / "python.exe" if IS_WINDOWS else VENV / "bin" / "python"
 STAMP = VENV / "cloudgrpc-setup.json"
 UNFINISHED = VENV / "cloudgrpc-unfinished"
 OLDEST = (3, 11)
@@ -135,7 +137,7 @@ def _set_up(flavour: str, lock: int) -> None:
     say("setting up .venv, this takes about a minute, once")
     if UNFINISHED.exists() or _is_outdated() or not PYTHON.exists():
         _make_venv(lock)
-    installed = {pin for each in FLAVOURS if _is_ready(each) for pin in _pins(each)}
+    installed = {pin for each in FLAVOURS if _is_ready(each) for pin in pins(each)}
     # If the following steps are interrupted, UNFINISHED remains, and the next start creates .venv again.
     UNFINISHED.touch()
     STAMP.unlink(missing_ok=True)
@@ -147,7 +149,7 @@ def _set_up(flavour: str, lock: int) -> None:
     if flavour == "dev":
         pinned.append("--no-compile")  # that is half of pip's time, and the tests import few of these modules
     with tempfile.TemporaryDirectory(dir=VENV) as wheels:
-        if _fetch_wheels(pip, [pin for pin in _pins(flavour) if pin not in installed], Path(wheels), lock):
+        if _fetch_wheels(pip, [pin for pin in pins(flavour) if pin not in installed], Path(wheels), lock):
             pinned += ["--no-index", "--find-links", wheels]
         _run([*pip, *pinned], "pip could not install the dependencies", lock)
     _run([*pip, "check"], f"{lock_of(flavour).relative_to(ROOT)} does not fit this Python", lock)
@@ -155,27 +157,27 @@ def _set_up(flavour: str, lock: int) -> None:
     UNFINISHED.unlink()
 
 
-def _pins(flavour: str) -> list[str]:
+def pins(flavour: str) -> list[str]:
     """Return the requirements of a lock file, each with its digests."""
     return re.findall(r"(?m)^\w.*", lock_of(flavour).read_text(encoding="utf-8").replace("\\\n", ""))
 
 
-def _fetch_wheels(pip: list[str], pins: list[str], folder: Path, lock: int) -> bool:
+def _fetch_wheels(pip: list[str], wanted: list[str], folder: Path, lock: int) -> bool:
     """Download with several pips at once, because one spends most of its time on reading the index with one core.
 
     Return whether all wheels have arrived. If not, the installation uses the index, and reports what is wrong.
     """
     from concurrent.futures import ThreadPoolExecutor
 
-    if len(pins) < 2 * DOWNLOADERS:
+    if len(wanted) < 2 * DOWNLOADERS:
         return False
     download = [*pip, "download", "--no-deps", "--require-hashes", "--only-binary=:all:", "--retries=1", f"-d{folder}"]
 
     def fetch(number: int) -> bool:
         share = folder / f"{number}.txt"
-        share.write_text("\n".join(pins[number::DOWNLOADERS]), encoding="utf-8")
+        share.write_text("\n".join(wanted[number::DOWNLOADERS]), encoding="utf-8")
         return not subprocess.run(
-            [*download, f"-r{share}"], capture_output=True, pass_fds=[lock], check=False
+            [*download, f"-r{share}"], capture_output=True, pass_fds=_inherited(lock), check=False
         ).returncode
 
     with ThreadPoolExecutor(DOWNLOADERS) as threads:
@@ -207,6 +209,10 @@ def _make_venv(lock: int) -> None:
     _run(command, "python -m venv failed", lock)
 
 
+def _inherited(lock: int) -> list[int]:
+    return [] if IS_WINDOWS else [lock]
+
+
 def _base_python() -> str:
     return getattr(sys, "_base_executable", sys.executable) or sys.executable
 
@@ -223,7 +229,7 @@ def _run(command: list[str], failure: str, lock: int) -> None:
         text=True,
         errors="replace",
         env=tool_environment(),
-        pass_fds=[lock],
+        pass_fds=_inherited(lock),
         check=False,
     )
     if ran.returncode:
@@ -248,20 +254,34 @@ def _advice(output: str) -> str:
 def _lock() -> Iterator[int]:
     """Hold a lock, so that only one process installs packages at a time.
 
-    The checkout's folder is locked, because .venv may be deleted, and a separate lock file would remain.
+    The checkout's folder is locked, because .venv may be deleted, and a separate lock file would remain. Windows cannot
+    lock a folder, so there it is a byte far beyond the end of this file.
     """
-    import fcntl
-
-    folder = os.open(ROOT, os.O_RDONLY)
+    lock = os.open(__file__ if IS_WINDOWS else ROOT, os.O_RDONLY)
     try:
-        try:
-            fcntl.flock(folder, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        except BlockingIOError:
+        if not _try_lock(lock):
             say("another start is setting up .venv; waiting for it")
-            fcntl.flock(folder, fcntl.LOCK_EX)
-        yield folder
+            while not _try_lock(lock):
+                time.sleep(0.1)
+        yield lock
     finally:
-        os.close(folder)
+        os.close(lock)
+
+
+def _try_lock(lock: int) -> bool:
+    try:
+        if sys.platform == "win32":
+            import msvcrt
+
+            os.lseek(lock, 1 << 30, os.SEEK_SET)
+            msvcrt.locking(lock, msvcrt.LK_NBLCK, 1)
+        else:
+            import fcntl
+
+            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+    except (BlockingIOError, PermissionError):
+        return False
+    return True
 
 
 def _give_up(words: str) -> None:

@@ -44,6 +44,12 @@ EXECUTABLE_TESTS = ROOT / "tests" / "executable"
 BUF_LINT = """{"version": "v2", "lint": {"use": ["STANDARD"], "except": [
     "PACKAGE_DIRECTORY_MATCH", "PACKAGE_VERSION_SUFFIX", "RPC_REQUEST_STANDARD_NAME", "RPC_RESPONSE_STANDARD_NAME"]}}"""
 BUF_BREAKING = '{"version": "v2", "breaking": {"use": ["FILE"]}}'
+# What runs on Windows. The modules that it imports from the servers' side are not reported.
+WINDOWS_TYPES = """--platform win32 --cache-dir .mypy_cache/win32 --follow-imports silent -m environment -m run
+    -p cloudgrpc.client -p cloudgrpc.shell -p cloudgrpc.library -p cloudgrpc.admin -p cloudgrpc.terminal
+    -m cloudgrpc.cli -m cloudgrpc.trust.private_files -m cloudgrpc.setup.service_user -m cloudgrpc.network.rpc
+    -m cloudgrpc.system.files -m cloudgrpc.system.console -m cloudgrpc.system.windows -m cloudgrpc.system.flushing
+    -m cloudgrpc.system.shared_flush -m cloudgrpc.system.buffers"""
 # Tests wait half of the time, so each core can run two workers. Each has its own PostgreSQL and its own clusters.
 WORKERS = min(2 * (os.cpu_count() or 1), 4)
 # The tests of one file share a cluster, so one worker runs all of them. The slow files are listed first and start
@@ -66,6 +72,7 @@ def checks(against: Path) -> dict[str, list[str]]:
         "ruff format": [str(BIN / "ruff"), "format", "--check"],
         "ruff check": [str(BIN / "ruff"), "check"],
         "mypy": [str(BIN / "mypy"), "-p", "cloudgrpc", "-p", "bench", *(f"-m{name}" for name in scripts)],
+        "mypy, Windows": [str(BIN / "mypy"), *WINDOWS_TYPES.split()],
         # This also compiles the tests, which every worker would otherwise do at the same time.
         "test collection": [str(environment.PYTHON), "-m", "pytest", "--collect-only", "-qq"],
         "import laws": [str(BIN / "lint-imports"), "--no-logo"],

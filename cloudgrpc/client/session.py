@@ -1,6 +1,6 @@
 """A client's connection to a gateway, and the file that remembers who is signed in.
 
-<config folder>/cloudgrpc/          0700; $XDG_CONFIG_HOME or ~/.config
+<config folder>/cloudgrpc/          0700; see `system.files.config_folder`
     sessions.json                   0600; gateway address -> e-mail address and session token
     devices.json                    gateway address -> the token by which it recognizes this device
     last-gateway                    the address of the last sign-in
@@ -9,8 +9,8 @@
 
 from __future__ import annotations
 
-import fcntl
 import os
+import socket
 from contextlib import contextmanager, suppress
 from datetime import UTC, datetime
 from functools import cached_property
@@ -26,6 +26,8 @@ from cloudgrpc.errors import CallTooSlow, GatewayUnreachable, LocalFile, Missing
 from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.pb import cloud_storage_pb2_grpc as stubs
+from cloudgrpc.system import files
+from cloudgrpc.system.files import config_folder as config_folder  # noqa: PLC0414 - also imported from here
 from cloudgrpc.system.flushing import flush
 
 if TYPE_CHECKING:
@@ -85,7 +87,7 @@ class Gateway:
         self._way_out = way_out
         self._failover = _failover_channel(address, tls) if "," in address else None
         self._channel = cast("grpc.Channel", self._failover) if self._failover else _open_channel(address, tls)
-        self._introduction = ((rpc.CLIENT_KEY, client_words(os.uname().nodename)),)
+        self._introduction = ((rpc.CLIENT_KEY, client_words(socket.gethostname())),)
         # These three carry file contents. Their messages are serialized by hand: see `cloudgrpc.network.wire`.
         self.upload: grpc.StreamUnaryMultiCallable[bytes, pb.UploadFileResponse] = self._channel.stream_unary(
             "/cloudstorage.FileService/UploadFile", response_deserializer=pb.UploadFileResponse.FromString
@@ -371,8 +373,7 @@ class SessionStore:
         try:
             self.folder.mkdir(parents=True, exist_ok=True)
             self.folder.chmod(0o700)
-            with (self.folder / "sessions.lock").open("a") as lock:
-                fcntl.flock(lock, fcntl.LOCK_EX)
+            with files.locked(self.folder / "sessions.lock"):
                 entries = self._read()
                 yield entries
                 write_private(self._file, [msgspec.json.format(msgspec.json.encode(entries))])
@@ -394,7 +395,7 @@ def write_private(path: Path, pieces: Iterable[bytes]) -> None:
             file.writelines(pieces)
             file.flush()
             flush(file.fileno())
-        Path(temporary).replace(path)
+        files.replace(temporary, path)
     except BaseException:
         Path(temporary).unlink(missing_ok=True)
         raise
@@ -404,14 +405,6 @@ def client_words(host: str) -> str:
     """Return how this program introduces itself to the gateway. gRPC metadata may contain printable ASCII only."""
     text = f"shell {__version__} on {host}"
     return "".join(letter for letter in text if " " <= letter <= "~").strip()
-
-
-def config_folder() -> Path:
-    """Return the folder for this user's files: `cloudgrpc` in $XDG_CONFIG_HOME or ~/.config."""
-    configured = os.environ.get("XDG_CONFIG_HOME", "")
-    # The XDG specification says that a relative path must be ignored.
-    base = Path(configured) if configured.startswith("/") else Path("~/.config").expanduser()
-    return base / "cloudgrpc"
 
 
 def _key(address: str) -> str:

@@ -7,7 +7,6 @@
 
 from __future__ import annotations
 
-import fcntl
 import sys
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -18,6 +17,7 @@ from cloudgrpc.client.session import Gateway, config_folder, write_private
 from cloudgrpc.errors import LocalFile, SettingsWrong
 from cloudgrpc.network import rpc
 from cloudgrpc.network.rpc import Tls
+from cloudgrpc.system import files
 from cloudgrpc.text import text_files
 
 if TYPE_CHECKING:
@@ -61,8 +61,7 @@ class KnownGateways:
             return
         try:
             self._folder.mkdir(mode=0o700, parents=True, exist_ok=True)
-            with (self._folder / "gateways.lock").open("a") as lock:
-                fcntl.flock(lock, fcntl.LOCK_EX)
+            with files.locked(self._folder / "gateways.lock"):
                 known = self._read() | {_key(address): roots}
                 if roots is None:
                     del known[_key(address)]

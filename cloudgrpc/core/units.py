@@ -48,7 +48,7 @@ def rfc3339(micros: int | None) -> str:
 
 @functools.lru_cache(1024)  # the files of a large folder were mostly stored together
 def _minute_text(minutes: int) -> str:
-    return datetime.fromtimestamp(minutes * 60, UTC).isoformat()[:16]
+    return (EPOCH + timedelta(minutes=minutes)).isoformat()[:16]  # Windows has no timestamps before 1970
 
 
 def unix_ms(text: str) -> int:

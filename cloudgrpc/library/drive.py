@@ -35,6 +35,7 @@ from cloudgrpc.library.records import (
 )
 from cloudgrpc.network.rpc import PIECE_BYTES
 from cloudgrpc.pb import cloud_storage_pb2 as pb
+from cloudgrpc.system.files import SEPARATORS
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
@@ -165,7 +166,7 @@ class Drive:
 
         target, file = _local(local), self._paths.file(path)
         try:
-            (target if os.fspath(local).endswith("/") else target.parent).mkdir(parents=True, exist_ok=True)
+            (target if os.fspath(local).endswith(SEPARATORS) else target.parent).mkdir(parents=True, exist_ok=True)
         except OSError as error:
             raise local_fault(error, target) from error
         with self._operation(progress) as operation:

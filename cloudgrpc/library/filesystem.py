@@ -7,7 +7,7 @@ import os
 import re
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
-from pathlib import Path
+from pathlib import Path, PurePath, PurePosixPath
 from typing import TYPE_CHECKING, Any, cast
 
 from fsspec import AbstractFileSystem
@@ -22,6 +22,7 @@ from cloudgrpc.client.address import address_of
 from cloudgrpc.client.transfers.parallel import WORKERS
 from cloudgrpc.library.batch_drive import BatchDrive, FilePair
 from cloudgrpc.library.file_objects import FileReader, FileWriter
+from cloudgrpc.library.folders import raise_first
 from cloudgrpc.library.fsspec_files import CachedReader, CompressingWriter
 from cloudgrpc.library.patterns import Pair, expand, pair_up, pattern_of
 from cloudgrpc.network.rpc import SMALL_FILE_BYTES
@@ -45,6 +46,8 @@ ERRNOS = {
     errors.TooManyItems: errno.EDQUOT,
     errors.BadInput: errno.EINVAL,
     errors.UsageWrong: errno.EINVAL,
+    errors.NameUnfit: errno.EINVAL,
+    errors.FileInUse: errno.EBUSY,
     errors.TooSlow: errno.ETIMEDOUT,
 }
 
@@ -56,7 +59,10 @@ def _os_errors() -> Iterator[None]:
         yield
     except errors.CloudError as error:
         number = next((number for kind, number in ERRNOS.items() if isinstance(error, kind)), errno.EIO)
-        raise OSError(number, str(error)) from error
+        converted = OSError(number, str(error))
+        for note in getattr(error, "__notes__", ()):
+            converted.add_note(note)
+        raise converted from error
 
 
 class DriveFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has no type annotations
@@ -87,7 +93,7 @@ class DriveFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has n
     def _strip_protocol(cls, path: Any) -> Any:
         if isinstance(path, list):
             return [cls._strip_protocol(each) for each in path]
-        text = stringify_path(path)
+        text = path.as_posix() if isinstance(path, PurePath) else stringify_path(path)
         if WITH_HOST.match(text):
             raise ValueError(f"{text}: a URL contains only the path; give HOST:PORT as the option gateway")
         return str(address_of(text.removeprefix(SCHEME)))
@@ -167,7 +173,8 @@ class DriveFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has n
         maxdepth: int | None = None,
         **options: Any,
     ) -> None:
-        pairs = pair_up(self, rpath, LocalFileSystem(), lpath, recursive=recursive, maxdepth=maxdepth)
+        unfit: list[errors.CloudError] = []
+        pairs = pair_up(self, rpath, LocalFileSystem(), lpath, recursive=recursive, maxdepth=maxdepth, unfit=unfit)
         with ThreadPoolExecutor(WORKERS) as pool:
             infos = [] if options else list(pool.map(lambda pair: pair.info or self.info(pair.source), pairs))
         sized = {
@@ -176,6 +183,7 @@ class DriveFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has n
             if info["type"] == "file"
         }
         _transfer(pairs, sized, self.drive.download_pairs, self.get_file, callback, **options)
+        raise_first(unfit)
 
     def created(self, path: str) -> Any:
         return self.info(path)["created"]
@@ -234,11 +242,11 @@ class DriveFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has n
         target = self._strip_protocol(path2)
         is_many = isinstance(path1, list) or pattern_of(self, self._strip_protocol(path1)) is not None
         is_into = is_many or str(path2).endswith("/") or self.isdir(target)
-        moved: set[Path] = set()
+        moved: set[PurePosixPath] = set()
         for source in self.expand_path(path1) if is_many else [self._strip_protocol(path1)]:
-            if source != target and moved.isdisjoint(Path(source).parents):
-                self._move(source, f"{target}/{Path(source).name}" if is_into else target)
-                moved.add(Path(source))
+            if source != target and moved.isdisjoint(PurePosixPath(source).parents):
+                self._move(source, f"{target}/{PurePosixPath(source).name}" if is_into else target)
+                moved.add(PurePosixPath(source))
 
     @_os_errors()
     def cat_file(self, path: str, start: int | None = None, end: int | None = None, **options: Any) -> Any:
@@ -333,7 +341,7 @@ def _transfer(
     """Transfer the small ones of `files` by `many`, and the other pairs by `one`. `files`: by their targets."""
     small = {target: file for target, file in files.items() if file.size <= SMALL_FILE_BYTES}
     # The batches create the folders above their files.
-    done = {*small, *(str(folder) for target in small for folder in Path(target).parents)}
+    done = {*small, *(str(folder) for target in small for folder in PurePosixPath(target).parents)}
     rest = [pair for pair in pairs if pair.target not in done]
     callback.set_size(len(pairs))
     many(list(small.values()))

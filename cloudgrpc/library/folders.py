@@ -70,5 +70,5 @@ def _run(way: sync.Up | sync.Down, operation: Operation, delete: bool) -> Synced
     raise_first(done.failures)
     if comparison.clashes:
         raise SyncClash(count=f"{comparison.clashes:,}")
-    skipped = tuple(way.source.left_out_words(step.item) for step in comparison.steps if step.action is Action.LEAVE)
+    skipped = tuple(sync.left_out_words(way, step) for step in comparison.steps if step.action is Action.LEAVE)
     return Synced(done.outcome.files, done.outcome.size, done.reused.total(), comparison.same, done.deleted, skipped)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+from pathlib import PurePath
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.address import Address, address_of
@@ -19,7 +20,7 @@ StrPath = str | os.PathLike[str]
 
 def parsed(path: StrPath, name: str = "") -> Address:
     """Check and parse a path. `name` is added if the path ends with a slash. Raises: InvalidField."""
-    text = os.fspath(path)
+    text = path.as_posix() if isinstance(path, PurePath) else os.fspath(path)
     check_word(text)
     address = address_of(text + name if text.endswith("/") else text)
     for each in address.names:

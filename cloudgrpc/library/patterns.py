@@ -4,12 +4,17 @@ from __future__ import annotations
 
 import glob
 import posixpath
+from collections import defaultdict
+from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from fsspec import AbstractFileSystem
 from fsspec.utils import check_contained, other_paths, stringify_path
 
 from cloudgrpc.client.address import is_pattern
+from cloudgrpc.client.transfers.disk_names import DiskFolder, names_in
+from cloudgrpc.errors import CloudError, NameUnfit
+from cloudgrpc.system.files import SEPARATORS
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -60,8 +65,12 @@ def pair_up(
     *,
     recursive: bool,
     maxdepth: int | None,
+    unfit: list[CloudError] | None = None,
 ) -> list[Pair]:
-    """Return where each file and folder of a copy goes, by fsspec's rules, which are those of `cp`."""
+    """Return where each file and folder of a copy goes, by fsspec's rules, which are those of `cp`.
+
+    `unfit`: the target is local. What its disk cannot hold is left out, and gets an error here.
+    """
     plain: Callable[[Any], Any] = source_fs._strip_protocol  # noqa: SLF001 - part of fsspec's interface
     plain_target: Callable[[Any], Any] = target_fs._strip_protocol  # noqa: SLF001
     if isinstance(source, list) and isinstance(target, list):
@@ -75,17 +84,38 @@ def pair_up(
     if not found:
         return []
     if isinstance(target, list):
-        targets = [plain_target(one) for one in target]
+        return [Pair(name, plain_target(there), found[name]) for name, there in zip(found, target, strict=True)]
+    if is_list:
+        keeps_name = False
+    elif pattern_of(source_fs, plain(source)):
+        keeps_name = len(found) == 1
     else:
-        if is_list:
-            keeps_name = False
-        elif pattern_of(source_fs, plain(source)):
-            keeps_name = len(found) == 1
+        keeps_name = not _ends_in_slash(source) and (_ends_in_slash(target) or target_fs.isdir(target))
+    targets = other_paths(list(found), plain_target(target), exists=keeps_name, flatten=is_list)
+    pairs = [Pair(name, there, found[name]) for name, there in zip(found, targets, strict=True)]
+    if unfit is not None:
+        pairs = _fitting(plain_target(target), pairs, unfit)
+    check_contained(plain_target(target), [pair.target for pair in pairs])
+    return pairs
+
+
+def _fitting(top: str, pairs: list[Pair], unfit: list[CloudError]) -> list[Pair]:
+    """Return the pairs whose names below the local path `top` the disk can hold."""
+    paths = [tuple(filter(None, pair.target.removeprefix(top.rstrip("/")).split("/"))) for pair in pairs]
+    folders: dict[tuple[str, ...], set[str]] = defaultdict(set)  # each before the folders in it
+    for names in paths:
+        for end, name in enumerate(names):
+            folders[names[:end]].add(name)
+    faults: dict[tuple[str, ...], str] = {}
+    for names, inner in folders.items():
+        if names in faults:
+            faults |= {(*names, name): faults[names] for name in inner}
         else:
-            keeps_name = not _ends_in_slash(source) and (_ends_in_slash(target) or target_fs.isdir(target))
-        targets = other_paths(list(found), plain_target(target), exists=keeps_name, flatten=is_list)
-        check_contained(plain_target(target), targets)
-    return [Pair(name, there, found[name]) for name, there in zip(found, targets, strict=True)]
+            folder = Path(top, *names)
+            faults |= {(*names, name): why for name, why in DiskFolder(folder).faults(inner, names_in(folder)).items()}
+    both = list(zip(pairs, paths, strict=True))
+    unfit += [NameUnfit(path=pair.source, reason=faults[names]) for pair, names in both if names in faults]
+    return [pair for pair, names in both if names not in faults]
 
 
 def _is_folder(info: Info) -> bool:
@@ -93,4 +123,4 @@ def _is_folder(info: Info) -> bool:
 
 
 def _ends_in_slash(path: Any) -> bool:
-    return str(stringify_path(path)).endswith("/")
+    return str(stringify_path(path)).endswith(SEPARATORS)

@@ -8,6 +8,7 @@ from __future__ import annotations
 import contextlib
 import errno
 import ipaddress
+import os
 import socket
 import sys
 from dataclasses import dataclass, field
@@ -234,7 +235,8 @@ def system_roots() -> bytes | None:
     """
     import ssl
 
-    for path in (ssl.get_default_verify_paths().cafile, *SYSTEM_ROOTS):
+    # On Windows, any user could create a folder \etc.
+    for path in (ssl.get_default_verify_paths().cafile, *(SYSTEM_ROOTS if os.name == "posix" else ())):
         with contextlib.suppress(OSError):
             if path:
                 return Path(path).read_bytes()

@@ -27,6 +27,8 @@ def process_options() -> dict[str, Any]:
 def take_over(args: argparse.Namespace, argv: Sequence[str]) -> None:
     """Replace this process by one of that user, if root gives an operator's command on a machine of `setup`."""
     is_elsewhere = args.config or args.data_dir or vars(args).get("gateway") or os.environ.get("CLOUDGRPC_CONFIG")
+    if sys.platform == "win32":
+        return
     if is_elsewhere or os.geteuid() or not RECORDS.is_dir() or not PROGRAM.exists():
         return
     import pwd

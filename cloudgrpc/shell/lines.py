@@ -2,18 +2,27 @@
 
 from __future__ import annotations
 
+import os
 import re
 import shlex
 
 from cloudgrpc.errors import OperatorUnsupported, UsageWrong
+from cloudgrpc.system.console import ESCAPE
 from cloudgrpc.terminal.home_paths import expand_home, expand_joined
 
 LOCAL = "!"  # the rest of the line is for the system's shell
-QUOTED = re.compile(r"""\\.|'[^']*'|"(?:\\.|[^"\\])*["]""", re.DOTALL)
+QUOTED = re.compile(r"""\\.|'[^']*'|"(?:\\.|[^"\\])*["]""" if ESCAPE else r"""'[^']*'|"[^"]*["]""", re.DOTALL)
 WORD = re.compile(r"[^ \t\r\n]+")
 # Only where it can hardly be part of a name: R&D, a;b.txt and Ndi & Sons need no quotes.
 OPERATOR = re.compile(r"&&|\|\||;(?!\S)|(?<!\S)(?:[12&]?>>?|[<|;]|&(?=\s*$))", re.ASCII)
 WITH_LOCAL_PATHS = (["upload"], ["download"], ["sync"], ["lcd"], ["account", "export"])
+
+
+def words_of(line: str) -> list[str]:
+    """Split a line as a POSIX shell does, except that a backslash is a letter on Windows. Raises: ValueError."""
+    lexer = shlex.shlex(line, posix=True)
+    lexer.whitespace_split, lexer.commenters, lexer.escape = True, "", ESCAPE
+    return list(lexer)
 
 
 def split_line(line: str) -> list[str]:
@@ -22,7 +31,7 @@ def split_line(line: str) -> list[str]:
     Raises: UsageWrong for an open quote; OperatorUnsupported.
     """
     try:
-        words = shlex.split(line)
+        words = words_of(line)
     except ValueError as error:
         raise UsageWrong(reason=f"{line.strip()}: {error}") from error
     unquoted = QUOTED.sub("_", line)
@@ -35,4 +44,6 @@ def split_line(line: str) -> list[str]:
 
 def _expanded(word: str, unquoted: str) -> str:
     # Quotes around "~/My Photos" are there for the space.
-    return expand_home(word) if unquoted.startswith("~") or word.startswith("~/") else expand_joined(word)
+    return (
+        expand_home(word) if unquoted.startswith("~") or word.startswith(("~/", f"~{os.sep}")) else expand_joined(word)
+    )

@@ -14,6 +14,7 @@ from cloudgrpc.errors import (
     Exit,
 )
 from cloudgrpc.shell.shell import Shell
+from cloudgrpc.system import console
 from cloudgrpc.system.executable import once
 from cloudgrpc.text import text_files
 
@@ -25,7 +26,7 @@ if TYPE_CHECKING:
 
 def run(config: Config, args: argparse.Namespace) -> int:
     """Run `args.words` as one command. Without words, run a script from stdin or the prompt. Return the exit code."""
-    for number in (signal.SIGTERM, signal.SIGHUP):
+    for number in console.ENDING_SIGNALS:
         signal.signal(number, once(_end_on_signal))
     store = SessionStore(config_folder().absolute())
     address = gateway_address(args.gateway) if args.gateway else config.gateway_address

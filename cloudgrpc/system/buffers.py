@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import mmap
+import sys
 from contextlib import suppress
 from typing import Self
 
@@ -18,6 +19,8 @@ class LargeBuffer(mmap.mmap):
 
     def __new__(cls, min_bytes: int) -> Self:
         length = -(-min_bytes // HUGE_PAGE_BYTES) * HUGE_PAGE_BYTES
+        if sys.platform == "win32":
+            return super().__new__(cls, -1, length)
         memory = super().__new__(cls, -1, length, flags=mmap.MAP_PRIVATE | mmap.MAP_ANON)
         with suppress(AttributeError, OSError):
             memory.madvise(mmap.MADV_HUGEPAGE)

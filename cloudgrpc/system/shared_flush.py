@@ -26,7 +26,7 @@ def flush_all(handles: Sequence[int]) -> None:
     """Flush files, which must be given in the order in which they were opened. Raises: OSError."""
     if flush_at_once(handles):
         return
-    if hasattr(os, "posix_fadvise"):
+    if sys.platform == "linux":
         with suppress(OSError):
             for handle in handles:  # this begins the writing, so that the files share one commit of the journal
                 os.posix_fadvise(handle, 0, 0, os.POSIX_FADV_DONTNEED)
@@ -43,7 +43,7 @@ def flush_at_once(handles: Sequence[int], max_unwritten_kib: int = MAX_UNWRITTEN
 
 
 def _suits_syncfs(handles: Sequence[int], max_unwritten_kib: int) -> bool:
-    if _libc() is None:
+    if sys.platform != "linux" or _libc() is None:
         return False
     device, *others = {os.fstat(handle).st_dev for handle in handles}
     try:
@@ -57,13 +57,15 @@ def _suits_syncfs(handles: Sequence[int], max_unwritten_kib: int) -> bool:
 @functools.cache
 def _libc() -> Any:
     """Return the C library, or None unless it has a reliable `syncfs`."""
+    if sys.platform != "linux":
+        return None
     try:
         import ctypes
     except ImportError:  # Python can be built without it
         return None
     version = tuple(map(int, re.findall(r"\d+", os.uname().release)[:2]))
     libc = ctypes.CDLL(None, use_errno=True)
-    return libc if sys.platform == "linux" and version >= OLDEST_LINUX and hasattr(libc, "syncfs") else None
+    return libc if version >= OLDEST_LINUX and hasattr(libc, "syncfs") else None
 
 
 def _syncfs(handle: int) -> None:

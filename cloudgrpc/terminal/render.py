@@ -45,7 +45,10 @@ def local_time(rfc3339: str) -> str:
         moment = datetime.fromisoformat(rfc3339)
     except ValueError:
         return printable(rfc3339)
-    return moment.astimezone().strftime(LOCAL_TIME)
+    try:
+        return moment.astimezone().strftime(LOCAL_TIME)
+    except OSError:  # Windows knows no time zone before 1970
+        return moment.astimezone(datetime.now().astimezone().tzinfo).strftime(LOCAL_TIME)
 
 
 def count(number: int, noun: str) -> str:

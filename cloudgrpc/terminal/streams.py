@@ -11,6 +11,7 @@ import sys
 from typing import Any
 
 from cloudgrpc.errors import OutputFailed
+from cloudgrpc.system import console
 
 ESCAPE = "cloudgrpc-escape"
 
@@ -31,8 +32,8 @@ class Output(io.FileIO):
             return super().write(data)
         except OSError as error:
             self._has_failed = True
-            if isinstance(error, BrokenPipeError):
-                raise
+            if error.errno in console.READER_ENDED:
+                raise BrokenPipeError(errno.EPIPE, error.strerror) from error
             reason = "standard output is closed" if error.errno == errno.EBADF else error.strerror
             raise OutputFailed(reason=reason) from error
 
@@ -52,6 +53,7 @@ def prepare(*, is_server: bool) -> None:
     ):
         if getattr(sys, name) is None:
             setattr(sys, name, os.fdopen(os.open(os.devnull, access), mode, errors="backslashreplace", closefd=False))
+    is_console = console.adapt_streams()
     if isinstance(sys.stdin, io.TextIOWrapper):
         sys.stdin.reconfigure(errors="surrogateescape")  # as for arguments, so that the command can name the fault
     old = sys.stdout
@@ -59,7 +61,7 @@ def prepare(*, is_server: bool) -> None:
         return
     codecs.register_error(ESCAPE, _escape)
     old.reconfigure(errors=ESCAPE)
-    if not is_server:
+    if not is_server and not is_console:
         output = io.BufferedWriter(Output(old.fileno(), "w", closefd=False))
         is_by_line = bool(old.line_buffering or old.write_through)
         sys.stdout = io.TextIOWrapper(output, old.encoding, ESCAPE, line_buffering=is_by_line)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import shlex
 import shutil
 import sys
@@ -10,6 +11,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import UsageWrong
+from cloudgrpc.system import console
 from cloudgrpc.terminal import render
 
 if TYPE_CHECKING:
@@ -67,6 +69,8 @@ def hint(*lines: str) -> None:
 
 def shell_quoted(word: str) -> str:
     """Return a word as the user must type it in a command line, with quotes if it needs them."""
+    if not console.ESCAPE and '"' not in word:  # the shells of Windows know only double quotes
+        return word if re.fullmatch(r"[\w@+=:./\\-]+", word) else f'"{word}"'
     if "'" in word and not set(word) & set('"\\$`!'):
         return f'"{word}"'  # easier to read than the quotes of shlex: 'it'"'"'s'
     return shlex.quote(word)

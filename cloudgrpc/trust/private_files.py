@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import contextlib
-import fcntl
 import os
 import secrets
 import stat
+import sys
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import LocalFile, SettingsWrong
+from cloudgrpc.system import files
 from cloudgrpc.system.flushing import flush, flush_folder
 
 if TYPE_CHECKING:
@@ -44,7 +45,7 @@ def write(path: Path, content: bytes) -> None:
     """
     aside = path.parent / f".{path.name}.{secrets.token_hex(4)}"
     try:
-        descriptor = os.open(aside, os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC, 0o600)
+        descriptor = os.open(aside, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
         try:
             with os.fdopen(descriptor, "wb") as file:
                 file.write(content)
@@ -65,7 +66,7 @@ def write_new(path: Path, content: bytes) -> None:
     Raises: FileExistsError, LocalFile; then no new file is left.
     """
     try:
-        descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC, 0o600)
+        descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
     except FileExistsError:
         raise
     except OSError as error:
@@ -146,18 +147,17 @@ def changing(folder: Path) -> Iterator[None]:
     Raises: SettingsWrong, LocalFile.
     """
     make_folder(folder)
-    try:
-        descriptor = os.open(folder / LOCK, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
-    except OSError as error:
-        raise LocalFile(path=folder, reason=error.strerror or error) from error
-    try:
-        fcntl.flock(descriptor, fcntl.LOCK_EX)
+    with contextlib.ExitStack() as stack:
+        try:
+            stack.enter_context(files.locked(folder / LOCK))
+        except OSError as error:
+            raise LocalFile(path=folder, reason=error.strerror or error) from error
         yield
-    finally:
-        os.close(descriptor)
 
 
 def _check(path: Path, facts: os.stat_result, open_words: str) -> None:
+    if sys.platform == "win32":  # it has no modes; a file is as private as its folder
+        return
     if facts.st_uid not in {os.geteuid(), 0}:  # root can read and write everything anyway
         raise SettingsWrong(
             faults=f"{path}: belongs to another user; run this as that user, or run: chown {os.geteuid()} {path}"

@@ -12,6 +12,7 @@ PACKAGE = ROOT / "cloudgrpc"
 SHARE_OF_A_FOLDER = 1 / 3  # the largest part of all code that one folder may contain; the aim is a fifth
 TOP_LEVEL = {
     ".ci",
+    ".gitattributes",
     ".gitignore",
     "CHANGELOG.md",
     "LICENSE",

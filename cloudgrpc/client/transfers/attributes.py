@@ -16,6 +16,7 @@ from cloudgrpc.client.transfers.retries import AWAY_OR_SLOW
 from cloudgrpc.core.files.attributes import MODE_BITS, TIME_RANGE_NS, Attributes, link_fault, stays_inside
 from cloudgrpc.errors import CloudError, NotOffered
 from cloudgrpc.pb import cloud_storage_pb2 as pb
+from cloudgrpc.system import files
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -29,12 +30,18 @@ _UMASK_LOCK = threading.Lock()
 
 def local_attributes(state: os.stat_result, link_target: str = "") -> Attributes:
     modified_ns = state.st_mtime_ns if state.st_mtime_ns in TIME_RANGE_NS else None
-    return Attributes(modified_ns, None if link_target else state.st_mode & MODE_BITS, link_target)
+    return Attributes(
+        modified_ns, state.st_mode & MODE_BITS if files.HAS_MODES and not link_target else None, link_target
+    )
 
 
 def drive_attributes(entry: pb.FileEntry | pb.FolderEntry | pb.FileInfo | None) -> Attributes:
     """Return an entry's attributes for this computer. The umask applies to a mode that somebody else chose."""
     stored = stored_attributes(entry)
+    if stored.modified_ns and (excess_ns := stored.modified_ns % files.TIME_STEP_NS):
+        stored = replace(stored, modified_ns=stored.modified_ns - excess_ns)
+    if not files.HAS_MODES:
+        return replace(stored, mode=None)
     if stored.is_foreign and stored.mode is not None:
         return replace(stored, mode=stored.mode & ~_umask())
     return stored
@@ -110,7 +117,7 @@ def restore(what: Path | int, attributes: Attributes) -> None:
                 with suppress(OSError):  # FAT has no modes, but it has times
                     os.chmod(what, mode)  # noqa: PTH101 - may be a descriptor
         if attributes.modified_ns is not None and attributes.modified_ns != state.st_mtime_ns:
-            os.utime(what, ns=(state.st_atime_ns, attributes.modified_ns), follow_symlinks=is_open)
+            files.set_time(what, state, attributes.modified_ns)
 
 
 def update_in_drive(session: Session, entry: pb.FileEntry | pb.FolderEntry, wanted: Attributes) -> None:

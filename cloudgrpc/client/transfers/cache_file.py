@@ -2,16 +2,18 @@
 
 from __future__ import annotations
 
-import os
 from contextlib import suppress
-from pathlib import Path
-from typing import Generic, TypeVar
+from typing import TYPE_CHECKING, Generic, TypeVar
 
 import msgspec
 from blake3 import blake3
 
 from cloudgrpc.client.transfers.partial_file import aside
 from cloudgrpc.errors import LocalFile
+from cloudgrpc.system.files import cache_folder
+
+if TYPE_CHECKING:
+    from pathlib import Path
 
 Value = TypeVar("Value")
 
@@ -21,7 +23,7 @@ class CacheFile(Generic[Value]):
         self.content: dict[str, Value] = {}
         self._path: Path | None = None
         with suppress(OSError, RuntimeError, ValueError, msgspec.DecodeError):  # RuntimeError: a user without a home
-            self._path = _cache_folder() / topic / f"{blake3(key).hexdigest(16)}.json"
+            self._path = cache_folder() / topic / f"{blake3(key).hexdigest(16)}.json"
             self.content = msgspec.json.decode(self._path.read_bytes(), type=dict[str, kind])  # type: ignore[valid-type]
 
     def save(self, content: dict[str, Value]) -> None:
@@ -31,8 +33,3 @@ class CacheFile(Generic[Value]):
             self._path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
             with aside(self._path) as file:
                 file.write(msgspec.json.encode(content))
-
-
-def _cache_folder() -> Path:
-    configured = os.environ.get("XDG_CACHE_HOME", "")
-    return (Path(configured) if configured.startswith("/") else Path.home() / ".cache") / "cloudgrpc"

@@ -11,6 +11,7 @@ import time
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.transfers.cache_file import CacheFile
+from cloudgrpc.system import files
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -21,15 +22,16 @@ TICK_NS = 20_000_000
 COARSE_NS = 10_000_000
 
 
-def stamp_of(state: os.stat_result, *, is_own_write: bool = False) -> str:
+def stamp_of(path: Path, state: os.stat_result, *, is_own_write: bool = False) -> str:
     """Return a text that changes whenever the file does, or "" if its state cannot promise that.
 
     `state` must be fresh. `is_own_write`: this process has just set the file's time, which any write would change.
     """
-    is_young = abs(time.time_ns() - state.st_ctime_ns) < TICK_NS
-    if not state.st_ctime_ns % COARSE_NS or (is_young and not is_own_write):
+    changed_ns = files.changed_ns(path, state)
+    is_young = abs(time.time_ns() - changed_ns) < TICK_NS
+    if not changed_ns % COARSE_NS or (is_young and not is_own_write):
         return ""
-    return f"{state.st_ino}:{state.st_size}:{state.st_mtime_ns}:{state.st_ctime_ns}"
+    return f"{state.st_ino}:{state.st_size}:{state.st_mtime_ns}:{changed_ns}"
 
 
 class DigestCache:

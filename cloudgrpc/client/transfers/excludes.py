@@ -13,7 +13,7 @@ from cloudgrpc.text import text_files
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
-    from pathlib import Path
+    from pathlib import Path, PurePath
 
 IGNORE_FILE = ".cloudgrpcignore"
 
@@ -33,15 +33,20 @@ class Excludes:
             except (ValueError, re.error) as error:
                 raise UsageWrong(reason=f"a pattern to exclude is not valid: {error}") from error
 
+    def __bool__(self) -> bool:
+        return self._spec is not None
+
     def within(self, folder: Path) -> Excludes:
         """Return the patterns of a local folder's ignore file, followed by these. Raises: LocalFile, UsageWrong."""
         path = folder / IGNORE_FILE
         is_there = os.path.isfile(path)  # noqa: PTH113 - Path raises for a folder that cannot be read
         return Excludes([*read_patterns(path), *self._patterns]) if is_there else self
 
-    def matches(self, path: Path, top: Path, *, is_folder: bool) -> bool:
+    def matches(self, path: PurePath, top: PurePath, *, is_folder: bool) -> bool:
         """Return whether `path`, which lies below the folder `top`, is left out."""
-        return self._spec is not None and self._spec.match_file(name_key(str(path.relative_to(top))) + "/" * is_folder)
+        return self._spec is not None and self._spec.match_file(
+            name_key(path.relative_to(top).as_posix()) + "/" * is_folder
+        )
 
 
 NOTHING = Excludes()

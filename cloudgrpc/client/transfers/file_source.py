@@ -7,6 +7,7 @@ hashes the parts that the gateway already has. Only the digest of the whole cont
 from __future__ import annotations
 
 import os
+import sys
 import threading
 import time
 import uuid
@@ -25,6 +26,7 @@ from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.errors import CloudError, FileChanged, LocalFile
 from cloudgrpc.network.wire import pack_data
 from cloudgrpc.pb import cloud_storage_pb2 as pb
+from cloudgrpc.system import files
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
@@ -157,7 +159,7 @@ class Source:
 
     def _read(self, start: int, buffer: memoryview) -> None:
         length = 0
-        while length < len(buffer) and (more := os.preadv(self._handle, [buffer[length:]], start + length)):
+        while length < len(buffer) and (more := files.read_at(self._handle, buffer[length:], start + length)):
             length += more
         # Checked after each read, so that an upload never mixes old and new content.
         self._has_grown()
@@ -294,7 +296,7 @@ def pieces_of(path: Path, handle: int) -> Iterator[bytes]:
 
 def _is_size_true(handle: int, state: os.stat_result) -> bool:
     """Return whether a file ends where its size says. Those in /proc and /sys do not, and they use no disk blocks."""
-    if state.st_blocks:
+    if sys.platform == "win32" or state.st_blocks:
         return True
     try:
         last = os.pread(handle, 2, max(0, state.st_size - 1))

@@ -1,6 +1,6 @@
 """Download many files at once: whole folders, or several files in parallel.
 
-Nothing is written outside the folder that a person chose: names from the gateway must be plain names, and links on this
+Nothing is written outside the folder that a person chose: names from the gateway must fit the disk, and links on this
 computer are not followed. Links from the drive are created last, and only if they stay within the downloaded folder.
 A file that cannot be downloaded is reported, and the others continue.
 """
@@ -8,11 +8,11 @@ A file that cannot be downloaded is reported, and the others continue.
 from __future__ import annotations
 
 import os
-import sys
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import partial
 from itertools import groupby
+from pathlib import PurePosixPath
 from typing import TYPE_CHECKING, Self
 
 from cloudgrpc.client.transfers import foreign_links
@@ -25,6 +25,7 @@ from cloudgrpc.client.transfers.attributes import (
     restore,
 )
 from cloudgrpc.client.transfers.digest_cache import stamp_of
+from cloudgrpc.client.transfers.disk_names import NO_LINKS, DiskFolder, names_in
 from cloudgrpc.client.transfers.excludes import NOTHING, Excludes
 from cloudgrpc.client.transfers.file_download import Downloaded
 from cloudgrpc.client.transfers.local_files import local_fault
@@ -34,7 +35,8 @@ from cloudgrpc.client.transfers.remote_entry import RemoteEntry
 from cloudgrpc.core.files.attributes import Attributes
 from cloudgrpc.core.files.paths import check_name, name_key
 from cloudgrpc.core.units import unix_ms
-from cloudgrpc.errors import CloudError, InvalidField, LocalFile, Missing, UsageWrong
+from cloudgrpc.errors import CloudError, InvalidField, LocalFile, Missing, NameUnfit, UsageWrong
+from cloudgrpc.system.files import HAS_LINKS, SHORT_NAME, is_link, is_short_name
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -46,6 +48,8 @@ if TYPE_CHECKING:
     from cloudgrpc.client.transfers.parallel import Outcome
     from cloudgrpc.client.transfers.transfer import Transfers
     from cloudgrpc.pb import cloud_storage_pb2 as pb
+
+TOP = PurePosixPath()  # for the paths that patterns see, which are those of the drive
 
 
 @dataclass
@@ -67,6 +71,8 @@ class RemoteTree:
         """Return why an entry is a link that must not be created, or ""."""
         if not entry.link_target:
             return ""
+        if not HAS_LINKS:
+            return f"was skipped, because {NO_LINKS}"
         if not is_kept_link(entry.link_target, entry.depth):
             return OUTSIDE
         return STRAY if entry.is_foreign and not foreign_links.hops(entry, self.listed) else ""
@@ -80,7 +86,7 @@ class RemoteTree:
         """Return the folders whose local paths lead through a link. Nothing in them may be touched."""
         found: set[Path] = set()
         for path in (folder.path for folder in self.folders if folder.path != self.top):
-            if path.parent in found or os.path.islink(path):  # noqa: PTH114 - Path raises without permission
+            if path.parent in found or is_link(path):
                 found.add(path)
         return found
 
@@ -93,17 +99,19 @@ def tree_into(places: Places, found: Sequence[RemotePlace], folder: Path, exclud
     """
     tree = RemoteTree(top=folder)
     names: set[str] = set()
+    wanted: list[RemoteEntry] = []
     for place in found:
-        if _key(place.name) in names:
+        if name_key(place.name) in names:
             raise UsageWrong(reason=f"two of them have the name {place.name}, and one would replace the other")
-        names.add(_key(place.name))
-        path = folder / check_name(place.name, "name") if place.name else folder
-        if place.is_folder:
-            walk(places, place, path, tree, excludes, is_new=not os.path.lexists(path))
-        elif excludes.matches(path, folder, is_folder=False):
-            tree.excluded.append(RemoteEntry(place, path))
+        names.add(name_key(place.name))
+        entry = RemoteEntry(place, folder / check_name(place.name, "name") if place.name else folder)
+        is_excluded = not place.is_folder and excludes.matches(TOP / place.name, TOP, is_folder=False)
+        (tree.excluded if is_excluded else wanted).append(entry)
+    for entry in _fitting(folder, wanted, tree):
+        if entry.place.is_folder:
+            walk(places, entry.place, entry.path, tree, excludes, is_new=not os.path.lexists(entry.path))
         else:
-            tree.files.append(RemoteEntry(place, path))
+            tree.files.append(entry)
     return tree.index()
 
 
@@ -116,21 +124,24 @@ def walk(
     *,
     is_new: bool = False,
     lists: ListCache | None = None,
+    is_local: bool = True,
 ) -> None:
     """Add `top` and everything below it to `found`. Raises: what the gateway reports.
 
     `path`: what `top` becomes. `is_new`: that does not exist, so nothing is compared, and a brief list is enough.
+    `is_local`: `path` is on this computer, so what its disk cannot hold becomes a failure.
     """
-    waiting = [RemoteEntry(top, path, depth=-1, is_different=is_new)]
+    waiting = [(RemoteEntry(top, path, depth=-1, is_different=is_new), TOP)]
     while waiting:
-        folder = waiting.pop()
+        folder, within = waiting.pop()
         found.folders.append(folder)
         inner: list[RemoteEntry] = []
         for entry in _list_folder(places, folder, found, lists):
-            is_excluded = excludes.matches(entry.path, path, is_folder=entry.place.is_folder)
+            is_excluded = excludes and excludes.matches(within / entry.place.name, TOP, is_folder=entry.place.is_folder)
             (found.excluded if is_excluded else inner).append(entry)
+        inner = _fitting(folder.path, inner, found) if is_local else inner
         found.files += [entry for entry in inner if not entry.place.is_folder]
-        waiting += reversed([entry for entry in inner if entry.place.is_folder])
+        waiting += reversed([(entry, within / entry.place.name) for entry in inner if entry.place.is_folder])
 
 
 class TreeDownload:
@@ -234,7 +245,7 @@ class TreeDownload:
         with suppress(OSError):
             state = entry.path.lstat()
             if (state.st_size, state.st_mtime_ns) == (done.size, attributes.modified_ns):
-                self.checksums[stamp_of(state, is_own_write=True)] = done.checksum
+                self.checksums[stamp_of(entry.path, state, is_own_write=True)] = done.checksum
 
     def _attributes_of(self, entry: RemoteEntry) -> Attributes:
         return with_time(entry.file) if self._is_keeping_times else entry.attributes
@@ -255,8 +266,10 @@ def _make_folder(path: Path, mode: int | None, is_chosen: bool) -> bool:
         path.mkdir(0o777 if mode is None else 0o700, parents=is_chosen)
     except FileExistsError as error:
         # Only the folder that a person chose may be a link.
-        if path.is_symlink() and not is_chosen:
+        if is_link(path) and not is_chosen:
             raise LocalFile(path=path, reason="is a link, and downloads do not follow links") from error
+        if not is_chosen and is_short_name(path):
+            raise LocalFile(path=path, reason=SHORT_NAME) from error
         if not path.is_dir():
             raise LocalFile(path=path, reason="is a file where a folder is needed") from error
         return False
@@ -277,13 +290,16 @@ def _list_folder(places: Places, folder: RemoteEntry, found: RemoteTree, lists: 
                 found.failures.append(InvalidField.told(f"{place.path}: {error}"))
                 continue
             entry = RemoteEntry(place, path, folder.depth + 1, is_different=is_new)
-            if by_name.setdefault(_key(place.name), entry) is not entry:
+            if by_name.setdefault(name_key(place.name), entry) is not entry:
                 found.failures.append(LocalFile(path=path, reason="another file has this name on this computer"))
     except Missing as error:
         found.failures.append(error)  # it was deleted after its parent was listed
     return list(by_name.values())
 
 
-def _key(name: str) -> str:
-    """Return the key by which this computer compares names. macOS ignores case and different Unicode forms."""
-    return name_key(name).casefold() if sys.platform == "darwin" else name_key(name)
+def _fitting(folder: Path, entries: list[RemoteEntry], found: RemoteTree) -> list[RemoteEntry]:
+    """Return the entries that a local folder can hold, and add a failure for each other one."""
+    faults = DiskFolder(folder).faults([entry.place.name for entry in entries if entry.place.name], names_in(folder))
+    unfit = (entry.place for entry in entries if entry.place.name in faults)
+    found.failures += [NameUnfit(path=place.path, reason=faults[place.name]) for place in unfit]
+    return [entry for entry in entries if entry.place.name not in faults]

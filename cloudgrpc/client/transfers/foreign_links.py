@@ -7,7 +7,7 @@ what was downloaded with it.
 from __future__ import annotations
 
 import os
-from pathlib import Path
+from pathlib import Path, PurePosixPath
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.transfers.attributes import is_equal, is_kept_link
@@ -55,6 +55,6 @@ def leads_to_download(link: RemoteEntry, listed: Mapping[Path, RemoteEntry], wri
 def _target_of(link: RemoteEntry) -> Path:
     """Return where a link that stays within its download leads."""
     path = link.path.parent
-    for name in Path(link.link_target).parts:
+    for name in PurePosixPath(link.link_target).parts:
         path = path.parent if name == os.pardir else path / name
     return path

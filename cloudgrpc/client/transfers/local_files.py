@@ -5,14 +5,18 @@ from __future__ import annotations
 import mimetypes
 import os
 import stat
+import sys
 from contextlib import contextmanager
+from socket import gethostname
 from typing import TYPE_CHECKING
 
 from blake3 import blake3
 
+from cloudgrpc.client.transfers.disk_names import DiskFolder
 from cloudgrpc.core.files.paths import check_name
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
-from cloudgrpc.errors import InvalidField, LocalFile
+from cloudgrpc.errors import FileInUse, InvalidField, LocalFile, NameUnfit
+from cloudgrpc.system import files
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -23,8 +27,7 @@ if TYPE_CHECKING:
 def opened(path: Path) -> Iterator[int]:
     """Open a regular file for reading, and yield its descriptor. Raises: LocalFile."""
     try:
-        # Without O_NONBLOCK, opening a FIFO would wait for someone to write into it.
-        handle = os.open(path, os.O_RDONLY | os.O_NONBLOCK | os.O_CLOEXEC)
+        handle = files.open_for_reading(path)
     except OSError as error:
         raise local_fault(error, path) from error
     try:
@@ -77,7 +80,7 @@ def fingerprint(path: Path, state: os.stat_result, folder_id: str, name: str) ->
 
     It changes with the computer, the file, its size and time, and its destination in the drive.
     """
-    facts = [os.uname().nodename, str(path.absolute()), state.st_size, state.st_mtime_ns, state.st_ino, folder_id, name]
+    facts = [gethostname(), str(path.absolute()), state.st_size, state.st_mtime_ns, state.st_ino, folder_id, name]
     return blake3("\0".join(map(str, facts)).encode(errors="surrogateescape")).hexdigest()
 
 
@@ -94,6 +97,10 @@ def destination(target: Path, name: str | None) -> Path:
             # A name such as "../x" must not lead out of the folder that the person chose.
             reason = f"the gateway names this file {name!r}, which is no valid file name; choose an output name"
             raise InvalidField(field="filename", reason=reason) from error
+        if fault := DiskFolder(target).fault_beside_present(name):
+            raise NameUnfit(path=name, reason=fault)
+    elif sys.platform == "win32" and path.name and (fault := DiskFolder(path.parent).fault(path.name)):
+        raise NameUnfit(path=path, reason=fault)
     _check_replaceable(path)
     return path
 
@@ -131,6 +138,8 @@ def check_regular(mode: int, path: Path) -> None:
 
 def local_fault(error: OSError | ValueError, path: Path) -> LocalFile:
     """Convert an error of the operating system to a LocalFile."""
+    if files.is_in_use(error):
+        return FileInUse(path=path)
     return LocalFile(path=path, reason=getattr(error, "strerror", None) or error)
 
 

@@ -23,6 +23,7 @@ from cloudgrpc.client.transfers.partial_file import is_part
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, Attributes
 from cloudgrpc.core.files.paths import name_key
 from cloudgrpc.errors import CloudError, LocalFile, UsageWrong
+from cloudgrpc.system import files
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -114,7 +115,7 @@ def left_out_words(path: Path, *, with_links: bool = False) -> str:
         return f"{path} is an unfinished download and was skipped"
     if with_links and path.is_symlink():
         return f"{path} {OUTSIDE}"
-    return f"{path} is {'a link' if path.is_symlink() else 'not a regular file'} and was skipped"
+    return f"{path} is {'a link' if files.is_link(path) else 'not a regular file'} and was skipped"
 
 
 def walk(top: LocalFolder, found: LocalTree, excludes: Excludes = NOTHING, *, with_links: bool = False) -> None:
@@ -133,7 +134,7 @@ def walk(top: LocalFolder, found: LocalTree, excludes: Excludes = NOTHING, *, wi
                 found.failures.append(local_fault(error, path))
                 continue
             is_link = with_links and link_target and is_kept_link(link_target, depth)
-            if stat.S_ISDIR(state.st_mode):
+            if stat.S_ISDIR(state.st_mode) and not files.is_link(state):
                 drive_path = f"{folder.drive_path}/{path.name}"
                 inner.append(LocalFolder(path, path.name, folder, drive_path, attributes=local_attributes(state)))
             elif (is_link or stat.S_ISREG(state.st_mode)) and not is_part(path.name):
@@ -176,5 +177,5 @@ def _state(path: Path) -> os.stat_result:
 
 def _file(path: Path, state: os.stat_result, folder: LocalFolder, link_target: str = "") -> LocalEntry:
     return LocalEntry(
-        path, state.st_size, state.st_mtime_ns, folder, local_attributes(state, link_target), stamp_of(state)
+        path, state.st_size, state.st_mtime_ns, folder, local_attributes(state, link_target), stamp_of(path, state)
     )

@@ -18,6 +18,7 @@ from cloudgrpc.errors import (
     LocalFile,
 )
 from cloudgrpc.network.rpc import BATCH_FILES, PIECE_BYTES, SMALL_FILE_BYTES
+from cloudgrpc.system.console import result_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -103,7 +104,7 @@ class WorkerPool:
         try:
             while (batches or small or large) and not self.is_stopped:  # repeated, as `many` may leave items to `one`
                 for worker in [pool.submit(work) for work in (*together, *(works if small or large else ()))]:
-                    worker.result()
+                    result_of(worker)
         except BaseException:
             self.is_stopped = True
             self._transfers.cancel()

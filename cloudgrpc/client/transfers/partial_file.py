@@ -6,15 +6,12 @@ The partial file stays after an interruption, and the next download of the same 
 writes it holds a lock on it. If a second process downloads the same file meanwhile, it uses another partial file.
 """
 
-# ruff: noqa: PTH105, PTH108 - paths are text here, because each Path object slows down a batch of small files
+# ruff: noqa: PTH108 - paths are text here, because each Path object slows down a batch of small files
 
 from __future__ import annotations
 
-import errno
-import fcntl
 import os
 import re
-import stat
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 from pathlib import Path
@@ -29,7 +26,7 @@ from cloudgrpc.client.transfers.local_files import destination, local_fault
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, Attributes
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.network.rpc import SMALL_FILE_BYTES
-from cloudgrpc.system import flushing
+from cloudgrpc.system import files, flushing
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -40,7 +37,6 @@ NAME = re.compile(r"\..*\.[0-9a-f]{8}(v\d+)?\.part\Z", re.DOTALL)
 # 255 bytes that file systems allow.
 MAX_BYTES = 200
 WRITE_BYTES = 1 << 20  # writes of 4 MiB cost three times the CPU time
-FLAGS = os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC
 
 
 class PartialFile:
@@ -109,7 +105,7 @@ class PartialFile:
         restore(self.handle, attributes)
 
     def rename(self, target: Path) -> None:
-        os.replace(self.path, target)
+        files.replace(self.path, target)
 
 
 @contextmanager
@@ -142,7 +138,7 @@ def aside(target: Path) -> Iterator[BinaryIO]:
             yield file
             file.flush()
             flushing.flush(file.fileno())
-        path.replace(target)
+        files.replace(path, target)
         flushing.flush_folder(target.parent)
     except OSError as error:
         raise local_fault(error, target) from error
@@ -185,51 +181,21 @@ def _open_locked(target: Path, named: str, mode: int) -> tuple[str, int]:
 
     Return its path and descriptor. Raises: OSError.
     """
-    while (handle := _open(named, mode)) is not None:
-        if not _try_lock(handle):
-            os.close(handle)
-            break
+    while (handle := files.open_locked(named, mode)) is not None:
         if _is_file_at(named, handle):
             return named, handle
         os.close(handle)  # another process finished and removed it a moment ago
     path = _beside(target, _random_label())
-    return path, os.open(path, FLAGS | os.O_EXCL, mode)
+    return path, files.create(path, mode)
 
 
 def _delete_unused(path: Path) -> None:
     """Delete a partial file, unless another download holds its lock. Raises: OSError."""
-    handle = os.open(path, FLAGS & ~os.O_CREAT)
-    try:
-        if _try_lock(handle):
+    if (handle := files.open_locked(str(path), 0o600)) is not None:
+        try:
             path.unlink()
-    finally:
-        os.close(handle)
-
-
-def _open(path: str, mode: int) -> int | None:
-    """Open or create a partial file; return None if something else has this name. Raises: OSError."""
-    try:
-        handle = os.open(path, FLAGS, mode)
-    except OSError as error:
-        if error.errno in {errno.ELOOP, errno.EISDIR, errno.ENXIO, errno.EACCES} and os.path.lexists(path):
-            return None
-        raise
-    if stat.S_ISREG(os.fstat(handle).st_mode):
-        return handle
-    os.close(handle)
-    return None
-
-
-def _try_lock(handle: int) -> bool:
-    """Lock the file and return whether that succeeded.
-
-    It fails if another process holds the lock, or if the file system has no locks.
-    """
-    try:
-        fcntl.flock(handle, fcntl.LOCK_EX | fcntl.LOCK_NB)
-    except OSError:
-        return False
-    return True
+        finally:
+            os.close(handle)
 
 
 def _is_file_at(path: str, handle: int) -> bool:
@@ -249,6 +215,6 @@ def _random_label() -> str:
 
 
 def _beside(target: Path, label: str) -> str:
-    folder, slash, name = str(target).rpartition("/")
+    name = target.name
     short = os.fsencode(name)[:MAX_BYTES].decode(errors="ignore")
-    return f"{folder}{slash}.{short}.{label}.part"
+    return f"{str(target).removesuffix(name)}.{short}.{label}.part"

@@ -6,6 +6,7 @@ from collections import Counter
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
+from cloudgrpc.client.transfers import sync_names
 from cloudgrpc.client.transfers.attributes import (
     drive_attributes,
     is_in_drive,
@@ -19,7 +20,18 @@ from cloudgrpc.client.transfers.remote_entry import RemoteEntry
 from cloudgrpc.client.transfers.retries import HOPELESS
 from cloudgrpc.client.transfers.reuse import Reuse
 from cloudgrpc.core.files.attributes import Attributes
-from cloudgrpc.core.files.sync import Action, Item, Kind, Step, compare, doubtful, maybe_renamed, reusing, sparing_links
+from cloudgrpc.core.files.sync import (
+    Action,
+    Item,
+    Kind,
+    Step,
+    compare,
+    doubtful,
+    is_within,
+    maybe_renamed,
+    reusing,
+    sparing_links,
+)
 from cloudgrpc.errors import CloudError, FolderBusy
 from cloudgrpc.network.rpc import SMALL_FILE_BYTES
 
@@ -158,18 +170,35 @@ def compared(way: Up | Down, meter: Meter, doubts: Sequence[Item], *, is_deletin
         meter.file_done()
     in_drive = {item.key: item.checksum for item in way.drive.items}
     differing = {key for key, checksum in checksums.items() if not checksum or checksum != in_drive.get(key)}
-    target = way.target.items if isinstance(way, Up) else sparing_links(way.drive.items, way.local.items)
+    spared = sync_names.excused(way.drive.items, way.local) if isinstance(way, Up) and is_deleting else {}
+    if isinstance(way, Up):
+        target = [
+            replace(item, kind=Kind.OTHER) if spared and is_within(item.key, spared) else item
+            for item in way.drive.items
+        ]
+    else:
+        target = sparing_links(way.drive.items, way.local.items)
     found = compare(way.source.items, target, differing, is_deleting=is_deleting)
     if isinstance(way, Up):
         found.steps = reusing(
             [step for step in found.steps if not _differs_by_umask(way, step)]
-            + [Step(Action.LEAVE, item) for item in way.local.twins],
+            + [Step(Action.LEAVE, item) for item in way.local.twins]
+            + list(spared.values()),
             way.drive.items,
             {key: checksum for key, checksum in checksums.items() if key not in in_drive},
             min_copy_bytes=SMALL_FILE_BYTES,  # a batch of small files is faster than a call for each
             may_move=not way.local.failures,  # a file in a folder that cannot be read only seems to be gone
         )
+    else:
+        found.steps = sync_names.fitting(found.steps, way.local)
     return found
+
+
+def left_out_words(way: Up | Down, step: Step) -> str:
+    """Return a message that says why the item of a step Action.LEAVE is left alone."""
+    if not step.reason:
+        return way.source.left_out_words(step.item)
+    return f"{way.drive.shown(step.item)} {'is kept' if isinstance(way, Up) else 'was skipped'}, because {step.reason}"
 
 
 def doubts(way: Up | Down, *, is_trusting_times: bool) -> list[Item]:

@@ -5,8 +5,8 @@ from __future__ import annotations
 from bisect import bisect_left
 from contextlib import suppress
 from itertools import takewhile
-from pathlib import Path
-from typing import TYPE_CHECKING
+from pathlib import Path, PurePosixPath
+from typing import TYPE_CHECKING, cast
 
 from cloudgrpc.client.session import TREE_TIMEOUT_S
 from cloudgrpc.client.transfers.digest_cache import DigestCache, stamp_of
@@ -28,6 +28,9 @@ if TYPE_CHECKING:
     from cloudgrpc.client.transfers.local_tree import LocalEntry
     from cloudgrpc.core.files.sync import Key
     from cloudgrpc.errors import CloudError
+
+# Paths within a folder of the drive. Those of Windows would ignore case, and split a name at a backslash.
+WITHIN = cast("Path", PurePosixPath())
 
 
 class LocalSide:
@@ -81,7 +84,7 @@ class LocalSide:
     def remember(self, file: LocalEntry, checksum: str) -> None:
         """Keep the digest of a file for the next sync, unless the file has changed since it was listed."""
         with suppress(OSError):
-            if stamp_of(file.path.lstat()) == file.stamp:
+            if stamp_of(file.path, file.path.lstat()) == file.stamp:
                 self.digests.put(file.stamp, checksum)
 
     def path_of(self, names: tuple[str, ...]) -> Path:
@@ -177,7 +180,7 @@ class DriveSide:
 
     def left_out_words(self, item: Item) -> str:
         """Return a message that says why an item is not transferred."""
-        return f"{self.shown(item)} {self._tree.link_fault(self.listed[Path(*item.names)])}"
+        return f"{self.shown(item)} {self._tree.link_fault(self.listed[WITHIN.joinpath(*item.names)])}"
 
     def delete(self, item: Item) -> None:
         """Move an item with all that it contains to the trash. A file must still have the version that was listed.
@@ -200,7 +203,7 @@ class DriveSide:
         lists = ListCache(places, top)
         for _ in range(MAX_PASSES):
             self._tree = RemoteTree()
-            walk_drive(places, top, Path(), self._tree, excludes, lists=lists)
+            walk_drive(places, top, WITHIN, self._tree, excludes, lists=lists, is_local=False)
             self.is_busy = not self._is_target and lists.is_outdated()
             if not self.is_busy:
                 break

@@ -12,7 +12,7 @@ from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, Attributes
 from cloudgrpc.core.files.paths import name_key
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Mapping
+    from collections.abc import Container, Iterable, Iterator, Mapping
 
     Key = tuple[str, ...]
 
@@ -56,6 +56,7 @@ class Step:
     action: Action
     item: Item  # from the target for CLEAR, DELETE and CLASH, otherwise from the source
     origin: Item | None = None  # for COPY and MOVE: the file of the target that has the content
+    reason: str = ""  # for LEAVE: why the local disk cannot hold the item, which is then from the drive
 
 
 @dataclass
@@ -112,7 +113,7 @@ def compare(source: Iterable[Item], target: Iterable[Item], differing: set[Key],
             decided.add(key)
         elif item.kind is not Kind.EXCLUDED:
             found.extra += 1
-    found.steps = _in_order(found.steps)
+    found.steps = in_order(found.steps)
     return found
 
 
@@ -149,9 +150,9 @@ def reusing(
     """
     cleared = {step.item.key for step in steps if step.action is Action.CLEAR}
     deleted = {step.item.key for step in steps if step.action is Action.DELETE and may_move}
-    files = [item for item in target if _has_bytes(item) and item.checksum and not _is_within(item.key, cleared)]
+    files = [item for item in target if _has_bytes(item) and item.checksum and not is_within(item.key, cleared)]
     new = [step.item for step in steps if step.action is Action.SEND and step.item.key in checksums]
-    moves = _pair(new, [item for item in files if _is_within(item.key, deleted)], checksums)
+    moves = _pair(new, [item for item in files if is_within(item.key, deleted)], checksums)
     moved = {item.key for item in moves.values()}
     by_content = {item.checksum: item for item in files}
     result = []
@@ -163,7 +164,7 @@ def reusing(
             result.append(Step(Action.COPY, step.item, origin))
         elif step.item.key not in moved:
             result.append(step)
-    return _in_order(result)
+    return in_order(result)
 
 
 def _pair(new: list[Item], old: list[Item], checksums: Mapping[Key, str]) -> dict[Key, Item]:
@@ -181,12 +182,12 @@ def _pair(new: list[Item], old: list[Item], checksums: Mapping[Key, str]) -> dic
     return pairs
 
 
-def _in_order(steps: Iterable[Step]) -> list[Step]:
+def in_order(steps: Iterable[Step]) -> list[Step]:
     order = list(Action)
     return sorted(steps, key=lambda step: order.index(step.action))
 
 
-def _is_within(key: Key, tops: set[Key]) -> bool:
+def is_within(key: Key, tops: Container[Key]) -> bool:
     return any(key[:end] in tops for end in range(len(key) + 1))
 
 

@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import LocalCommandFailed, LocalFile, UsageWrong
+from cloudgrpc.system import console
 from cloudgrpc.terminal import render
 from cloudgrpc.terminal.completion_hints import LOCAL_FOLDER
 from cloudgrpc.terminal.home_paths import expand_home
@@ -70,14 +71,14 @@ def run_local(command: str, *, is_prompting: bool) -> None:
         raise UsageWrong(reason="!cd has no lasting effect; change the local folder with lcd")
     if not words and not is_prompting:
         raise UsageWrong(reason="! needs a command")
-    # A script must mean the same for every user, and the command must not read the script's next lines.
-    program = (is_prompting and os.environ.get("SHELL")) or "/bin/sh"
+    started = console.shell_command(command if words else "", is_interactive=is_prompting)
+    # The command must not read a script's next lines.
     stdin = None if is_prompting else subprocess.DEVNULL
     sys.stdout.flush()
     try:
-        process = subprocess.Popen([program, "-c", command] if words else [program], stdin=stdin)  # noqa: S603 - the user typed it
+        process = subprocess.Popen(started, stdin=stdin)  # noqa: S603 - the user typed it
     except OSError as error:
-        raise LocalFile(path=program, reason=error.strerror) from error
+        raise LocalFile(path=error.filename or "The system's shell", reason=error.strerror) from error
     while is_prompting and process.returncode is None:
         with suppress(KeyboardInterrupt):  # Ctrl-C is for the command, which may go on, as an editor does
             process.wait()

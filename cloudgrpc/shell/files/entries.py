@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import stat
 import sys
-import time
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client.places import UNTOLD
@@ -88,8 +87,6 @@ def file_count(place: RemotePlace) -> int | None:
 
 def modified_cell(place: RemotePlace) -> str:
     entry = place.file or place.folder
-    if entry and (modified_ns := entry.attributes.modified_ns):
-        return time.strftime(render.LOCAL_TIME, time.localtime(modified_ns // 1_000_000_000))
     return render.local_time(modified_at(entry)) if entry else ""
 
 

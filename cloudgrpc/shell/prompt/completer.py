@@ -207,11 +207,11 @@ def _place_candidate(place: RemotePlace, start: str) -> Candidate:
 
 def _local(word: str, *, is_folder_wanted: bool = False) -> Iterator[Candidate]:
     """Offer paths on this computer. Raises: OSError."""
-    head, slash, start = word.rpartition("/")
+    start = os.path.basename(word)  # noqa: PTH119 - Path would drop a final slash
     if word == "~":
         yield Candidate("/", "~/", is_whole=False)
         return
-    with os.scandir(expand_home(head + slash or ".")) as entries:
+    with os.scandir(expand_home(word.removesuffix(start) or ".")) as entries:
         found = sorted(
             (
                 (entry.name, entry.is_dir())
@@ -226,7 +226,7 @@ def _local(word: str, *, is_folder_wanted: bool = False) -> Iterator[Candidate]:
         if number == SHOWN:
             yield TOO_MANY
             return
-        mark = "/" if is_folder else ""
+        mark = (os.sep if os.sep in word else "/") if is_folder else ""
         yield Candidate(name[len(start) :] + mark, render.printable(name) + mark, is_whole=not is_folder)
 
 

@@ -31,7 +31,7 @@ class PastLines:
     def read(self) -> list[str]:
         """Return the newest `KEPT` lines, oldest first. Shorten the file if it has more than twice as many."""
         try:
-            lines = self._file.read_text(errors="replace").splitlines()
+            lines = self._file.read_text(encoding="utf-8", errors="replace").splitlines()
         except OSError:
             return []
         if len(lines) > 2 * KEPT:

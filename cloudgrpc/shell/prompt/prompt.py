@@ -12,7 +12,7 @@ from cmd2.exceptions import Cmd2ShlexError, EmptyStatement
 from cmd2.parsing import StatementParser
 
 from cloudgrpc import __version__
-from cloudgrpc.shell.lines import LOCAL
+from cloudgrpc.shell.lines import LOCAL, words_of
 from cloudgrpc.shell.prompt.completer import Completer
 from cloudgrpc.system.executable import once
 
@@ -36,7 +36,7 @@ class Words(cmd2.Statement):
 
     @property
     def argv(self) -> list[str]:
-        return [LOCAL] if self.command == LOCAL else shlex.split(self.raw)
+        return [LOCAL] if self.command == LOCAL else words_of(self.raw)
 
 
 class WordParser(StatementParser):
@@ -44,7 +44,7 @@ class WordParser(StatementParser):
         if line.lstrip().startswith(LOCAL):
             return Words("", raw=line, command=LOCAL)
         try:
-            words = shlex.split(line)
+            words = words_of(line)
         except ValueError as error:
             raise Cmd2ShlexError(str(error)) from error
         if not words:

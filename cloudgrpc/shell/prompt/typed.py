@@ -1,11 +1,13 @@
 """Split an unfinished line at the prompt into words, and quote the text that completes its last word. No I/O.
 
-The words are split like in a POSIX shell, and as `shlex.split` splits the complete line.
+The words are split as `lines.words_of` splits the complete line.
 """
 
 from __future__ import annotations
 
 from dataclasses import dataclass
+
+from cloudgrpc.system.console import ESCAPE
 
 SPACES = " \t\r\n"  # characters that separate words; like shlex, treat other Unicode spaces as letters
 QUOTES = "'\""
@@ -28,7 +30,7 @@ def typed(line: str) -> Typed:
             # Within double quotes, a backslash escapes only the quote and another backslash.
             word += letter if not quote or letter in {quote, "\\"} else f"\\{letter}"
             is_escaped = False
-        elif letter == "\\" and quote != "'":
+        elif letter == ESCAPE and quote != "'":
             is_escaped = is_open = True
         elif quote:
             word, quote = (word, "") if letter == quote else (word + letter, quote)
@@ -44,7 +46,15 @@ def typed(line: str) -> Typed:
 
 def continued(rest: str, quote: str) -> str:
     """Escape `rest`, which completes the unfinished word. `quote`: the quote that is still open, or ""."""
+    if not ESCAPE:  # only quotes can protect a letter
+        if quote:
+            return rest.replace(quote, f"{quote}{_quoted(quote)}{quote}")
+        return _quoted(rest) if set(rest) & set(ESCAPED) - {"\\"} else rest
     if quote == "'":
         return rest.replace("'", "'\\''")
     special = '"\\' if quote else ESCAPED
     return "".join(f"\\{letter}" if letter in special else letter for letter in rest)
+
+
+def _quoted(text: str) -> str:
+    return '"{}"'.format(text.replace('"', '"\'"\'"'))

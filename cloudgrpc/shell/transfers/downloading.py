@@ -7,7 +7,7 @@ import sys
 import time
 from dataclasses import replace
 from functools import partial
-from pathlib import Path
+from pathlib import Path, PurePosixPath
 from typing import TYPE_CHECKING
 
 from msgspec import Struct
@@ -35,6 +35,7 @@ from cloudgrpc.shell.transfers.outcomes import (
     travel_words,
 )
 from cloudgrpc.shell.transfers.overwriting import Existing, Overwriting
+from cloudgrpc.system.files import HAS_LINKS, SEPARATORS
 from cloudgrpc.terminal import render
 from cloudgrpc.terminal.progress_bar import metered
 from cloudgrpc.terminal.terminal import can_ask, choose
@@ -84,10 +85,10 @@ class Downloading:
             with resumable(self._transfers, command, goes_on=True):
                 self._download_many(found, target)
             return
-        if self._excludes.matches(Path(found[0].name), Path(), is_folder=False):
+        if self._excludes.matches(PurePosixPath(found[0].name), PurePosixPath(), is_folder=False):
             tell(f"{found[0].path} is excluded")
             return
-        if output_path.endswith("/") and not target.is_dir():
+        if output_path.endswith(SEPARATORS) and not target.is_dir():
             raise UsageWrong(reason=f"{output_path} is not a folder on this computer")
         if output_path == STDOUT:
             self._write_out(found[0])
@@ -134,7 +135,7 @@ class Downloading:
         file = place.file if place.file and is_known else self._transfers.reader(place.entry_id, version).info()
         attributes = drive_attributes(file)
         is_foreign = attributes.is_foreign or place.permission != "own"
-        if attributes.link_target and (is_foreign or not is_kept_link(attributes.link_target, 0)):
+        if attributes.link_target and (is_foreign or not HAS_LINKS or not is_kept_link(attributes.link_target, 0)):
             reason = f"{place.path} is a link to {attributes.link_target}; download that, or a folder with both"
             raise UsageWrong(reason=reason)
         wanted = destination(target, file.filename)

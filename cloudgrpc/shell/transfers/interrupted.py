@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import shlex
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import CloudError, TransferStopped
 from cloudgrpc.terminal import render
+from cloudgrpc.terminal.terminal import shell_quoted
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -56,7 +56,7 @@ def going_on_words(transfers: Transfers, how: str = SAME) -> str:
 def line_of(command: str, options: Sequence[str], words: Sequence[str]) -> str:
     """Return the command line as a user would type it."""
     is_odd = any(word.startswith("-") and word != "-" for word in words)
-    return shlex.join([command, *options, *(["--"] if is_odd else []), *words])
+    return " ".join(map(shell_quoted, [command, *options, *(["--"] if is_odd else []), *words]))
 
 
 def _kept_words(transfers: Transfers) -> str:

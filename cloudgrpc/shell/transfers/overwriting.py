@@ -7,7 +7,8 @@ import os
 from enum import StrEnum
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.files.paths import name_key, numbered
+from cloudgrpc.client.transfers.disk_names import folded
+from cloudgrpc.core.files.paths import numbered
 from cloudgrpc.shell.transfers.outcomes import tell
 from cloudgrpc.terminal import render
 from cloudgrpc.terminal.terminal import ask, can_ask
@@ -77,4 +78,4 @@ class Overwriting:
 
 
 def _key(path: Path) -> str:
-    return name_key(str(path)).casefold()  # some file systems ignore case
+    return folded(str(path))  # some file systems ignore case

@@ -14,7 +14,7 @@ from cloudgrpc.client.address import SHARED
 from cloudgrpc.client.transfers.attributes import (
     keeps_attributes,
 )
-from cloudgrpc.client.transfers.sync import Done, Down, Up, carry_out, compared, doubts, would_empty
+from cloudgrpc.client.transfers.sync import Done, Down, Up, carry_out, compared, doubts, left_out_words, would_empty
 from cloudgrpc.client.transfers.sync_sides import DriveSide, LocalSide
 from cloudgrpc.core.files.sync import Action, Kind
 from cloudgrpc.core.units import format_size
@@ -156,7 +156,7 @@ class Syncing:
                         "clash" (left alone, though it is in the way), "leave" (cannot be transferred),
                         "move" or "copy" (within the drive), or "update" (only time and mode)
                         kind: "file" (also a link that is kept), "folder", "other" or "excluded"
-                        path: in the target; for "leave" in the source
+                        path: in the target; for "leave" where the item is
                         size: in bytes; null unless it is a file
                         from: the old path for "move" and "copy", otherwise null
         same            number of files that are the same on both sides
@@ -215,7 +215,7 @@ def _line(way: Up | Down, step: Step) -> str:
         case Action.CLASH:
             return f"clash     {path} is {KINDS[item.kind]} in the target but not in the source; it was left alone"
         case Action.LEAVE:
-            return f"leave     {render.printable(way.source.left_out_words(item))}"
+            return f"leave     {render.printable(left_out_words(way, step))}"
         case Action.CLEAR:
             return f"delete    {path}, which is replaced by something else"
     origin = f"{render.printable(way.target.shown(step.origin))} to " if step.origin else ""
@@ -223,7 +223,7 @@ def _line(way: Up | Down, step: Step) -> str:
 
 
 def _step_facts(way: Up | Down, step: Step) -> dict[str, object]:
-    side = way.source if step.action is Action.LEAVE else way.target
+    side = way.drive if step.reason else way.source if step.action is Action.LEAVE else way.target
     return {
         "action": way.verb if step.action is Action.SEND else step.action,
         "kind": step.item.kind,

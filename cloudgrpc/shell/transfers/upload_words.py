@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.client.address import ID, SHARED, is_pattern
 from cloudgrpc.errors import FolderUnknown, InvalidField, LocalFile, Missing, UsageWrong
+from cloudgrpc.system.files import SEPARATORS
 from cloudgrpc.terminal import render
 from cloudgrpc.terminal.terminal import can_ask, choose, shell_quoted
 
@@ -100,7 +101,7 @@ class UploadWords:
         found = [Path()]
         for part in Path(word).parts:
             found = [folder / name for folder in found for name in _names_in(folder, part)]
-        paths = [str(path) for path in found if not word.endswith("/") or path.is_dir()]
+        paths = [str(path) for path in found if not word.endswith(SEPARATORS) or path.is_dir()]
         return [f"./{path}" if path == STDIN else path for path in paths]
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import sys
 import time
+from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -31,12 +32,12 @@ from cloudgrpc.shell.transfers.outcomes import (
     travel_words,
 )
 from cloudgrpc.shell.transfers.upload_words import STDIN, UploadWords
+from cloudgrpc.system import console
 from cloudgrpc.terminal import render
 from cloudgrpc.terminal.progress_bar import metered
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
-    from contextlib import AbstractContextManager
+    from collections.abc import Iterator, Mapping, Sequence
 
     from cloudgrpc.client.places import Places, RemotePlace
     from cloudgrpc.client.session import Session
@@ -77,7 +78,8 @@ class Uploading:
         """
         if not all(words):
             raise UsageWrong(reason="a path is empty; write . for the current folder")
-        reader = UploadWords(self._places, is_recursive=self._options.is_recursive, is_expanding=self._options.is_typed)
+        is_expanding = self._options.is_typed or not console.EXPANDS_WILDCARDS
+        reader = UploadWords(self._places, is_recursive=self._options.is_recursive, is_expanding=is_expanding)
         paths, target = reader.split(words, to)
         self._check_stdin(paths)
         local = [Path(path) for path in paths]
@@ -103,15 +105,20 @@ class Uploading:
         elif self._options.is_typed or sys.stdin is None or sys.stdin.isatty():
             raise UsageWrong(reason="- needs a pipe, as in: tar c photos | cloudgrpc shell upload - --name photos.tar")
 
-    def _opened(self, word: str, target: RemotePlace) -> AbstractContextManager[Source]:
+    @contextmanager
+    def _opened(self, word: str, target: RemotePlace) -> Iterator[Source]:
         if word != STDIN:
-            return source_of(Path(word), tell_grown)
+            with source_of(Path(word), tell_grown) as source:
+                yield source
+            return
         name = STDIN_NAME if self._options.name is None else check_name(self._options.name, "--name")
-        path = Path(target.name if target.file else name)
-        return spooled(path, pieces_of(path, sys.stdin.fileno()))
+        name = target.name if target.file else name
+        with spooled(Path(name), pieces_of(Path(name), sys.stdin.fileno())) as source:
+            source.name = name  # a path of Windows would lose a part of "a:b"
+            yield source
 
     def _upload_one(self, source: Source, target: RemotePlace) -> None:
-        name = check_local_name(source.path, source.path.name)
+        name = check_local_name(source.path, source.name)
         shown = render.printable(target.path if target.file else f"{target.path.rstrip('/')}/{name}")
         if there := self._equal_file(source, target):
             update_in_drive(self._session, there, source.attributes)
@@ -145,7 +152,7 @@ class Uploading:
         Raises: VersionMoved if --if-version names an old version. The gateway would report it only after the whole
         transfer.
         """
-        name = source.path.name
+        name = source.name
         there = target.file or existing_file(self._session, target.entry_id, name)
         expected, version = self._options.expected_version, there.version if there else 0
         is_expected = expected in {None, version}

@@ -15,6 +15,7 @@ from cloudgrpc.core.transfers.chunking import CHUNK_BYTES, chunk_count
 from cloudgrpc.errors import ChunkCorrupt, CloudError, ContentDiffers, NotOffered
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.system.buffers import LargeBuffer
+from cloudgrpc.system.console import result_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Generator, Iterator
@@ -64,9 +65,9 @@ class DirectDownload:
         for seal, chunk in self._tickets(start, end):
             running.append(threads.submit(self._fetch, seal, chunk, next(buffers)))
             if len(running) == CHUNKS_AT_ONCE:
-                yield running.popleft().result()
+                yield result_of(running.popleft())
         while running:
-            yield running.popleft().result()
+            yield result_of(running.popleft())
 
     def _tickets(self, start: int, end: int) -> Iterator[tuple[Seal, pb.ChunkTickets]]:
         page, seal, asked_at = deque[pb.ChunkTickets](), Seal(b""), 0.0

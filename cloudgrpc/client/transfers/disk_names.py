@@ -1,0 +1,128 @@
+"""Decide which names of the drive a local folder cannot hold.
+
+The drive allows nearly every name, and tells "a" from "A". On Windows, `..\\x` or `C:x` would lead out of the folder,
+and there and on most Macs one of two names would replace the other's file. The disk itself is asked, because a stick
+with FAT behaves like Windows on Linux, too. That happens only when a name is in doubt.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+import sys
+import unicodedata
+from collections import Counter
+from contextlib import suppress
+from functools import cached_property
+from typing import TYPE_CHECKING
+
+from cloudgrpc.core.files.paths import name_key
+from cloudgrpc.system import files
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterable
+    from pathlib import Path
+
+FORBIDDEN = re.compile(r'[\\:*?"<>|]')
+DEVICE = re.compile(r"(CON|PRN|AUX|NUL|CONIN\$|CONOUT\$|(COM|LPT)[1-9¹²³]) *(\..*)?", re.IGNORECASE)
+UNSEEN = re.compile("[\u200c-\u200f\u202a-\u202e\u206a-\u206f\ufeff]")  # HFS+ of older Macs ignores these in names
+PART_LETTERS = 20  # the name of a partial file is about so much longer
+NO_LINKS = "Windows cannot hold links"
+
+
+def folded(name: str) -> str:
+    """Return one form for all names that a disk which ignores case and the encoding of accents may take for equal."""
+    if name.isascii():
+        return name.lower()
+    return unicodedata.normalize("NFD", UNSEEN.sub("", unicodedata.normalize("NFD", name)).upper().casefold())
+
+
+def windows_fault(name: str) -> str:
+    """Return why the disks of Windows cannot hold a name, or ""."""
+    if found := FORBIDDEN.search(name):
+        return f"this disk allows no {found[0]} in a name"
+    if name.endswith((".", " ")):
+        return "this disk allows no dot or space at the end of a name"
+    return "Windows reserves this name for a device" if DEVICE.fullmatch(name) else ""
+
+
+def names_in(folder: Path) -> list[str]:
+    try:
+        return os.listdir(folder)  # noqa: PTH208 - only the names are needed
+    except (OSError, ValueError):
+        return []
+
+
+class DiskFolder:
+    """A local folder, which need not exist yet. Each fault completes the words "was skipped, because"."""
+
+    def __init__(self, path: Path) -> None:
+        self._path = path
+
+    def faults(self, names: Collection[str], present: Iterable[str]) -> dict[str, str]:
+        """Return which of `names` cannot be written beside each other and the `present` ones, and why.
+
+        Of names that the disk takes for equal, the present one wins, or else the first in the order of Unicode.
+        """
+        here = set(map(name_key, present))
+        faults = {name: fault for name in names if name_key(name) not in here and (fault := self.fault(name))}
+        holders = {folded(name): name for name in here}
+        for name in sorted(names):
+            if name not in faults and name_key(name) not in here:
+                holder = holders.setdefault(folded(name), name)
+                if holder != name and self.ignores_case:
+                    faults[name] = _twin_words(holder)
+        return faults
+
+    def excuses(self, names: Collection[str], missing: Iterable[str]) -> dict[str, str]:
+        """Return which of the drive's `names` may be `missing` here only because of the disk, and why."""
+        counts, excuses = Counter(map(folded, names)), {}
+        for name in missing:
+            if fault := self.fault(name):
+                excuses[name] = fault
+            elif counts[key := folded(name)] > 1 and self.ignores_case:
+                excuses[name] = _twin_words(next(each for each in names if each != name and folded(each) == key))
+        return excuses
+
+    def fault_beside_present(self, name: str) -> str:
+        """Do as `faults` for one name, but list the folder only if it has the name in several spellings."""
+        is_doubtful = not windows_fault(name) and os.path.lexists(self._path / name.swapcase())
+        return self.faults([name], names_in(self._path) if is_doubtful else ()).get(name, "")
+
+    def fault(self, name: str) -> str:
+        """Return why the folder cannot hold a name, whatever else it contains, or ""."""
+        # macOS stores other letters in place of the forbidden ones, also on FAT.
+        fault = "" if sys.platform == "darwin" else windows_fault(name)
+        if fault and (sys.platform == "win32" or self.ignores_case):
+            return fault
+        if self._spare_length - len(os.fsencode(name)) <= PART_LETTERS and (
+            files.spare_length(self._path / name) < PART_LETTERS
+        ):
+            return "its path would be too long on this computer"
+        if "~" in name and files.is_short_name(self._path / name):
+            return "this disk has given its name to another file as a short name"
+        return ""
+
+    @cached_property
+    def ignores_case(self) -> bool:
+        folder = next((each for each in (self._path, *self._path.parents) if os.path.isdir(each)), self._path)  # noqa: PTH112 - Path raises without permission
+        present = set(names_in(folder))
+        for name in present:
+            if name.isascii() and (other := name.swapcase()) != name and os.path.lexists(folder / name):
+                return other not in present and os.path.lexists(folder / other)
+        with suppress(OSError):
+            probe = folder / f".case.{os.urandom(4).hex()}.part"  # an upload skips this name
+            probe.touch(exist_ok=False)
+            try:
+                return os.path.lexists(folder / probe.name.upper())
+            finally:
+                probe.unlink()
+        return sys.platform in {"win32", "darwin"}
+
+    @cached_property
+    def _spare_length(self) -> int:
+        return files.spare_length(self._path)
+
+
+def _twin_words(other: str) -> str:
+    return f"this disk cannot tell its name from {other}"

@@ -1,0 +1,67 @@
+"""Let the standard streams, Ctrl-C and the system's shell work in the same way on Linux, macOS and Windows."""
+
+from __future__ import annotations
+
+import errno
+import io
+import os
+import signal
+import sys
+from typing import TYPE_CHECKING, TypeVar
+
+if TYPE_CHECKING:
+    from concurrent.futures import Future
+
+T = TypeVar("T")
+
+if sys.platform == "win32":
+    from cloudgrpc.system import windows
+
+    ENDING_SIGNALS = (signal.SIGTERM, signal.SIGBREAK)
+    READER_ENDED = frozenset({errno.EPIPE, errno.EINVAL})
+    ESCAPE = ""  # a backslash belongs to paths
+else:
+    ENDING_SIGNALS = (signal.SIGTERM, signal.SIGHUP)
+    READER_ENDED = frozenset({errno.EPIPE, errno.ESHUTDOWN})
+    ESCAPE = "\\"
+
+EXPANDS_WILDCARDS = sys.platform != "win32"  # whether the system's shell does, before a program gets its arguments
+SIGNAL_S = 0.1
+
+
+def adapt_streams() -> bool:
+    """Prepare the streams of Windows. Return whether standard output is its console, which takes no plain bytes."""
+    if sys.platform == "win32":
+        for stream in (sys.stdin, sys.stdout, sys.stderr):
+            # The usual code page lacks most letters. The console itself has UTF-8 already.
+            if isinstance(stream, io.TextIOWrapper) and "PYTHONIOENCODING" not in os.environ:
+                stream.reconfigure(encoding="utf-8", errors=stream.errors)
+        for descriptor in (1, 2):
+            windows.allow_escape_sequences(descriptor)
+        if os.isatty(0) and not windows.is_console(0):  # NUL, at which nobody answers a question
+            source, sink = os.pipe()
+            os.dup2(source, 0)
+            os.close(source)
+            os.close(sink)
+        return windows.is_console(1)
+    return False
+
+
+def result_of(future: Future[T]) -> T:
+    """Wait for a result so that Ctrl-C ends the wait. Windows delivers it only between two waits."""
+    if sys.platform == "win32":
+        from concurrent.futures import wait
+
+        while not future.done():
+            wait([future], SIGNAL_S)
+    return future.result()
+
+
+def shell_command(command: str, *, is_interactive: bool) -> str | list[str]:
+    """Return what `subprocess` must start to run a line in the system's shell, or for "" to open that shell."""
+    if sys.platform == "win32":
+        program = os.environ.get("COMSPEC", "cmd.exe")
+        return f'"{program}" /s /c "{command}"' if command else [program]  # a list would be quoted in another way
+    # A script must mean the same for every user.
+    program = (is_interactive and os.environ.get("SHELL")) or "/bin/sh"
+    return [program, "-c", command] if command else [program]

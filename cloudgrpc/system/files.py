@@ -1,0 +1,175 @@
+"""Open, lock, read and rename local files in the same way on Linux, macOS and Windows. Functions raise OSError."""
+
+from __future__ import annotations
+
+import errno
+import os
+import stat
+import sys
+from contextlib import contextmanager, suppress
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+if sys.platform == "win32":
+    from cloudgrpc.system import windows
+else:
+    import fcntl
+
+    LOCKED_FLAGS = os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW | os.O_NONBLOCK
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+HAS_MODES = HAS_LINKS = sys.platform != "win32"  # Windows lets only administrators and developers create links
+TIME_STEP_NS = 100 if sys.platform == "win32" else 1
+SEPARATORS = ("/", os.sep)
+SHORT_NAME = "is the short name of something else on this disk"
+NAME_SURROGATE = 0x2000_0000  # the bit of a reparse tag of Windows that marks links and junctions
+
+
+def config_folder() -> Path:
+    """Return the folder for this user's settings and sign-ins."""
+    return _user_folder("XDG_CONFIG_HOME", "~/.config", "")
+
+
+def cache_folder() -> Path:
+    return _user_folder("XDG_CACHE_HOME", "~/.cache", "cache")
+
+
+def open_for_reading(path: Path) -> int:
+    """Open anything without waiting, and without hindering programs that write, rename or delete it."""
+    if sys.platform == "win32":
+        return windows.open_file(path, windows.READ, windows.SHARE_ALL, flags=windows.ALSO_FOLDERS)
+    # Without O_NONBLOCK, opening a FIFO would wait for someone to write into it.
+    return os.open(path, os.O_RDONLY | os.O_NONBLOCK)
+
+
+def create(path: str, mode: int) -> int:
+    """Create a file that does not exist yet. It can be renamed and deleted while it is open."""
+    if sys.platform == "win32":
+        return _open_alone(path, windows.CREATE_NEW)
+    return os.open(path, os.O_RDWR | os.O_CREAT | os.O_EXCL, mode)
+
+
+def open_locked(path: str, mode: int) -> int | None:
+    """Do as `create`, but also open an existing file, and lock it until it is closed.
+
+    Return None if another process holds it, the disk has no locks, or the name is that of a link or special file.
+    """
+    try:
+        if sys.platform == "win32":
+            descriptor = _open_alone(path, windows.OPEN_ALWAYS)
+        else:
+            descriptor = os.open(path, LOCKED_FLAGS, mode)
+    except OSError as error:
+        if error.errno in {errno.ELOOP, errno.EISDIR, errno.ENXIO, errno.EACCES} and os.path.lexists(path):
+            return None
+        raise
+    with suppress(OSError):
+        if stat.S_ISREG((state := os.fstat(descriptor)).st_mode) and not is_link(state):
+            if sys.platform != "win32":
+                fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            return descriptor
+    os.close(descriptor)
+    return None
+
+
+@contextmanager
+def locked(path: Path) -> Iterator[None]:
+    """Wait for the lock of a file that serves only this purpose, and hold it during the block."""
+    descriptor = os.open(path, os.O_RDWR | os.O_CREAT, 0o600)
+    try:
+        if sys.platform == "win32":
+            from filelock import lock_descriptor  # slow to import, and elsewhere the lock is one call
+
+            lock_descriptor(descriptor)
+        else:
+            fcntl.flock(descriptor, fcntl.LOCK_EX)
+        yield
+    finally:
+        os.close(descriptor)
+
+
+def read_at(descriptor: int, buffer: memoryview, offset: int) -> int:
+    """Read into `buffer` from byte `offset` on, and return the count. Several threads may do so at once."""
+    if sys.platform == "win32":
+        return windows.read_at(descriptor, buffer, offset)
+    return os.preadv(descriptor, [buffer], offset)
+
+
+def replace(source: str | Path, target: Path) -> None:
+    """Rename a file in one step, also onto an existing one."""
+    if sys.platform == "win32":
+        if is_short_name(target):
+            raise OSError(errno.EEXIST, SHORT_NAME, os.fspath(target))
+        windows.replace(source, target)
+    else:
+        os.replace(source, target)  # noqa: PTH105 - may be text
+
+
+def is_short_name(path: Path) -> bool:
+    """Return whether Windows has given this name, such as PROGRA~1, to something else as a second name."""
+    if sys.platform == "win32":
+        return windows.is_short_name(path)
+    return False
+
+
+def set_time(what: Path | int, state: os.stat_result, modified_ns: int) -> None:
+    """Set the time of change of a path or an open file, whose state is `state`. No link is followed."""
+    if sys.platform != "win32":
+        os.utime(what, ns=(state.st_atime_ns, modified_ns), follow_symlinks=isinstance(what, int))
+    elif not is_link(state):
+        windows.set_time(what, modified_ns)
+
+
+def changed_ns(path: Path, state: os.stat_result) -> int:
+    """Return when the system last noted any change of a file, or 0. On Windows, `st_ctime` is the time of creation."""
+    if sys.platform == "win32":
+        with suppress(OSError):
+            return windows.changed_ns(path)
+        return 0
+    return state.st_ctime_ns
+
+
+def is_link(what: Path | os.stat_result) -> bool:
+    """Return whether this is a symbolic link, or a junction of Windows, which otherwise looks like a folder."""
+    try:
+        state = what.lstat() if isinstance(what, Path) else what
+    except (OSError, ValueError):
+        return False
+    return stat.S_ISLNK(state.st_mode) or bool(getattr(state, "st_reparse_tag", 0) & NAME_SURROGATE)
+
+
+def is_in_use(error: BaseException) -> bool:
+    """Return whether an error means that another program keeps others away from the file."""
+    if sys.platform == "win32":
+        return isinstance(error, OSError) and error.winerror in {windows.SHARING_VIOLATION, windows.LOCK_VIOLATION}
+    return False
+
+
+def spare_length(path: Path) -> int:
+    """Return by how much a path could be longer before this system refuses it."""
+    if sys.platform == "win32":
+        whole = os.path.abspath(path)  # noqa: PTH100 - Windows counts it without ".."
+        is_long = windows.has_long_paths() or whole.startswith("\\\\?\\")
+        return (32_000 if is_long else 259) - len(whole.encode("utf-16-le", "surrogatepass")) // 2
+    return (1023 if sys.platform == "darwin" else 4095) - len(os.fsencode(path))
+
+
+def _user_folder(variable: str, usual: str, on_windows: str) -> Path:
+    configured = Path(os.environ.get(variable, ""))
+    if configured.is_absolute():  # the XDG specification says that a relative path must be ignored
+        return configured / "cloudgrpc"
+    if sys.platform == "win32":
+        import platformdirs
+
+        return platformdirs.user_config_path("cloudgrpc", appauthor=False) / on_windows
+    return Path(usual).expanduser() / "cloudgrpc"  # also on macOS, where platformdirs would choose another place
+
+
+if sys.platform == "win32":
+
+    def _open_alone(path: str, creation: int) -> int:
+        """Open a file so that nobody else can write to it, which serves as its lock."""
+        share = windows.SHARE_READ | windows.SHARE_DELETE
+        return windows.open_file(path, windows.READ | windows.WRITE, share, creation, windows.NO_FOLLOW)

@@ -1,0 +1,139 @@
+"""Make the calls of Windows that Python lacks. Only the modules beside this one use it. Functions raise OSError."""
+
+from __future__ import annotations
+
+import ctypes
+import errno
+import functools
+import os
+import sys
+import time
+from contextlib import contextmanager, suppress
+from ctypes import wintypes
+from typing import TYPE_CHECKING
+
+if sys.platform != "win32":
+    raise ImportError("this module is for Windows")
+
+import msvcrt
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from pathlib import Path
+
+# The numbers of winnt.h, winbase.h and winerror.h.
+READ, WRITE, DELETE, READ_ATTRIBUTES = 0x8000_0000, 0x4000_0000, 0x1_0000, 0x80
+SHARE_READ, SHARE_WRITE, SHARE_DELETE = 1, 2, 4
+SHARE_ALL = SHARE_READ | SHARE_WRITE | SHARE_DELETE
+CREATE_NEW, OPEN_EXISTING, OPEN_ALWAYS = 1, 3, 4
+ALSO_FOLDERS, NO_FOLLOW = 0x200_0000, 0x20_0000
+SHARING_VIOLATION, LOCK_VIOLATION, END_OF_FILE = 32, 33, 38
+ESCAPE_SEQUENCES = 4  # ENABLE_VIRTUAL_TERMINAL_PROCESSING
+TICK_NS = 100
+EPOCH_TICKS = 116_444_736_000_000_000  # from 1601 to 1970
+RENAME_PAUSES_S = (0.01, 0.03, 0.1, 0.3)  # virus scanners and the search index open a new file for a moment
+
+_kernel = ctypes.WinDLL("kernel32", use_last_error=True)
+_kernel.CreateFileW.restype = wintypes.HANDLE
+
+
+class _Overlapped(ctypes.Structure):
+    _fields_ = (("internal", ctypes.c_void_p * 2), ("offset", ctypes.c_uint64), ("event", wintypes.HANDLE))
+
+
+class _BasicInfo(ctypes.Structure):
+    _fields_ = (("other_times", ctypes.c_int64 * 3), ("changed", ctypes.c_int64), ("attributes", wintypes.DWORD))
+
+
+def open_file(path: str | Path, access: int, share: int, creation: int = OPEN_EXISTING, flags: int = 0) -> int:
+    """Return a binary descriptor. Unlike with `os.open`, others may be allowed to rename or delete the file."""
+    if "\0" in (name := os.fspath(path)):
+        raise ValueError("embedded null character")
+    handle = _kernel.CreateFileW(name, wintypes.DWORD(access), share, None, creation, flags, None)
+    if handle == wintypes.HANDLE(-1).value:
+        raise _last_error(name)
+    return msvcrt.open_osfhandle(handle, os.O_NOINHERIT)
+
+
+def read_at(descriptor: int, buffer: memoryview, offset: int) -> int:
+    count, memory = wintypes.DWORD(), (ctypes.c_char * len(buffer)).from_buffer(buffer)
+    where = ctypes.byref(_Overlapped(offset=offset))
+    is_read = _kernel.ReadFile(_handle(descriptor), memory, len(buffer), ctypes.byref(count), where)
+    if not is_read and ctypes.get_last_error() != END_OF_FILE:
+        raise _last_error()
+    return count.value
+
+
+def set_time(what: Path | int, modified_ns: int) -> None:
+    ticks = ctypes.c_int64(modified_ns // TICK_NS + EPOCH_TICKS)
+    if not isinstance(what, int):
+        os.utime(what, ns=(what.stat().st_atime_ns, modified_ns))
+    elif not _kernel.SetFileTime(_handle(what), None, None, ctypes.byref(ticks)):
+        raise _last_error()
+
+
+def changed_ns(path: Path) -> int:
+    info = _BasicInfo()
+    with _opened(path, READ_ATTRIBUTES) as descriptor:
+        if not _kernel.GetFileInformationByHandleEx(_handle(descriptor), 0, ctypes.byref(info), ctypes.sizeof(info)):
+            raise _last_error(os.fspath(path))
+    return int(info.changed - EPOCH_TICKS) * TICK_NS
+
+
+def replace(source: str | Path, target: Path) -> None:
+    for pause_s in (*RENAME_PAUSES_S, 0):
+        try:
+            os.replace(source, target)  # noqa: PTH105 - may be text
+        except PermissionError:
+            if not pause_s:
+                # Windows reports an open target as "access is denied". Opening it gives the true reason.
+                with suppress(FileNotFoundError), _opened(target, DELETE, share=0):
+                    pass
+                raise
+            time.sleep(pause_s)
+        else:
+            return
+
+
+def is_short_name(path: Path) -> bool:
+    """Return whether a name such as PROGRA~1 stands for a file or folder that has another name."""
+    if "~" not in path.name:
+        return False
+    whole = ctypes.create_unicode_buffer(1 << 15)
+    is_found = _kernel.GetLongPathNameW(os.fspath(path), whole, len(whole))
+    return bool(is_found) and os.path.basename(whole.value).upper() != path.name.upper()  # noqa: PTH119 - text
+
+
+@functools.cache
+def has_long_paths() -> bool:
+    ask = getattr(ctypes.WinDLL("ntdll"), "RtlAreLongPathsEnabled", None)  # since Windows 10, version 1607
+    return ask is not None and bool(ask() & 0xFF)
+
+
+def is_console(descriptor: int) -> bool:
+    """Return whether this is a console. `os.isatty` is also true for NUL."""
+    return bool(_kernel.GetConsoleMode(_handle(descriptor), ctypes.byref(wintypes.DWORD())))
+
+
+def allow_escape_sequences(descriptor: int) -> None:
+    mode = wintypes.DWORD()
+    if _kernel.GetConsoleMode(_handle(descriptor), ctypes.byref(mode)):
+        _kernel.SetConsoleMode(_handle(descriptor), mode.value | ESCAPE_SEQUENCES)
+
+
+@contextmanager
+def _opened(path: Path, access: int, share: int = SHARE_ALL) -> Iterator[int]:
+    descriptor = open_file(path, access, share, flags=ALSO_FOLDERS | NO_FOLLOW)
+    try:
+        yield descriptor
+    finally:
+        os.close(descriptor)
+
+
+def _handle(descriptor: int) -> wintypes.HANDLE:
+    return wintypes.HANDLE(msvcrt.get_osfhandle(descriptor))
+
+
+def _last_error(name: str | None = None) -> OSError:
+    code = ctypes.get_last_error()
+    return OSError(errno.EIO, ctypes.FormatError(code).rstrip("."), name, code)  # the code replaces the errno
