@@ -39,6 +39,16 @@ def test_every_route_sends_uploaded_content_so_that_it_cannot_run(calm, kind):
             assert is_harmless or headers["Content-Disposition"].startswith("attachment")
 
 
+def test_a_pdf_is_shown_without_the_sandbox_that_safari_refuses_and_may_run_no_script(calm):
+    browser = Browser(someone(calm))
+    file_id = browser.put("/files?name=a.pdf", data=b"<script>alert(1)</script>").json()["fileId"]
+    headers = browser.get(f"/files/{file_id}/a.html").headers
+    policy = dict(part.strip().partition(" ")[::2] for part in headers["Content-Security-Policy"].split(";"))
+    assert (headers["Content-Type"], headers["X-Content-Type-Options"]) == ("application/pdf", "nosniff")
+    assert (policy["default-src"], policy["object-src"]) == ("'none'", "'self'")
+    assert not {"sandbox", "script-src"} & policy.keys()
+
+
 def test_a_thumbnail_is_as_private_as_its_version(calm_on_either):
     owner, reader, stranger = (someone(calm_on_either) for _ in range(3))
     file_id = owner.upload("a.jpg", content(1000)).file_id

@@ -58,8 +58,8 @@ def test_every_address_of_the_page_opens_it(page: WebClient, address: str) -> No
 def test_no_script_runs_that_is_not_ours_and_no_other_site_may_frame_the_page(page: WebClient) -> None:
     headers = page.get("/").headers
     policy = dict(part.strip().split(" ", 1) for part in headers["Content-Security-Policy"].split(";"))
-    assert policy["default-src"] == policy["frame-ancestors"] == policy["base-uri"] == "'none'"
-    assert policy["script-src"] == policy["connect-src"] == policy["form-action"] == "'self'"
+    assert policy["frame-ancestors"] == policy["base-uri"] == "'none'"
+    assert policy["script-src"] == policy["default-src"] == policy["form-action"] == "'self'"
     assert policy["require-trusted-types-for"] == "'script'"
     assert headers["X-Content-Type-Options"] == "nosniff"
     assert headers["Referrer-Policy"] == headers["Cross-Origin-Opener-Policy"] == "same-origin"

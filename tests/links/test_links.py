@@ -140,7 +140,9 @@ def test_what_strangers_send_is_shown_but_never_runs_and_the_token_stays_secret(
         assert element in page.text
         assert not re.search("<script|<u |\u202b", page.text)
         assert view.content == script
-        assert view.headers["Content-Security-Policy"].startswith("sandbox;")
+        assert view.headers["Content-Security-Policy"].startswith(
+            "default-src 'none';" if ending == "pdf" else "sandbox;"
+        )
         assert "html" not in view.headers["Content-Type"]
         answers += [page, view]
     assert "<u " not in requests.get(url).text

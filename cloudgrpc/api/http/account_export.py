@@ -5,8 +5,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.api.http import conditional
-from cloudgrpc.api.http.content_headers import OTHER, content_headers
+from cloudgrpc.api.http.content_headers import content_headers
 from cloudgrpc.api.http.streamed_response import StreamedResponse
+from cloudgrpc.core.files.mime_types import UNKNOWN_TYPE
 
 if TYPE_CHECKING:
     from starlette.requests import Request
@@ -29,7 +30,7 @@ def routes(calls: HttpCalls, accounts: Accounts, own_account: OwnAccount) -> lis
             async for piece in own_account.export(caller):
                 await write(piece.encode())
 
-        headers = {**content_headers(NAME, OTHER), "Cache-Control": "no-store"}
+        headers = {**content_headers(NAME, UNKNOWN_TYPE), "Cache-Control": "no-store"}
         return conditional.generated(request, StreamedResponse(write_body, headers))
 
     return [calls.route(f"/{NAME}", export, "AuthService/ExportAccount")]

@@ -6,18 +6,19 @@ person who looks at it.
 
 from __future__ import annotations
 
-import mimetypes
 from typing import TYPE_CHECKING
 from urllib.parse import quote
+
+from cloudgrpc.core.files.mime_types import UNKNOWN_TYPE, usual_type
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-POLICY = (
-    "sandbox; default-src 'none'; style-src 'unsafe-inline'; img-src 'self' data:; media-src 'self';"
-    " frame-ancestors 'self'"
-)
-OTHER = "application/octet-stream"
+_NO_SCRIPT = "default-src 'none'; style-src 'unsafe-inline'; frame-ancestors 'self'"
+POLICY = f"sandbox; {_NO_SCRIPT}; img-src 'self' data:; media-src 'self'"
+# Safari's viewer is a plug-in, which a sandbox turns off. With its type and `nosniff`, a PDF is never read as a page.
+PDF_POLICY = f"{_NO_SCRIPT}; object-src 'self'; form-action 'none'; base-uri 'none'"
+PDF = "application/pdf"
 TEXT = "text/plain; charset=utf-8"
 SVG = "image/svg+xml"  # may contain scripts, so it is shown only as a picture within a page
 # What browsers show without running anything in it. All else is downloaded.
@@ -25,8 +26,8 @@ SHOWN = frozenset(
     {
         *("image/png", "image/jpeg", "image/gif", "image/webp", "image/avif"),
         *("video/mp4", "video/webm", "video/ogg", "video/quicktime", "video/x-matroska"),
-        *("audio/mpeg", "audio/mp4", "audio/ogg", "audio/wav", "audio/x-wav", "audio/webm", "audio/flac", "audio/aac"),
-        *("application/pdf", TEXT),
+        *("audio/mpeg", "audio/mp4", "audio/ogg", "audio/wav", "audio/webm", "audio/flac", "audio/aac"),
+        *(PDF, TEXT),
     }
 )
 SHOWN_AS_TEXT = ("text/", "application/json", "application/xml", "application/javascript")
@@ -38,24 +39,19 @@ def content_headers(name: str, kind: str, *, download: bool = False) -> Mapping[
     `name`: of the file, for the folder of downloads. `kind`: the MIME type that its owner's program reported, which can
     be anything. `download`: store the file and do not show it.
     """
-    kind = kind.partition(";")[0].strip().lower()
+    kind = usual_type(kind)
     if kind.startswith(SHOWN_AS_TEXT):
         kind = TEXT
     elif kind not in SHOWN and kind != SVG:
-        kind = OTHER
+        kind = UNKNOWN_TYPE
     disposition = "attachment" if download or kind not in SHOWN else "inline"
     return {
         "Content-Type": kind,
         "Content-Disposition": f"{disposition}; {_file_name(name)}",
-        "Content-Security-Policy": POLICY,
+        "Content-Security-Policy": PDF_POLICY if (kind, disposition) == (PDF, "inline") else POLICY,
         "X-Content-Type-Options": "nosniff",
         "Cross-Origin-Resource-Policy": "same-origin",
     }
-
-
-def kind_by_name(name: str) -> str:
-    """Return the MIME type of a file whose sender is not trusted to report it."""
-    return mimetypes.guess_type(f"file.{name.rpartition('.')[2]}")[0] or OTHER
 
 
 def _file_name(name: str) -> str:

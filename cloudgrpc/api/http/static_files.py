@@ -7,7 +7,6 @@ import gzip
 import hashlib
 import html
 import json
-import mimetypes
 import re
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -16,6 +15,7 @@ from typing import TYPE_CHECKING
 from starlette.responses import PlainTextResponse, Response
 
 from cloudgrpc.api.http import conditional
+from cloudgrpc.core.files.mime_types import type_by_name
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -28,11 +28,8 @@ SERVICE_WORKER = "sw.js"
 KINDS = {
     ".js": "text/javascript; charset=utf-8",
     ".css": "text/css; charset=utf-8",
-    ".svg": "image/svg+xml",
     ".html": "text/html; charset=utf-8",
     ".webmanifest": "application/manifest+json",
-    ".webp": "image/webp",
-    ".woff2": "font/woff2",
 }
 COMPRESSED = frozenset({".js", ".css", ".svg", ".html", ".webmanifest", ".json"})
 FOREVER = "public, max-age=31536000, immutable"  # for addresses with the digest of the content
@@ -109,6 +106,6 @@ class StaticFiles:
 def _read(path: Path, _changed_at: int, _size: int) -> StaticFile:
     content = path.read_bytes()
     compressed = gzip.compress(content, mtime=0) if path.suffix in COMPRESSED else b""
-    kind = KINDS.get(path.suffix) or mimetypes.guess_type(path.name)[0] or "application/octet-stream"
+    kind = KINDS.get(path.suffix) or type_by_name(path.name)
     digest = hashlib.sha256(content).hexdigest()[:16]
     return StaticFile(content, compressed if len(compressed) < len(content) else b"", kind, digest)

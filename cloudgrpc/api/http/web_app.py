@@ -29,9 +29,9 @@ if TYPE_CHECKING:
     from cloudgrpc.api.http.device_cookie import DeviceCookie
     from cloudgrpc.api.http.http_calls import HttpCalls
 
+# Firefox before 132 loads the icons under default-src. Safari applies a page's object-src to a PDF in its frame.
 PAGE_POLICY = (
-    "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' blob: data:; media-src 'self' blob:;"
-    " connect-src 'self'; font-src 'self'; manifest-src 'self'; worker-src 'self'; frame-src 'self';"
+    "default-src 'self'; script-src 'self'; style-src 'self'; img-src 'self' blob: data:; media-src 'self' blob:;"
     " form-action 'self'; base-uri 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'"
 )
 # The worker hashes with WebAssembly, and reaches nothing.

@@ -10,11 +10,11 @@ from typing import TYPE_CHECKING
 from urllib.parse import unquote_to_bytes
 
 from cloudgrpc.api.http.conditional import READS, date_s, preconditions_of
-from cloudgrpc.api.http.content_headers import kind_by_name
 from cloudgrpc.api.http.request_body import length_of
 from cloudgrpc.api.webdav import mounts
 from cloudgrpc.core.files import paths
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, TIME_RANGE_NS, Attributes
+from cloudgrpc.core.files.mime_types import type_by_name
 from cloudgrpc.core.webdav.conditions import NO_CONDITIONS, Conditions, parse_if
 from cloudgrpc.core.webdav.locks import LONGEST_S
 from cloudgrpc.errors import DavRefused, InvalidField
@@ -77,7 +77,7 @@ def destination_of(request: Request, public_url: str, *, is_deep: bool = True) -
     own_hosts = {"", _host(f"http://{request.headers.get('host', '')}/"), _host(f"{public_url}/")}
     if names is None or _host(address) not in own_hosts:
         raise DavRefused(path=address, reason="it is not in this drive")
-    return Destination(names, overwrite == "T", kind_by_name(names[-1] if names else ""), is_deep)
+    return Destination(names, overwrite == "T", type_by_name(names[-1] if names else ""), is_deep)
 
 
 def timeout_of(request: Request) -> int:

@@ -12,13 +12,14 @@ from starlette.responses import Response
 from cloudgrpc.actions.webdav.path_uploads import Incoming
 from cloudgrpc.api.http import conditional
 from cloudgrpc.api.http.compression import Compressed
-from cloudgrpc.api.http.content_headers import TEXT, kind_by_name
+from cloudgrpc.api.http.content_headers import TEXT
 from cloudgrpc.api.http.http_calls import body_of
 from cloudgrpc.api.http.request_body import RequestBody
 from cloudgrpc.api.http.stated_checksums import stated_checksums
 from cloudgrpc.api.http.streamed_response import StreamedResponse
 from cloudgrpc.api.webdav import app_properties, bodies, headers, properties, replies
 from cloudgrpc.api.webdav.headers import INFINITY
+from cloudgrpc.core.files.mime_types import type_by_name
 from cloudgrpc.core.webdav.conditions import etag_of
 from cloudgrpc.errors import DepthInfinite, InvalidField, Missing, PropertiesTooLarge
 from cloudgrpc.meta.files.files import File
@@ -239,4 +240,4 @@ def _is_finder(request: Request) -> bool:
 
 def _kind(dav: DavRequest) -> str:
     """Return the MIME type by the name, because file managers send none or a wrong one."""
-    return kind_by_name(dav.names[-1] if dav.names else "")
+    return type_by_name(dav.names[-1] if dav.names else "")

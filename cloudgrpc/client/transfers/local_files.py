@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import mimetypes
 import os
 import stat
 import sys
@@ -13,6 +12,7 @@ from typing import TYPE_CHECKING
 from blake3 import blake3
 
 from cloudgrpc.client.transfers.disk_names import DiskFolder
+from cloudgrpc.core.files.mime_types import type_by_name
 from cloudgrpc.core.files.paths import check_name
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.errors import FileInUse, InvalidField, LocalFile, NameUnfit
@@ -106,9 +106,8 @@ def destination(target: Path, name: str | None) -> Path:
 
 
 def mime_type(name: str) -> str:
-    """Guess the MIME type from the name alone. Compressed files count as plain bytes."""
-    kind, packing = mimetypes.guess_type(name)
-    return kind if kind and not packing else "application/octet-stream"
+    """Return the MIME type by the name. Older gateways do not find it themselves."""
+    return type_by_name(name)
 
 
 def check_local_name(path: Path, name: str) -> str:

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING
 
 from peewee import fn
 
+from cloudgrpc.core.files.mime_types import UNKNOWN_TYPE
 from cloudgrpc.core.files.paths import name_key
 from cloudgrpc.core.files.temporary_names import is_temporary
 from cloudgrpc.errors import CloudError
@@ -33,7 +34,6 @@ if TYPE_CHECKING:
 
     from cloudgrpc.meta.files.tree import Limits, Person, Reached
 
-UNKNOWN_TYPE = "application/octet-stream"
 _UNLIMITED = tree.Limits(tree.MAX_STEPS, 1 << 30)  # for a path that existed until now
 
 

@@ -9,6 +9,7 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, Attributes
+from cloudgrpc.core.files.mime_types import UNKNOWN_TYPE
 from cloudgrpc.core.transfers.content import Content
 from cloudgrpc.core.webdav.conditions import NO_CONDITIONS
 from cloudgrpc.errors import ConditionFailed, DavRefused, LockUnknown, NameTaken, PathLocked
@@ -215,7 +216,7 @@ def _release(request: DavRequest, place: Place) -> Reached:
 def _fill_type(request: DavRequest, to: Destination) -> None:
     """Give a file that was uploaded under a temporary name the type of its final name, which previews need."""
     if (moved := locate(request.person, to.names).entry) and moved.version_id:
-        is_unknown = (Version.version_id == moved.version_id) & (Version.mime_type == saves.UNKNOWN_TYPE)
+        is_unknown = (Version.version_id == moved.version_id) & (Version.mime_type == UNKNOWN_TYPE)
         Version.update(mime_type=to.mime_type).where(is_unknown).execute()
 
 

@@ -13,6 +13,7 @@ from google.protobuf.message import DecodeError
 
 from cloudgrpc.api.grpc.services import serializers
 from cloudgrpc.core.files import paths
+from cloudgrpc.core.files.mime_types import type_to_store
 from cloudgrpc.errors import InvalidField, PeerSilent
 from cloudgrpc.meta.transfers.uploads import UploadRequest
 from cloudgrpc.network.wire import split_data
@@ -29,7 +30,6 @@ MIME_BYTES = 255
 # How long to wait until gRPC cancels a broken stream: 4 ms were enough on a busy machine. This rarely delays an upload,
 # because its last chunk usually takes longer to reach the nodes.
 BREAK_S = 0.01
-DEFAULT_MIME = "application/octet-stream"
 
 
 class MessageStream:
@@ -102,7 +102,7 @@ def request_of(caller: Caller, metadata: pb.FileMetadata) -> UploadRequest:
         parent_id=serializers.folder_id(metadata.parent_folder_id),
         name=metadata.filename,
         size_bytes=metadata.file_size,
-        mime_type=metadata.mime_type or DEFAULT_MIME,
+        mime_type=type_to_store(metadata.filename, metadata.mime_type),
         request_id=metadata.request_id,
         expected_version=serializers.expected_version(metadata),
         attributes=attributes,

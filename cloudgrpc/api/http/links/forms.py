@@ -11,9 +11,9 @@ from multipart import MultipartError, MultipartSegment, PushMultipartParser, par
 
 from cloudgrpc.actions.links.visits import DroppedFile
 from cloudgrpc.actions.transfers.spool import spooled
-from cloudgrpc.api.http.content_headers import kind_by_name
 from cloudgrpc.api.http.request_body import RequestBody, length_of
 from cloudgrpc.api.http.stated_checksums import stated_checksums
+from cloudgrpc.core.files.mime_types import type_by_name
 from cloudgrpc.errors import BodyTooLarge, InvalidField, LinkFull, PeerSilent
 
 if TYPE_CHECKING:
@@ -45,7 +45,7 @@ class Receiver:
         if size is None:
             raise InvalidField(field="Content-Length", reason="is required")
         name = query.get("name", "")
-        file = DroppedFile(query.get("from", ""), name, size, kind_by_name(name), query.get("request_id", ""))
+        file = DroppedFile(query.get("from", ""), name, size, type_by_name(name), query.get("request_id", ""))
         await self._visits.drop(visit, file, RequestBody(request).read, stated_checksums(request))
 
     async def form(self, request: Request, visit: Visit) -> AsyncIterator[str]:
@@ -72,7 +72,7 @@ class Receiver:
                     if held_bytes > visit.link.upload_left_bytes or self._spooled_bytes[owner] > SPOOLED_BYTES:
                         raise LinkFull
                     await spool.write(data)
-                await self._visits.drop(visit, DroppedFile(sender, name, held_bytes, kind_by_name(name)), spool.read)
+                await self._visits.drop(visit, DroppedFile(sender, name, held_bytes, type_by_name(name)), spool.read)
         finally:
             self._spooled_bytes -= Counter({owner: held_bytes})
 

@@ -16,6 +16,7 @@ from cloudgrpc.api.http.links.contents import has_tile
 from cloudgrpc.api.http.links.words import Words
 from cloudgrpc.api.http.static_files import STATIC, StaticFiles
 from cloudgrpc.core.files.link_secrets import PATH
+from cloudgrpc.core.files.mime_types import usual_type
 from cloudgrpc.errors import LinkEnded, LinkLocked, LinkPasswordWrong, LinkUsedUp, TooManyTries
 from cloudgrpc.meta.files.files import Folder
 from cloudgrpc.meta.links.contents import Item
@@ -155,7 +156,7 @@ def address_of(request: Request, names: Sequence[str] = ()) -> str:
 
 
 def _icon(file: File) -> str:
-    return next((icon for part, icon in ICONS.items() if part in file.mime_type), "other")
+    return next((icon for part, icon in ICONS.items() if part in usual_type(file.mime_type)), "other")
 
 
 def _duration(milliseconds: int) -> str:
@@ -164,9 +165,10 @@ def _duration(milliseconds: int) -> str:
 
 
 def _view(file: File) -> str:
-    if file.mime_type.startswith(SHOWN_AS_TEXT):
+    mime_type = usual_type(file.mime_type)
+    if mime_type.startswith(SHOWN_AS_TEXT):
         return "text"
-    return _icon(file) if file.mime_type in SHOWN else ""
+    return _icon(file) if mime_type in SHOWN else ""
 
 
 def _decoded(content: bytes, *, is_whole: bool) -> str:

@@ -1,0 +1,126 @@
+"""Find the MIME type of a file. The table is our own, because that of the system differs from machine to machine."""
+
+from __future__ import annotations
+
+UNKNOWN_TYPE = "application/octet-stream"
+_OFFICE = "application/vnd.openxmlformats-officedocument"
+_OPEN_DOCUMENT = "application/vnd.oasis.opendocument"
+_ENDINGS = {
+    "image/avif": "avif",
+    "image/bmp": "bmp",
+    "image/gif": "gif",
+    "image/heic": "heic",
+    "image/heif": "heif",
+    "image/jpeg": "jpg jpeg jpe jfif",
+    "image/jxl": "jxl",
+    "image/png": "png",
+    "image/svg+xml": "svg",
+    "image/tiff": "tif tiff",
+    "image/vnd.adobe.photoshop": "psd",
+    "image/vnd.microsoft.icon": "ico",
+    "image/webp": "webp",
+    "image/x-adobe-dng": "dng",
+    "image/x-canon-cr2": "cr2",
+    "image/x-nikon-nef": "nef",
+    "video/3gpp": "3gp",
+    "video/mp4": "mp4 m4v",
+    "video/mpeg": "mpg mpeg",
+    "video/ogg": "ogv",
+    "video/quicktime": "mov",
+    "video/webm": "webm",
+    "video/x-flv": "flv",
+    "video/x-matroska": "mkv",
+    "video/x-ms-wmv": "wmv",
+    "video/x-msvideo": "avi",
+    "audio/aac": "aac",
+    "audio/amr": "amr",
+    "audio/flac": "flac",
+    "audio/midi": "mid midi",
+    "audio/mp4": "m4a m4b",
+    "audio/mpeg": "mp3",
+    "audio/ogg": "ogg oga opus",
+    "audio/wav": "wav",
+    "audio/webm": "weba",
+    "audio/x-aiff": "aif aiff",
+    "audio/x-ms-wma": "wma",
+    "text/calendar": "ics",
+    "text/css": "css",
+    "text/csv": "csv",
+    "text/html": "html htm",
+    "text/javascript": "js mjs",
+    "text/markdown": "md markdown",
+    "text/plain": "txt text log ini conf toml yaml yml srt tex rst sql sh c h cpp java go rs php",
+    "text/tab-separated-values": "tsv",
+    "text/vcard": "vcf",
+    "text/vtt": "vtt",
+    "text/x-python": "py",
+    "application/json": "json",
+    "application/xml": "xml",
+    "application/xhtml+xml": "xhtml",
+    "application/pdf": "pdf",
+    "application/postscript": "ps eps",
+    "application/epub+zip": "epub",
+    "application/rtf": "rtf",
+    "application/msword": "doc",
+    "application/vnd.ms-excel": "xls",
+    "application/vnd.ms-powerpoint": "ppt pps",
+    "application/vnd.ms-word.document.macroenabled.12": "docm",
+    "application/vnd.ms-excel.sheet.macroenabled.12": "xlsm",
+    "application/vnd.ms-powerpoint.presentation.macroenabled.12": "pptm",
+    f"{_OFFICE}.wordprocessingml.document": "docx",
+    f"{_OFFICE}.spreadsheetml.sheet": "xlsx",
+    f"{_OFFICE}.presentationml.presentation": "pptx",
+    f"{_OFFICE}.presentationml.slideshow": "ppsx",
+    f"{_OPEN_DOCUMENT}.text": "odt",
+    f"{_OPEN_DOCUMENT}.spreadsheet": "ods",
+    f"{_OPEN_DOCUMENT}.presentation": "odp",
+    f"{_OPEN_DOCUMENT}.graphics": "odg",
+    "application/gzip": "gz tgz",
+    "application/vnd.rar": "rar",
+    "application/x-7z-compressed": "7z",
+    "application/x-bzip2": "bz2",
+    "application/x-tar": "tar",
+    "application/x-xz": "xz",
+    "application/zip": "zip",
+    "application/zstd": "zst",
+    "application/vnd.android.package-archive": "apk",
+    "application/x-iso9660-image": "iso",
+    "message/rfc822": "eml",
+    "font/otf": "otf",
+    "font/ttf": "ttf",
+    "font/woff": "woff",
+    "font/woff2": "woff2",
+}
+# What browsers and systems report in place of the usual type.
+_ALIASES = {
+    "application/pdf": "application/x-pdf",
+    "audio/aac": "audio/x-aac audio/vnd.dlna.adts",
+    "audio/flac": "audio/x-flac",
+    "audio/mp4": "audio/x-m4a audio/m4a audio/x-m4b",
+    "audio/mpeg": "audio/mp3 audio/x-mp3 audio/x-mpeg",
+    "audio/ogg": "audio/opus audio/x-opus+ogg audio/x-vorbis+ogg",
+    "audio/wav": "audio/x-wav audio/wave audio/vnd.wave",
+    "image/jpeg": "image/jpg image/pjpeg",
+    "image/png": "image/x-png",
+    "video/mp4": "video/x-m4v",
+    "video/x-matroska": "video/matroska",
+}
+_BY_ENDING = {ending: mime_type for mime_type, endings in _ENDINGS.items() for ending in endings.split()}
+_BY_ALIAS = {alias: mime_type for mime_type, aliases in _ALIASES.items() for alias in aliases.split()}
+
+
+def type_by_name(name: str) -> str:
+    """Return the type that the ending of a name stands for, or UNKNOWN_TYPE."""
+    _, dot, ending = name.rpartition(".")
+    return _BY_ENDING.get(ending.lower(), UNKNOWN_TYPE) if dot else UNKNOWN_TYPE
+
+
+def type_to_store(name: str, reported: str) -> str:
+    """Return the type that a client reported, or the one of the name if the client knew none."""
+    return type_by_name(name) if usual_type(reported) in {"", UNKNOWN_TYPE} else reported
+
+
+def usual_type(mime_type: str) -> str:
+    """Return a type in its usual spelling, in lower case and without parameters."""
+    bare = mime_type.partition(";")[0].strip().lower()
+    return _BY_ALIAS.get(bare, bare)

@@ -1,0 +1,30 @@
+"""Give the versions that an earlier release stored without a MIME type the type of their name."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+
+from cloudgrpc.core.files.mime_types import UNKNOWN_TYPE, type_by_name
+from cloudgrpc.meta.db import rows
+from cloudgrpc.meta.models import Entry, Version
+
+BATCH_ROWS = 500
+
+
+def fill() -> None:
+    untyped = (
+        Version.select(Version.version_id, Entry.name)
+        .join(Entry, on=(Entry.entry_id == Version.entry))
+        .where(Version.mime_type == UNKNOWN_TYPE)
+        .order_by(Version.version_id)
+        .limit(BATCH_ROWS)
+    )
+    after = ""
+    while found := rows(untyped.where(Version.version_id > after)):
+        by_type = defaultdict(list)
+        for version_id, name in found:
+            by_type[type_by_name(name)].append(version_id)
+        by_type.pop(UNKNOWN_TYPE, None)
+        for mime_type, version_ids in by_type.items():
+            Version.update(mime_type=mime_type).where(Version.version_id.in_(version_ids)).execute()
+        after = found[-1][0]
