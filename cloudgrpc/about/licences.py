@@ -42,8 +42,12 @@ LIBRARIES = {
     "xz": "public domain",
     "zlib": "Zlib",
 }
-# In the page's bundles, all under the MIT licence.
-SCRIPTS = ("hash-wasm", "lean-qr", "marked", "preact", "preact-signals")
+# In the page's bundles.
+SCRIPTS = {
+    **dict.fromkeys(["fflate", "hash-wasm", "hucre", "lean-qr", "marked", "numfmt", "preact", "preact-signals"], "MIT"),
+    "mammoth": "BSD-2-Clause AND MIT AND Zlib",
+    "saxen": "MIT",
+}
 # Licences whose full text is needed, because other licence texts refer to them.
 REFERRED = ("Apache-2.0", "GPL-2", "GPL-3", "LGPL-2.1", "LGPL-3", "MPL-2.0")
 
@@ -65,7 +69,7 @@ def gather() -> list[Licence]:
     found = [_own_licence(), _python_licence()]
     found += sorted((_package_licence(package) for package in packages()), key=lambda each: each.name.lower())
     found += [Licence(name, "", licence, _text(TEXTS / f"{name}.txt")) for name, licence in LIBRARIES.items()]
-    found += [Licence(name, "", "MIT", _text(TEXTS / f"{name}.txt")) for name in SCRIPTS]
+    found += [Licence(name, "", licence, _text(TEXTS / f"{name}.txt")) for name, licence in SCRIPTS.items()]
     found += [Licence(f"the text of {name}", "", name, _text(TEXTS / f"{name}.txt")) for name in REFERRED]
     return found
 

@@ -34,8 +34,9 @@ PAGE_POLICY = (
     "default-src 'self'; script-src 'self'; style-src 'self'; img-src 'self' blob: data:; media-src 'self' blob:;"
     " form-action 'self'; base-uri 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'"
 )
-# The worker hashes with WebAssembly, and reaches nothing.
-WORKER, WORKER_POLICY = "worker.js", "default-src 'none'; script-src 'wasm-unsafe-eval'"
+# Workers reach nothing. One hashes with WebAssembly, and the others read Office files.
+WORKERS = frozenset({"worker.js", "word.js", "sheets.js", "slides.js"})
+WORKER_POLICY = "default-src 'none'; script-src 'wasm-unsafe-eval'"
 # For every response that does not set them itself, as those with people's own files do.
 HEADERS = {
     "Content-Security-Policy": PAGE_POLICY,
@@ -75,7 +76,7 @@ def build_app(
 
     async def static(request: Request) -> Response:
         response = files.respond(request, request.path_params["name"])
-        if request.path_params["name"] == WORKER:
+        if request.path_params["name"] in WORKERS:
             response.headers["Content-Security-Policy"] = WORKER_POLICY
         return response
 

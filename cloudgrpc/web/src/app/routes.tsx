@@ -37,6 +37,7 @@ export const ROUTES: Record<string, Route> = {
   search: { title: ["Results", "Résultats"], view: later("ResultsPage") },
   backup: { title: ["Back up this phone", "Sauvegarder ce téléphone"], view: later("BackupPage") },
   preview: { title: ["Details", "Détails"], view: later("PreviewPage"), frame: "none" },
+  edit: { title: ["Edit", "Modifier"], view: later("EditorPage"), frame: "none" },
   buy: { title: ["Buy storage", "Acheter de l’espace"], view: later("BuyPage"), frame: "purchase" },
   payment: { title: ["Payment", "Paiement"], view: later("PaymentPage"), frame: "purchase" },
 };

@@ -109,6 +109,12 @@ export function bodyOf<T>(answer: Response): Promise<T> {
   return answer.json().catch(() => Promise.reject(lostLine()));
 }
 
+/** Return the bytes that the gateway sends for an address. */
+export async function bytesAt(url: string, options: RequestInit = {}): Promise<Uint8Array<ArrayBuffer>> {
+  const answer = await send(url, options);
+  return answer.arrayBuffer().then((buffer) => new Uint8Array(buffer), () => Promise.reject(lostLine()));
+}
+
 /** A proxy answers in the place of a gateway that is gone. The gateway's own errors are JSON. */
 function isOfProxy({ status, headers }: Response): boolean {
   return status >= 502 && headers.get("Content-Type") !== "application/json";

@@ -10,6 +10,8 @@ export type InStore = <T>(
 export const inUploads = storeIn("cloudgrpc", "uploads");
 /** The files that wait for their backup. */
 export const inKeptFiles = storeIn("cloudgrpc-backup", "files");
+/** The edited texts that are not saved yet. */
+export const inDrafts = storeIn("cloudgrpc-drafts", "drafts");
 
 export interface KeptFile {
   key: string;

@@ -1,7 +1,7 @@
 /** What this browser keeps so that the page starts without a connection, and how it forgets that. */
 import { CACHED } from "./addresses.ts";
 import { type Answers, ApiError, call, isOnline, type Method, type Requests } from "./api.ts";
-import { inKeptFiles, inUploads } from "./database.ts";
+import { inDrafts, inKeptFiles, inUploads } from "./database.ts";
 import { workerAddress } from "./scripts.ts";
 
 /** In localStorage: "no" if the person does not stay signed in, as on somebody else's computer. */
@@ -84,7 +84,7 @@ async function forgetAccount(): Promise<void> {
   for (const key of [UNFINISHED_BACKUP, CODE_STEP]) localStorage.removeItem(key);
   await Promise.all([
     forgetAnswers(),
-    ...[inUploads, inKeptFiles].map((inStore) => inStore("readwrite", (store) => store.clear())),
+    ...[inUploads, inKeptFiles, inDrafts].map((inStore) => inStore("readwrite", (store) => store.clear())),
     // Only a header can empty the browser's own cache, which holds the pictures.
     fetch("/clear-cache", { method: "POST", signal: AbortSignal.timeout(CLEARING_MS) }).catch(() => {}),
   ]);

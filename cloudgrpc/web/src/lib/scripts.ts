@@ -5,7 +5,7 @@ interface Policy {
 }
 
 const { trustedTypes } = globalThis as { trustedTypes?: { createPolicy(name: string, rules: Policy): Policy } };
-const OWN = /^\/(sw|static\/worker)\.js(\?|$)/;
+const OWN = /^\/(sw|static\/(worker|word|sheets|slides))\.js(\?|$)/;
 
 let policy: Policy | undefined;
 

@@ -65,6 +65,7 @@ export const t = translator(outer, {
   "“{name}” exists here already.": "« {name} » existe déjà ici.",
   "A name cannot contain “/”.": "Un nom ne peut pas contenir « / ».",
   "This name is too long.": "Ce nom est trop long.",
+  "New text file": "Nouveau fichier texte",
   "Saved": "Enregistré",
   "You cannot move a folder into itself.": "Un dossier ne peut pas être déplacé dans lui-même.",
   "The code is no longer valid. We can send a new one.":

@@ -94,8 +94,16 @@ export function namesIn(path = ""): string[] {
 
 /** Return the address that opens an entry. `list`: the address to which a preview returns. */
 export function addressOf({ id, name, isFolder, parentId, parent }: Entry, list: string): string {
-  if (!isFolder) return `/preview/${id}?${new URLSearchParams({ in: list })}`;
+  if (!isFolder) return previewAddress(id, list);
   return parentId ? pathTo([...parent.names, name], parent.base) : `/shared/${id}`;
+}
+
+export function previewAddress(id: string, list: string): string {
+  return `/preview/${id}?${new URLSearchParams({ in: list })}`;
+}
+
+export function editorAddress(id: string, list: string): string {
+  return previewAddress(id, list).replace("preview", "edit");
 }
 
 /** Return the address of a file's bytes. */

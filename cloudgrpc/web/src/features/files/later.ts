@@ -1,6 +1,8 @@
 /** Folders, what can be done with files, previews and the trash: what loads on demand. */
 export { copy, move } from "./actions/elsewhere.ts";
 export { FavouritesPage, RecentPage, SearchPage } from "./browse/search.tsx";
+export { EditorPage } from "./editor/editor.tsx";
+export { newTextFile } from "./editor/new_file.ts";
 export { MassDeletionPage } from "./trash/mass_deletion.tsx";
 export { PreviewPage } from "./preview/preview.tsx";
 export { TrashPage } from "./trash/trash.tsx";

@@ -1,20 +1,21 @@
 /** The content of a file, in the way that fits its kind. */
-import type { ComponentChildren, JSX } from "preact";
+import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { isOnline, lostLine, send } from "../../../lib/api.ts";
+import { bytesAt, isOnline, lostLine } from "../../../lib/api.ts";
 import { size } from "../../../lib/format.ts";
 import { useLoaded } from "../../../lib/loading.ts";
 import { Failed, Shown } from "../../../ui/answers.tsx";
-import { Icon, KindIcon } from "../../../ui/parts.tsx";
-import { download } from "../actions/download.ts";
-import { contentUrl, type Entry, pictureUrl } from "../entries.ts";
+import { Link } from "../../../ui/link.tsx";
+import { listing } from "../browse/listing.ts";
+import { keptDraft } from "../editor/drafts.ts";
+import { contentUrl, editorAddress, type Entry, pictureUrl } from "../entries.ts";
+import { Office } from "../office/office.tsx";
 import { Formatted, readMarkdown } from "./formatted.tsx";
 import { Picture } from "./picture.tsx";
-import { decode } from "./text.ts";
+import { NoPreview, WithIcon } from "./placeholders.tsx";
+import { decode, TEXT_BYTES } from "./text.ts";
 import { viewOf } from "./views.ts";
 import { t } from "./words.ts";
-
-const TEXT_BYTES = 256 << 10;
 
 export function Content({ entry }: { entry: Entry }): JSX.Element {
   const [failure, setFailure] = useState<{ error?: unknown } | undefined>(undefined);
@@ -69,6 +70,7 @@ export function Content({ entry }: { entry: Entry }): JSX.Element {
       </WithIcon>
     );
   }
+  if (view === "word" || view === "sheets" || view === "slides") return <Office entry={entry} reader={view} />;
   if (view !== "pdf") return <Text entry={entry} isMarkdown={view === "markdown"} />;
   // Phones show no PDF within a page, or only its first sheet.
   if (navigator.pdfViewerEnabled && matchMedia("(pointer: fine)").matches) {
@@ -81,33 +83,8 @@ export function Content({ entry }: { entry: Entry }): JSX.Element {
   );
 }
 
-function WithIcon({ entry, children }: { entry: Entry; children: ComponentChildren }): JSX.Element {
-  const [hasPreview, setPreview] = useState(entry.media?.hasPreview && entry.kind !== "picture");
-  return (
-    <div class="empty">
-      {hasPreview
-        ? <img src={pictureUrl(entry, "preview")} alt="" onError={() => setPreview(false)} />
-        : <KindIcon kind={entry.kind} />}
-      {children}
-    </div>
-  );
-}
-
-function NoPreview({ entry, words }: { entry: Entry; words?: string }): JSX.Element {
-  return (
-    <WithIcon entry={entry}>
-      <p>{words ?? t("This kind of file has no preview. Download it.")}</p>
-      <button type="button" class="button main" onClick={() => download([entry])}>
-        <Icon name="download" />
-        {t("Download")}
-      </button>
-    </WithIcon>
-  );
-}
-
-async function firstBytes(entry: Entry, count: number): Promise<Uint8Array> {
-  const answer = await send(contentUrl(entry), { headers: { Range: `bytes=0-${count - 1}` } });
-  return new Uint8Array(await answer.arrayBuffer());
+function firstBytes(entry: Entry, count: number): Promise<Uint8Array> {
+  return bytesAt(contentUrl(entry), { headers: { Range: `bytes=0-${count - 1}` } });
 }
 
 function Text({ entry, isMarkdown }: { entry: Entry; isMarkdown: boolean }): JSX.Element {
@@ -117,6 +94,7 @@ function Text({ entry, isMarkdown }: { entry: Entry; isMarkdown: boolean }): JSX
     const text = decode(bytes.subarray(0, TEXT_BYTES), isCut);
     return { text, isCut, trees: text && isMarkdown ? await readMarkdown(text).catch(() => undefined) : undefined };
   });
+  const draft = useLoaded(() => keptDraft(entry.id)).data;
   return (
     <Shown of={loaded}>
       {({ text, isCut, trees }) =>
@@ -124,6 +102,12 @@ function Text({ entry, isMarkdown }: { entry: Entry; isMarkdown: boolean }): JSX
           ? <NoPreview entry={entry} />
           : (
             <article class="reading" tabIndex={0} dir="auto" aria-label={entry.name}>
+              {draft && (
+                <p class="note">
+                  {t("This device has changes that you have not saved.")}
+                  <Link href={editorAddress(entry.id, listing.value.path)}>{t("Continue editing")}</Link>
+                </p>
+              )}
               {isCut && (
                 <p class="quiet small">
                   {t("These are the first {size}. Download the file to read all of it.", { size: size(TEXT_BYTES) })}

@@ -1,4 +1,4 @@
-/** Show Markdown as elements. No text of a file is ever read as HTML, and no picture comes from another site. */
+/** Show Markdown and Office files as elements. No text of a file is ever read as HTML, and no picture comes from another site. */
 import { type ComponentChild, h, type JSX } from "preact";
 import { compared } from "../../../lib/free_names.ts";
 import { Link } from "../../../ui/link.tsx";
@@ -19,9 +19,9 @@ export function Formatted({ trees }: { trees: Tree[] }): JSX.Element {
 
 function elementOf(tree: Tree): ComponentChild {
   if (typeof tree === "string") return tree;
-  const { tag, url, start, align } = tree;
+  const { tag, url, start, align, colSpan, rowSpan } = tree;
   const children = tree.children.map(elementOf);
-  if (url === undefined) return h(tag as "ol", { start, class: align }, children);
+  if (url === undefined) return h(tag as string, { start, colSpan, rowSpan, class: align }, children);
   const link = linkOf(url);
   if (link && "outside" in link) {
     return <a href={link.outside} target="_blank" rel="noreferrer">{children[0] ? children : url}</a>;

@@ -16,11 +16,11 @@ import { listing, reads, shown } from "../browse/listing.ts";
 import { selection } from "../browse/selection.ts";
 import { monthOf, placeOf } from "../browse/timeline.ts";
 import { want } from "../browse/timeline_reading.ts";
-import { addressOf, type Entry, foundEntry, isChangeable, pictureUrl } from "../entries.ts";
+import { addressOf, editorAddress, type Entry, foundEntry, isChangeable, pictureUrl } from "../entries.ts";
 import { Content } from "./content.tsx";
 import { Details, takenAt } from "./details.tsx";
 import { useSwiping } from "./swiping.ts";
-import { isSmall } from "./views.ts";
+import { isEditable, isSmall } from "./views.ts";
 import { t } from "./words.ts";
 
 const AROUND = 20; // photos that are listed before and after the one that is shown
@@ -98,7 +98,7 @@ export function PreviewPage(): JSX.Element {
         {at >= 0 && <span class="quiet small only-big">{t("{n} of {all}", { n: numberOf(at) + 1, all })}</span>}
         {viewed && (
           <>
-            <Tools entry={viewed} />
+            <Tools entry={viewed} isNewest={viewed.version === entry?.version} />
             <IconButton icon="download" name={t("Download")} onClick={() => download([viewed])} />
             <IconButton
               icon="more"
@@ -133,11 +133,13 @@ export function PreviewPage(): JSX.Element {
 }
 
 /** What people do most with the file that they look at. A phone has it at the lower edge. */
-function Tools({ entry }: { entry: Entry }): JSX.Element {
+function Tools({ entry, isNewest }: { entry: Entry; isNewest: boolean }): JSX.Element {
   const [share] = sharingOf([entry]);
   const showDetails = () =>
     scrollY ? scrollTo(0, 0) : document.querySelector("aside")?.scrollIntoView({ block: "end" });
   const tools = [
+    isNewest && isEditable(entry) &&
+    { icon: "rename", text: t("Edit"), run: () => go(editorAddress(entry.id, listing.value.path)) },
     share,
     { ...favouriteOf([entry]), text: t("Favourite") },
     { icon: "info", text: t("Details"), run: showDetails },
@@ -179,6 +181,7 @@ function useKeys(keys: Record<string, () => unknown>): void {
   useLayoutEffect(() => {
     const pressed = (event: KeyboardEvent) => {
       const hasOwnKeys = (event.target as Element).closest("dialog, [role=menu], video, audio");
+      if (event.key.startsWith("Arrow") && (event.target as Element).closest(".sheets article")) return; // they scroll
       if (!hasOwnKeys && !event.altKey && !event.metaKey && !event.repeat) keys[event.key]?.();
     };
     addEventListener("keydown", pressed);

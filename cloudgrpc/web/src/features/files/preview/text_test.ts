@@ -1,5 +1,5 @@
 import { assertEquals } from "../../../lib/testing.ts";
-import { decode } from "./text.ts";
+import { decode, encode, textFileOf } from "./text.ts";
 
 const WORDS = "Reçu : 4 500 F, payé à Douala. Œuvre n° 7 – fête";
 
@@ -52,4 +52,27 @@ Deno.test("programs and pictures are no text", () => {
 
 Deno.test("an empty file is empty text", () => {
   assertEquals(decode(new Uint8Array()), "");
+});
+
+Deno.test("an edited text keeps its encoding, its mark and its line endings", () => {
+  const files: [before: number[], added: number[]][] = [
+    [[0x61, 0x0a], [0xc3, 0xa9, 0x0a]],
+    [[0xef, 0xbb, 0xbf, 0x61, 0x0d, 0x0a], [0xc3, 0xa9, 0x0d, 0x0a]],
+    [[0x80, 0xe8, 0x0d], [0xe9, 0x0d]],
+    [[0xff, 0xfe, 0x61, 0, 0x0d, 0, 0x0a, 0], [0xe9, 0, 0x0d, 0, 0x0a, 0]],
+    [[0, 0x61, 0, 0x0a], [0, 0xe9, 0, 0x0a]],
+  ];
+  for (const [before, added] of files) {
+    const { text, form, isWritable } = textFileOf(Uint8Array.from(before))!;
+    assertEquals([isWritable, form.isMixed, ...encode(`${text}é\n`, form)!], [true, false, ...before, ...added]);
+  }
+});
+
+Deno.test("what cannot be written back is noticed", () => {
+  assertEquals(encode("ŋ", textFileOf(Uint8Array.of(0xe9))!.form), undefined);
+  assertEquals(textFileOf(Uint8Array.of(0xef, 0xbb, 0xbf, 0xe9))!.isWritable, false);
+  const japanese = Uint8Array.of(...new TextEncoder().encode("charset=shift_jis "), 0x93, 0xfa);
+  assertEquals(textFileOf(japanese)!.isWritable, false);
+  const { newline, isMixed } = textFileOf(new TextEncoder().encode("a\r\nb\nc\r\n"))!.form;
+  assertEquals([newline, isMixed], ["\r\n", true]);
 });

@@ -4,17 +4,19 @@ export interface Branch {
   tag: Tag;
   children: Tree[];
   /** Of "a" and "img": as the file says it. Whoever shows it decides with `linkOf`. */
-  url?: string;
+  url?: string | undefined;
   /** Of "ol": its first number. */
   start?: number;
   /** Of "td" and "th". */
-  align?: "center" | "right";
+  align?: "center" | "right" | undefined;
+  colSpan?: number | undefined;
+  rowSpan?: number | undefined;
 }
 export type Tree = string | Branch;
 export type Tag = typeof TAGS[number];
 
 export const TAGS = [
-  ...["h2", "h3", "h4", "h5", "h6", "p", "blockquote", "pre", "hr", "ul", "ol", "li"] as const,
+  ...["h2", "h3", "h4", "h5", "h6", "p", "blockquote", "pre", "hr", "ul", "ol", "li", "section"] as const,
   ...["table", "thead", "tbody", "tr", "th", "td"] as const,
-  ...["a", "img", "b", "i", "s", "code", "br"] as const,
+  ...["a", "img", "b", "i", "s", "code", "br", "sub", "sup"] as const,
 ] as const;

@@ -27,6 +27,7 @@ Deno.test("files that may contain scripts are text, whatever their name or type 
   assertEquals(viewsOf(files), ["text", "text", "text", "text", "text"]);
 });
 
-Deno.test("archives and office files have no view", () => {
-  assertEquals(viewsOf({ "a.zip": "", "b.docx": "", "c.ods": "", "d.exe": "" }), ["none", "none", "none", "none"]);
+Deno.test("Office files have a reader, and archives and programs no view", () => {
+  assertEquals(viewsOf({ "a.zip": "", "b.docx": "", "c.ods": "", "d.exe": "" }), ["none", "word", "none", "none"]);
+  assertEquals(viewsOf({ "a.XLSM": "", "b.ppsx": "application/zip", "c.pot": "" }), ["sheets", "slides", "text"]);
 });

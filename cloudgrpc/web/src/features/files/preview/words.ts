@@ -21,6 +21,9 @@ export const t = translator(outer, {
     "Ce navigateur ne peut pas lire cette vidéo. Téléchargez-la et ouvrez-la dans une application vidéo.",
   "Versions": "Versions",
   "This kind of file has no preview. Download it.": "Ce type de fichier n’a pas d’aperçu. Téléchargez-le.",
+  "Edit": "Modifier",
+  "This device has changes that you have not saved.": "Cet appareil a des modifications non enregistrées.",
+  "Continue editing": "Reprendre",
   "Open the PDF": "Ouvrir le PDF",
   "This file is empty.": "Ce fichier est vide.",
   "These are the first {size}. Download the file to read all of it.":

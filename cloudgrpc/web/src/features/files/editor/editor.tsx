@@ -1,0 +1,132 @@
+/** The page that edits a text file. */
+import type { JSX } from "preact";
+import { useEffect, useRef, useState } from "preact/hooks";
+import { errorText } from "../../../lib/errors.ts";
+import { size } from "../../../lib/format.ts";
+import { askBeforeLeaving } from "../../../lib/leaving.ts";
+import { useLoaded } from "../../../lib/loading.ts";
+import { address, go } from "../../../lib/router.ts";
+import { refreshStorage } from "../../../lib/session.ts";
+import { Empty, Shown } from "../../../ui/answers.tsx";
+import { ask, toast } from "../../../ui/dialogs.tsx";
+import { useWork } from "../../../ui/forms.ts";
+import { Link } from "../../../ui/link.tsx";
+import { FileName, IconButton } from "../../../ui/parts.tsx";
+import { refresh } from "../browse/listing.ts";
+import { editorAddress, previewAddress } from "../entries.ts";
+import { TEXT_BYTES } from "../preview/text.ts";
+import { type Draft, isUnsaved, keepDraft, openDraft, type Refusal } from "./drafts.ts";
+import { save } from "./saving.tsx";
+import { t } from "./words.ts";
+
+const REFUSALS = {
+  "read-only": "You can read this file, but not change it.",
+  "large": "Only texts of up to {size} can be edited here. Download this one.",
+  "no text": "This file is no text, so it cannot be edited here.",
+  "encoding": "Saving here would damage this file, because its encoding is faulty or cannot be written. Download it.",
+} as const satisfies Record<Refusal, string>;
+
+export function EditorPage(): JSX.Element {
+  const { parts: [id = ""], query } = address.value;
+  const list = query.get("in") ?? "/";
+  const loaded = useLoaded(() => openDraft(id), id);
+  if (typeof loaded.data === "object") return <Editor key={id} opened={loaded.data} list={list} />;
+  return (
+    <main class="editor" id="main">
+      <header>
+        <Link class="button" href={previewAddress(id, list)}>{t("Close")}</Link>
+        <h1>{t("Edit")}</h1>
+      </header>
+      <Shown of={loaded}>
+        {(refusal) => (
+          <Empty icon="info">
+            <p>{t(REFUSALS[refusal as Refusal], { size: size(TEXT_BYTES) })}</p>
+          </Empty>
+        )}
+      </Shown>
+    </main>
+  );
+}
+
+/** Return the draft, how to change it, and whether the browser keeps it. */
+function useDraft(opened: Draft) {
+  const newest = useRef(opened);
+  const [, setShown] = useState(opened);
+  const [isKept, setKept] = useState(true);
+  const change = async (changes: Partial<Draft>) => {
+    setShown(newest.current = { ...newest.current, ...changes });
+    setKept(await keepDraft(newest.current));
+  };
+  useEffect(() => askBeforeLeaving(() => isUnsaved(newest.current)), []);
+  return { newest, change, isKept };
+}
+
+function Editor({ opened, list }: { opened: Draft; list: string }): JSX.Element {
+  const { newest, change, isKept } = useDraft(opened);
+  const draft = newest.current;
+  const work = useWork();
+  const leave = () => go(previewAddress(draft.key, list), { replace: true });
+  const store = () =>
+    work.run(async () => {
+      const sent = newest.current;
+      const outcome = isUnsaved(sent) && await save(sent, change);
+      if (!outcome) return;
+      refresh();
+      refreshStorage().catch(() => {});
+      const done = { saved: sent.text, unanswered: [], form: { ...newest.current.form, isMixed: false } };
+      if (typeof outcome === "number") return change({ ...done, version: outcome });
+      // The person may have typed on meanwhile.
+      await keepDraft({ ...newest.current, ...done, key: outcome.id, name: outcome.name, version: outcome.version });
+      await change({ text: sent.saved, unanswered: [] });
+      toast(t("Your text is saved as “{name}”.", { name: outcome.name }));
+      if (address.value.parts[0] === sent.key) go(editorAddress(outcome.id, list), { replace: true });
+    });
+  const discard = async () => {
+    if (!await ask({ title: t("Discard your changes?"), button: t("Discard") })) return;
+    await change({ text: newest.current.saved, unanswered: [] });
+    leave();
+  };
+  const pressed = (event: KeyboardEvent) => {
+    if (event.key !== "s" || !(event.ctrlKey || event.metaKey)) return;
+    event.preventDefault();
+    store();
+  };
+  const hasChanges = isUnsaved(draft);
+  const unsaved = t(isKept ? "Not saved yet. This device keeps your text." : "Not saved yet. Do not leave this page.");
+  return (
+    <main class="editor" id="main" onKeyDown={pressed}>
+      <header>
+        <IconButton icon="back" name={t("Close")} onClick={hasChanges && !isKept ? discard : leave} />
+        <h1 title={draft.name}>
+          <FileName name={draft.name} />
+        </h1>
+        <button type="button" class="button main" aria-disabled={work.isBusy || !hasChanges} onClick={store}>
+          {t("Save")}
+        </button>
+      </header>
+      <div class="state">
+        <p role="status" class="quiet small">
+          {work.isBusy ? t("Saving") : hasChanges ? unsaved : t("Saved as version {n}", { n: draft.version })}
+        </p>
+        {hasChanges && !work.isBusy && (
+          <button type="button" class="button plain" onClick={discard}>{t("Discard")}</button>
+        )}
+      </div>
+      <div role="alert">
+        {!!work.error && <p class="note bad">{t("Your text was not saved.")} {errorText(work.error)}</p>}
+        {draft.form.isMixed && (
+          <p class="note warn">
+            {t("This file has several kinds of line endings. Saving makes them all the most frequent kind.")}
+          </p>
+        )}
+      </div>
+      <textarea
+        aria-label={t("Text")}
+        dir="auto"
+        ref={useRef((area: HTMLTextAreaElement | null) => void (area && !opened.text && area.focus())).current}
+        defaultValue={opened.text}
+        onInput={({ currentTarget }) => change({ text: currentTarget.value })}
+      />
+    </main>
+  );
+}

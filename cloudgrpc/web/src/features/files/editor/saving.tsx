@@ -1,0 +1,81 @@
+/** Save a draft, and ask the person wherever something could be lost. */
+import { call, isError } from "../../../lib/api.ts";
+import { moment } from "../../../lib/format.ts";
+import { ask, openDialog } from "../../../ui/dialogs.tsx";
+import type { Entry } from "../entries.ts";
+import { encode } from "../preview/text.ts";
+import { aboutToSend, type Draft, saveCopy, saveVersion } from "./drafts.ts";
+import { t } from "./words.ts";
+
+/**
+ * Return the number of the saved version, the new file that has the text, or undefined after "Cancel".
+ *
+ * `note`: keeps what must be known of the draft from now on. Raises: ApiError.
+ */
+export async function save(
+  given: Draft,
+  note: (change: Partial<Draft>) => Promise<void>,
+): Promise<number | Entry | undefined> {
+  const form = await formFor(given);
+  if (!form) return;
+  let draft = aboutToSend({ ...given, form });
+  await note({ form, unanswered: draft.unanswered });
+  try {
+    while (true) {
+      const outcome = await saveVersion(draft);
+      if (typeof outcome === "number") return outcome;
+      const choice = await askAboutConflict(outcome);
+      if (choice !== "version") return choice && await saveCopy(draft, outcome.parentId);
+      draft = { ...draft, version: outcome.version };
+    }
+  } catch (error) {
+    if (!isError(error, "not_found") && !isError(error, "read_only_share")) throw error;
+    const text = t(
+      "It was deleted, or you may no longer change it. Your text can become a new file in your own files.",
+    );
+    const isWanted = await ask({ title: t("This file cannot be saved"), text, button: t("Save as a new file") });
+    return isWanted ? saveCopy(draft, "") : undefined;
+  }
+}
+
+/** Return the file's own form, or UTF-8 if the text needs it and the person agrees. */
+async function formFor({ text, form }: Draft): Promise<Draft["form"] | undefined> {
+  if (encode(text, form)) return form;
+  const letter = [...new Set(text)].find((one) => !encode(one, form)) ?? "";
+  const isAgreed = await ask({
+    title: t("Save as UTF-8?"),
+    text: t("The file’s encoding, {encoding}, has no “{letter}”. Old programs may show the accents of UTF-8 wrongly.", {
+      encoding: form.encoding,
+      letter,
+    }),
+    button: t("Save as UTF-8"),
+  });
+  // Without the mark, Excel and old Notepads would go on reading the old encoding.
+  return isAgreed ? { ...form, encoding: "utf-8", hasMark: true } : undefined;
+}
+
+async function askAboutConflict({ id, version }: Entry): Promise<"copy" | "version" | undefined> {
+  const { versions = [] } = await call("HistoryService/ListVersions", { fileId: id });
+  const { madeByEmail: who, createdAt = 0 } = versions.find((one) => one.version === version) ?? {};
+  const facts = { n: version, who: who ?? "", when: moment(new Date(createdAt)) };
+  return openDialog((close) => (
+    <form>
+      <header>
+        <h2>{t("This file was changed meanwhile")}</h2>
+      </header>
+      <div class="body">
+        <p>{t(who ? "{who} has saved version {n}: {when}." : "Version {n} was saved: {when}.", facts)}</p>
+        <p>
+          {t(
+            "“Keep both” makes your text a new file. If you replace that version, it stays under “Details and versions”.",
+          )}
+        </p>
+      </div>
+      <footer>
+        <button type="button" class="button" onClick={() => close()}>{t("Cancel")}</button>
+        <button type="button" class="button" onClick={() => close("version")}>{t("Replace")}</button>
+        <button type="button" class="button main" onClick={() => close("copy")}>{t("Keep both")}</button>
+      </footer>
+    </form>
+  ));
+}

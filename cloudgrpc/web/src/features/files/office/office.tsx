@@ -1,0 +1,93 @@
+/** Show the text and the tables of a Word, Excel or PowerPoint file. */
+import type { JSX } from "preact";
+import { useEffect, useMemo, useState } from "preact/hooks";
+import { size } from "../../../lib/format.ts";
+import { useLoaded } from "../../../lib/loading.ts";
+import { Shown } from "../../../ui/answers.tsx";
+import type { Entry } from "../entries.ts";
+import { Formatted } from "../preview/formatted.tsx";
+import { NoPreview, WithIcon } from "../preview/placeholders.tsx";
+import { isOldOffice, type Reader } from "../preview/views.ts";
+import { MAX_COLUMNS, MAX_ROWS, type Page, type Refusal } from "./pages.ts";
+import { readOffice } from "./reading.ts";
+import { t } from "./words.ts";
+
+const UNASKED_BYTES = 1 << 20; // data is costly, and people step through the files of a folder
+const MAX_BYTES = 50 << 20;
+const REFUSALS = {
+  protected: "This file has a password. Download it, and open it in an office program.",
+  old: "This file has the format of Office 2003. Download it, or save it as .docx, .xlsx or .pptx to read it here.",
+  large: "This file is too large to be shown here. Download it.",
+  damaged: "This file cannot be read here. It may be damaged, or not what its name says.",
+} as const satisfies Record<Refusal, string>;
+
+interface Props {
+  entry: Entry;
+  reader: Reader;
+}
+
+export function Office({ entry, reader }: Props): JSX.Element {
+  const [isWanted, setWanted] = useState(entry.size <= UNASKED_BYTES);
+  if (!entry.size) return <NoPreview entry={entry} words={t("This file is empty.")} />;
+  if (isOldOffice(entry)) return <NoPreview entry={entry} words={t(REFUSALS.old)} />;
+  if (entry.size > MAX_BYTES) return <NoPreview entry={entry} words={t(REFUSALS.large)} />;
+  if (isWanted) return <Read entry={entry} reader={reader} />;
+  return (
+    <WithIcon entry={entry}>
+      <button type="button" class="button main" onClick={() => setWanted(true)}>
+        {t("Read here, {size}", { size: size(entry.size) })}
+      </button>
+    </WithIcon>
+  );
+}
+
+function Read({ entry, reader }: Props): JSX.Element {
+  const left = useMemo(() => new AbortController(), []);
+  useEffect(() => () => left.abort(), []);
+  const loaded = useLoaded(() => readOffice(entry, reader, left.signal));
+  return (
+    <Shown of={loaded}>
+      {(reading) =>
+        "refusal" in reading
+          ? <NoPreview entry={entry} words={t(REFUSALS[reading.refusal])} />
+          : <Pages entry={entry} reader={reader} pages={reading.pages} />}
+    </Shown>
+  );
+}
+
+function Pages({ entry, reader, pages }: Props & { pages: Page[] }): JSX.Element {
+  const [at, setAt] = useState(0);
+  const { trees = [], isCut = false } = pages[at] ?? {};
+  const content = useMemo(() => <Formatted trees={trees} />, [at]);
+  return (
+    <div class={`reading office ${reader}`}>
+      {reader === "sheets" && (
+        <div class="sheet-names" role="group" aria-label={t("Sheets")}>
+          {pages.map(({ name }, index) => (
+            <button
+              key={index}
+              type="button"
+              class="button"
+              aria-pressed={index === at}
+              onClick={() => setAt(index)}
+            >
+              <bdi>{name}</bdi>
+            </button>
+          ))}
+        </div>
+      )}
+      {isCut && <p class="note">{t("This is only the beginning. Download the file to read all of it.")}</p>}
+      <article key={at} tabIndex={0} dir="auto" aria-label={entry.name}>
+        {trees.length ? content : <p>{t("There is no text here.")}</p>}
+        <p class="quiet small">
+          {reader === "sheets"
+            ? t("Up to {rows} rows and {columns} columns are shown, without charts.", {
+              rows: MAX_ROWS,
+              columns: MAX_COLUMNS,
+            })
+            : t("Text and tables are shown. Download the file for its pictures and layout.")}
+        </p>
+      </article>
+    </div>
+  );
+}

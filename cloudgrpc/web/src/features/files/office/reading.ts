@@ -1,0 +1,32 @@
+/** Fetch an Office file, and let a worker read it. The worker can reach nothing, and is ended if it takes too long. */
+import { bytesAt, lostLine } from "../../../lib/api.ts";
+import { language } from "../../../lib/language.ts";
+import { workerAddress } from "../../../lib/scripts.ts";
+import { contentUrl, type Entry } from "../entries.ts";
+import type { Reader } from "../preview/views.ts";
+import type { Question, Reading } from "./pages.ts";
+
+const PATIENCE_MS = 60_000;
+
+/** `signal`: ends the download and the worker. Raises: ApiError. */
+export async function readOffice(entry: Entry, reader: Reader, signal: AbortSignal): Promise<Reading> {
+  const worker = new Worker(workerAddress(`/static/${reader}.js`)); // loads beside the file
+  const answer = new Promise<Reading>((resolve, reject) => {
+    worker.onmessage = ({ data }) => resolve(data);
+    worker.onmessageerror = () => resolve({ refusal: "damaged" });
+    worker.onerror = (event) => event.message ? resolve({ refusal: "damaged" }) : reject(lostLine());
+    signal.addEventListener("abort", () => reject(signal.reason));
+  });
+  let timer = 0;
+  const ask = async (): Promise<Reading> => {
+    const question: Question = { bytes: await bytesAt(contentUrl(entry), { signal }), language: language.value };
+    worker.postMessage(question, [question.bytes.buffer]);
+    return new Promise((resolve) => timer = setTimeout(() => resolve({ refusal: "large" }), PATIENCE_MS));
+  };
+  try {
+    return await Promise.race([answer, ask()]);
+  } finally {
+    clearTimeout(timer);
+    worker.terminate();
+  }
+}

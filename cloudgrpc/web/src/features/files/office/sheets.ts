@@ -1,0 +1,80 @@
+/** Read an Excel file. This module is the bundle sheets.js. Formulas show the result that the file has stored. */
+import { type CellValue, colToLetter, dateToSerial, readXlsx, type Sheet } from "hucre";
+import { format } from "numfmt";
+import type { Branch } from "../preview/tree.ts";
+import { MAX_COLUMNS, MAX_ROWS, type Page } from "./pages.ts";
+import { packed, type Parts, serve } from "./reader.ts";
+
+const MAX_BYTES = 32 << 20;
+const MAX_SHEETS = 100;
+const MAX_CELLS = 20_000; // of one sheet
+const OWN_DATE = /^m\/d\/yyyy(?= h:mm$|$)/; // stands for the short date of whoever reads the file
+
+type Format = (value: CellValue, pattern?: string) => string;
+
+async function readSheets(parts: Parts, language: string): Promise<Page[]> {
+  let visible = 0;
+  const { sheets, dateSystem } = await readXlsx(packed(parts), {
+    sheets: ({ hidden, veryHidden }) => !hidden && !veryHidden && ++visible <= MAX_SHEETS,
+    range: `A1:${colToLetter(MAX_COLUMNS)}${MAX_ROWS + 1}`, // one more of each, to notice a cut
+    readStyles: true,
+  });
+  const pages = sheets.map((sheet) => pageOf(sheet, formatter(language, dateSystem === "1904")));
+  return visible > MAX_SHEETS ? [...pages, { name: "…", trees: [], isCut: true }] : pages;
+}
+
+function formatter(language: string, is1904: boolean): Format {
+  const shortDate = language === "en" && navigator.language === "en-US" ? "m/d/yyyy" : "dd/mm/yyyy";
+  return (value, pattern = "General") => {
+    if (value === null) return "";
+    // Excel writes a telephone number in full if its column is wide enough.
+    if (pattern === "General" && Number.isSafeInteger(value)) return String(value);
+    // Times and durations have no epoch. Days from 1904 would be 1462 too few for the formats.
+    const hasEpoch = /[dy]/i.test(pattern.replace(/"[^"]*"|\[[^\]]*\]|\\./g, ""));
+    const plain = value instanceof Date ? dateToSerial(value, is1904 && !hasEpoch) : value;
+    const options = { locale: language, throws: false, invalid: String(plain) };
+    return format(pattern.replace(OWN_DATE, shortDate), plain, options).trim();
+  };
+}
+
+function pageOf(sheet: Sheet, formatted: Format): Page {
+  const lastFilled = (row: CellValue[]) => row.reduce<number>((last, value, at) => value === null ? last : at, -1);
+  const widths = sheet.rows.map((row) => lastFilled(row) + 1);
+  const [width, height] = [Math.max(0, ...widths), widths.reduce((last, filled, at) => filled ? at + 1 : last, 0)];
+  const columns = upTo(Math.min(width, MAX_COLUMNS)).filter((at) => !sheet.columns?.[at]?.hidden);
+  const maxRows = Math.min(MAX_ROWS, Math.floor(MAX_CELLS / (columns.length + 1)));
+  const rows = upTo(Math.min(height, maxRows)).filter((at) => !sheet.rowDefs?.get(at)?.hidden);
+  const spans = spansOf(sheet, rows, columns);
+  const cellOf = (row: number, column: number): Branch[] => {
+    const [key, value] = [`${row},${column}`, sheet.rows[row][column] ?? null];
+    if (spans.get(key) === null) return [];
+    const [style, isNumber] = [sheet.cells?.get(key)?.style, typeof value === "number" || value instanceof Date];
+    const text = formatted(value, style?.numFmt);
+    return [{ tag: "td", children: text ? [text] : [], align: isNumber ? "right" : undefined, ...spans.get(key) }];
+  };
+  const head = (text: string): Branch => ({ tag: "th", children: [text] });
+  const line = (children: Branch[]): Branch => ({ tag: "tr", children });
+  const letters = line([{ tag: "td", children: [] }, ...columns.map((at) => head(colToLetter(at)))]);
+  const lines = rows.map((row) => line([head(String(row + 1)), ...columns.flatMap((column) => cellOf(row, column))]));
+  const children: Branch[] = [{ tag: "thead", children: [letters] }, { tag: "tbody", children: lines }];
+  const isCut = width > MAX_COLUMNS || height > maxRows;
+  return { name: sheet.name, trees: height ? [{ tag: "table", children }] : [], isCut };
+}
+
+/** Return the size of merged cells by "row,column", and null for the cells that they cover. */
+function spansOf({ merges = [] }: Sheet, rows: number[], columns: number[]) {
+  const spans = new Map<string, Pick<Branch, "rowSpan" | "colSpan"> | null>();
+  for (const { startRow, endRow, startCol, endCol } of merges.filter((one) => one.startRow < MAX_ROWS)) {
+    const down = rows.filter((at) => at >= startRow && at <= endRow);
+    const across = columns.filter((at) => at >= startCol && at <= endCol);
+    for (const row of down) for (const column of across) spans.set(`${row},${column}`, null);
+    spans.set(`${down[0]},${across[0]}`, { rowSpan: down.length, colSpan: across.length });
+  }
+  return spans;
+}
+
+function upTo(count: number): number[] {
+  return Array.from({ length: count }, (_, at) => at);
+}
+
+serve(readSheets, MAX_BYTES);

@@ -1,0 +1,78 @@
+/** Read a PowerPoint file. This module is the bundle slides.js. */
+import type { Branch, Tree } from "../preview/tree.ts";
+import type { Page } from "./pages.ts";
+import { type Parts, serve } from "./reader.ts";
+import { findAll, parseXml, type XmlElement } from "./xml.ts";
+
+const MAX_BYTES = 30 << 20;
+
+/** An XML file of the archive, and the way to those that it refers to. */
+interface Part {
+  root: XmlElement;
+  related(id: string): Part | undefined;
+}
+
+function readSlides(parts: Parts): Page[] {
+  const show = partAt(parts, "ppt/presentation.xml")!;
+  // Only this list has the order. The names of the files need not follow it.
+  const slides = findAll(show.root, "sldId").flatMap(({ attributes }) => show.related(attributes["r:id"]) ?? []);
+  const trees = slides.map((slide): Branch => {
+    const found = treesOf(slide.root, slide);
+    return { tag: "section", children: [...found.filter(isTitle), ...found.filter((tree) => !isTitle(tree))] };
+  });
+  return [{ name: "", trees, isCut: false }];
+}
+
+function partAt(parts: Parts, path: string): Part | undefined {
+  const read = (name: string) => parts[name] && parseXml(new TextDecoder().decode(parts[name]));
+  const [root, relations] = [read(path), read(path.replace(/[^/]*$/, "_rels/$&.rels"))];
+  const targets = new Map(relations && findAll(relations, "Relationship").map(({ attributes: a }) => [a.Id, a.Target]));
+  const related = (id: string) => partAt(parts, new URL(targets.get(id) ?? "?", `file:///${path}`).pathname.slice(1));
+  return root && { root, related: (id) => targets.has(id) ? related(id) : undefined };
+}
+
+function isTitle(tree: Tree): boolean {
+  return typeof tree !== "string" && tree.tag === "h2";
+}
+
+function treesOf(element: XmlElement | string, part: Part): Tree[] {
+  if (typeof element === "string") return [];
+  const { name, attributes } = element;
+  if (name === "t") return element.children.filter((child) => typeof child === "string");
+  if (name === "Fallback" || attributes.hMerge || attributes.vMerge) return [];
+  const children = element.children.flatMap((child) => treesOf(child, part));
+  switch (name) {
+    case "sp":
+      return ofShape(findAll(element, "ph")[0]?.attributes.type ?? "", children);
+    case "p":
+      return children.length ? [{ tag: "p", children }] : [];
+    case "br":
+      return [{ tag: "br", children }];
+    case "tbl":
+      return [{ tag: "table", children: [{ tag: "tbody", children }] }];
+    case "tr":
+      return [{ tag: "tr", children }];
+    case "tc":
+      return [{
+        tag: "td",
+        children,
+        colSpan: Number(attributes.gridSpan ?? 1),
+        rowSpan: Number(attributes.rowSpan ?? 1),
+      }];
+    case "relIds": { // SmartArt keeps its text in a file of its own
+      const diagram = part.related(attributes["r:dm"]);
+      return diagram ? treesOf(diagram.root, diagram) : [];
+    }
+    default:
+      return children;
+  }
+}
+
+/** `placeholder`: the role that the slide's layout gives the shape. */
+function ofShape(placeholder: string, paragraphs: Tree[]): Tree[] {
+  if (["sldNum", "dt", "ftr"].includes(placeholder)) return [];
+  if (placeholder !== "title" && placeholder !== "ctrTitle") return paragraphs;
+  return paragraphs.map((one) => typeof one === "string" ? one : { ...one, tag: "h2" });
+}
+
+serve(readSlides, MAX_BYTES);

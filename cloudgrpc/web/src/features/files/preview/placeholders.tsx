@@ -1,0 +1,31 @@
+/** What stands in the place of a content that is not shown. */
+import type { ComponentChildren, JSX } from "preact";
+import { useState } from "preact/hooks";
+import { Icon, KindIcon } from "../../../ui/parts.tsx";
+import { download } from "../actions/download.ts";
+import { type Entry, pictureUrl } from "../entries.ts";
+import { t } from "./words.ts";
+
+export function WithIcon({ entry, children }: { entry: Entry; children: ComponentChildren }): JSX.Element {
+  const [hasPreview, setPreview] = useState(entry.media?.hasPreview && entry.kind !== "picture");
+  return (
+    <div class="empty">
+      {hasPreview
+        ? <img src={pictureUrl(entry, "preview")} alt="" onError={() => setPreview(false)} />
+        : <KindIcon kind={entry.kind} />}
+      {children}
+    </div>
+  );
+}
+
+export function NoPreview({ entry, words }: { entry: Entry; words?: string }): JSX.Element {
+  return (
+    <WithIcon entry={entry}>
+      <p>{words ?? t("This kind of file has no preview. Download it.")}</p>
+      <button type="button" class="button main" onClick={() => download([entry])}>
+        <Icon name="download" />
+        {t("Download")}
+      </button>
+    </WithIcon>
+  );
+}

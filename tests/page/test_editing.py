@@ -1,0 +1,153 @@
+"""Edit texts in a real browser. Neither one's own text nor that of somebody else is lost."""
+
+from __future__ import annotations
+
+import pytest
+from playwright.sync_api import expect
+
+from support.clients.file_transfers import someone
+
+pytestmark = pytest.mark.slow
+
+# Reading after the last write waits for it, because transactions run in order.
+KEPT_TEXTS = """() => new Promise((done) => indexedDB.open("cloudgrpc-drafts").onsuccess = ({target}) =>
+    target.result.transaction("drafts").objectStore("drafts").getAll().onsuccess = ({target}) =>
+        done(target.result.map(({text}) => text)))"""
+
+
+def write(tab, text):
+    tab.field("Text").fill(text)
+    tab.sees("Not saved yet. This device keeps your text.")
+
+
+def save(tab, version):
+    tab.press("Save")
+    tab.sees("Saved as version {n}", n=version)
+
+
+def contents(user, folder=""):
+    return {file.filename: user.download(file.file_id) for file in user.ls(folder).files}
+
+
+def test_a_new_text_is_written_and_saved_in_versions_and_never_replaces_a_file(visit, user):
+    user.upload("Notes.txt", b"old")
+    tab = visit(user, "/", "phone", "fr")
+    tab.lists("Notes.txt")
+    tab.press("Add")
+    tab.press("New text file", "menuitem")
+    tab.press("Create")
+    tab.sees("“{name}” exists here already.", name="Notes.txt")
+    tab.field("Name").fill("Cours.md")
+    tab.press("Create")
+    write(tab, "# Leçon\n")
+    tab.is_accessible()
+    save(tab, 2)
+    write(tab, "# Leçon 2\n")
+    tab.keys("Control+s")
+    tab.sees("Saved as version {n}", n=3)
+    tab.press("Close")
+    expect(tab.page.get_by_role("heading", name="Leçon 2")).to_be_visible()
+    assert contents(user) == {"Cours.md": "# Leçon 2\n".encode(), "Notes.txt": b"old"}
+    assert tab.page.evaluate(KEPT_TEXTS) == []
+
+
+def test_a_text_keeps_its_encoding_and_line_endings_until_a_letter_needs_utf_8(visit, user):
+    file_id = user.upload("a.csv", "Dépôt;5 €\r\n".encode("cp1252")).file_id
+    tab = visit(user, f"/preview/{file_id}")
+    tab.press("Edit")
+    expect(tab.field("Text")).to_have_value("Dépôt;5 €\n")
+    write(tab, "Dépôt;5 €\nŒufs;2 €\n")
+    save(tab, 2)
+    assert user.download(file_id) == "Dépôt;5 €\r\nŒufs;2 €\r\n".encode("cp1252")
+    write(tab, "Ŋgɔ\n")
+    tab.press("Save")
+    tab.sees("windows-1252, has no “Ŋ”")
+    tab.press("Save as UTF-8")
+    tab.sees("Saved as version 3")
+    assert user.download(file_id) == "Ŋgɔ\r\n".encode("utf-8-sig")
+
+
+def test_a_change_by_somebody_else_is_never_replaced_unasked(visit, user):
+    folder, member = user.mkdir("Office"), someone(user.cluster)
+    file_id = user.upload("a.txt", b"first", folder=folder).file_id
+    user.share(folder, member.email, "write")
+    tab = visit(member, f"/edit/{file_id}")
+    write(tab, "mine")
+    user.upload("a.txt", b"theirs", folder=folder)
+    tab.press("Save")
+    tab.sees(f"{user.email} has saved version 2")
+    assert user.download(file_id) == b"theirs"
+    tab.press("Replace")
+    tab.sees("Saved as version 3")
+    assert user.download(file_id) == b"mine"
+
+    write(tab, "mine again")
+    user.upload("a.txt", b"theirs again", folder=folder)
+    tab.press("Save")
+    tab.press("Keep both")
+    expect(tab.page.locator("h1")).to_have_text("a (2).txt")
+    assert contents(user, folder) == {"a.txt": b"theirs again", "a (2).txt": b"mine again"}
+
+
+def test_a_text_follows_its_renamed_file_and_outlasts_its_deletion(visit, user):
+    file_id = user.upload("a.txt", b"first").file_id
+    tab = visit(user, f"/edit/{file_id}")
+    write(tab, "second")
+    user.move(file_id, name="b.txt")
+    user.upload("a.txt", b"another")
+    save(tab, 2)
+    assert contents(user) == {"a.txt": b"another", "b.txt": b"second"}
+    write(tab, "third")
+    user.delete(file_id)
+    tab.press("Save")
+    tab.press("Save as a new file")
+    tab.sees("Your text is saved as “a (2).txt”.")
+    assert contents(user) == {"a.txt": b"another", "a (2).txt": b"third"}
+
+
+def test_unsaved_text_outlasts_leaving_a_reload_and_a_lost_answer(visit, user):
+    file_id = user.upload("a.txt", b"first").file_id
+    tab = visit(user, f"/edit/{file_id}")
+    write(tab, "second")
+    tab.press("Close")
+    tab.press("Continue editing", "link")
+    expect(tab.field("Text")).to_have_value("second")
+
+    def lose_the_answer(route):
+        user.upload("a.txt", route.request.post_data_buffer)
+        route.abort()
+
+    tab.context.route("**/files?*", lose_the_answer, times=1)
+    tab.press("Save")
+    tab.sees("Your text was not saved.")
+    write(tab, "third")
+    assert tab.page.evaluate(KEPT_TEXTS) == ["third"]
+    tab.page.reload()
+    expect(tab.field("Text")).to_have_value("third")
+    save(tab, 3)
+    assert user.download(file_id) == b"third"
+
+    write(tab, "fourth")
+    tab.press("Discard")
+    tab.page.get_by_role("dialog").get_by_role("button", name="Discard").click()
+    expect(tab.page.locator("article")).to_have_text("third")
+    assert tab.page.evaluate(KEPT_TEXTS) == []
+
+
+def test_no_editor_opens_for_a_reader_or_a_text_that_it_would_damage(visit, user):
+    owner = someone(user.cluster)
+    shared = owner.upload("a.txt", b"words").file_id
+    owner.share(shared, user.email, "read")
+    tab = visit(user, f"/preview/{shared}")
+    tab.sees("words")
+    expect(tab.page.get_by_role("button", name="Edit", exact=True)).to_have_count(0)
+    refused = {
+        shared: "You can read this file, but not change it.",
+        user.upload("long.txt", b"a\n" * 140_000).file_id: "Only texts of up to",
+        user.upload("faulty.txt", b"\xef\xbb\xbfcaf\xe9").file_id: "Saving here would damage this file",
+        user.upload("program", bytes(range(256))).file_id: "This file is no text",
+    }
+    for file_id, words in refused.items():
+        tab.page.goto(f"/edit/{file_id}")
+        tab.sees(words)
+        expect(tab.page.locator("textarea")).to_have_count(0)
