@@ -5,6 +5,7 @@ import { askForSignInBy, isOnline, watchConnection } from "../lib/api.ts";
 import { inLanguage, language } from "../lib/language.ts";
 import { withoutMarks } from "../lib/marks.ts";
 import { forgetAnswers, installPage, watchOwner } from "../lib/offline.ts";
+import { adaptToBrowser } from "../lib/old_browsers.ts";
 import { address, followHistory } from "../lib/router.ts";
 import { account, isSignedIn, refreshAccount, refreshSelling, refreshStorage } from "../lib/session.ts";
 import { showLogoInTab, siteName } from "../ui/brand.tsx";
@@ -45,6 +46,7 @@ function lookUntilKnown(): void {
   look().catch(() => isSignedIn.value && setTimeout(lookUntilKnown, LOOK_AGAIN_MS));
 }
 
+adaptToBrowser();
 askForSignInBy(() => forgetAnswers().then(signInByDialog));
 offerSharing(sharingActions);
 showLogoInTab();

@@ -96,6 +96,6 @@ async function receive(request: Request): Promise<Response> {
   const form = await request.formData().catch(() => undefined);
   const files = form?.getAll("files").filter((each) => each instanceof File) ?? [];
   const kept = files.map((file): KeptFile => ({ key: randomId(), file, path: file.name, isConfirmed: false }));
-  const isKept = await inKeptFiles("readwrite", (store) => kept.map((each) => store.put(each)).at(-1));
+  const isKept = await inKeptFiles("readwrite", (store) => kept.map((each) => store.put(each)).pop());
   return Response.redirect(isKept ? "/backup" : "/backup?missed", 303);
 }

@@ -2,6 +2,7 @@
 import { effect } from "@preact/signals";
 import { type JSX, render } from "preact";
 import { language } from "../../lib/language.ts";
+import { adaptToBrowser } from "../../lib/old_browsers.ts";
 import { followHistory } from "../../lib/router.ts";
 import { Waiting } from "../../ui/answers.tsx";
 import { submitted, useWork } from "../../ui/forms.ts";
@@ -39,6 +40,7 @@ function Console(): JSX.Element {
   return !operator.value ? <Waiting /> : operator.value.role ? <Frame /> : <SignInPage />;
 }
 
+adaptToBrowser();
 followHistory();
 effect(() => {
   document.documentElement.lang = language.value;

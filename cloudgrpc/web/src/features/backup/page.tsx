@@ -2,6 +2,7 @@
 import type { ComponentChildren, JSX } from "preact";
 import { useEffect } from "preact/hooks";
 import { isOnline } from "../../lib/api.ts";
+import { canChooseFolder } from "../../lib/folder_choice.ts";
 import { size } from "../../lib/format.ts";
 import { useLoaded } from "../../lib/loading.ts";
 import { address } from "../../lib/router.ts";
@@ -57,16 +58,22 @@ function Start(): JSX.Element {
       </div>
       <p>{t("Only what your drive lacks is sent, to the folder “{folder}”.", { folder: FOLDER })}</p>
       <div class="buttons">
-        <button type="button" class="button main" onClick={() => choosePhotos("folder")}>
-          <Icon name="folder" />
-          {t("Choose the camera’s folder")}
-        </button>
-        <button type="button" class="button" onClick={() => choosePhotos("photos")}>
+        {canChooseFolder() && (
+          <button type="button" class="button main" onClick={() => choosePhotos("folder")}>
+            <Icon name="folder" />
+            {t("Choose the camera’s folder")}
+          </button>
+        )}
+        <button
+          type="button"
+          class={canChooseFolder() ? "button" : "button main"}
+          onClick={() => choosePhotos("photos")}
+        >
           <Icon name="k-picture" />
           {t("Choose photos")}
         </button>
       </div>
-      <p class="hint">{t("On Android, the camera’s folder is DCIM.")}</p>
+      {canChooseFolder() && <p class="hint">{t("On Android, the camera’s folder is DCIM.")}</p>}
     </>
   );
 }

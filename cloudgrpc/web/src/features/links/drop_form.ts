@@ -1,4 +1,6 @@
 /** On a link's page: send the form's files one by one, with progress, and again after a lost line. */
+import { askBeforeLeaving } from "../../lib/leaving.ts";
+
 const form = document.querySelector("form")!;
 const [list, button] = [form.querySelector("ul")!, form.querySelector("button")!];
 const [sender, chooser] = form.querySelectorAll("input");
@@ -6,7 +8,7 @@ const words = form.dataset as Record<string, string>;
 const RETRIES_S = [1, 3, 10, 20, 30, 60];
 let leftBytes = Number(words.left);
 
-addEventListener("beforeunload", (event) => button.disabled && event.preventDefault());
+askBeforeLeaving(() => button.disabled);
 
 form.addEventListener("submit", async (event) => {
   event.preventDefault();

@@ -1,6 +1,7 @@
 /** What happens around the uploads: the connection, storage, the screen, and people who close the page. */
 import { effect } from "@preact/signals";
 import { isOnline, send } from "../../lib/api.ts";
+import { askBeforeLeaving } from "../../lib/leaving.ts";
 import { account, refreshStorage, storage } from "../../lib/session.ts";
 import { changed, listed } from "./list.ts";
 import { next } from "./queue.ts";
@@ -34,12 +35,11 @@ export function watchUploads(): () => void {
     effect(() => {
       if (changed.value) keepAwake(isBusy());
     }),
+    askBeforeLeaving(isBusy),
   ];
-  addEventListener("beforeunload", askBeforeLeaving);
   return () => {
     clearInterval(timer);
     for (const stop of stops) stop();
-    removeEventListener("beforeunload", askBeforeLeaving);
   };
 }
 
@@ -61,10 +61,6 @@ function useStorage(freeBytes: number): void {
     upload.state = "waiting";
   }
   next();
-}
-
-function askBeforeLeaving(event: BeforeUnloadEvent): void {
-  if (isBusy()) event.preventDefault();
 }
 
 let awake: Promise<WakeLockSentinel | undefined> | undefined;

@@ -1,19 +1,27 @@
 /** The menu of "Add". */
+import { canChooseFolder } from "../../../lib/folder_choice.ts";
 import { go } from "../../../lib/router.ts";
+import { withLater } from "../../../ui/lazy.tsx";
 import { type MenuItem, openMenu } from "../../../ui/menu.tsx";
 import { newFolder } from "../../files/index.ts";
 import { t } from "../words.ts";
 import { chooseFiles } from "./choosing.ts";
 
 export function openAddMenu(beside: HTMLElement): void {
+  const folder: MenuItem = { icon: "folder", text: t("A whole folder"), run: () => chooseFiles("folder") };
+  const newText = () => withLater<typeof import("../../files/later.ts")>((later) => later.newTextFile());
   const photo: MenuItem = { icon: "phone", text: t("Take a photo"), run: () => chooseFiles("camera") };
   openMenu(beside, t("Add"), [
     [
       { icon: "upload", text: t("Photos and files"), run: () => chooseFiles("files") },
-      { icon: "folder", text: t("A whole folder"), run: () => chooseFiles("folder") },
+      ...canChooseFolder() ? [folder] : [],
       ...matchMedia("(pointer: coarse)").matches ? [photo] : [],
     ],
     [{ icon: "restore", text: t("Back up this phone"), run: () => go("/backup") }],
-    [{ icon: "folder-new", text: t("New folder"), run: newFolder }],
+    [{ icon: "folder-new", text: t("New folder"), run: newFolder }, {
+      icon: "k-text",
+      text: t("New text file"),
+      run: newText,
+    }],
   ]);
 }

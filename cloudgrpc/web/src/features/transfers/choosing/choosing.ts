@@ -1,4 +1,5 @@
 /** Let a person choose files on their device. */
+import { canChooseFolder } from "../../../lib/folder_choice.ts";
 import { toast } from "../../../ui/dialogs.tsx";
 import { currentDestination } from "../../files/index.ts";
 import { momentName } from "../names.ts";
@@ -34,7 +35,7 @@ export function chosen(kind: Kind, isMultiple = true): Promise<File[]> {
   input.type = "file";
   input.hidden = true;
   input.multiple = isMultiple && kind !== "camera";
-  if (kind === "folder") input.webkitdirectory = true;
+  if (kind === "folder" && canChooseFolder()) input.webkitdirectory = true;
   if (kind === "photos") input.accept = "image/*,video/*";
   if (kind === "camera") {
     input.accept = "image/*";

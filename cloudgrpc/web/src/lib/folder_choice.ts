@@ -1,0 +1,11 @@
+/** Whether this browser lets a person choose a whole folder. */
+
+/** Older phones claim that they can, but choose single files, and Chrome 131 crashes. So only the version tells. */
+export function canChooseFolder(agent = navigator.userAgent, touchPoints = navigator.maxTouchPoints): boolean {
+  const version = (pattern: RegExp) =>
+    Number(pattern.exec(agent)?.slice(1).map((part) => part.padStart(2, "0")).join("."));
+  if (/Android/.test(agent)) return version(/Chrome\/(\d+)/) >= 132 || version(/Firefox\/(\d+)/) >= 142;
+  // An iPad calls itself a Mac.
+  const isApplePhone = /iPhone|iPad/.test(agent) || (/Macintosh/.test(agent) && touchPoints > 1);
+  return !isApplePhone || (version(/Version\/(\d+)\.(\d+)/) || version(/ OS (\d+)_(\d+)/)) >= 18.04;
+}

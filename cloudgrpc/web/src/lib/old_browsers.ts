@@ -1,0 +1,43 @@
+/** Let the page run in browsers from 2021 on. tests/support/script_level.ts lists what they lack. */
+
+function supply(owner: object, name: string, value: unknown): void {
+  if (!(name in owner)) Object.defineProperty(owner, name, { value, writable: true, configurable: true });
+}
+
+type Test = (item: unknown, index: number) => unknown;
+
+function at(this: ArrayLike<unknown>, index: number): unknown {
+  return this[index < 0 ? this.length + index : index];
+}
+
+/** Supply the few newer functions that the page and its workers use. */
+export function supplyFunctions(): void {
+  supply(Array.prototype, "at", at);
+  supply(String.prototype, "at", at);
+  supply(Array.prototype, "findLastIndex", function (this: unknown[], test: Test) {
+    let index = this.length - 1;
+    while (index >= 0 && !test(this[index], index)) index--;
+    return index;
+  });
+  supply(Array.prototype, "findLast", function (this: unknown[], test: Test) {
+    return this[this.findLastIndex(test)];
+  });
+  supply(Object, "hasOwn", (owner: object, key: string) => Object.prototype.hasOwnProperty.call(owner, key));
+  supply(AbortSignal.prototype, "throwIfAborted", function (this: AbortSignal) {
+    if (this.aborted) throw this.reason ?? new DOMException("", "AbortError");
+  });
+  supply(AbortSignal, "timeout", (ms: number) => {
+    const controller = new AbortController();
+    setTimeout(() => controller.abort(), ms);
+    return controller.signal;
+  });
+}
+
+/** Supply functions, and remove the sentence for browsers that cannot run the page. */
+export function adaptToBrowser(): void {
+  supplyFunctions();
+  supply(HTMLFormElement.prototype, "requestSubmit", function (this: HTMLFormElement) {
+    if (this.reportValidity()) this.dispatchEvent(new Event("submit", { bubbles: true, cancelable: true }));
+  });
+  document.querySelector(".too-old")?.remove();
+}

@@ -1,0 +1,36 @@
+/** Print what the given bundles use that Chrome 88, Firefox 98 or Safari 15.4 lack, one line each. */
+import { parse } from "acorn";
+
+// The page supplies these in lib/old_browsers.ts. These bundles run without it.
+const SUPPLIED = "at findLast findLastIndex hasOwn throwIfAborted timeout requestSubmit".split(" ");
+const WITHOUT_SUPPLY = /\/(sw|worker|drop)\.js$/;
+const LACKING = [
+  ...["toSorted", "toReversed", "toSpliced", "groupBy", "fromAsync", "withResolvers", "structuredClone", "canParse"],
+  ...["isWellFormed", "toWellFormed", "symmetricDifference", "isSubsetOf", "isDisjointFrom", "toBase64", "fromBase64"],
+  ...["randomUUID", "showPopover", "showPicker", "checkVisibility", "requestIdleCallback"],
+  ...["startViewTransition", "Segmenter", "CompressionStream"],
+];
+
+// deno-lint-ignore no-explicit-any
+function faultOf(node: any, names: string[]): string | undefined {
+  if (node.type === "StaticBlock") return "a static block";
+  if (node.regex && /\(\?<[=!]/.test(node.regex.pattern)) return `a lookbehind in /${node.regex.pattern}/`;
+  if (node.regex?.flags.includes("d")) return "the flag d";
+  if (node.operator === "in" && node.left.type === "PrivateIdentifier") return "#name in";
+  const isCall = /^(Call|New)Expression$/.test(node.type) && !node.optional; // `f?.()` expects that it may be missing
+  const name = isCall && (node.callee.property ?? node.callee).name;
+  return names.includes(name) ? `${name}()` : undefined;
+}
+
+for (const path of Deno.args) {
+  const names = WITHOUT_SUPPLY.test(path) ? [...LACKING, ...SUPPLIED] : LACKING;
+  const options = { ecmaVersion: 2022, sourceType: "module", allowAwaitOutsideFunction: false } as const;
+  const open: unknown[] = [parse(Deno.readTextFileSync(path), options)];
+  while (open.length) {
+    const node = open.pop();
+    if (!node || typeof node !== "object") continue;
+    const fault = faultOf(node, names);
+    if (fault) console.log(`${path.split("/").pop()}: ${fault}`);
+    for (const child of Object.values(node)) open.push(child);
+  }
+}
