@@ -1332,6 +1332,7 @@ class FileMetadata(_message.Message):
     filename: _builtins.str
     file_size: _builtins.int
     mime_type: _builtins.str
+    """Without one, or with application/octet-stream, the file gets the type of its name's ending."""
     parent_folder_id: _builtins.str
     request_id: _builtins.str
     """Identifies this upload permanently: a retry with the same ID returns the first reply and creates no second version.

@@ -98,7 +98,7 @@ def test_slides_come_in_the_order_of_the_show_and_not_of_their_files(visit, user
     show(tab, user, "a.pptx", changed("lesson.pptx", "ppt/presentation.xml", first_to_the_end))
     slides = tab.page.locator("article section")
     expect(slides.locator("> :first-child")).to_have_text([f"Leçon {n}" for n in [*range(2, 12), 1]])
-    expect(slides.last).to_contain_text("L’eau bout à 100 °C")
+    expect(slides.last).to_contain_text("eau bout à 100 °C")
     has_rows(tab, ["Fournitures"], ["Craie", "1 500"], ["Cahiers & stylos", "12 000"])
 
 

@@ -1,0 +1,197 @@
+"""Drive the system's Firefox and WebKit by WebDriver commands. Playwright drives only its own builds of them."""
+
+from __future__ import annotations
+
+import base64
+import json
+import os
+import signal
+import socket
+import subprocess
+from contextlib import ExitStack, contextmanager, suppress
+from typing import TYPE_CHECKING, Any
+
+import requests
+
+from support.executable import wait
+from support.installed import installed
+from support.program import HOST, PATIENCE_S, free_port
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+    from pathlib import Path
+
+    Send = Callable[[str, dict[str, Any]], Any]
+
+STEP_S = 3 * PATIENCE_S
+ELEMENT = "element-6066-11e4-a52e-4f735466cecf"
+# By their names in Firefox's protocol, Marionette.
+PATHS = {
+    "Navigate": "url",
+    "ExecuteScript": "execute/sync",
+    "ElementClick": "element/{id}/click",
+    "ElementSendKeys": "element/{id}/value",
+    "SwitchToFrame": "frame",
+    "TakeScreenshot": "screenshot",
+}
+FIREFOX_PREFERENCES = {
+    "marionette.port": 0,
+    "network.dns.disabled": True,  # so it reaches only the address of the test
+    "network.connectivity-service.enabled": False,
+    "network.captive-portal-service.enabled": False,
+    "intl.accept_languages": "en",
+    "dom.ipc.processPrelaunch.enabled": False,
+    "ui.prefersReducedMotion": 1,
+}
+FIND = """
+const [selector, text] = arguments;
+const nameOf = (one) => one.getAttribute("aria-label") ?? one.textContent;
+const isMeant = (one) => one.getClientRects().length && nameOf(one).includes(text);
+return [...document.querySelectorAll(selector)].filter(isMeant).pop() ?? null;
+"""
+
+
+class DriverError(Exception):
+    pass
+
+
+class Window:
+    """A browser's window. Each step waits until its element is there."""
+
+    def __init__(self, send: Send) -> None:
+        self._send = send
+
+    def open(self, address: str) -> None:
+        self._send("Navigate", {"url": address})
+
+    def run(self, script: str, *arguments: object) -> Any:
+        return self._send("ExecuteScript", {"script": script, "args": arguments})
+
+    def until(self, script: str, *arguments: object) -> Any:
+        """Return the result of a script once it is true."""
+        return self._patiently(lambda: self.run(script, *arguments), f"{arguments or script}")
+
+    def sees(self, selector: str, text: str = "") -> None:
+        self.until(FIND, selector, text)
+
+    def press(self, selector: str, text: str = "") -> None:
+        self._on(selector, text, lambda found: self._send("ElementClick", {"id": found[ELEMENT]}))
+
+    def type(self, selector: str, keys: str) -> None:
+        self._on(selector, "", lambda found: self._send("ElementSendKeys", {"id": found[ELEMENT], "text": keys}))
+
+    def enter_frame(self) -> None:
+        self._patiently(lambda: self._send("SwitchToFrame", {"id": 0}) or True, "a frame")
+
+    def screenshot(self) -> bytes:
+        return base64.b64decode(self._send("TakeScreenshot", {"full": False}))
+
+    def _on(self, selector: str, text: str, use: Callable[[dict[str, str]], object]) -> None:
+        self._patiently(lambda: (found := self.run(FIND, selector, text)) and [use(found)], f"{selector} {text}")
+
+    def _patiently(self, step: Callable[[], Any], what: str) -> Any:
+        """Repeat a step that the browser refuses, as it does while the page replaces or covers an element."""
+        results, errors = [], []
+
+        def attempt() -> Any:
+            try:
+                results.append(step())
+            except DriverError as error:
+                errors.append(error)
+                return None
+            return results[-1]
+
+        wait(attempt, what, lambda: f"{errors[-1:]} {self.run('return document.body.innerText')}")
+        return results[-1]
+
+
+@contextmanager
+def firefox(folder: Path) -> Iterator[Window]:
+    program = installed("firefox-esr", "firefox")
+    lines = [f"user_pref({json.dumps(name)}, {json.dumps(value)});\n" for name, value in FIREFOX_PREFERENCES.items()]
+    (folder / "user.js").write_text("".join(lines))
+    port_file = folder / "MarionetteActivePort"
+    with _running([program, "--headless", "--marionette", "--no-remote", "--profile", str(folder)], folder):
+        wait(lambda: port_file.exists() and port_file.read_text(), "Firefox")
+        with socket.create_connection((HOST, int(port_file.read_text())), STEP_S) as line, line.makefile("rb") as said:
+
+            def receive() -> Any:
+                digits = b""
+                while (digit := said.read(1)).isdigit():
+                    digits += digit
+                return json.loads(said.read(int(digits)))
+
+            def send(command: str, parameters: dict[str, Any]) -> Any:
+                message = json.dumps([0, 1, f"WebDriver:{command}", parameters]).encode()
+                line.sendall(b"%d:%b" % (len(message), message))
+                _, _, error, result = receive()
+                if error:
+                    raise DriverError(error["error"], error["message"])
+                return result and result.get("value")
+
+            receive()  # the greeting
+            send("NewSession", {})
+            yield Window(send)
+
+
+@contextmanager
+def webkit(folder: Path) -> Iterator[Window]:
+    driver, xvfb, port = installed("WebKitWebDriver"), installed("Xvfb"), free_port()
+    with ExitStack() as stack:
+        screen = stack.enter_context(_running([xvfb, "-displayfd", "1", "-screen", "0", "1366x900x24"], folder, True))
+        assert screen.stdout
+        variables = {
+            "DISPLAY": f":{int(screen.stdout.readline())}",
+            "GDK_BACKEND": "x11",
+            "WEBKIT_DISABLE_COMPOSITING_MODE": "1",  # a server would emulate a GPU
+            "NO_AT_BRIDGE": "1",
+            "DBUS_SESSION_BUS_ADDRESS": "disabled:",
+            "LC_ALL": "C.UTF-8",
+            "LANGUAGE": "en",
+        }
+        stack.enter_context(_running([driver, f"--host={HOST}", f"--port={port}"], folder, **variables))
+        http = stack.enter_context(requests.Session())
+        http.trust_env = False
+
+        def request(method: str, path: str, parameters: dict[str, Any] | None = None) -> Any:
+            answer = http.request(method, f"http://{HOST}:{port}/{path}", json=parameters, timeout=STEP_S)
+            if not answer.ok:
+                raise DriverError(answer.text)
+            return answer.json()["value"]
+
+        def is_ready() -> bool:
+            with suppress(requests.ConnectionError):
+                return bool(request("GET", "status"))
+            return False
+
+        wait(is_ready, "WebKitWebDriver")
+        session = request("POST", "session", {"capabilities": {}})["sessionId"]
+
+        def send(command: str, parameters: dict[str, Any]) -> Any:
+            path = f"session/{session}/{PATHS[command].format(**parameters)}"
+            return request("GET", path) if command == "TakeScreenshot" else request("POST", path, parameters)
+
+        yield Window(send)
+
+
+@contextmanager
+def _running(
+    command: list[str], home: Path, is_read: bool = False, **variables: str
+) -> Iterator[subprocess.Popen[bytes]]:
+    """Run a program with its own home folder, and end it together with its children."""
+    inherited = {name: value for name, value in os.environ.items() if not name.startswith("XDG_")}
+    with (
+        (home / "browser.log").open("ab") as log,
+        subprocess.Popen(
+            command,
+            env={**inherited, "HOME": str(home), **variables},
+            stdout=subprocess.PIPE if is_read else log,
+            stderr=log,
+            process_group=0,
+        ) as process,
+    ):
+        try:
+            yield process
+        finally:
+            with suppress(ProcessLookupError):
+                os.killpg(process.pid, signal.SIGTERM if is_read else signal.SIGKILL)  # Xvfb removes its socket
