@@ -151,11 +151,12 @@ def measure(cluster: Cluster, alice: User) -> dict[str, float]:
     cluster.wait(lambda: len(cluster.online()) == NODES, what="all nodes online")
 
     def status() -> pb.SystemStatusResponse:
-        return cluster.admin.GetSystemStatus(pb.SystemStatusRequest(admin_key=key), timeout=60)
+        return cluster.admin.GetSystemStatus(pb.SystemStatusRequest(admin_key=key), timeout=600)
 
     counted = take("first status, with the first count", status, 1)
     assert (counted.total_files, counted.total_chunks) == (FILES, CHUNKS)
     assert (counted.chunks.whole, counted.chunks.missing, counted.chunks.lost) == (CHUNKS, 0, 0)
+    cluster.wait(lambda: cluster.rows("SELECT 1 FROM audit_range LIMIT 1"), 600, "the first totals")
     take("status", status)
     take("nodes", lambda: cluster.admin.ListAllNodes(pb.ListNodesRequest(admin_key=key), timeout=CALL_S))
     users = pb.ListUsersRequest(admin_key=key, page_size=100)

@@ -171,6 +171,17 @@ def test_one_pass_catches_what_left_no_note(database: Meta, alice: Caller) -> No
     assert len(database.read(shortages, 2, HOUR, 1000)) == database.read(census.count, 2).missing == forgotten > 0
 
 
+def test_the_alarm_about_a_lost_file_ends_in_the_round_after_its_deletion(database: Meta, alice: Caller) -> None:
+    file_id = database.put(alice, "a", 10, on=["node1"])
+    database.lose(database.chunks_of(file_id)[0], "node1")
+    follow_notes(database)  # so it is now the last range in line
+    assert database.read(census.count, 2).lost == 1
+    database.run(changes.purge, alice, file_id)
+    database.sweep()
+    asyncio.run(ChunkAudit(database.database, 2).round())
+    assert database.read(census.count, 2).lost == 0
+
+
 def test_ranges_follow_the_size_of_the_drive_and_a_small_one_is_exact(database: Meta, alice: Caller) -> None:
     few = len(ranges(database))
     database.run(generated.files, alice.account_id, FILES, 4 * FILES, len(NODES))
@@ -299,7 +310,7 @@ def work_of(function: Callable[[], object]) -> int:
 
 def test_upkeep_reads_no_more_in_a_drive_ten_times_as_large(database: Meta, alice: Caller) -> None:
     def idle_round() -> None:
-        audit.noted(""), audit.overdue(), copies.next_bad("", 20), spread.look(2, HOUR)
+        audit.noted(""), audit.overdue(), audit.with_loss(""), copies.next_bad("", 20), spread.look(2, HOUR)
         audit.recount(audit.oldest())
 
     def inventory_page() -> None:

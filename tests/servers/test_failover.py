@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 
 pytestmark = pytest.mark.slow
 
-LAUNCHER = FAULTS / "sandbox_launcher.py"
+LAUNCHER = FAULTS / "failover_launcher.py"
 NODES = ("node1", "node2", "node3", "node4")
 STARTER_BYTES = 250 << 20
 WRITES_WITHIN_S = 30
@@ -142,6 +142,7 @@ def test_all_that_was_acknowledged_survives_the_death_of_any_part(
         check_payments(site, users)
         for user in users:
             user.check()
+        check_totals(site.first, START_S + seconds)
         assert site.first.rows(f"SELECT 1 FROM copy WHERE node_id = '{NODES[-1]}'"), "the object store got nothing"
     for kind in ("files", "shares", "links", "payments"):
         print(kind, count := sum(len(getattr(user, kind)) for user in users))
@@ -177,6 +178,27 @@ def run_with_faults(site: Site, users: list[BusyUser], rng: random.Random, secon
             stop.set()
     for one in working:
         one.result()
+
+
+def check_totals(cluster: Cluster, seconds: float) -> None:
+    """Check that one pass of the audit makes its totals, which it only ever added to, equal a count of all rows."""
+    kept = "SELECT holders, chunks, size_bytes FROM total_tally WHERE chunks <> 0"
+    scanned = """SELECT holders, COUNT(*), SUM(length) FROM (
+        SELECT length, (SELECT COALESCE(STRING_AGG(node_id, ',' ORDER BY node_id), '') FROM copy
+            WHERE copy.chunk_id = chunk.chunk_id AND state = 'good') AS holders
+        FROM chunk WHERE unreferenced_at IS NULL) held GROUP BY holders"""
+
+    def agree() -> bool:
+        asked = "(SELECT repair_asked_at FROM cluster)"
+        if cluster.rows(f"SELECT 1 FROM audit_range WHERE counted_at < {asked}"):
+            return False
+        if cluster.rows(f"({kept} EXCEPT {scanned}) UNION ALL ({scanned} EXCEPT {kept})"):
+            execute(cluster, f"UPDATE cluster SET repair_asked_at = {time.time_ns() // 1000}")  # starts a fast pass
+            return False
+        return True
+
+    cluster.wait(agree, seconds, "totals that equal a full scan")
+    assert cluster.rows(kept)
 
 
 def check_payments(site: Site, users: list[BusyUser]) -> None:

@@ -25,6 +25,7 @@ class ChunkAudit:
         self._factor = factor
         self._counting = asyncio.Lock()
         self._after = ""  # the search for notes continues here, so that busy ranges cannot starve the others
+        self._loss_after = ""
         self._rest_until = 0.0
 
     async def round(self) -> None:
@@ -37,6 +38,9 @@ class ChunkAudit:
                 await self._count(span)
             if (began := time.monotonic()) < self._rest_until:
                 return
+            if span := await self._db.read(audit.with_loss, self._loss_after):
+                await self._count(span)
+                self._loss_after = span.last
             ranges = await self._count(await self._db.read(audit.oldest))
             self._rest_until = time.monotonic() + rest_s(time.monotonic() - began) / max(ranges, 1)
 

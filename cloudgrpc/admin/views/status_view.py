@@ -5,7 +5,7 @@ The exit code shows whether copies are missing or data is lost.
 
 from __future__ import annotations
 
-from datetime import datetime
+from datetime import datetime, timedelta
 from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.views import charts, status_text
@@ -24,6 +24,7 @@ LABEL_LETTERS = 14
 BAR, GRAPH = 30, 30  # widths in terminal cells
 RED, GREEN, YELLOW = "31", "32", "33"  # ANSI styles
 STYLES = {State.HEALTHY: GREEN, State.LOST: RED}
+COUNTED_LATELY = timedelta(minutes=1)
 DISK_PARTS = {
     "live_bytes": "live data",
     "history_bytes": "versions and trash",
@@ -68,6 +69,8 @@ def _lines(status: pb.SystemStatusResponse, address: str, now: datetime) -> Iter
     yield "Allocated", _bar(status.promised_bytes, status.promisable_bytes), ""
     yield "Nodes", status_text.nodes(status), ""
     yield "Chunks", status_text.chunks(status.chunks), ""
+    if status.chunks.counted_at and now - datetime.fromisoformat(status.chunks.counted_at) >= COUNTED_LATELY:
+        yield "", f"counted in turns, the oldest part {charts.ago(status.chunks.counted_at, now)}", ""
     yield "Copies", status_text.copies(status.chunks), ""
     yield "Repair", status_text.repair(status.chunks), ""
     yield "Encrypted", status_text.encryption(status), ""

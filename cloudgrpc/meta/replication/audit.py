@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 from peewee import EXCLUDED, chunked, fn
 
 from cloudgrpc.core.replication.placement import wanted_copies
-from cloudgrpc.core.replication.tally import NOTHING, SUMS, Tally
+from cloudgrpc.core.replication.tally import NOBODY, NOTHING, SUMS, Tally
 from cloudgrpc.meta.audit_models import AuditNote, AuditRange, RangeTally, TotalTally
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.models import Chunk, Cluster, Entry, Extent, Node, new_id
@@ -26,6 +26,7 @@ if TYPE_CHECKING:
 
 # A range is cut to this many chunks, extents or entries when it has more than twice as many.
 RANGE_ROWS = 2500
+ANY = 1 << 62  # more than any length or moment
 
 
 @dataclass(frozen=True)
@@ -57,9 +58,18 @@ def noted(after: str) -> Span | None:
     return _span(_RANGE_OF.one(chunk_id=chunk_id)) if chunk_id else None
 
 
+def with_loss(after: str) -> Span | None:
+    """Return the first range from this ID on that had lost chunks. After the last one comes the first again.
+
+    Such a range is counted out of turn, so that the alarm ends soon after the damaged files were deleted.
+    """
+    spans = (span for first in (after, "") for span in tallies.spans_with(NOBODY, ANY, first))
+    return next((span for span in spans if span != ALL), None)
+
+
 def oldest() -> Span:
     """Return the range whose turn it is."""
-    return _span(_OLDEST.one(before=1 << 62))
+    return _span(_OLDEST.one(before=ANY))
 
 
 def overdue() -> Span | None:

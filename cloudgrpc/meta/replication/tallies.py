@@ -86,12 +86,11 @@ def count(span: Span) -> Counted:
     return Counted(span, tallies, shortest)
 
 
-def spans_with(holders: str, max_bytes: int) -> Iterator[Span]:
+def spans_with(holders: str, max_bytes: int, first: str = "") -> Iterator[Span]:
     """Yield the spans that had needed chunks with these holders and up to this length when they were counted."""
     if not prepared(lambda: AuditRange.select(AuditRange.after_id).where(AuditRange.after_id == "")).one():
         yield ALL
         return
-    first = ""
     while page := _RANGES_WITH.all(holders=holders, max_bytes=max_bytes, first=first):
         yield from (Span(*row) for row in page)
         first = page[-1][1]
@@ -102,7 +101,11 @@ def holders_of_chunk() -> Any:
 
     The IDs must be sorted, or one group would get two names. SQLite reads them in order from an index.
     """
-    joined = fn.STRING_AGG(Copy.node, SQL("',' ORDER BY node_id")) if is_postgres() else fn.GROUP_CONCAT(Copy.node)
+    joined = (
+        fn.STRING_AGG(Copy.node, SQL("',' ORDER BY node_id COLLATE \"C\""))
+        if is_postgres()
+        else fn.GROUP_CONCAT(Copy.node)
+    )
     return Copy.select(fn.COALESCE(joined, NOBODY)).where(Copy.chunk == Chunk.chunk_id, Copy.state == "good")
 
 

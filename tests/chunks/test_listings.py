@@ -1,0 +1,69 @@
+"""A node reads a subfolder once for all its pages, and never reports an outdated list."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+from contextlib import closing
+from dataclasses import replace
+from typing import TYPE_CHECKING, Any
+
+import pytest
+
+from cloudgrpc.chunks.base import LAST_ID
+from support.servers.chunk_stores import open_disk, random_chunk
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from pathlib import Path
+
+    from cloudgrpc.chunks.disk import DiskStore
+
+pytestmark = pytest.mark.quick
+
+IDS = [f"00{number:030x}" for number in range(0, 60, 2)]
+NEW_ID = f"00{11:030x}"
+
+
+@pytest.fixture
+def store(tmp_path: Path) -> Iterator[DiskStore]:
+    with closing(open_disk(tmp_path / "node")) as opened:
+        for chunk_id in IDS:
+            (opened.path / "00" / chunk_id).touch()
+        yield opened
+
+
+def page(store: DiskStore, after: str, limit: int = 4) -> list[str]:
+    return asyncio.run(store.page(after, limit))
+
+
+def test_a_subfolder_is_read_once_for_all_its_pages(store: DiskStore, monkeypatch: pytest.MonkeyPatch) -> None:
+    read: list[str] = []
+    scandir = os.scandir
+
+    def counting(path: str) -> Any:
+        read.append(path[-2:])
+        return scandir(path)
+
+    monkeypatch.setattr(os, "scandir", counting)
+    listed = page(store, "")
+    while len(listed) < len(IDS):
+        assert page(store, LAST_ID, 1) == []  # probes go on meanwhile
+        listed += page(store, listed[-1])
+    assert listed == IDS
+    assert read.count("00") == 1
+
+
+def test_a_chunk_stored_between_two_pages_is_listed_even_if_the_folder_keeps_its_time(store: DiskStore) -> None:
+    os.utime(store.path / "00", ns=(1, 1))
+    assert page(store, "") == IDS[:4]
+    asyncio.run(store.put(replace(random_chunk(), chunk_id=NEW_ID)))
+    os.utime(store.path / "00", ns=(1, 1))
+    assert NEW_ID in page(store, IDS[3])
+
+
+def test_a_file_that_another_program_deletes_between_two_pages_is_not_listed(store: DiskStore) -> None:
+    os.utime(store.path / "00", ns=(1, 1))
+    page(store, "")
+    (store.path / "00" / IDS[4]).unlink()
+    assert page(store, IDS[3]) == IDS[5:9]

@@ -1,0 +1,15 @@
+"""Run a gateway as `sandbox_launcher` does, for which a drive of a few files is large enough to keep totals."""
+
+from __future__ import annotations
+
+import runpy
+from pathlib import Path
+
+from cloudgrpc.actions.replication import audit as pace
+from cloudgrpc.meta.replication import audit
+
+audit.RANGE_ROWS = 2
+pace.OVERDUE_AT_ONCE = 200
+
+if __name__ == "__main__":
+    runpy.run_path(str(Path(__file__).with_name("sandbox_launcher.py")), run_name="__main__")
