@@ -37,7 +37,10 @@ class AlbumMember(Table):
 
 
 class Link(Table):
-    """Anybody's permission to use an entry and everything below it. An expired link stays, and can be extended."""
+    """Anybody's permission to use an entry and everything below it. An expired link stays, and can be extended.
+
+    An invitation link opens nothing to visitors. It gives a share to signed-in people, and `visits` counts them.
+    """
 
     account_id: str
     entry_id: str
@@ -47,7 +50,7 @@ class Link(Table):
     account = ForeignKeyField(Account, on_delete="CASCADE")  # owner of the entry
     digest = TextField(unique=True)  # of the token
     sealed_token = TextField()  # lets the owner copy the link again; its key is not in the database
-    access = TextField(constraints=[Check("access IN ('read', 'upload', 'drop')")])
+    access = TextField(constraints=[Check("access IN ('read', 'upload', 'drop', 'join_read', 'join_write')")])
     label = TextField()  # never shown to visitors
     password_hash = TextField()  # "" without a password
     max_downloads = IntegerField()  # 0 for no limit

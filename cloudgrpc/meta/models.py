@@ -229,6 +229,7 @@ class Entry(Table):
     trashed_from_id = TextField(null=True)  # the folder that it was deleted from, which may no longer exist
     trashed_path = TextField(default="")  # path of that folder at the time of deletion
     trashed_by = TextField(default="")  # the access key that last moved it to the trash; "" for a session
+    deleted_by = TextField(default="")  # the account that last moved it to the trash; "" for the owner
     purged_at = BigIntegerField(null=True)  # when it was permanently deleted; not set for its contents
     modified_ns = BigIntegerField(null=True)  # this and mode are as in Version, but set only for folders
     mode = IntegerField(null=True)
@@ -271,7 +272,7 @@ class Version(Table):
     digest = TextField()  # "blake3:<hex>" of the content, encrypted if wrapped_key is set
     mime_type = TextField()
     created_at = BigIntegerField()
-    made_by = TextField(default="")  # e-mail address of the author; "" in old versions
+    made_by = TextField(default="")  # the author, see `files.authors`; "" in old versions and for visitors of links
     # The data key that encrypts the chunks and the digest, wrapped with the owner's account key. "" if not encrypted.
     wrapped_key = TextField(default="")
     modified_ns = BigIntegerField(null=True)  # the time of change by the client's clock; null if it sent none
@@ -632,6 +633,7 @@ class Event(Table):
     node_id = TextField(default="")
     message = TextField()
     details = TextField(constraints=[SQL("DEFAULT '{}'")], default="{}")  # JSON
+    change = TextField(default="")  # for the history of folders, see `core.files.folder_history`; "" if it is in none
 
     class Meta:
         table_name = "event"

@@ -2274,6 +2274,21 @@ class SharingServiceStub:
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListSharesRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListSharesResponse.FromString,
                 _registered_method=True)
+        self.ShareWithList = channel.unary_unary(
+                '/cloudstorage.SharingService/ShareWithList',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ShareWithListRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ShareWithListResponse.FromString,
+                _registered_method=True)
+        self.GetInvitation = channel.unary_unary(
+                '/cloudstorage.SharingService/GetInvitation',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetInvitationRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetInvitationResponse.FromString,
+                _registered_method=True)
+        self.JoinFolder = channel.unary_unary(
+                '/cloudstorage.SharingService/JoinFolder',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.JoinFolderRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.JoinFolderResponse.FromString,
+                _registered_method=True)
         self.UnshareFile = channel.unary_unary(
                 '/cloudstorage.SharingService/UnshareFile',
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.UnshareFileRequest.SerializeToString,
@@ -2337,6 +2352,27 @@ class SharingServiceServicer:
 
     def ListShares(self, request, context):
         """List what the caller shares, and with whom.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def ShareWithList(self, request, context):
+        """Do what ShareFile does for all addresses in a pasted text, or after an error for none.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def GetInvitation(self, request, context):
+        """Return what an invitation link offers. CreateLink makes one.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def JoinFolder(self, request, context):
+        """Accept an invitation link. The caller gets a share, which stays when the link ends.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -2427,6 +2463,21 @@ def add_SharingServiceServicer_to_server(servicer, server):
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListSharesRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListSharesResponse.SerializeToString,
             ),
+            'ShareWithList': grpc.unary_unary_rpc_method_handler(
+                    servicer.ShareWithList,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ShareWithListRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ShareWithListResponse.SerializeToString,
+            ),
+            'GetInvitation': grpc.unary_unary_rpc_method_handler(
+                    servicer.GetInvitation,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetInvitationRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetInvitationResponse.SerializeToString,
+            ),
+            'JoinFolder': grpc.unary_unary_rpc_method_handler(
+                    servicer.JoinFolder,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.JoinFolderRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.JoinFolderResponse.SerializeToString,
+            ),
             'UnshareFile': grpc.unary_unary_rpc_method_handler(
                     servicer.UnshareFile,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.UnshareFileRequest.FromString,
@@ -2511,6 +2562,87 @@ class SharingService:
             '/cloudstorage.SharingService/ListShares',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListSharesRequest.SerializeToString,
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListSharesResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ShareWithList(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.SharingService/ShareWithList',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ShareWithListRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ShareWithListResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def GetInvitation(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.SharingService/GetInvitation',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetInvitationRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetInvitationResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def JoinFolder(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.SharingService/JoinFolder',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.JoinFolderRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.JoinFolderResponse.FromString,
             options,
             channel_credentials,
             insecure,

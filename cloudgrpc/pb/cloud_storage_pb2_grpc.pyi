@@ -644,6 +644,12 @@ class SharingServiceStub:
     def __new__(cls, channel: _aio.Channel) -> SharingServiceAsyncStub: ...
     ListShares: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListSharesRequest, _cloud_storage_pb2.ListSharesResponse]
     """List what the caller shares, and with whom."""
+    ShareWithList: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ShareWithListRequest, _cloud_storage_pb2.ShareWithListResponse]
+    """Do what ShareFile does for all addresses in a pasted text, or after an error for none."""
+    GetInvitation: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetInvitationRequest, _cloud_storage_pb2.GetInvitationResponse]
+    """Return what an invitation link offers. CreateLink makes one."""
+    JoinFolder: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.JoinFolderRequest, _cloud_storage_pb2.JoinFolderResponse]
+    """Accept an invitation link. The caller gets a share, which stays when the link ends."""
     UnshareFile: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.UnshareFileRequest, _cloud_storage_pb2.UnshareFileResponse]
     """End a share that the caller gave or received."""
     OpenShare: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.OpenShareRequest, _cloud_storage_pb2.OpenShareResponse]
@@ -674,6 +680,12 @@ class SharingServiceAsyncStub(SharingServiceStub):
     def __init__(self, channel: _aio.Channel) -> None: ...
     ListShares: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListSharesRequest, _cloud_storage_pb2.ListSharesResponse]  # type: ignore[assignment]
     """List what the caller shares, and with whom."""
+    ShareWithList: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ShareWithListRequest, _cloud_storage_pb2.ShareWithListResponse]  # type: ignore[assignment]
+    """Do what ShareFile does for all addresses in a pasted text, or after an error for none."""
+    GetInvitation: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetInvitationRequest, _cloud_storage_pb2.GetInvitationResponse]  # type: ignore[assignment]
+    """Return what an invitation link offers. CreateLink makes one."""
+    JoinFolder: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.JoinFolderRequest, _cloud_storage_pb2.JoinFolderResponse]  # type: ignore[assignment]
+    """Accept an invitation link. The caller gets a share, which stays when the link ends."""
     UnshareFile: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.UnshareFileRequest, _cloud_storage_pb2.UnshareFileResponse]  # type: ignore[assignment]
     """End a share that the caller gave or received."""
     OpenShare: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.OpenShareRequest, _cloud_storage_pb2.OpenShareResponse]  # type: ignore[assignment]
@@ -707,6 +719,30 @@ class SharingServiceServicer(metaclass=_abc_1.ABCMeta):
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ListSharesResponse, _abc.Awaitable[_cloud_storage_pb2.ListSharesResponse]]:
         """List what the caller shares, and with whom."""
+
+    @_abc_1.abstractmethod
+    def ShareWithList(
+        self,
+        request: _cloud_storage_pb2.ShareWithListRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.ShareWithListResponse, _abc.Awaitable[_cloud_storage_pb2.ShareWithListResponse]]:
+        """Do what ShareFile does for all addresses in a pasted text, or after an error for none."""
+
+    @_abc_1.abstractmethod
+    def GetInvitation(
+        self,
+        request: _cloud_storage_pb2.GetInvitationRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.GetInvitationResponse, _abc.Awaitable[_cloud_storage_pb2.GetInvitationResponse]]:
+        """Return what an invitation link offers. CreateLink makes one."""
+
+    @_abc_1.abstractmethod
+    def JoinFolder(
+        self,
+        request: _cloud_storage_pb2.JoinFolderRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.JoinFolderResponse, _abc.Awaitable[_cloud_storage_pb2.JoinFolderResponse]]:
+        """Accept an invitation link. The caller gets a share, which stays when the link ends."""
 
     @_abc_1.abstractmethod
     def UnshareFile(

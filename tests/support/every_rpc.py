@@ -91,6 +91,7 @@ class Person:
     share_token: str = ""  # shares `folder_id` with an address that has no account
     given_token: str = ""  # shares a folder of another user with this one
     given_id: str = ""
+    invitation: str = ""  # the address of a link by which anybody can join a folder of another user
     link_id: str = ""  # a public link to `folder_id`
     album_id: str = ""  # with `file_id`
     access_key_id: str = ""
@@ -149,6 +150,7 @@ def settle(cluster: Cluster, name: str, giver: User) -> Person:
     person = Person(user, name, request_id=f"{name}-request")
     person.given_id = giver.mkdir(f"{name}-given")
     person.given_token = giver.share(person.given_id, user.email)
+    person.invitation = giver.link(giver.mkdir(secrets.token_hex(8)), access="join_read").url
     person.folder_id = user.mkdir(f"{name}-folder")
     person.inner_id = user.upload(f"{name}-inner", CONTENT, folder=person.folder_id).file_id
     person.share_token = user.share(person.folder_id, f"friend-of-{name}@example.org")
@@ -400,6 +402,13 @@ RPCS: dict[str, Rpc] = {
     ),
     "HistoryService/ListHistory": _session(lambda p: pb.ListHistoryRequest(session_token=p.token)),
     "SharingService/ListShares": _ones_own(lambda p: pb.ListSharesRequest(session_token=p.token, file_id=p.folder_id)),
+    "SharingService/ShareWithList": _ones_own(
+        lambda p: pb.ShareWithListRequest(session_token=p.token, file_id=p.folder_id, addresses="y@example.org")
+    ),
+    "SharingService/GetInvitation": _session(
+        lambda p: pb.GetInvitationRequest(session_token=p.token, link=p.invitation)
+    ),
+    "SharingService/JoinFolder": _session(lambda p: pb.JoinFolderRequest(session_token=p.token, link=p.invitation)),
     "SharingService/UnshareFile": _ones_own(
         lambda p: pb.UnshareFileRequest(session_token=p.token, share_token=p.share_token)
     ),

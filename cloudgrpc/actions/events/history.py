@@ -1,4 +1,4 @@
-"""List the events of an account and its drive that their owner may see."""
+"""List the events of an account and its drive that their owner may see, or those inside one folder."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.page_tokens import read_token, write_token
 from cloudgrpc.core.paging import check_page_size
-from cloudgrpc.meta.events import history
+from cloudgrpc.meta.events import folder_history, history
 
 if TYPE_CHECKING:
     from cloudgrpc.meta.db import Database
@@ -21,9 +21,17 @@ class History:
     def __init__(self, database: Database) -> None:
         self._db = database
 
-    async def happenings(self, person: Person, page_size: int, page_token: str) -> tuple[list[Happening], str]:
-        """Return a page, newest first, and the next page's token ("" after the last). Raises: InvalidField."""
+    async def happenings(
+        self, person: Person, page_size: int, page_token: str, folder_id: str = ""
+    ) -> tuple[list[Happening], str]:
+        """Return a page, newest first, and the next page's token ("" after the last).
+
+        `folder_id`: only the changes inside this folder, which may be somebody else's. Raises: InvalidField, Missing.
+        """
         limit = check_page_size(page_size, MAX_PAGE_SIZE, PAGE_USUAL)
         (before,) = read_token(page_token, int) or (history.NEWEST,)
-        found, last = await self._db.read(history.happenings, person, before, limit)
+        if folder_id:
+            found, last = await self._db.read(folder_history.happenings, person, folder_id, before, limit)
+        else:
+            found, last = await self._db.read(history.happenings, person, before, limit)
         return found, write_token(last) if last else ""

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import logging
+from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from cloudgrpc.actions.files.files import MAX_PAGE_SIZE, MAX_WHOLE_LIST
 from cloudgrpc.actions.page_tokens import read_token, write_token
 from cloudgrpc.core import units
-from cloudgrpc.core.accounts import otp
+from cloudgrpc.core.accounts import address_lists, otp
 from cloudgrpc.core.paging import check_page_size
 from cloudgrpc.errors import InvalidField, ListTooLong
 from cloudgrpc.meta.files import share_names, sharing
@@ -18,12 +19,21 @@ from cloudgrpc.meta.transfers import lapsed
 if TYPE_CHECKING:
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.files.sharing import Mine, Place, WithMe
-    from cloudgrpc.meta.files.tree import Person
+    from cloudgrpc.meta.files.tree import Person, Reached
 
 log = logging.getLogger(__name__)
 
 MAX_SHARES_PAGE_SIZE = 1000
 ENDED_AT_ONCE = 1000
+
+
+@dataclass(frozen=True)
+class Report:
+    """What became of a list of addresses. `unmailed` got their share, but no mail."""
+
+    shared: list[str]
+    unclear: list[str]
+    unmailed: list[str]
 
 
 class Sharing:
@@ -42,12 +52,25 @@ class Sharing:
         address = otp.check_email(email, "share_with_email")
         if address == person.email:
             raise InvalidField(field="share_with_email", reason="is your own address")
-        if permission not in {"", *sharing.ALLOWED}:
-            raise InvalidField(field="permission", reason="must be read or write")
-        terms = Terms(permission or "read", units.micros_of(until, "until") if until else None)
+        terms = _terms(permission, until)
         share_id = await self._db.run(sharing.share, person, entry_id, address, terms, notify=notify)
         await self._db.run(lapsed.end, person.account_id)
         return share_id
+
+    async def share_with_list(
+        self, person: Person, entry_id: str, text: str, permission: str, until: str, *, notify: bool
+    ) -> Report:
+        """Share with all addresses in a pasted text, except the person's own. Raises: as `share`."""
+        found, terms = address_lists.parse(text, "addresses"), _terms(permission, until)
+        emails = [email for email in found.emails if email != person.email]
+        if not emails and not found.unclear:
+            raise InvalidField(field="addresses", reason="is your own address")
+        unmailed = await self._db.run(sharing.share_with_all, person, entry_id, emails, terms, notify=notify)
+        await self._db.run(lapsed.end, person.account_id)
+        return Report(emails, found.unclear, unmailed)
+
+    async def has_members(self, entry: Reached) -> bool:
+        return await self._db.look(sharing.has_members, entry)
 
     async def unshare(self, person: Person, share_id: str, entry_id: str, email: str) -> None:
         """End a share. Identify it by its ID, or by the shared entry and the recipient's address.
@@ -93,6 +116,12 @@ class Sharing:
         while ended := await self._db.run(sharing.end_expired, ENDED_AT_ONCE):
             log.info("%d shares expired", ended)
         await self._db.run(share_names.expire, ENDED_AT_ONCE)
+
+
+def _terms(permission: str, until: str) -> Terms:
+    if permission not in {"", *sharing.ALLOWED}:
+        raise InvalidField(field="permission", reason="must be read or write")
+    return Terms(permission or "read", units.micros_of(until, "until") if until else None)
 
 
 def _token(last: Place | None) -> str:

@@ -8,12 +8,12 @@ from typing import TYPE_CHECKING, Any
 from cloudgrpc.actions.page_tokens import read_token, write_token
 from cloudgrpc.config import MIB
 from cloudgrpc.core import units
-from cloudgrpc.core.files.link_secrets import PATH, TOKEN_BYTES, token_digest, token_in
+from cloudgrpc.core.files.link_secrets import JOIN_PATH, PATH, TOKEN_BYTES, token_digest, token_in
 from cloudgrpc.core.files.link_terms import LinkPolicy
 from cloudgrpc.core.nodes.peers import VISITOR
 from cloudgrpc.core.paging import check_page_size
-from cloudgrpc.errors import InvalidField, LinksOff, LinkUnknown
-from cloudgrpc.meta.links import links
+from cloudgrpc.errors import InvalidField, LinkEnded, LinksOff, LinkUnknown
+from cloudgrpc.meta.links import joining, links
 from cloudgrpc.meta.links.links import LinkFilter, Subject
 from cloudgrpc.meta.transfers import lapsed
 
@@ -25,6 +25,7 @@ if TYPE_CHECKING:
     from cloudgrpc.core.files.link_secrets import LinkKey
     from cloudgrpc.meta.db import Database
     from cloudgrpc.meta.files.tree import Person
+    from cloudgrpc.meta.links.joining import Invitation
     from cloudgrpc.meta.links.links import ListedLink
 
     Options = Mapping[str, Any]  # the fields of the proto's LinkOptions that are set
@@ -46,7 +47,7 @@ class Links:
     def address(self, link: ListedLink) -> str:
         """Return what visitors open, or "" if the digest key was replaced since the link was created."""
         token = self._key.token(link.sealed_token)
-        return token and f"{self.page}{PATH}{token}"
+        return token and f"{self.page}{JOIN_PATH if link.terms.is_invitation else PATH}{token}"
 
     async def create(
         self, person: Person, entry_id: str, options: Options, *, album_id: str = "", entry_ids: Sequence[str] = ()
@@ -75,6 +76,14 @@ class Links:
         await self._db.run(links.end, person, link_id)
         await self._db.run(lapsed.end, person.account_id)
 
+    async def invitation(self, person: Person, link: str) -> Invitation:
+        """Return what an invitation link offers. `link`: its address or its token. Raises: LinkEnded."""
+        return await self._db.read(joining.find, person, self._invitation_digest(link))
+
+    async def join(self, person: Person, link: str) -> Invitation:
+        """Accept an invitation. Raises: see `joining.join`."""
+        return await self._db.run(joining.join, person, self._invitation_digest(link))
+
     async def mine(
         self, person: Person, entry_id: str, size: int, token: str, album_id: str = ""
     ) -> tuple[list[ListedLink], str]:
@@ -97,6 +106,11 @@ class Links:
         if link and not count:
             raise LinkUnknown
         return count
+
+    def _invitation_digest(self, link: str) -> str:
+        if not self.is_enabled:
+            raise LinkEnded
+        return token_digest(token_in(link) or link)
 
     async def _chosen(self, person: Person, options: Options) -> dict[str, Any]:
         chosen = dict(options)

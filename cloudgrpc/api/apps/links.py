@@ -107,7 +107,7 @@ class LinkShares:
         while token:
             page, token = await self._links.mine(caller, "", 0, token)
             found += page
-        return found
+        return [link for link in found if not link.terms.is_invitation]
 
     async def _one(self, caller: Caller, link: ListedLink) -> object:
         for found in await self._described(caller, [link]):

@@ -59,7 +59,7 @@ class TrashFolder:
         async def write_body(write: Write) -> None:
             await write((replies.PROLOG + replies.OPENING + _response(names, {})).encode())
             page, token = first if request.headers.get("depth") != "0" else ([], "")
-            while page:
+            while page or token:
                 await write("".join(_trashed(names, one.trashed) for one in page).encode())
                 page, token = await self._trash.list(caller, 0, token, folder_id) if token else ([], "")
             await write(replies.CLOSING.encode())

@@ -11,6 +11,7 @@ from cryptography.hazmat.primitives.keywrap import InvalidUnwrap, aes_key_unwrap
 
 TOKEN_BYTES = 16
 PATH = "/s/"
+JOIN_PATH = "/join#"  # browsers send no fragment, so no log, proxy or referrer gets an invitation's token
 
 
 class LinkKey:
@@ -42,7 +43,7 @@ def token_digest(token: str) -> str:
 
 def token_in(address: str) -> str:
     """Return the token in an address of a link, also of a file below it. Return "" if it is no such address."""
-    return address.strip().partition(PATH)[2].partition("/")[0].partition("?")[0]
+    return address.strip().partition(JOIN_PATH if JOIN_PATH in address else PATH)[2].partition("/")[0].partition("?")[0]
 
 
 def normalized(password: str) -> bytes:

@@ -9,7 +9,14 @@ from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.files import paths
 from cloudgrpc.errors import InvalidField, LinkTooLong
 
-ACCESS = {"read": "download", "upload": "download and upload", "drop": "upload only"}
+JOINS = {"join_read": "read", "join_write": "write"}  # the access of an invitation link, and the share that it gives
+ACCESS = {
+    "read": "download",
+    "upload": "download and upload",
+    "drop": "upload only",
+    "join_read": "join to read",
+    "join_write": "join to read and write",
+}
 LABEL_LETTERS = 200
 SENDER_BYTES = 80
 
@@ -29,16 +36,25 @@ class LinkTerms:
 
     @property
     def may_read(self) -> bool:
-        return self.access != "drop"
+        return self.access in {"read", "upload"}
 
     @property
     def may_upload(self) -> bool:
-        return self.access != "read"
+        return self.access in {"upload", "drop"}
+
+    @property
+    def is_invitation(self) -> bool:
+        return self.access in JOINS
 
     def check(self, *, is_folder: bool) -> None:
         """Check everything but the end. Raises: InvalidField."""
         if self.access not in ACCESS:
-            raise InvalidField(field="access", reason="must be read, upload or drop")
+            raise InvalidField(field="access", reason="must be read, upload, drop, join_read or join_write")
+        if self.is_invitation and not is_folder:
+            raise InvalidField(field="access", reason="only a folder can be joined")
+        if self.is_invitation and (self.password_hash or self.max_downloads or self.hide_position):
+            reason = "an invitation link has no password, no limit on downloads and hides no position"
+            raise InvalidField(field="access", reason=reason)
         if self.may_upload and not is_folder:
             raise InvalidField(field="access", reason="only a link to a folder can receive files")
         if len(self.label) > LABEL_LETTERS or any(unicodedata.category(letter) == "Cc" for letter in self.label):

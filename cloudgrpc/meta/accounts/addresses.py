@@ -14,9 +14,9 @@ from cloudgrpc.meta.accounts import invitations, mailboxes, notices, overcommit,
 from cloudgrpc.meta.accounts.accounts import check_enabled, use_proof
 from cloudgrpc.meta.db import locked, now
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import share_names
+from cloudgrpc.meta.files import authors, share_names
 from cloudgrpc.meta.link_models import Notice
-from cloudgrpc.meta.models import Account, Share, Version
+from cloudgrpc.meta.models import Account, Share
 
 if TYPE_CHECKING:
     from cloudgrpc.core.accounts.site import SiteSettings
@@ -57,8 +57,7 @@ def move(account: Account, email: str, **cause: Any) -> None:
     Account.update(email=email).where(Account.account_id == account.account_id).execute()
     _move_shares(account, email)
     share_names.follow(account.account_id, before, email)
-    # The limit on versions recognizes the owner's last version by the address.
-    Version.update(made_by=email).where(Version.made_by == before).execute()
+    authors.follow(before, email)
     Notice.update(email=email).where(
         Notice.email == before, Notice.kind.in_((SHARED, RECEIVED, *OF_THE_SHOP))
     ).execute()

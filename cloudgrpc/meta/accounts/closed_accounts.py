@@ -11,6 +11,7 @@ from cloudgrpc.meta.accounts.accounts import use_proof
 from cloudgrpc.meta.clock.confirmed import confirmed_now
 from cloudgrpc.meta.db import locked, now, rows
 from cloudgrpc.meta.events import events
+from cloudgrpc.meta.files import authors
 from cloudgrpc.meta.key_models import AccessKey
 from cloudgrpc.meta.models import Account, Entry, Session, Upload
 from cloudgrpc.meta.payment_models import Countdown, Mailbox, Plan
@@ -96,6 +97,7 @@ def erase(account: Account, **cause: Any) -> None:
     for table in (Mailbox, Plan, Countdown):
         table.delete().where(table.account == account_id).execute()
     quota.clear(account_id)
+    authors.forget(account_id, account.email)
     # Clearing the key makes all encrypted contents of the account unreadable, wherever copies of them remain.
     cleared = {"full_name": "", "root_id": "", "quota_bytes": 0, "wrapped_key": ""}
     Account.update(email=f"removed {account_id}", closes_at=account.closes_at or now(), **cleared).where(

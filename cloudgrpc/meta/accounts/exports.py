@@ -10,7 +10,7 @@ from cloudgrpc.meta.accounts import access_keys
 from cloudgrpc.meta.backup_models import Original
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.events import history
-from cloudgrpc.meta.files import favourites, sharing
+from cloudgrpc.meta.files import authors, favourites, sharing
 from cloudgrpc.meta.files.ancestry import Ancestry
 from cloudgrpc.meta.files.digests import trusted_digest
 from cloudgrpc.meta.files.tree import Person
@@ -121,7 +121,7 @@ def versions(person: Person, after: After, limit: int) -> Page:
             "mime_type": version.mime_type,
             "checksum": trusted_digest(version, owners_key, person),
             "created_at": rfc3339(version.created_at),
-            "made_by": version.made_by,
+            "made_by": authors.shown(version.made_by, person),
             "modified_ns": version.modified_ns,
             "creation_s": version.creation_s,
             "mode": version.mode,

@@ -143,7 +143,7 @@ def clear(owner_id: str) -> None:
 
 def refusal(person: Person, owner_id: str, name: str, needed: str, left_bytes: int) -> QuotaExceeded:
     """Return the error for content of unknown size that has outgrown `left_bytes`."""
-    return _error(name, needed, left_bytes, balance_of(owner_id), owner_id if person.account_id == owner_id else "")
+    return _error(name, needed, left_bytes, balance_of(owner_id), owner_id, is_by_owner=person.account_id == owner_id)
 
 
 def admit(additions: Sequence[Addition]) -> list[CloudError | None]:
@@ -206,13 +206,15 @@ def _may_overdraw(balance: Balance, claim: Claim, size_bytes: int) -> bool:
 
 
 def _exceeded(balance: Balance, claim: Claim, needed_bytes: int) -> QuotaExceeded:
-    owner_id = claim.owner_id if claim.is_by_owner else ""
-    return _error(claim.name, format_size(needed_bytes), balance.left_bytes, balance, owner_id)
+    needed = format_size(needed_bytes)
+    return _error(claim.name, needed, balance.left_bytes, balance, claim.owner_id, is_by_owner=claim.is_by_owner)
 
 
-def _error(name: str, needed: str, left_bytes: int, balance: Balance, owner_id: str) -> QuotaExceeded:
-    """`owner_id`: "" if somebody else gets the error, who learns less."""
-    held = past.measure(owner_id) if owner_id else None
+def _error(
+    name: str, needed: str, left_bytes: int, balance: Balance, owner_id: str, *, is_by_owner: bool
+) -> QuotaExceeded:
+    """Tell others whose storage is full, but not what fills it. A link's visitors get LinkFull in its place."""
+    held = past.measure(owner_id) if is_by_owner else None
     sizes = {"left": max(0, left_bytes), "quota": balance.quota_bytes}
     if held is not None and balance.reserved_bytes:
         sizes["uploads"] = balance.reserved_bytes
@@ -221,6 +223,8 @@ def _error(name: str, needed: str, left_bytes: int, balance: Balance, owner_id: 
     facts = {fact: format_size(size) for fact, size in sizes.items()}
     if held is not None and (ended_at := Plan.select(Plan.ended_at).where(Plan.account == owner_id).scalar()):
         facts["ended"] = day(ended_at)
+    if not is_by_owner:
+        facts["owner"] = Account.get_by_id(owner_id).email
     return QuotaExceeded(name=name, needed=needed, **facts)
 
 

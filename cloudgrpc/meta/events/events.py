@@ -15,6 +15,7 @@ from cloudgrpc.meta.models import Cluster, Event
 from cloudgrpc.meta.prepared import Prepared, blank, prepared
 
 if TYPE_CHECKING:
+    from cloudgrpc.core.files.folder_history import Change
     from cloudgrpc.core.nodes.peers import Visitor
 
 OPERATOR = "operator"  # the value of `by` for all operators, so that users do not see which one it was
@@ -28,6 +29,7 @@ RECORD = Prepared(
         actor_id=blank("actor_id"),
         node_id=blank("node_id"),
         details=blank("details"),
+        change=blank("change"),
     )
 )
 
@@ -40,12 +42,13 @@ def record(
     actor_id: str = "",
     node_id: str = "",
     visitor: Visitor | None = None,
+    change: Change | None = None,
     **details: object,
 ) -> None:
     """Record an event in the current transaction. `kind` is one of the types in core.event_kinds.
 
     `account_id` is the account that the event is about. `actor_id` is the account that caused it, if that is another
-    one. `visitor` is the caller.
+    one. `visitor` is the caller. `change` puts the event into the history of the folders in which it happened.
 
     `details` must be JSON and contain no secret. Their key `by` has the e-mail address of the person who caused the
     event, or "" for the cluster itself. If `by` is missing, the account's owner caused the event. For an operator, pass
@@ -63,6 +66,7 @@ def record(
         actor_id=actor_id,
         node_id=node_id,
         details=json.dumps(details),
+        change=change.stored() if change else "",
     )
     event_notifier.mark()
 

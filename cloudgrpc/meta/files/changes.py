@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.core.accounts import items
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, Attributes
+from cloudgrpc.core.files.folder_history import Change
 from cloudgrpc.errors import FolderCycle, FolderNotEmpty, Missing, NameTaken, OtherDrive, VersionMoved
 from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.db import now, rows
@@ -77,6 +78,7 @@ def make_folder(
         person,
         parent.owner_id,
         seen=f"folder {inside(parent.seen_path, name)} was created",
+        change=Change("added", parent.way_to(entry.entry_id, name)),
         folder_id=entry.entry_id,
     )
     return Folder(entry.entry_id, parent.entry_id, name, moment, moment)
@@ -114,6 +116,7 @@ def move(person: Person, entry_id: str, to: Move, limits: Limits) -> str:
         person,
         moved.owner_id,
         seen=f"{moved.seen_path} was moved to {inside(target.seen_path, name)}",
+        change=Change("moved", target.way_to(moved.entry_id, name), moved.way),
         entry_id=moved.entry_id,
     )
     return inside(target.path, name)
@@ -137,6 +140,7 @@ def trash(person: Person, entry_id: str, conditions: Removal = ANY) -> bool:
         trashed_from_id=entry.parent_id,
         trashed_path=folder.owner_path,
         trashed_by=tree.key_id_of(person),
+        deleted_by="" if entry.is_own else person.account_id,
     ).where(Entry.entry_id == entry.entry_id).execute()
     mass_deletions.note(person, entry.owner_id)
     record(
@@ -145,6 +149,7 @@ def trash(person: Person, entry_id: str, conditions: Removal = ANY) -> bool:
         person,
         entry.owner_id,
         seen=f"{entry.seen_path} was moved to the trash",
+        change=Change("deleted", entry.way),
         entry_id=entry.entry_id,
     )
     return True
@@ -160,12 +165,14 @@ def purge(person: Person, entry_id: str, conditions: Removal = ANY) -> int:
     """
     tree.lock([person.account_id])
     if tree.trashed_top(person, entry_id) is None:
-        path = tree.reach(person, entry_id, conditions.what).check_own().check_movable("file_id").owner_path
+        live = tree.reach(person, entry_id, conditions.what).check_own().check_movable("file_id")
+        path, change = live.owner_path, Change("deleted", live.way)
     else:
-        path = tree.visible_path(entry_id)
+        path, change = tree.visible_path(entry_id), None
     check_removal(Entry.get_by_id(entry_id), conditions)
     (size,) = take_out(person.account_id, [entry_id]).values()
-    record("entry.purged", f"{path} was permanently deleted", person, person.account_id, entry_id=entry_id, bytes=size)
+    message = f"{path} was permanently deleted"
+    record("entry.purged", message, person, person.account_id, change=change, entry_id=entry_id, bytes=size)
     return size
 
 
@@ -238,7 +245,16 @@ def check_version(version_id: str | None, name: str, expected: int | None) -> No
         raise VersionMoved(name=name, version=version, expected=expected)
 
 
-def record(kind: str, message: str, person: Person, owner_id: str, *, seen: str = "", **details: Any) -> None:
+def record(
+    kind: str,
+    message: str,
+    person: Person,
+    owner_id: str,
+    *,
+    seen: str = "",
+    change: Change | None = None,
+    **details: Any,
+) -> None:
     """Record an event in the owner's drive. `person` caused it, and may be somebody who got a share.
 
     `seen` is the message for that person, or "" if it is the same as `message`. It must not name the folders above the
@@ -249,7 +265,9 @@ def record(kind: str, message: str, person: Person, owner_id: str, *, seen: str 
         details |= {"by": person.email, "seen": seen or message}
     elif person.key:
         details["access_key"] = person.key.name
-    events.record(kind, message, account_id=owner_id, actor_id=actor_id, **details)
+    if change and person.key:
+        change = change.without_temporary_files()
+    events.record(kind, message, account_id=owner_id, actor_id=actor_id, change=change, **details)
 
 
 def _check_fits(moved: Reached, target: Reached, name: str, limits: Limits) -> None:

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 from peewee import JOIN, Value, ValuesList, fn
 
 from cloudgrpc.core.accounts import items
+from cloudgrpc.core.files.folder_history import Change
 from cloudgrpc.errors import CopyTooLarge, FolderCycle, InvalidField, NameTaken, VersionMoved
 from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.db import now
@@ -119,7 +120,7 @@ def copy(person: Person, entry_id: str, to: CopyTo, limits: Limits, keep: int) -
         height, longest = tree.extent_below(source.entry_id) if source.is_folder else (0, 0)
         tree.check_place(target, name, limits, height, longest)
         copied = (_copy_folder if source.is_folder else _copy_file)(person, source, target, name)
-    _record(person, source, target, name, copied)
+    _record(person, source, target, name, copied, action="changed" if existing else "added")
     auto_free.repay(person, target.owner_id, inside(target.owner_path, name))
     return copied
 
@@ -130,10 +131,10 @@ def copy_onto(person: Person, source: Reached, file: Reached, keep: int) -> None
     The caller must have locked both drives and checked the access. It then prunes, and repays an overdraft.
     """
     _, size_bytes = _add_version(person, source, file, file, keep)
-    _record(person, source, file, "", Copied(file.entry_id, 1, 0, size_bytes))
+    _record(person, source, file, "", Copied(file.entry_id, 1, 0, size_bytes), action="changed")
 
 
-def _record(person: Person, source: Reached, target: Reached, name: str, copied: Copied) -> None:
+def _record(person: Person, source: Reached, target: Reached, name: str, copied: Copied, *, action: str) -> None:
     """`target` is the copy's folder, or the copy itself if `name` is ""."""
     if source.owner_id == target.owner_id:
         source_path = source.owner_path
@@ -147,6 +148,7 @@ def _record(person: Person, source: Reached, target: Reached, name: str, copied:
         person,
         target.owner_id,
         seen=f"{source.seen_path} was copied to {seen_path}",
+        change=Change(action, target.way_to(copied.entry_id, name) if name else target.way),
         entry_id=copied.entry_id,
         files=copied.files,
         folders=copied.folders,

@@ -15,7 +15,7 @@ from cloudgrpc.core.transfers import chunking
 from cloudgrpc.errors import InvalidField, Missing, VersionUnknown
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meta.files import digests, favourites, past, stamps, tree
+from cloudgrpc.meta.files import authors, digests, favourites, past, stamps, tree
 from cloudgrpc.meta.link_models import Link
 from cloudgrpc.meta.media_models import Media
 from cloudgrpc.meta.models import IS_CONTENT, Account, Chunk, Copy, Entry, Extent, Share, Version
@@ -59,6 +59,7 @@ class File:
     is_favourite: bool = False
     media: MediaInfo | None = None  # of a picture, video or PDF
     entry_number: int = 0
+    made_by: str = ""  # see `authors.shown`
 
 
 @dataclass(frozen=True)
@@ -461,6 +462,7 @@ def _files(version: peewee.Expression, join: str = JOIN.INNER, *, with_digests: 
             fn.COALESCE(Version.mode, Entry.mode).alias("mode"),
             Version.link_target,
             Version.creation_s,
+            Version.made_by,
             fn.COALESCE(Version.is_foreign, Entry.is_foreign).alias("is_foreign"),
             Entry.account.alias("owner_id"),
             *media.COLUMNS,
@@ -513,6 +515,7 @@ def _file_to_list(
         seal=seal,
         attributes=_attributes(row, person),
         media=media.info(row),
+        made_by=authors.shown(row["made_by"], person),
         entry_number=row["entry_number"],
     )
 

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING
 
 from peewee import fn
 
+from cloudgrpc.core.files.folder_history import Change
 from cloudgrpc.core.files.mime_types import UNKNOWN_TYPE
 from cloudgrpc.core.files.paths import name_key
 from cloudgrpc.core.files.temporary_names import is_temporary
@@ -119,7 +120,10 @@ def overwrite(person: Person, source: Reached, target: Reached, limits: Limits, 
         if is_absorbed:
             _absorb(person, Entry.get_by_id(target.entry_id), Entry.get_by_id(source.entry_id))
             message, seen = (f"{a} was moved to {b}" for a, b in zip(_paths(source), _paths(target), strict=True))
-            changes.record("entry.moved", message, person, target.owner_id, seen=seen, entry_id=target.entry_id)
+            change = Change("changed", target.way)
+            changes.record(
+                "entry.moved", message, person, target.owner_id, seen=seen, change=change, entry_id=target.entry_id
+            )
         else:
             copying.copy_onto(person, source, target, limits.keep_versions)
             properties.copy(source.entry_id, target.entry_id)

@@ -25,6 +25,8 @@ from cloudgrpc.meta.models import Account, Entry, Share, Version, new_id
 from cloudgrpc.meta.prepared import Records, blank, records
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
     from cloudgrpc.meta.files.tree import Person, Reached
 
 Place = tuple[int, str]  # creation time and ID of the last share on a page, after which the next page begins
@@ -97,11 +99,25 @@ def share(person: Person, entry_id: str, email: str, terms: Terms, *, notify: bo
 
     Raises: Missing, OwnerOnly, InvalidField for the root folder and for an end in the past, TooManyShares.
     """
-    entry = reach_to_change(person, entry_id).check_own()
-    if entry.is_top:
-        raise InvalidField(field="file_id", reason="is the root folder; share the files and folders in it")
-    if terms.until_at is not None and terms.until_at <= now():
-        raise InvalidField(field="until", reason="must be in the future")
+    entry = _to_share(person, entry_id, terms)
+    share_id, is_new = give(person, entry, email, terms)
+    if notify and is_new:
+        _notify(person, entry, email)
+    return share_id
+
+
+def share_with_all(person: Person, entry_id: str, emails: Sequence[str], terms: Terms, *, notify: bool) -> list[str]:
+    """Do what `share` does for each address, or for none. Return the new ones that exceed the day's mails."""
+    entry = _to_share(person, entry_id, terms)
+    new = [email for email in emails if give(person, entry, email, terms)[1]]
+    return [email for email in new if notify and not _notify(person, entry, email)]
+
+
+def give(person: Person, entry: Reached, email: str, terms: Terms, *, link_id: str = "") -> tuple[str, bool]:
+    """Create or change a share in the person's locked drive. Return its ID, and whether it is new.
+
+    `link_id`: the invitation link that caused it. Raises: TooManyShares.
+    """
     is_it = (Share.entry == entry.entry_id) & (Share.email == email)
     for expired in records(_ShareRow, _shares().where(is_it & (Share.until_at <= now()))):
         _expire(expired)
@@ -119,15 +135,13 @@ def share(person: Person, entry_id: str, email: str, terms: Terms, *, notify: bo
             until_at=terms.until_at,
             name=share_names.reserve(email, entry.owner_email, entry.entry_id, entry.name),
         )
-        mails = RateLimit(f"share mails of {person.account_id}", DAY_US // MAILS_PER_DAY, MAILS_PER_DAY)
-        if notify and not rate_limits.take([mails]):
-            notices.add(email, SHARED, f"{person.email}: {entry.name}")
     elif Terms(existing.permission, existing.until_at) == terms and not existing.is_suspended:
-        return share_id
+        return share_id, False
     else:
         change = Share.update(permission=terms.permission, until_at=terms.until_at, is_suspended=False)
         change.where(Share.share_id == share_id).execute()
     until = "" if terms.until_at is None else f" until {minute(terms.until_at)}"
+    cause: dict[str, Any] = {"link_id": link_id, "by": email} if link_id else {}
     record(
         "share.changed" if existing else "share.made",
         f"{entry.path} is shared with {email} {ALLOWED[terms.permission]}{until}",
@@ -137,8 +151,9 @@ def share(person: Person, entry_id: str, email: str, terms: Terms, *, notify: bo
         email=email,
         permission=terms.permission,
         until=rfc3339(terms.until_at),
+        **cause,
     )
-    return share_id
+    return share_id, existing is None
 
 
 def unshare(person: Person, share_id: str) -> None:
@@ -214,6 +229,28 @@ def mine(person: Person, entry_id: str, after: Place | None, limit: int) -> tupl
 def end_expired(limit: int) -> int:
     """Delete up to `limit` expired shares. Return their number."""
     return sum(_expire(row) for row in _DUE.all(now=confirmed_now(), limit=limit))
+
+
+def has_members(entry: Reached) -> bool:
+    """Return whether an entry is shared with somebody, also by a folder above it."""
+    return not entry.is_own or bool(Share.select().where(Share.entry.in_(entry.owner_ids), _is_active()).exists())
+
+
+def _to_share(person: Person, entry_id: str, terms: Terms) -> Reached:
+    entry = reach_to_change(person, entry_id).check_own()
+    if entry.is_top:
+        raise InvalidField(field="file_id", reason="is the root folder; share the files and folders in it")
+    if terms.until_at is not None and terms.until_at <= now():
+        raise InvalidField(field="until", reason="must be in the future")
+    return entry
+
+
+def _notify(person: Person, entry: Reached, email: str) -> bool:
+    """Queue a mail about a new share. Return False if the person has caused too many today."""
+    if rate_limits.take([RateLimit(f"share mails of {person.account_id}", DAY_US // MAILS_PER_DAY, MAILS_PER_DAY)]):
+        return False
+    notices.add(email, SHARED, f"{person.email}: {entry.name}")
+    return True
 
 
 def _is_active() -> Any:

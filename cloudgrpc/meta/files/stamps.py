@@ -31,6 +31,7 @@ class Received:
 
     share_id: str
     entry_id: str
+    name: str
     share_name: str
     permission: str
     owner_email: str
@@ -50,9 +51,13 @@ def digest(*state: object) -> str:
 
 
 def of_folder(person: Person, folder_id: str) -> str:
-    """Return a stamp of a folder's path, permission and everything below it. Raises: Missing."""
+    """Return a stamp of a folder's path, permission and everything below it. Raises: Missing.
+
+    That of the root folder also covers which shares the person has received, but not their contents.
+    """
     folder = tree.reach_folder(person, folder_id)
-    return digest(folder.entry_id, _STAMP.one(id=folder.entry_id), folder.path, folder.permission)
+    shares = [] if folder.depth else [(one.share_id, one.name, one.permission) for one in received(person)]
+    return digest(folder.entry_id, _STAMP.one(id=folder.entry_id), folder.path, folder.permission, *shares)
 
 
 def received(person: Person) -> list[Received]:
@@ -69,6 +74,7 @@ def _received() -> Any:
         Share.select(
             Share.share_id,
             shared.entry_id,
+            shared.name,
             Share.name.alias("share_name"),
             Share.permission,
             Account.email.alias("owner_email"),

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 from contextlib import suppress
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
@@ -9,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 from peewee import JOIN, Value, fn
 
 from cloudgrpc.core.files import paths
+from cloudgrpc.core.files.folder_history import Change
 from cloudgrpc.core.paging import how_many_fit
 from cloudgrpc.errors import (
     AccessKeyConfined,
@@ -16,6 +18,7 @@ from cloudgrpc.errors import (
     NameTaken,
     NotInTrash,
     OtherDrive,
+    OwnerOnly,
     PathTooLong,
     PlaceGone,
     TooDeep,
@@ -23,14 +26,15 @@ from cloudgrpc.errors import (
 from cloudgrpc.meta.clock.confirmed import confirmed_now
 from cloudgrpc.meta.db import rows
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import changes, mass_deletions, tree
+from cloudgrpc.meta.files import changes, mass_deletions, shared_trash, tree
 from cloudgrpc.meta.files.names import name_columns
 from cloudgrpc.meta.models import Entry, Version
-from cloudgrpc.meta.prepared import blank, prepared
+from cloudgrpc.meta.prepared import blank, prepared, records
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Callable, Sequence
 
+    from cloudgrpc.meta.files.shared_trash import Origin
     from cloudgrpc.meta.files.tree import Limits, Person, Reached
 
 
@@ -47,6 +51,22 @@ class Trashed:
     number: int  # see `Entry.entry_number`
     mime_type: str
     total_bytes: int  # of the files below a folder
+    owner_email: str = ""  # set if it lies in somebody else's trash; `path` is then as `Reached.seen_path`
+
+
+@dataclass(frozen=True)
+class _Row:
+    entry_id: str
+    name: str
+    kind: str
+    folder_path: str
+    deleted_at: int
+    size_bytes: int | None
+    mime_type: str | None
+    entry_number: int
+    total_bytes: int
+    account_id: str
+    trashed_from_id: str | None
 
 
 @dataclass(frozen=True)
@@ -80,6 +100,7 @@ def page(
     """Return up to `limit` entries of the person's trash, the newest first, beginning after `after`.
 
     The second value is the `after` of the next page: the last entry's time of deletion and ID. It is None at the end.
+    What the person deleted in shared folders is listed while they may change those, so a page may be short.
     `key_id`: only what this access key deleted. `folder_id`: what is in this deleted folder instead.
 
     Raises: NotInTrash.
@@ -87,17 +108,22 @@ def page(
     _check_unconfined(person)
     place: Any = Entry.trashed_path
     at: Any = Entry.trashed_at
-    inside = at.is_null(False)
+    is_own = Entry.account == person.account_id
+    sources = [is_own & at.is_null(False), shared_trash.deleted_by(person)]
     if folder_id:
         if (top_id := tree.trashed_top(person, folder_id)) is None:
+            if _origin(person, folder_id):
+                return [], None  # a member restores a folder only as a whole
             raise NotInTrash(name=folder_id)
         place, at = Value(tree.visible_path(folder_id)), Value(Entry.get_by_id(top_id).trashed_at).cast("BIGINT")
-        inside = Entry.parent == folder_id
+        sources = [is_own & (Entry.parent == folder_id)]
     query = (
-        Entry.select(Entry.entry_id, Entry.name, Entry.kind, place, at, Version.size_bytes)
-        .select_extend(Entry.entry_number, fn.COALESCE(Version.mime_type, ""), Entry.total_bytes)
+        Entry.select(Entry.entry_id, Entry.name, Entry.kind, place.alias("folder_path"), at.alias("deleted_at"))
+        .select_extend(Version.size_bytes, Version.mime_type, Entry.entry_number, Entry.total_bytes)
+        .select_extend(Entry.account, Entry.trashed_from_id)
         .join(Version, JOIN.LEFT_OUTER, on=(Version.version_id == Entry.version_id))
-        .where((Entry.account == person.account_id) & inside)
+        .order_by(at.desc(), Entry.entry_id.desc())
+        .limit(limit + 1)
     )
     if key_id:
         query = query.where(Entry.trashed_by == tree.sound(key_id))
@@ -105,20 +131,19 @@ def page(
         moment, entry_id = after
         # `trashed_at <= moment` is redundant, but only with it can the database use an index.
         query = query.where((at <= moment) & ((at < moment) | (Entry.entry_id < entry_id)))
-    found = [
-        Trashed(entry_id, name, kind == "folder", f"{path.rstrip('/')}/{name}", trashed_at, size or 0, *rest)
-        for entry_id, name, kind, path, trashed_at, size, *rest in rows(
-            query.order_by(at.desc(), Entry.entry_id.desc()).limit(limit + 1)
-        )
-    ]
-    shown = found[: min(limit, how_many_fit(len(one.path.encode()) for one in found))]
-    return shown, (shown[-1].trashed_at, shown[-1].entry_id) if len(found) > len(shown) else None
+    found = sorted((row for one in sources for row in records(_Row, query.where(one))), key=_position, reverse=True)
+    origin = functools.cache(lambda from_id: shared_trash.origin(person, from_id))
+    views = [_view(row, person, origin) for row in found[:limit]]
+    count = how_many_fit(len(one.path.encode()) if one else 0 for one in views)
+    return list(filter(None, views[:count])), _position(found[count - 1]) if len(found) > count else None
 
 
 def purge(person: Person, entry_id: str) -> None:
-    """Permanently delete an entry only if it is still in the trash. Raises: NotInTrash."""
+    """Permanently delete an entry only if it is still in the trash. Raises: NotInTrash, OwnerOnly."""
     tree.lock([person.account_id])
     if tree.trashed_top(person, entry_id) is None:
+        if _origin(person, entry_id):
+            raise OwnerOnly(name=Entry.get_by_id(entry_id).name)
         raise NotInTrash(name=entry_id)
     changes.purge(person, entry_id)
 
@@ -126,16 +151,19 @@ def purge(person: Person, entry_id: str) -> None:
 def restore(person: Person, entry_id: str, place: RestoreTarget, limits: Limits) -> str:
     """Restore an entry from the trash, and return its new path. It may be a part of a deleted folder.
 
-    Shares of the entry that have not expired work again.
+    Shares of the entry that have not expired work again. Members restore what they deleted themselves.
 
-    Raises: NotInTrash, PlaceGone, Missing (the target folder), OtherDrive, NameTaken, TooDeep, PathTooLong.
+    Raises: NotInTrash, PlaceGone, Missing (the target folder), OtherDrive, ReadOnlyShare, NameTaken, TooDeep,
+    PathTooLong.
     """
     _check_unconfined(person)
-    tree.lock([person.account_id])
-    if tree.trashed_top(person, entry_id) is None:
+    elsewhere = _origin(person, entry_id)
+    tree.lock([elsewhere.nearest.owner_id if elsewhere else person.account_id])
+    origin = elsewhere and _origin(person, entry_id)  # the share may have ended before the lock
+    if not origin and tree.trashed_top(person, entry_id) is None:
         raise NotInTrash(name=entry_id)
     entry = Entry.get_by_id(entry_id)
-    folder = _folder_for(person, entry, place)
+    folder = _folder_for(person, entry, place, origin.nearest.entry_id if origin else "")
     name = _name_for(entry, folder, place)
     height, longest = tree.extent_below(entry_id) if entry.kind == "folder" else (0, 0)
     tree.check_place(folder, name, limits, height, longest)
@@ -146,9 +174,15 @@ def restore(person: Person, entry_id: str, place: RestoreTarget, limits: Limits)
         trashed_from_id=None,
         trashed_path="",
     ).where(Entry.entry_id == entry_id).execute()
-    path = f"{folder.path.rstrip('/')}/{name}"
+    path = changes.inside(folder.seen_path, name)
     changes.record(
-        "entry.restored", f"{path} was restored from the trash", person, person.account_id, entry_id=entry_id
+        "entry.restored",
+        f"{changes.inside(folder.owner_path, name)} was restored from the trash",
+        person,
+        folder.owner_id,
+        seen=f"{path} was restored from the trash",
+        change=Change("restored", folder.way_to(entry_id, name)),
+        entry_id=entry_id,
     )
     return path
 
@@ -160,7 +194,7 @@ def restore_since(
 
     The last deletion is undone first, so that a folder is back before the files that were deleted from it.
     """
-    tree.lock([person.account_id])
+    tree.lock([person.account_id, *shared_trash.owner_ids(person)])
     listed, last = page(person, after, limit, key_id)
     recent = [one for one in listed if one.trashed_at >= since]
     restored = displaced = 0
@@ -171,7 +205,7 @@ def restore_since(
             entry = Entry.get_by_id(one.entry_id)
             restored += 1
             displaced += (entry.parent_id, entry.name) != place
-    following = last if recent == listed else None
+    following = last if last and last[0] >= since else None
     if key_id and following is None:
         mass_deletions.forget(person.account_id, tree.sound(key_id))
     return Restored(restored, displaced, len(recent) - restored), following
@@ -240,23 +274,54 @@ def end(found: Sequence[tuple[str, str]], age_us: int) -> int:
     return deleted
 
 
+def _position(row: _Row) -> tuple[int, str]:
+    return row.deleted_at, row.entry_id
+
+
+def _view(row: _Row, person: Person, origin_of: Callable[[str], Origin | None]) -> Trashed | None:
+    """Return None for what the person deleted in a folder that they may no longer change."""
+    folder_path, owner_email = row.folder_path, ""
+    if row.account_id != person.account_id:
+        if (origin := origin_of(row.trashed_from_id or "")) is None:
+            return None
+        folder_path, owner_email = origin.seen_path, origin.nearest.owner_email
+    return Trashed(
+        entry_id=row.entry_id,
+        name=row.name,
+        is_folder=row.kind == "folder",
+        path=changes.inside(folder_path, row.name),
+        trashed_at=row.deleted_at,
+        size_bytes=row.size_bytes or 0,
+        number=row.entry_number,
+        mime_type=row.mime_type or "",
+        total_bytes=row.total_bytes,
+        owner_email=owner_email,
+    )
+
+
+def _origin(person: Person, entry_id: str) -> Origin | None:
+    """Return where the person deleted an entry of somebody else, if they may still restore it."""
+    entry = Entry.get_or_none(Entry.entry_id == tree.sound(entry_id), shared_trash.deleted_by(person))
+    return shared_trash.origin(person, entry.trashed_from_id or "") if entry else None
+
+
 def _check_unconfined(person: Person) -> None:
     if tree.is_confined(person):
         raise AccessKeyConfined
 
 
-def _folder_for(person: Person, entry: Entry, place: RestoreTarget) -> Reached:
-    """Return the folder to restore into. Raises: Missing, OtherDrive, PlaceGone."""
+def _folder_for(person: Person, entry: Entry, place: RestoreTarget, fallback_id: str) -> Reached:
+    """Return the folder to restore into. Raises: Missing, OtherDrive, ReadOnlyShare, PlaceGone."""
     if place.folder_id is not None:
         folder = tree.reach_folder(person, place.folder_id)
-        if not folder.is_own:
+        if folder.owner_id != entry.account_id:
             raise OtherDrive(name=entry.name)
-        return folder
+        return folder.check_writable()
     try:
         return tree.reach_folder(person, entry.trashed_from_id or entry.parent_id or "")
     except Missing as error:
         if place.resolves_conflicts:
-            return tree.reach_folder(person, "")
+            return tree.reach_folder(person, fallback_id)
         raise PlaceGone(name=entry.name) from error
 
 

@@ -34,6 +34,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
     from cloudgrpc.core.accounts.access_keys import KeyScope
+    from cloudgrpc.core.files.folder_history import Way
 
 IDS_PER_STATEMENT = 500
 MAX_STEPS = 1000  # more than any max_depth; ends the recursion if damaged rows form a cycle
@@ -98,6 +99,15 @@ class Reached:
     hidden: int  # how many of these names are above the shared entry, so that the person may not see them
     is_key_read_only: bool = False
     share_name: str = ""  # of that share, in the person's paths
+    owner_ids: tuple[str, ...] = ()  # of the entries with `owner_names`
+
+    @property
+    def way(self) -> Way:
+        return tuple(zip(self.owner_ids, self.owner_names, strict=True))
+
+    def way_to(self, entry_id: str, name: str) -> Way:
+        """Return the way to an entry in this folder."""
+        return *self.way, (entry_id, name)
 
     @property
     def path(self) -> str:
@@ -297,6 +307,7 @@ def reach(person: Person, entry_id: str, what: str = "File") -> Reached:
         hidden=len(names) - len(names[: top if is_confined(person) else top + 1]),
         is_key_read_only=person.key is not None and person.key.is_read_only,
         share_name=chain[top].share_name if share else "",
+        owner_ids=tuple(row.entry_id for row in reversed(chain[:-1])),
     )
 
 
@@ -311,6 +322,11 @@ def trashed_top(person: Person, entry_id: str) -> str | None:
     top_id = chain[-1].entry_id
     in_trash = Entry.select().where((Entry.entry_id == top_id) & Entry.trashed_at.is_null(False)).exists()
     return top_id if in_trash else None
+
+
+def way_from_top(entry_id: str) -> Way:
+    """Return the way to an entry, beginning with the topmost one above it. It is empty if the entry does not exist."""
+    return tuple((row.entry_id, row.name) for row in reversed(_REACH.all(entry_id=entry_id, email="", now=0)))
 
 
 def visible_path(entry_id: str) -> str:
@@ -376,6 +392,7 @@ def own_child(folder: Reached, name: str) -> Reached | None:
         share_id="",
         is_top=False,
         owner_names=(*folder.owner_names, child.name),
+        owner_ids=(*folder.owner_ids, child.entry_id),
         hidden=folder.hidden,
         is_key_read_only=folder.is_key_read_only,
     )

@@ -11,13 +11,14 @@ from peewee import JOIN, fn
 from cloudgrpc.core.accounts import items
 from cloudgrpc.core.files import retention
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, Attributes
+from cloudgrpc.core.files.folder_history import Change
 from cloudgrpc.core.files.retention import StoredVersion
 from cloudgrpc.errors import Missing, VersionNewest, VersionUnknown
 from cloudgrpc.meta.accounts import quota
 from cloudgrpc.meta.db import now, rows
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import auto_free, digests, tree
+from cloudgrpc.meta.files import authors, auto_free, digests, tree
 from cloudgrpc.meta.files.changes import check_version, discard, reach_to_change, record
 from cloudgrpc.meta.models import Account, Entry, Extent, Version, new_id
 from cloudgrpc.meta.photos import media
@@ -38,7 +39,7 @@ class Content:
     mime_type: str
     digest: str
     created_at: int
-    made_by: str  # e-mail address; "" for old versions, for which it was not recorded
+    made_by: str  # e-mail address; "" if it is not known, see `authors.shown`
     is_newest: bool
     attributes: Attributes = NO_ATTRIBUTES
     is_extra: bool = False
@@ -101,7 +102,7 @@ def page(person: Person, file_id: str, before: int | None, limit: int) -> tuple[
             mime_type=one.mime_type,
             digest=digests.trusted_digest(one, owners_key, person),
             created_at=one.created_at,
-            made_by=one.made_by,
+            made_by=authors.shown(one.made_by, person),
             is_newest=one.version_id == file.version_id,
             attributes=_attributes(one),
             is_extra=one.is_extra,
@@ -135,6 +136,7 @@ def restore(person: Person, file_id: str, number: int, expected_version: int | N
         person,
         file.owner_id,
         seen=f"version {number} of {file.seen_path} was restored",
+        change=Change("changed", file.way),
         file_id=file.entry_id,
         version=added,
     )

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import TYPE_CHECKING
+
 from peewee import fn
 
 from cloudgrpc.core.accounts.notices import RECEIVED
@@ -15,6 +17,9 @@ from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.link_models import Link
 from cloudgrpc.meta.links import visits
 from cloudgrpc.meta.models import Upload
+
+if TYPE_CHECKING:
+    from cloudgrpc.core.files.folder_history import Change
 
 MAX_FILES = 10_000  # through one link, so that empty files cannot use up the owner's entries
 
@@ -44,7 +49,7 @@ def admit(link_id: str, upload_id: str, folder_id: str, name: str, size_bytes: i
     return paths.free_name(name, is_taken) if is_taken(name) else name
 
 
-def record(link_id: str, file_id: str, path: str, size_bytes: int) -> None:
+def record(link_id: str, file_id: str, path: str, size_bytes: int, change: Change) -> None:
     """Count a file that arrived, and tell the owner."""
     Link.update(uploads=Link.uploads + 1, uploaded_bytes=Link.uploaded_bytes + size_bytes, last_used_at=now()).where(
         Link.link_id == link_id
@@ -54,6 +59,7 @@ def record(link_id: str, file_id: str, path: str, size_bytes: int) -> None:
         "link.received",
         f"{path} arrived through a public link",
         account_id=link.account_id,
+        change=change,
         link_id=link_id,
         file_id=file_id,
         bytes=size_bytes,

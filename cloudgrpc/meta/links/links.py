@@ -113,6 +113,8 @@ def change(person: Person, link_id: str, chosen: Chosen, policy: LinkPolicy) -> 
     tree.lock([person.account_id])
     link = _own(person, link_id)
     terms = _checked(link.terms, chosen, policy, is_folder=link.is_folder)
+    if terms.is_invitation != link.terms.is_invitation:
+        raise InvalidField(field="access", reason="cannot turn a public link into an invitation link, or back")
     if terms == link.terms and link.state != "suspended":
         return link
     Link.update(**asdict(terms), is_suspended=False).where(Link.link_id == link.link_id).execute()
@@ -262,7 +264,7 @@ def _recorded(kind: str, what: str, person: Person, link_id: str) -> ListedLink:
     until = "" if terms.until_at is None else f" until {minute(terms.until_at)}"
     events.record(
         kind,
-        f"a public link to {link.path or link.name} {what}: {ACCESS[terms.access]}{until}",
+        f"{_title(terms)} to {link.path or link.name} {what}: {ACCESS[terms.access]}{until}",
         account_id=person.account_id,
         link_id=link_id,
         entry_id=link.entry_id,
@@ -273,10 +275,14 @@ def _recorded(kind: str, what: str, person: Person, link_id: str) -> ListedLink:
     return link
 
 
+def _title(terms: LinkTerms) -> str:
+    return "an invitation link" if terms.is_invitation else "a public link"
+
+
 def _end(link: Link, **details: Any) -> None:
     events.record(
         "link.ended",
-        f"a public link to {described(link)} was ended",
+        f"{_title(terms_of(link))} to {described(link)} was ended",
         account_id=link.account_id,
         link_id=link.link_id,
         entry_id="" if link.album_id else link.entry_id,

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 from cloudgrpc.core.accounts.rate_limit import per_hour
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.files.link_downloads import Sent, is_continued
+from cloudgrpc.core.files.link_terms import JOINS
 from cloudgrpc.errors import LinkEnded, LinkUsedUp
 from cloudgrpc.meta.accounts import rate_limits
 from cloudgrpc.meta.clock.confirmed import confirmed_now
@@ -152,7 +153,7 @@ def _count_new(link: OpenLink, who: Downloader) -> None:
 def _open(which: Any) -> OpenLink:
     link, moment = with_owners().where(which).first(), now()
     state = link and state_of(link, moment, is_live=tree.is_within(link.account.root_id, link.entry_id))
-    if state not in {"active", "used_up"}:
+    if state not in {"active", "used_up"} or link.access in JOINS:
         raise LinkEnded
     is_of_album = bool(link.album_id)
     is_selection = is_of_album and link.album.is_selection

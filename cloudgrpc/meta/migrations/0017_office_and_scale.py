@@ -15,8 +15,18 @@ STATEMENTS: list[str] = [
     "CREATE INDEX entry_account ON entry (account_id, entry_id, sort_key)",
     #
     # Authors, a shared folder's history and its trash.
+    "CREATE INDEX version_author ON version (made_by)",
+    "ALTER TABLE event ADD COLUMN change TEXT NOT NULL DEFAULT ''",
+    "ALTER TABLE entry ADD COLUMN deleted_by TEXT NOT NULL DEFAULT ''",
+    """CREATE INDEX entry_deleted_by ON entry (deleted_by, trashed_at, entry_id)
+        WHERE deleted_by <> '' AND trashed_at IS NOT NULL""",
     #
-    # Invitation links.
+    # Invitation links. SQLite can change a check only with a new column.
+    "ALTER TABLE link RENAME COLUMN access TO access_before",
+    """ALTER TABLE link ADD COLUMN access TEXT NOT NULL DEFAULT 'read'
+        CHECK (access IN ('read', 'upload', 'drop', 'join_read', 'join_write'))""",
+    "UPDATE link SET access = access_before",
+    "ALTER TABLE link DROP COLUMN access_before",
     #
     # Signing in by a link, and the operator's contact.
     "ALTER TABLE otp_challenge ADD COLUMN seed TEXT NOT NULL DEFAULT ''",

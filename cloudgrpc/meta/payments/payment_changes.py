@@ -52,7 +52,7 @@ def record(
 
     `by` says who caused the event. If it is "", that was the buyer if there is a `visitor`, otherwise the cluster.
     """
-    details = {} if visitor and not by else {"by": by}
+    details: dict[str, Any] = {} if visitor and not by else {"by": by}
     if operator:
         details["operator"] = operator
     if for_operators:

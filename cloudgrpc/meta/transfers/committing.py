@@ -354,6 +354,7 @@ def _report(checked: _Checked, answer: Answer) -> None:
             upload,
             target.owner_id,
             seen=f"{target.seen_path} was uploaded",
+            change=target.change(entry_id, number),
             file_id=entry_id,
             version=number,
             bytes=upload.size_bytes,
@@ -364,7 +365,8 @@ def _conclude(checked: _Checked, answer: Answer, keep: int) -> None:
     """Do what follows from a new version, whose rows are written and charged."""
     upload, path = checked.upload, checked.target.owner_path
     if upload.link_id:
-        drops.record(upload.link_id, answer.file_id, path, upload.size_bytes)
+        change = checked.target.change(answer.file_id, answer.version)
+        drops.record(upload.link_id, answer.file_id, path, upload.size_bytes, change)
     else:
         saves.prune(
             upload, upload.owner_id, answer.file_id, path, number=answer.version, keep=keep, how=checked.writing

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Protocol
 
 from cloudgrpc.core.accounts.items import NEW_FILE, NEW_VERSION, Items
+from cloudgrpc.core.files.folder_history import Change
 from cloudgrpc.core.files.paths import name_key
 from cloudgrpc.errors import Missing, NameTaken, VersionMoved
 from cloudgrpc.meta.files import tree, versions
@@ -18,6 +19,7 @@ from cloudgrpc.meta.prepared import Records, blank, some
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
+    from cloudgrpc.core.files.folder_history import Way
     from cloudgrpc.meta.files.tree import Limits, Person, Reached
 
 
@@ -53,6 +55,7 @@ class Target:
     owner_id: str
     owner_path: str  # path of the file in its owner's drive
     seen_path: str  # the same path as the uploader sees it, see `Reached.seen_path`
+    way_above: Way  # to the folder that contains the file
 
     @property
     def folder_id(self) -> str:
@@ -62,6 +65,10 @@ class Target:
     def items(self) -> Items:
         """Return what a commit adds to the drive."""
         return NEW_VERSION if self.existing_id else NEW_FILE
+
+    def change(self, file_id: str, version: int) -> Change:
+        """Return what the commit of this version means for the history of folders."""
+        return Change("changed" if version > 1 else "added", (*self.way_above, (file_id, self.name)))
 
     def check_version(self, expected: int | None) -> None:
         """Check that the file's newest version has the number `expected`. Raises: VersionMoved.
@@ -103,7 +110,8 @@ class Targets:
         """Find the file that an upload creates or replaces. Raises: Missing, ReadOnlyShare, NameTaken (by a folder)."""
         reached = self.reach(person, parent_id).check_writable()
         if not reached.is_folder:
-            return Target(None, reached.entry_id, reached.name, reached.owner_id, reached.owner_path, reached.seen_path)
+            owner_path, seen_path, above = reached.owner_path, reached.seen_path, reached.way[:-1]
+            return Target(None, reached.entry_id, reached.name, reached.owner_id, owner_path, seen_path, above)
         place = reached.entry_id, name_key(name)
         if place not in self._children:
             self.read_ahead([place])
@@ -111,7 +119,8 @@ class Targets:
         if existing is not None and existing.kind == "folder":
             raise NameTaken(name=name)
         owner_path, seen_path = inside(reached.owner_path, name), inside(reached.seen_path, name)
-        return Target(reached, existing.entry_id if existing else None, name, reached.owner_id, owner_path, seen_path)
+        existing_id = existing.entry_id if existing else None
+        return Target(reached, existing_id, name, reached.owner_id, owner_path, seen_path, reached.way)
 
     def place_of(self, upload: Addressed) -> tuple[str, str] | None:
         """Return the folder and the name key of an upload's file, or None if the sender cannot reach it."""

@@ -6,6 +6,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from cloudgrpc.core.files.link_terms import JOINS
 from cloudgrpc.errors import Missing
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.files import checksums, favourites, tree
@@ -88,6 +89,7 @@ _LINKED = Prepared(
         Link.entry.in_(some("id")),
         Link.account == blank("account_id"),
         Link.album.is_null(),
+        Link.access.not_in(list(JOINS)),
         Link.until_at.is_null() | (Link.until_at > blank("now")),
     )
 )

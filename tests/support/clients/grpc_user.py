@@ -112,6 +112,14 @@ class User:
         )
         return self.cluster.files.ShareFile(request, timeout=CALL_S).share_token
 
+    def share_with_list(self, entry_id: str, addresses: str, **options: Any) -> pb.ShareWithListResponse:
+        request = pb.ShareWithListRequest(session_token=self.token, file_id=entry_id, addresses=addresses, **options)
+        return self.cluster.sharing.ShareWithList(request, timeout=CALL_S)
+
+    def join(self, link: str) -> str:
+        request = pb.JoinFolderRequest(session_token=self.token, link=link)
+        return self.cluster.sharing.JoinFolder(request, timeout=CALL_S).folder_id
+
     def unshare(self, share_token: str = "", file_id: str = "", email: str = "") -> None:
         request = pb.UnshareFileRequest(
             session_token=self.token, share_token=share_token, file_id=file_id, shared_with_email=email
@@ -177,8 +185,8 @@ class User:
                 return sorted(paths)
             request.page_token = reply.next_page_token
 
-    def history(self) -> list[pb.HistoryEntry]:
-        request = pb.ListHistoryRequest(session_token=self.token, page_size=1000)
+    def history(self, folder: str = "") -> list[pb.HistoryEntry]:
+        request = pb.ListHistoryRequest(session_token=self.token, page_size=1000, folder_id=folder)
         return list(self.cluster.history.ListHistory(request, timeout=CALL_S).entries)
 
     def storage(self) -> pb.StorageInfoResponse:

@@ -31,6 +31,7 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.searching import Found
 
 Context = grpc.aio.ServicerContext[Any, Any]
+NEWEST_SHARES = 12
 ListResponse = TypeVar("ListResponse", pb.ListFilesResponse, pb.GetSharedFilesResponse)
 
 
@@ -122,12 +123,15 @@ class FileService(FileServiceServicer):
         )
         response = pb.ListFilesResponse(
             success=True,
-            files=[serializers.file_entry(file) for file in page.files],
+            files=[serializers.file_entry(file, with_author=request.with_authors) for file in page.files],
             folders=[serializers.folder_entry(folder, with_stamp=bool(stamp)) for folder in page.folders],
             next_page_token=token,
             stamp=stamp,
             rename_count=page.rename_count,
         )
+        if request.with_shares and not folder_id:
+            shares, _ = await self._sharing.with_me(caller, NEWEST_SHARES, "")
+            response.newest_shares.extend(map(serializers.shared_file, shares))
         return _check_size(response)
 
     async def GetFileMetadata(self, request: pb.FileMetadataRequest, _context: Context) -> pb.FileMetadataResponse:
@@ -210,6 +214,7 @@ class FileService(FileServiceServicer):
             owner_email=found.reached.owner_email,
             permission=found.reached.permission,
             share_token=found.reached.share_id,
+            has_members=request.with_members and await self._sharing.has_members(found.reached),
             **serializers.entry(found.entry, with_stamp=True),
         )
 

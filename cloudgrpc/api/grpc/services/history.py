@@ -89,7 +89,8 @@ class HistoryService(HistoryServiceServicer):
 
     async def ListHistory(self, request: pb.ListHistoryRequest, _context: Context) -> pb.ListHistoryResponse:
         caller = await self._accounts.caller(request.session_token)
-        found, token = await self._history.happenings(caller, request.page_size, request.page_token)
+        folder_id = serializers.folder_id(request.folder_id)
+        found, token = await self._history.happenings(caller, request.page_size, request.page_token, folder_id)
         return pb.ListHistoryResponse(success=True, entries=map(_history_entry, found), next_page_token=token)
 
 
@@ -103,6 +104,7 @@ def _trash_entry(entry: TrashedEntry) -> pb.TrashEntry:
         deleted_at=rfc3339(trashed.trashed_at),
         ends_at=rfc3339(entry.ends_at),
         file_size=trashed.size_bytes,
+        owner_email=trashed.owner_email,
     )
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import asdict
 from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.api.grpc.services import serializers
@@ -42,6 +43,14 @@ class LinkCalls(SharingServiceServicer):
     async def EndLink(self, request: pb.EndLinkRequest, _context: Context) -> pb.EndLinkResponse:
         await self._links.end(await self._accounts.caller(request.session_token), request.link_id)
         return pb.EndLinkResponse(success=True)
+
+    async def GetInvitation(self, request: pb.GetInvitationRequest, _context: Context) -> pb.GetInvitationResponse:
+        found = await self._links.invitation(await self._accounts.caller(request.session_token), request.link)
+        return pb.GetInvitationResponse(success=True, **asdict(found))
+
+    async def JoinFolder(self, request: pb.JoinFolderRequest, _context: Context) -> pb.JoinFolderResponse:
+        joined = await self._links.join(await self._accounts.caller(request.session_token), request.link)
+        return pb.JoinFolderResponse(success=True, folder_id=joined.folder_id)
 
     async def ListLinks(self, request: pb.ListLinksRequest, _context: Context) -> pb.ListLinksResponse:
         caller = await self._accounts.caller(request.session_token)

@@ -69,7 +69,7 @@ def file_attributes(kept: Attributes) -> pb.FileAttributes | None:
     )
 
 
-def file_entry(file: File) -> pb.FileEntry:
+def file_entry(file: File, *, with_author: bool = False) -> pb.FileEntry:
     return pb.FileEntry(
         file_id=file.file_id,
         filename=file.name,
@@ -85,6 +85,7 @@ def file_entry(file: File) -> pb.FileEntry:
         parent_folder_id=file.parent_id,
         attributes=file_attributes(file.attributes),
         media=media_info(file.media) if file.media else None,
+        made_by_email=file.made_by if with_author else "",
     )
 
 

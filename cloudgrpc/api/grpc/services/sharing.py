@@ -48,6 +48,16 @@ class SharingService(LinkCalls, AlbumCalls):
         ]
         return pb.ListSharesResponse(success=True, shares=shares, next_page_token=token)
 
+    async def ShareWithList(self, request: pb.ShareWithListRequest, _context: Context) -> pb.ShareWithListResponse:
+        caller = await self._accounts.caller(request.session_token)
+        entry_id = serializers.file_id(request.file_id)
+        report = await self._sharing.share_with_list(
+            caller, entry_id, request.addresses, request.permission, request.until, notify=request.notify
+        )
+        return pb.ShareWithListResponse(
+            success=True, shared_with=report.shared, not_understood=report.unclear, not_mailed=report.unmailed
+        )
+
     async def UnshareFile(self, request: pb.UnshareFileRequest, _context: Context) -> pb.UnshareFileResponse:
         caller = await self._accounts.caller(request.session_token)
         token = serializers.share_token(request.share_token) if request.share_token else ""

@@ -1,0 +1,76 @@
+"""Find the e-mail addresses in a list that somebody pasted from a mail, a chat or a spreadsheet."""
+
+from __future__ import annotations
+
+import re
+import unicodedata
+from dataclasses import dataclass
+from urllib.parse import unquote
+
+from cloudgrpc.core.accounts.otp import check_email
+from cloudgrpc.errors import InvalidField
+
+MAX_ADDRESSES = 200
+MAX_LETTERS = 50_000
+
+_MAILTO = re.compile(r"mailto:([^\s?<>()\"]*)(?:\?[^\s<>()\"]*)?", re.IGNORECASE)
+_QUOTED = re.compile(r'"([^"]*)"(\s*<)?')
+_BRACKETED = re.compile(r"<([^<>]*)>")
+_WORD = re.compile(r"[^\s,;:|()\[\]<>]+")
+_DOMAIN = re.compile(r"\w\.[a-z]{2,}\Z")  # in a word without @, it hints at a mistyped address
+_AROUND = "'.\u2018\u2019\u201c\u201d\u00ab\u00bb"  # quotation marks, and the end of a sentence
+
+
+@dataclass(frozen=True)
+class AddressList:
+    """The addresses as they are stored, and the parts of the text in which none was found. Neither has repeats."""
+
+    emails: list[str]
+    unclear: list[str]
+
+
+def parse(text: str, field: str) -> AddressList:
+    """Read a list. Names beside an address are ignored. Raises: InvalidField if it is empty or too long."""
+    if len(text) > MAX_LETTERS:
+        raise InvalidField(field=field, reason=f"must not have more than {MAX_LETTERS:,} characters")
+    visible = "".join(letter for letter in text if unicodedata.category(letter) != "Cf")  # phones add direction marks
+    emails, unclear = dict[str, None](), dict[str, None]()
+    for line in visible.splitlines():
+        for candidate in _candidates(line):
+            try:
+                emails[check_email(candidate)] = None
+            except InvalidField:
+                unclear[" ".join(candidate.split())] = None
+    if len(emails) > MAX_ADDRESSES:
+        raise InvalidField(field=field, reason=f"must not have more than {MAX_ADDRESSES} addresses")
+    if not emails and not unclear:
+        raise InvalidField(field=field, reason="is empty")
+    return AddressList(list(emails), list(unclear))
+
+
+def _candidates(line: str) -> list[str]:
+    """Return what should be an address. A line with one at most is one person, whose name may contain commas."""
+    line = _MAILTO.sub(lambda found: unquote(found[1]), line)
+    line = _QUOTED.sub(_unquoted, line)
+    people = [line] if line.count("@") < 2 else line.split(";" if ";" in line else ",")
+    return [candidate for person in people for candidate in _of_person(person)]
+
+
+def _unquoted(found: re.Match[str]) -> str:
+    """Drop the name before a bracket, which may look like another address. Other quotes are those of a CSV file."""
+    return "<" if found[2] else f" {found[1] if '@' in found[1] else found[1].replace(',', ' ').replace(';', ' ')} "
+
+
+def _of_person(text: str) -> list[str]:
+    parts = _BRACKETED.split(text.replace('"', " "))
+    found = []
+    for at, part in enumerate(parts):
+        if at % 2:
+            found.append(part.strip())
+        else:
+            words = (word.strip(_AROUND) for word in _WORD.findall(part))
+            is_name = at + 1 < len(parts)  # a bracket follows
+            found += [word for word in words if "@" in word or (_DOMAIN.search(word) and not is_name)]
+    if any("@" in one for one in found):
+        return list(filter(None, found))
+    return [text.strip(" \t,;")] if _WORD.search(text) else []

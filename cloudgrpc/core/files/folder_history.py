@@ -1,0 +1,83 @@
+"""Say where a change happened, and what of it may be seen from inside one folder.
+
+An event keeps the way to its entry as it was at that time. So a folder's history never shows what happened elsewhere,
+wherever things were moved later.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from cloudgrpc.core.files.temporary_names import is_temporary
+
+Way = tuple[tuple[str, str], ...]  # ID and name of each entry from the root folder down
+
+ID_DIGITS = 12  # enough to tell the folders of one drive apart
+SENTENCES = {
+    "added": "{path} was added",
+    "changed": "{path} was changed",
+    "renamed": "{before} was renamed to {path}",
+    "moved": "{before} was moved to {path}",
+    "moved_in": "{path} was moved in from another folder",
+    "moved_out": "{path} was moved out to another folder",
+    "deleted": "{path} was deleted",
+    "restored": "{path} was restored from the trash",
+}
+
+
+@dataclass(frozen=True)
+class Change:
+    """What happened to the entry at the end of `way`. `action` is one of SENTENCES. `before`: only for "moved"."""
+
+    action: str
+    way: Way
+    before: Way = ()
+
+    def without_temporary_files(self) -> Change | None:
+        """Return the change as people understand the steps in which a program saves a document."""
+        if is_temporary(self.way[-1][1]):
+            return None
+        return Change("changed", self.way) if self.before and is_temporary(self.before[-1][1]) else self
+
+    def stored(self) -> str:
+        """Return the text for `Event.change`. No name is empty or has a slash, so none can imitate a `mark`."""
+        ways = ("".join(mark(entry_id) + name for entry_id, name in way) for way in (self.way, self.before))
+        return "/".join([self.action, *ways])
+
+
+@dataclass(frozen=True)
+class Seen:
+    """A change inside a folder, with paths that begin below the folder."""
+
+    action: str
+    path: str
+    before: str = ""
+
+    def sentence(self, folder_path: str) -> str:
+        top = folder_path.rstrip("/")
+        return SENTENCES[self.action].format(path=f"{top}/{self.path}", before=f"{top}/{self.before}")
+
+
+def mark(entry_id: str) -> str:
+    """Return what a stored change contains if it happened at or below the entry. "" stands for the root folder."""
+    return f"/{entry_id[:ID_DIGITS]}"
+
+
+def seen_from(folder_id: str, stored: str) -> Seen | None:
+    """Return a stored change as it looks inside a folder, or None if it happened outside. See `mark` for the ID."""
+    action, way, *earlier = stored.removesuffix("/").split("//")
+    path, before = _below(folder_id, way), _below(folder_id, "".join(earlier))
+    if path and before:
+        is_in_place = path.rpartition("/")[0] == before.rpartition("/")[0]
+        return Seen("renamed" if is_in_place else "moved", path, before) if path != before else None
+    if before:
+        return Seen("moved_out", before)
+    return Seen("moved_in" if earlier else action, path) if path else None
+
+
+def _below(folder_id: str, way: str) -> str:
+    steps = way.split("/")
+    if folder_id:
+        top = next((at for at, step in enumerate(steps) if step.startswith(folder_id[:ID_DIGITS])), len(steps))
+        steps = steps[top + 1 :]
+    return "/".join(step[ID_DIGITS:] for step in steps)

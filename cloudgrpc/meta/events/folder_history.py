@@ -1,0 +1,88 @@
+"""List what happened inside a folder, for its owner and for everybody with whom it is shared."""
+
+from __future__ import annotations
+
+import json
+from dataclasses import asdict, dataclass
+from typing import TYPE_CHECKING
+
+from peewee import JOIN, fn
+
+from cloudgrpc.core.files.folder_history import Seen, mark, seen_from
+from cloudgrpc.core.paging import how_many_fit
+from cloudgrpc.meta.db import rows
+from cloudgrpc.meta.events.history import Happening
+from cloudgrpc.meta.files import tree
+from cloudgrpc.meta.files.ancestry import Ancestry
+from cloudgrpc.meta.models import Account, Entry, Event, Share
+from cloudgrpc.meta.prepared import records
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from cloudgrpc.meta.files.tree import Person, Reached
+
+SEARCHED_AT_ONCE = 20_000  # events of the owner's drive, few of which may be about this folder
+
+
+@dataclass(frozen=True)
+class _Row:
+    event_id: int
+    at: int
+    kind: str
+    change: str
+    details: str
+    email: str | None  # the author's present address; None after their account was removed
+
+    @property
+    def entry_id(self) -> str:
+        details = json.loads(self.details)
+        return str(details.get("entry_id") or details.get("file_id") or details.get("folder_id"))
+
+
+def happenings(person: Person, folder_id: str, before: int, limit: int) -> tuple[list[Happening], int | None]:
+    """Return a page as `history.happenings` does. It may be short or empty although more follow. Raises: Missing.
+
+    Of the time before their share, members learn only who added and changed what is still there. The owner may have
+    renamed or removed the rest so that they do not see it.
+    """
+    folder = tree.reach_folder(person, folder_id)
+    top_id = folder.entry_id if folder.way else ""
+    joined_at = Share.get_by_id(folder.share_id).created_at if folder.share_id else 0
+    found, last = _search(folder.owner_id, top_id, before, limit)
+    present = _present_paths(folder, [row.entry_id for row in found if row.at < joined_at])
+    shown = []
+    for row in found:
+        seen = seen_from(top_id, row.change)
+        if seen and row.at < joined_at:
+            path = present.get(row.entry_id) if seen.action in {"added", "changed"} else None
+            seen = Seen(seen.action, path) if path else None
+        if seen:
+            author = "" if row.kind == "link.received" else row.email or ""
+            message = seen.sentence(folder.seen_path)
+            shown.append(Happening(row.event_id, row.at, row.kind, message, asdict(seen), author))
+    count = how_many_fit(2 * len(one.message.encode()) for one in shown)
+    return shown[:count], shown[count - 1].event_id if count < len(shown) else last
+
+
+def _search(owner_id: str, top_id: str, before: int, limit: int) -> tuple[list[_Row], int | None]:
+    earlier = (Event.account_id == owner_id) & (Event.event_id < before)
+    newest_first = Event.select(Event.event_id).where(earlier).order_by(Event.event_id.desc())
+    last = newest_first.offset(SEARCHED_AT_ONCE).limit(1).scalar()
+    author_id = fn.COALESCE(fn.NULLIF(Event.actor_id, ""), Event.account_id)
+    query = (
+        newest_first.select_extend(Event.at, Event.kind, Event.change, Event.details, Account.email)
+        .join(Account, JOIN.LEFT_OUTER, on=(Account.account_id == author_id) & (Account.root_id != ""))
+        .where(Event.event_id >= (last or 0), Event.change.contains(mark(top_id)))
+    )
+    found = records(_Row, query.limit(limit + 1))
+    return found[:limit], found[limit - 1].event_id if len(found) > limit else last
+
+
+def _present_paths(folder: Reached, entry_ids: Sequence[str]) -> dict[str, str]:
+    """Return the paths below the folder of those entries that are in it now."""
+    existing = Entry.select(Entry.entry_id)
+    ids = [one for batch in tree.batches(entry_ids) for (one,) in rows(existing.where(Entry.entry_id.in_(batch)))]
+    ancestry = Ancestry()
+    ancestry.learn(ids)
+    return {one: "/".join(ancestry.names_below(one, folder.entry_id) or ()) for one in ids}

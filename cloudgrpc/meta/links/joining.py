@@ -1,0 +1,71 @@
+"""Let a signed-in person join a folder by an invitation link. They get an ordinary share, which outlives the link."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from cloudgrpc.core.files.link_terms import JOINS
+from cloudgrpc.errors import LinkEnded, Missing
+from cloudgrpc.meta.db import now
+from cloudgrpc.meta.files import sharing, tree
+from cloudgrpc.meta.link_models import Link
+from cloudgrpc.meta.links.links import state_of, with_owners
+from cloudgrpc.meta.models import Share
+
+if TYPE_CHECKING:
+    from cloudgrpc.meta.files.tree import Person
+
+
+@dataclass(frozen=True)
+class Invitation:
+    """What an invitation link offers. `is_member`: the person has that much access already."""
+
+    folder_id: str
+    name: str
+    owner_email: str
+    permission: str
+    is_member: bool
+
+
+@dataclass(frozen=True)
+class _Owner:
+    account_id: str
+    email: str
+    root_id: str
+    key: None = None
+
+
+def find(person: Person, digest: str) -> Invitation:
+    """Return the invitation of the link with this token's digest. Raises: LinkEnded, whatever the reason."""
+    return _invitation(person, _working(digest))
+
+
+def join(person: Person, digest: str) -> Invitation:
+    """Give the person the link's permission, unless they have as much. Raises: LinkEnded, TooManyShares."""
+    tree.lock([_working(digest).account_id])
+    link = _working(digest)  # it may have ended before the lock
+    invitation = _invitation(person, link)
+    if not invitation.is_member:
+        held = Share.get_or_none(Share.entry == link.entry_id, Share.email == person.email, Share.until_at > now())
+        owner = _Owner(link.account_id, link.account.email, link.account.root_id)
+        terms = sharing.Terms(invitation.permission, held.until_at if held else None)
+        sharing.give(owner, tree.reach(owner, link.entry_id), person.email, terms, link_id=link.link_id)
+        Link.update(visits=Link.visits + 1, last_used_at=now()).where(Link.link_id == link.link_id).execute()
+    return invitation
+
+
+def _working(digest: str) -> Link:
+    link: Link | None = with_owners().where(Link.digest == digest, Link.access.in_(list(JOINS))).first()
+    if link is None or state_of(link, now(), is_live=tree.is_within(link.account.root_id, link.entry_id)) != "active":
+        raise LinkEnded
+    return link
+
+
+def _invitation(person: Person, link: Link) -> Invitation:
+    offered = JOINS[link.access]
+    try:
+        is_member = tree.reach(person, link.entry_id).permission in {"own", "write", offered}
+    except Missing:
+        is_member = False
+    return Invitation(link.entry_id, link.entry.name, link.account.email, offered, is_member)

@@ -1,0 +1,74 @@
+"""Find the addresses in what people paste."""
+
+from __future__ import annotations
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from cloudgrpc.core.accounts.address_lists import MAX_ADDRESSES, MAX_LETTERS, AddressList, parse
+from cloudgrpc.core.accounts.otp import check_email
+from cloudgrpc.errors import InvalidField
+
+pytestmark = pytest.mark.quick
+
+BOTH = ["a@x.org", "b@y.cm"]
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "a@x.org,b@y.cm",
+        "a@x.org; b@y.cm;",
+        "a@x.org b@y.cm",
+        "A@X.org\r\n\r\n b@y.cm \na@x.org",
+        "Aïcha Ndi <a@x.org>, J.eto <b@y.cm>",
+        '"Ndi, Aïcha" <a@x.org>, "Eto; B." <b@y.cm>',
+        '"old@z.org" <a@x.org>, b@y.cm <b@y.cm>',
+        "Ndi, Aïcha <a@x.org>; 'Eto, B' <b@y.cm>",
+        "1\tNdi\tAïcha\ta@x.org\t677 12 34 56\n2\tEto\tB.\tb@y.cm\t12.5",
+        '"Ndi, Aïcha","a@x.org"\nEto;B;b@y.cm',
+        "mailto:a@x.org,b%40y.cm?subject=Hello%20all",
+        "a@x.org<mailto:a@x.org>; [b@y.cm](MAILTO:b@y.cm)",
+        "- Aïcha: \u202aa@x.org\u202c.\n- B (b@y.cm)",
+        "\ufeff'a@x.org'\u00a0|\u00a0«b@y.cm»",
+    ],
+)
+def test_every_usual_form_is_understood(text):
+    assert parse(text, "list") == AddressList(BOTH, [])
+
+
+@pytest.mark.parametrize(
+    ("text", "unclear"),
+    [
+        ("a@x.org, carl@gmail, b@y.cm", ["carl@gmail"]),
+        ("a@x.org carl.gmail.com b@y.cm", ["carl.gmail.com"]),
+        ("a@x.org, Carl Ewane, b@y.cm", ["Carl Ewane"]),
+        ("Name\tMail\nAïcha\ta@x.org\nCarl\t\nB\tb@y.cm", ["Name Mail", "Carl"]),
+        ("a@x.org\nCarl <carl ewane@z.org>\nb@y.cm", ["carl ewane@z.org"]),
+        ("a@x.org\nc@z.org/d@z.org\nb@y.cm", ["c@z.org/d@z.org"]),
+    ],
+)
+def test_what_has_no_address_is_reported_and_never_guessed(text, unclear):
+    assert parse(text, "list") == AddressList(BOTH, unclear)
+
+
+def test_an_apostrophe_inside_an_address_stays():
+    assert parse("'n'dongo+class@x.org'", "list").emails == ["n'dongo+class@x.org"]
+
+
+@pytest.mark.parametrize(
+    "text",
+    ["", " ,;\n", " ".join(f"p{n}@x.org" for n in range(MAX_ADDRESSES + 1)), "a" * (MAX_LETTERS + 1)],
+    ids=["empty", "separators", "many", "long"],
+)
+def test_an_empty_or_huge_list_is_refused(text):
+    with pytest.raises(InvalidField):
+        parse(text, "list")
+
+
+@given(st.text(alphabet="ab.@<>\"' ,;\n\t\0%:()"))
+def test_any_text_gives_only_valid_addresses(text):
+    found = parse(f"a@x.org\n{text}", "list")
+    assert [check_email(one) for one in found.emails] == found.emails
+    assert all(found.unclear)
