@@ -18,10 +18,10 @@ if TYPE_CHECKING:
 EVENTS_PER_PAGE = 1000
 
 
-def event_pages(session: Session, wanted: int) -> Iterator[list[pb.HistoryEntry]]:
-    """Yield the user's events page by page. `wanted`: the number of events in all, or 0 for every event."""
+def event_pages(session: Session, wanted: int, folder_id: str = "") -> Iterator[list[pb.HistoryEntry]]:
+    """Yield the user's events page by page, or the changes in a folder. `wanted`: how many in all, or 0 for all."""
     request = pb.ListHistoryRequest(
-        session_token=session.token, page_size=min(wanted or EVENTS_PER_PAGE, EVENTS_PER_PAGE)
+        session_token=session.token, page_size=min(wanted or EVENTS_PER_PAGE, EVENTS_PER_PAGE), folder_id=folder_id
     )
     return paging.limited(
         (page.entries for page in paging.pages(session, session.gateway.history.ListHistory, request)), wanted

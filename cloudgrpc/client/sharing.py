@@ -35,6 +35,27 @@ def share(session: Session, place: RemotePlace, email: str, permission: str, unt
     return session.call(session.gateway.files.ShareFile, request).share_token
 
 
+def share_with_list(
+    session: Session, place: RemotePlace, addresses: str, permission: str, until: str, *, notify: bool
+) -> pb.ShareWithListResponse:
+    """Share with all addresses in a text, and return the gateway's report."""
+    request = pb.ShareWithListRequest(
+        session_token=session.token,
+        file_id=sharable(place).entry_id,
+        addresses=addresses,
+        permission=permission,
+        until=until,
+        notify=notify,
+    )
+    return session.call(session.gateway.sharing.ShareWithList, request)
+
+
+def join(session: Session, link: str) -> str:
+    """Accept an invitation link, and return the folder's ID. Raises: LinkEnded."""
+    request = pb.JoinFolderRequest(session_token=session.token, link=link)
+    return session.call(session.gateway.sharing.JoinFolder, request).folder_id
+
+
 def unshare(session: Session, place: RemotePlace, email: str) -> None:
     """Stop sharing a file or folder with one person. Raises: ShareUnknown."""
     request = pb.UnshareFileRequest(

@@ -120,6 +120,7 @@ class AsyncDrive:
     restore_since = _awaited(Drive.restore_since)
     empty_trash = _awaited(Drive.empty_trash)
     share = _awaited(Drive.share)
+    join = _awaited(Drive.join)
     unshare = _awaited(Drive.unshare)
     link = _awaited(Drive.link)
     end_link = _awaited(Drive.end_link)

@@ -136,9 +136,10 @@ class Drive:
         """Choose whether an upload that does not fit deletes the oldest trash and versions. It needs a sign-in."""
         set_auto_free(self._session, is_on=enabled)
 
-    def history(self) -> Iterator[Event]:
-        """Yield the events of the drive and the account, newest first."""
-        return (records.event_of(entry) for page in history.event_pages(self._session, 0) for entry in page)
+    def history(self, folder: StrPath | None = None) -> Iterator[Event]:
+        """Yield the events of the drive and the account, or anybody's changes in a folder, newest first."""
+        pages = history.event_pages(self._session, 0, "" if folder is None else self._paths.find(folder).entry_id)
+        return (records.event_of(entry) for page in pages for entry in page)
 
     def upload(
         self, local: StrPath, target: StrPath = "/", *, if_version: int | None = None, progress: Progress | None = None
@@ -356,6 +357,10 @@ class Drive:
         permission = "write" if write else "read"
         sharing.share(self._session, self._paths.find(path), email, permission, _time_text(until), notify=notify)
 
+    def join(self, link: str) -> Entry:
+        """Accept an invitation link, and return its folder. Raises: LinkEnded."""
+        return records.entry_of(self._paths.places.by_id(sharing.join(self._session, link)))
+
     def unshare(self, path: StrPath, email: str) -> None:
         """Stop sharing a file or folder with a person."""
         sharing.unshare(self._session, self._paths.find(path), email)
@@ -368,12 +373,12 @@ class Drive:
         self,
         path: StrPath,
         *,
-        access: Literal["read", "upload", "drop"] = "read",
+        access: Literal["read", "upload", "drop", "join_read", "join_write"] = "read",
         until: datetime | None = None,
         password: str | None = None,
         max_downloads: int | None = None,
     ) -> Link:
-        """Create a public link."""
+        """Create a public link, or with "join_read" and "join_write" an invitation link to a folder."""
         options = pb.LinkOptions(
             access=access, until=_time_text(until) or None, password=password, max_downloads=max_downloads
         )

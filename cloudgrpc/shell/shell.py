@@ -283,7 +283,7 @@ class Shell:
     def _overview_commands(self) -> list[Command]:
         from cloudgrpc.shell.commands.overview import OverviewCommands
 
-        return OverviewCommands(self._session).commands()
+        return OverviewCommands(self._session, self.places).commands()
 
     def _transfer_commands(self) -> list[Command]:
         from cloudgrpc.shell.commands.transfer import TransferCommands

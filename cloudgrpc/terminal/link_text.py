@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cloudgrpc.core.files.link_terms import ACCESS
+from cloudgrpc.core.files.link_terms import ACCESS, JOINS
 from cloudgrpc.core.units import format_size
 from cloudgrpc.terminal import render
 
@@ -40,6 +40,8 @@ def terms(link: pb.LinkInfo) -> str:
 
 
 def use(link: pb.LinkInfo) -> str:
+    if link.access in JOINS:
+        return f"{link.visits:,} joined"
     parts = [render.count(link.visits, "visit")]
     if link.access != "drop":
         limited = f"{link.downloads} of {render.count(link.max_downloads, 'download')}"

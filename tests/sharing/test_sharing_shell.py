@@ -23,7 +23,9 @@ pytestmark = pytest.mark.slow
 
 @pytest.fixture(scope="module")
 def shared_cluster(make_shared_cluster: Callable[..., Cluster]) -> Cluster:
-    return make_shared_cluster(nodes=1, drive_new_account_mb=1, limits_resend_s=0.001, **CALM)
+    return make_shared_cluster(
+        nodes=1, drive_new_account_mb=1, web_public_url="http://drive.example.org", limits_resend_s=0.001, **CALM
+    )
 
 
 @pytest.fixture
@@ -241,6 +243,34 @@ def test_a_writer_changes_what_is_shared_and_the_owner_restores_it(
     bob.here("rm", "--permanent", f"{trip}/plan", exit_code=Exit.NOT_ALLOWED)
     bob.here("mv", "photo", trip, exit_code=Exit.NOT_ALLOWED)
     assert "Restored /trip/day/photo" in alice.here("restore", "photo")
+
+
+def test_a_list_is_shared_with_and_what_is_unclear_fails_the_command(alice: Person, hers: User) -> None:
+    hers.mkdir("class")
+    alice.here("share", '"Ndi, A." <a@example.org>, b@example.org', "class")
+    said = alice.shell("share", "-", "class", said="Eto\tc@example.org\ncarl@gmail\n", exit_code=Exit.BAD_INPUT)
+    assert "No address was found in: carl@gmail" in said
+    assert sorted(one.shared_with_email for one in hers.shares()) == [f"{name}@example.org" for name in "abc"]
+
+
+def test_a_member_joins_by_a_link_restores_a_deletion_and_reads_the_history(
+    alice: Person, hers: User, bob: Person, his: User
+) -> None:
+    hers.upload("map", b"x", folder=hers.mkdir("trip"))
+    url, trip = json.loads(alice.here("link", "trip", "--join-write", "--json"))["url"], f"shared:{hers.email}/trip"
+    assert f"{trip}/ for reading and writing" in bob.here("shared", "join", url)
+    bob.here("rm", f"{trip}/map")
+    bob.here("trash", "rm", "map", exit_code=Exit.NOT_ALLOWED)
+    assert "shared folders stays" in bob.here("trash", "empty")
+    assert f"Restored {trip}/map" in bob.here("restore", f"{trip}/map")
+    events = json.loads(bob.here("history", trip, "--json"))
+    assert [(one["message"], one["by"]) for one in events[1:]] == [
+        (f"{trip}/map was deleted", his.email),
+        (f"{trip}/map was added", hers.email),
+    ]
+    assert "1 joined" in alice.here("links")
+    alice.here("links", "end", url)
+    bob.here("shared", "join", url, exit_code=Exit.NOT_FOUND)
 
 
 def test_two_shares_of_one_name_are_told_apart(alice: Person, hers: User, bob: Person, his: User) -> None:

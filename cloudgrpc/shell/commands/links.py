@@ -37,6 +37,7 @@ def _link_parser() -> Parser:
         link /photos/2026
         link contract.pdf --until 7d --password --downloads 1
         link /bills --upload-only --upload-limit 200MB
+        link /class --join-write --until 14d
         """,
     )
     REMOTE.on(parser.add_argument("path", metavar="PATH", help="the file or folder"))
@@ -57,6 +58,8 @@ def _add_options(parser: Parser) -> None:
         ("--read-only", "read", "visitors can only download (default)"),
         ("--upload", "upload", "visitors can also add files to the folder"),
         ("--upload-only", "drop", "visitors can add files to the folder, and see nothing in it"),
+        ("--join", "join_read", "an invitation: people who sign in get a share of the folder, read-only"),
+        ("--join-write", "join_write", "the same, for reading and writing"),
     ]:
         access.add_argument(flag, dest="access", action="store_const", const=value, help=words)
     parser.add_argument("--upload-limit", metavar="SIZE", help="how much all visitors together can add, such as 2GB")

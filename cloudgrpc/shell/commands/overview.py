@@ -11,12 +11,14 @@ from cloudgrpc.client.payments import tiers
 from cloudgrpc.client.storage import set_auto_free, storage_info, storage_usage
 from cloudgrpc.errors import SessionNeeded
 from cloudgrpc.terminal import render
+from cloudgrpc.terminal.completion_hints import REMOTE_FOLDER
 from cloudgrpc.terminal.parser import Command, Parser, whole_number
 
 if TYPE_CHECKING:
     import argparse
     from collections.abc import Callable, Iterator
 
+    from cloudgrpc.client.places import Places
     from cloudgrpc.client.session import Session
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
@@ -36,13 +38,16 @@ def _storage_parser() -> Parser:
 def _history_parser() -> Parser:
     parser = Parser(
         "history",
-        "Show the events of your drive and account, newest first.",
+        "Show the events of your drive and account, or who changed what in a folder, newest first.",
         """
         history
         history -n 100
         history -n 0 --json     everything, as JSON
+        history shared:alice@example.org/trip
         """,
     )
+    words = "only the changes in this folder, by anybody"
+    REMOTE_FOLDER.on(parser.add_argument("folder", metavar="FOLDER", nargs="?", help=words))
     parser.add_argument(
         "-n",
         "--lines",
@@ -56,9 +61,10 @@ def _history_parser() -> Parser:
 
 
 class OverviewCommands:
-    def __init__(self, session: Callable[[], Session]) -> None:
+    def __init__(self, session: Callable[[], Session], places: Callable[[], Places]) -> None:
         """`session` returns the current session at each call. It raises SessionEnded if nobody is signed in."""
         self._session = session
+        self._places = places
 
     def commands(self) -> list[Command]:
         return [
@@ -87,7 +93,7 @@ class OverviewCommands:
 
     def _history(self, args: argparse.Namespace) -> None:
         session = self._session()
-        pages = event_pages(session, args.lines)
+        pages = event_pages(session, args.lines, self._places().folder(args.folder).entry_id if args.folder else "")
         if args.json:
             render.print_json_list(_facts(entry) for page in pages for entry in page)
         else:

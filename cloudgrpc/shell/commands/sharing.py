@@ -30,9 +30,10 @@ def _share_parser() -> Parser:
         share bob@example.org /photos/2026
         share bob@example.org /papers --write --until 2026-12-31
         share bob@example.org plan.odt --until 7d
+        share 'ann@example.org, Bob <bob@example.org>' /class --notify
         """,
     )
-    parser.add_argument("who", metavar="WHO", help="an e-mail address")
+    parser.add_argument("who", metavar="WHO", help="an e-mail address, a list of them, or - for standard input")
     REMOTE.on(parser.add_argument("path", metavar="PATH", help="files and folders to share"))
     parser.add_argument(
         "--write",
@@ -119,6 +120,9 @@ class SharingCommands:
         )
         opened.add_argument("token", metavar="TOKEN", help="as received from the owner")
         opened.add_argument("--json", action="store_true", help="print as JSON")
+        words = "Join a folder by an invitation link. Its owner then sees your address."
+        join = actions.add("join", self._join, words, "shared join 'https://drive.example.org/join#TOKEN'")
+        join.add_argument("link", metavar="LINK", help="the address of the link")
         return parser
 
     def _share(self, args: argparse.Namespace) -> None:
@@ -142,6 +146,9 @@ class SharingCommands:
             self._sharing().print_with_me_json()
         else:
             self._sharing().print_with_me()
+
+    def _join(self, args: argparse.Namespace) -> None:
+        self._sharing().join(args.link)
 
     def _open(self, args: argparse.Namespace) -> None:
         self._sharing().open(args.token, args.json)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client import sharing
+from cloudgrpc.core.files.link_secrets import token_in
 from cloudgrpc.errors import LinkUnknown, Missing, UsageWrong
 from cloudgrpc.terminal import link_text, render, terminal
 from cloudgrpc.text.collation import path_key
@@ -66,7 +67,7 @@ class OwnLinks:
 
 
 def _is_named(link: pb.LinkInfo, word: str) -> bool:
-    token = link.url.rpartition("/")[2]
+    token = token_in(link.url)
     return bool(token and token in word) or (len(word) >= ID_LETTERS and link.link_id.startswith(word))
 
 

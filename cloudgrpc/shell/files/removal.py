@@ -89,9 +89,6 @@ class Removal:
         """
         if not gone or not terminal.can_hint():
             return
-        if gone[-1].permission != "own":
-            terminal.hint("Only the owner can restore it from there.")
-            return
         # Ignore errors: the deletion has succeeded, and only the hint is missing.
         with suppress(CloudError, IndexError):
             newest = next(history.trash_pages(self._session, size=1))[0]

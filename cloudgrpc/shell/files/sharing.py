@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+import sys
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client import sharing
@@ -23,6 +25,7 @@ if TYPE_CHECKING:
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 PERMISSIONS = {"read": "read-only", "write": "for reading and writing"}
+LIST = re.compile(r"[\s,;<]|mailto:", re.IGNORECASE)
 
 
 class Sharing:
@@ -35,6 +38,9 @@ class Sharing:
 
         `permission`: "read" or "write". `until`: an RFC 3339 time in UTC, or "" for no end.
         """
+        if who == "-" or ("@" in who and LIST.search(who) and not who.startswith((SHARED, "/"))):
+            self._share_with_list(who, word, permission, until, notify=notify)
+            return
         _check_email(who)
         place = self._places.find(word)
         try:
@@ -47,6 +53,23 @@ class Sharing:
             "They can see it with: shared",
             f"Stop sharing it with: unshare {terminal.shell_quoted(who)} {terminal.shell_quoted(place.path)}",
         )
+
+    def _share_with_list(self, who: str, word: str, permission: str, until: str, *, notify: bool) -> None:
+        place = self._places.find(word)
+        text = (sys.stdin.read() if who == "-" else who).encode(errors="replace").decode()
+        report = sharing.share_with_list(self._session, place, text, permission, until, notify=notify)
+        for email in report.shared_with:
+            print(f"Shared {words_of(place)} with {render.printable(email)} {PERMISSIONS[permission]}{_ending(until)}")
+        if report.not_mailed:
+            print(
+                f"Today's mails are used up, so tell these yourself: {render.printable(', '.join(report.not_mailed))}"
+            )
+        if report.not_understood:
+            raise InvalidField.told(f"No address was found in: {render.printable('; '.join(report.not_understood))}")
+
+    def join(self, link: str) -> None:
+        place = self._places.by_id(sharing.join(self._session, link))
+        print(f"You can use {words_of(place)} {PERMISSIONS.get(place.permission, 'as its owner')}")
 
     def end_mine(self, who: str, word: str) -> None:
         """Stop sharing one of the user's own files or folders with the user `who`."""

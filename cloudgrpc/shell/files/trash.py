@@ -11,7 +11,7 @@ from cloudgrpc.client import changes, history
 from cloudgrpc.client.storage import storage_usage
 from cloudgrpc.core.files.paths import loose_key, name_key
 from cloudgrpc.core.units import format_size
-from cloudgrpc.errors import NotInTrash, SeveralInTrash
+from cloudgrpc.errors import NotInTrash, OwnerOnly, SeveralInTrash
 from cloudgrpc.shell.files.attempts import Attempts
 from cloudgrpc.shell.files.removal import agreed_to_delete
 from cloudgrpc.terminal import render, terminal
@@ -55,7 +55,7 @@ class Trash:
 
     def empty(self, is_sure: bool) -> None:
         if not is_sure and terminal.can_ask():
-            number = sum(1 for _ in self.entries())
+            number = sum(not entry.owner_email for entry in self.entries())
             if number and not terminal.confirm(
                 f"Permanently delete {counted_items(number)} ({format_size(self._bytes())})?"
             ):
@@ -64,6 +64,8 @@ class Trash:
         emptied = history.empty_trash(self._session)
         if emptied.entries:
             print(f"Permanently deleted {counted_items(emptied.entries)} and freed {format_size(emptied.bytes)}.")
+        elif next(self.entries(), None):
+            print("What you deleted in shared folders stays. Only their owners can delete it permanently.")
         else:
             print("The trash is empty.")
 
@@ -81,6 +83,8 @@ class Trash:
             with attempts.one():
                 if entry.file_id not in still:
                     raise NotInTrash(name=entry.path)
+                if entry.owner_email:
+                    raise OwnerOnly(name=entry.path)
                 changes.delete(self._session, entry.file_id, is_permanent=True)
                 print(f"Permanently deleted {words_of(entry)}.")
         attempts.finish("deleted")
