@@ -1619,6 +1619,8 @@ class ListFilesRequest(_message.Message):
     WITHOUT_CHECKSUMS_FIELD_NUMBER: _builtins.int
     IS_BRIEF_FIELD_NUMBER: _builtins.int
     NATURAL_ORDER_FIELD_NUMBER: _builtins.int
+    WITH_AUTHORS_FIELD_NUMBER: _builtins.int
+    WITH_SHARES_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     folder_id: _builtins.str
     include_deleted: _builtins.bool
@@ -1642,6 +1644,10 @@ class ListFilesRequest(_message.Message):
     """Sort as people do: "2" before "10", whatever the case and accents. Otherwise names follow their code points. Send
     the same with each page. Not with name_prefix.
     """
+    with_authors: _builtins.bool
+    """unless is_brief: set made_by_email of the files"""
+    with_shares: _builtins.bool
+    """unless is_brief, and for the folder_id "": also return newest_shares"""
     def __init__(
         self,
         *,
@@ -1656,10 +1662,12 @@ class ListFilesRequest(_message.Message):
         without_checksums: _builtins.bool = ...,
         is_brief: _builtins.bool = ...,
         natural_order: _builtins.bool = ...,
+        with_authors: _builtins.bool = ...,
+        with_shares: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["folder_id", b"folder_id", "include_deleted", b"include_deleted", "is_brief", b"is_brief", "known_stamp", b"known_stamp", "name_prefix", b"name_prefix", "natural_order", b"natural_order", "page_size", b"page_size", "page_token", b"page_token", "session_token", b"session_token", "with_stamp", b"with_stamp", "without_checksums", b"without_checksums"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["folder_id", b"folder_id", "include_deleted", b"include_deleted", "is_brief", b"is_brief", "known_stamp", b"known_stamp", "name_prefix", b"name_prefix", "natural_order", b"natural_order", "page_size", b"page_size", "page_token", b"page_token", "session_token", b"session_token", "with_authors", b"with_authors", "with_shares", b"with_shares", "with_stamp", b"with_stamp", "without_checksums", b"without_checksums"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -1674,18 +1682,25 @@ class ListFilesResponse(_message.Message):
     FOLDERS_FIELD_NUMBER: _builtins.int
     NEXT_PAGE_TOKEN_FIELD_NUMBER: _builtins.int
     STAMP_FIELD_NUMBER: _builtins.int
+    NEWEST_SHARES_FIELD_NUMBER: _builtins.int
     RENAME_COUNT_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     next_page_token: _builtins.str
     """empty on the last page"""
     stamp: _builtins.str
-    """Changes with the folder's path, the caller's permission, and anything in or below the folder."""
+    """Changes with the folder's path, the caller's permission, and anything in or below the folder. That of the root
+    folder also changes when a share with the caller begins or ends.
+    """
     rename_count: _builtins.int
     """If it differs between the first and the last page, an entry that was renamed meanwhile may be missing: list again."""
     @_builtins.property
     def files(self) -> _containers.RepeatedCompositeFieldContainer[Global___FileEntry]: ...
     @_builtins.property
     def folders(self) -> _containers.RepeatedCompositeFieldContainer[Global___FolderEntry]: ...
+    @_builtins.property
+    def newest_shares(self) -> _containers.RepeatedCompositeFieldContainer[Global___SharedFileEntry]:
+        """the first few of GetSharedFiles"""
+
     def __init__(
         self,
         *,
@@ -1694,11 +1709,12 @@ class ListFilesResponse(_message.Message):
         folders: _abc.Iterable[Global___FolderEntry] | None = ...,
         next_page_token: _builtins.str = ...,
         stamp: _builtins.str = ...,
+        newest_shares: _abc.Iterable[Global___SharedFileEntry] | None = ...,
         rename_count: _builtins.int = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["files", b"files", "folders", b"folders", "next_page_token", b"next_page_token", "rename_count", b"rename_count", "stamp", b"stamp", "success", b"success"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["files", b"files", "folders", b"folders", "newest_shares", b"newest_shares", "next_page_token", b"next_page_token", "rename_count", b"rename_count", "stamp", b"stamp", "success", b"success"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -1722,6 +1738,7 @@ class FileEntry(_message.Message):
     PARENT_FOLDER_ID_FIELD_NUMBER: _builtins.int
     ATTRIBUTES_FIELD_NUMBER: _builtins.int
     MEDIA_FIELD_NUMBER: _builtins.int
+    MADE_BY_EMAIL_FIELD_NUMBER: _builtins.int
     file_id: _builtins.str
     filename: _builtins.str
     file_size: _builtins.int
@@ -1740,6 +1757,8 @@ class FileEntry(_message.Message):
     """"blake3:<hex>" of the newest version; "" while it is only somebody else's claim"""
     parent_folder_id: _builtins.str
     """"" if the caller has no access to that folder"""
+    made_by_email: _builtins.str
+    """of the newest version, as in VersionEntry; only if ListFiles is asked for it"""
     @_builtins.property
     def attributes(self) -> Global___FileAttributes:
         """of the newest version"""
@@ -1765,10 +1784,11 @@ class FileEntry(_message.Message):
         parent_folder_id: _builtins.str = ...,
         attributes: Global___FileAttributes | None = ...,
         media: Global___MediaInfo | None = ...,
+        made_by_email: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["attributes", b"attributes", "media", b"media"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["attributes", b"attributes", "checksum", b"checksum", "created_at", b"created_at", "file_id", b"file_id", "file_size", b"file_size", "filename", b"filename", "is_deleted", b"is_deleted", "is_favourite", b"is_favourite", "is_shared", b"is_shared", "media", b"media", "mime_type", b"mime_type", "modified_at", b"modified_at", "parent_folder_id", b"parent_folder_id", "version", b"version"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["attributes", b"attributes", "checksum", b"checksum", "created_at", b"created_at", "file_id", b"file_id", "file_size", b"file_size", "filename", b"filename", "is_deleted", b"is_deleted", "is_favourite", b"is_favourite", "is_shared", b"is_shared", "made_by_email", b"made_by_email", "media", b"media", "mime_type", b"mime_type", "modified_at", b"modified_at", "parent_folder_id", b"parent_folder_id", "version", b"version"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -2175,6 +2195,7 @@ class ResolvePathRequest(_message.Message):
     PATH_FIELD_NUMBER: _builtins.int
     FOLDER_ID_FIELD_NUMBER: _builtins.int
     LOOSELY_FIELD_NUMBER: _builtins.int
+    WITH_MEMBERS_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     path: _builtins.str
     """begins with /; "/" or "" is the starting point itself"""
@@ -2182,6 +2203,8 @@ class ResolvePathRequest(_message.Message):
     """the starting point: a folder, or a shared file; "" is the root folder"""
     loosely: _builtins.bool
     """Where no entry has exactly a name, accept one that differs only in the kind of spaces or in direction marks."""
+    with_members: _builtins.bool
+    """also return has_members"""
     def __init__(
         self,
         *,
@@ -2189,10 +2212,11 @@ class ResolvePathRequest(_message.Message):
         path: _builtins.str = ...,
         folder_id: _builtins.str = ...,
         loosely: _builtins.bool = ...,
+        with_members: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["folder_id", b"folder_id", "loosely", b"loosely", "path", b"path", "session_token", b"session_token"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["folder_id", b"folder_id", "loosely", b"loosely", "path", b"path", "session_token", b"session_token", "with_members", b"with_members"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -2209,6 +2233,7 @@ class ResolvePathResponse(_message.Message):
     OWNER_EMAIL_FIELD_NUMBER: _builtins.int
     PERMISSION_FIELD_NUMBER: _builtins.int
     SHARE_TOKEN_FIELD_NUMBER: _builtins.int
+    HAS_MEMBERS_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     path: _builtins.str
     """from the caller's root folder, or from the shared file or folder, e.g. /photos/2026"""
@@ -2217,6 +2242,8 @@ class ResolvePathResponse(_message.Message):
     """the caller's permission: "own", "write" or "read" """
     share_token: _builtins.str
     """of the share that gives the caller access; "" for the caller's own files"""
+    has_members: _builtins.bool
+    """it is shared with somebody, also by a folder above it"""
     @_builtins.property
     def file(self) -> Global___FileEntry: ...
     @_builtins.property
@@ -2231,10 +2258,11 @@ class ResolvePathResponse(_message.Message):
         owner_email: _builtins.str = ...,
         permission: _builtins.str = ...,
         share_token: _builtins.str = ...,
+        has_members: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["entry", b"entry", "file", b"file", "folder", b"folder"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["entry", b"entry", "file", b"file", "folder", b"folder", "owner_email", b"owner_email", "path", b"path", "permission", b"permission", "share_token", b"share_token", "success", b"success"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["entry", b"entry", "file", b"file", "folder", b"folder", "has_members", b"has_members", "owner_email", b"owner_email", "path", b"path", "permission", b"permission", "share_token", b"share_token", "success", b"success"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType_entry: _TypeAlias = _typing.Literal["file", "folder"]  # noqa: Y015
     _WhichOneofArgType_entry: _TypeAlias = _typing.Literal["entry", b"entry"]  # noqa: Y015
@@ -3009,6 +3037,7 @@ class TrashEntry(_message.Message):
     DELETED_AT_FIELD_NUMBER: _builtins.int
     ENDS_AT_FIELD_NUMBER: _builtins.int
     FILE_SIZE_FIELD_NUMBER: _builtins.int
+    OWNER_EMAIL_FIELD_NUMBER: _builtins.int
     file_id: _builtins.str
     """or a folder's ID"""
     name: _builtins.str
@@ -3020,6 +3049,10 @@ class TrashEntry(_message.Message):
     """when it is permanently deleted"""
     file_size: _builtins.int
     """of a file's newest version"""
+    owner_email: _builtins.str
+    """Set if the caller deleted it in this person's shared folder. The path is then shared:OWNER/SHARE/..., and the caller
+    can restore it while they may change that folder, but not delete it permanently.
+    """
     def __init__(
         self,
         *,
@@ -3030,10 +3063,11 @@ class TrashEntry(_message.Message):
         deleted_at: _builtins.str = ...,
         ends_at: _builtins.str = ...,
         file_size: _builtins.int = ...,
+        owner_email: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["deleted_at", b"deleted_at", "ends_at", b"ends_at", "file_id", b"file_id", "file_size", b"file_size", "is_folder", b"is_folder", "name", b"name", "path", b"path"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["deleted_at", b"deleted_at", "ends_at", b"ends_at", "file_id", b"file_id", "file_size", b"file_size", "is_folder", b"is_folder", "name", b"name", "owner_email", b"owner_email", "path", b"path"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -3281,6 +3315,7 @@ class VersionEntry(_message.Message):
     checksum: _builtins.str
     created_at: _builtins.str
     made_by_email: _builtins.str
+    """the author's present address; "" for a link's visitor or a removed account"""
     is_newest: _builtins.bool
     is_extra: _builtins.bool
     """kept beyond the version limit while there is free storage; it does not count in the quota"""
@@ -3465,20 +3500,26 @@ class ListHistoryRequest(_message.Message):
     SESSION_TOKEN_FIELD_NUMBER: _builtins.int
     PAGE_SIZE_FIELD_NUMBER: _builtins.int
     PAGE_TOKEN_FIELD_NUMBER: _builtins.int
+    FOLDER_ID_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     page_size: _builtins.int
     """1 to 1,000; 0: 100"""
     page_token: _builtins.str
+    folder_id: _builtins.str
+    """Only what anybody changed inside this folder, which may be shared with the caller. The details are then action, path
+    and before, and a page may be empty although more pages follow.
+    """
     def __init__(
         self,
         *,
         session_token: _builtins.str = ...,
         page_size: _builtins.int = ...,
         page_token: _builtins.str = ...,
+        folder_id: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["page_size", b"page_size", "page_token", b"page_token", "session_token", b"session_token"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["folder_id", b"folder_id", "page_size", b"page_size", "page_token", b"page_token", "session_token", b"session_token"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -3542,6 +3583,183 @@ class HistoryEntry(_message.Message):
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___HistoryEntry: _TypeAlias = HistoryEntry  # noqa: Y015
+
+@_typing.final
+class ShareWithListRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SESSION_TOKEN_FIELD_NUMBER: _builtins.int
+    FILE_ID_FIELD_NUMBER: _builtins.int
+    ADDRESSES_FIELD_NUMBER: _builtins.int
+    PERMISSION_FIELD_NUMBER: _builtins.int
+    UNTIL_FIELD_NUMBER: _builtins.int
+    NOTIFY_FIELD_NUMBER: _builtins.int
+    session_token: _builtins.str
+    file_id: _builtins.str
+    addresses: _builtins.str
+    """Up to 200, separated by commas, semicolons, spaces or lines. Names, quotes, brackets and mailto: are ignored."""
+    permission: _builtins.str
+    """this field and the next two are as in ShareFileRequest"""
+    until: _builtins.str
+    notify: _builtins.bool
+    def __init__(
+        self,
+        *,
+        session_token: _builtins.str = ...,
+        file_id: _builtins.str = ...,
+        addresses: _builtins.str = ...,
+        permission: _builtins.str = ...,
+        until: _builtins.str = ...,
+        notify: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["addresses", b"addresses", "file_id", b"file_id", "notify", b"notify", "permission", b"permission", "session_token", b"session_token", "until", b"until"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ShareWithListRequest: _TypeAlias = ShareWithListRequest  # noqa: Y015
+
+@_typing.final
+class ShareWithListResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    SHARED_WITH_FIELD_NUMBER: _builtins.int
+    NOT_UNDERSTOOD_FIELD_NUMBER: _builtins.int
+    NOT_MAILED_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    @_builtins.property
+    def shared_with(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """without the caller's own address"""
+
+    @_builtins.property
+    def not_understood(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """the parts of the text that should have had an address"""
+
+    @_builtins.property
+    def not_mailed(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """new shares for which the day's mails did not suffice"""
+
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+        shared_with: _abc.Iterable[_builtins.str] | None = ...,
+        not_understood: _abc.Iterable[_builtins.str] | None = ...,
+        not_mailed: _abc.Iterable[_builtins.str] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["not_mailed", b"not_mailed", "not_understood", b"not_understood", "shared_with", b"shared_with", "success", b"success"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ShareWithListResponse: _TypeAlias = ShareWithListResponse  # noqa: Y015
+
+@_typing.final
+class GetInvitationRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SESSION_TOKEN_FIELD_NUMBER: _builtins.int
+    LINK_FIELD_NUMBER: _builtins.int
+    session_token: _builtins.str
+    link: _builtins.str
+    """its address, or the token after the #"""
+    def __init__(
+        self,
+        *,
+        session_token: _builtins.str = ...,
+        link: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["link", b"link", "session_token", b"session_token"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___GetInvitationRequest: _TypeAlias = GetInvitationRequest  # noqa: Y015
+
+@_typing.final
+class GetInvitationResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    FOLDER_ID_FIELD_NUMBER: _builtins.int
+    NAME_FIELD_NUMBER: _builtins.int
+    OWNER_EMAIL_FIELD_NUMBER: _builtins.int
+    PERMISSION_FIELD_NUMBER: _builtins.int
+    IS_MEMBER_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    folder_id: _builtins.str
+    name: _builtins.str
+    owner_email: _builtins.str
+    permission: _builtins.str
+    """"read" or "write" """
+    is_member: _builtins.bool
+    """the caller has that much access already"""
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+        folder_id: _builtins.str = ...,
+        name: _builtins.str = ...,
+        owner_email: _builtins.str = ...,
+        permission: _builtins.str = ...,
+        is_member: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["folder_id", b"folder_id", "is_member", b"is_member", "name", b"name", "owner_email", b"owner_email", "permission", b"permission", "success", b"success"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___GetInvitationResponse: _TypeAlias = GetInvitationResponse  # noqa: Y015
+
+@_typing.final
+class JoinFolderRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SESSION_TOKEN_FIELD_NUMBER: _builtins.int
+    LINK_FIELD_NUMBER: _builtins.int
+    session_token: _builtins.str
+    link: _builtins.str
+    """as in GetInvitationRequest"""
+    def __init__(
+        self,
+        *,
+        session_token: _builtins.str = ...,
+        link: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["link", b"link", "session_token", b"session_token"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___JoinFolderRequest: _TypeAlias = JoinFolderRequest  # noqa: Y015
+
+@_typing.final
+class JoinFolderResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    FOLDER_ID_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    folder_id: _builtins.str
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+        folder_id: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["folder_id", b"folder_id", "success", b"success"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___JoinFolderResponse: _TypeAlias = JoinFolderResponse  # noqa: Y015
 
 @_typing.final
 class ListSharesRequest(_message.Message):
@@ -3756,7 +3974,9 @@ class LinkOptions(_message.Message):
     NOTIFY_FIELD_NUMBER: _builtins.int
     HIDE_POSITION_FIELD_NUMBER: _builtins.int
     access: _builtins.str
-    """"read"; for folders also "upload" (read and upload) and "drop" (upload only)"""
+    """"read"; for folders also "upload" (read and upload) and "drop" (upload only). "join_read" and "join_write" make an
+    invitation link to a folder, which opens nothing to visitors; its visits count the people who joined.
+    """
     label: _builtins.str
     """a name that visitors do not see"""
     until: _builtins.str

@@ -47,7 +47,7 @@ def test_a_share_reaches_another_user_and_a_link_a_stranger_until_it_ends(visit,
     alice.menu("Bills", "Share")
     alice.press("Request files")
     box = address_in(alice)
-    alice.field("E-mail address").fill(bob.email)
+    alice.field("E-mail addresses").fill(bob.email)
     alice.field("May").select_option("write")
     alice.field("Ends").last.select_option("date")
     alice.press("Invite")

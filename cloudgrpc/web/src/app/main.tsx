@@ -11,7 +11,7 @@ import { account, isSignedIn, refreshAccount, refreshSelling, refreshStorage } f
 import { showLogoInTab, siteName } from "../ui/brand.tsx";
 import { signInByDialog, SignInPage } from "../features/accounts/index.ts";
 import { resumeBackup } from "../features/backup/index.ts";
-import { offerSharing, refresh, watchListing } from "../features/files/index.ts";
+import { offerSharing, refresh, watchListing, watchSharedAddresses } from "../features/files/index.ts";
 import { sharingActions } from "../features/links/index.ts";
 import { Frame } from "./frame.tsx";
 import { currentRoute, ROUTES } from "./routes.tsx";
@@ -54,6 +54,7 @@ followHistory(Object.keys(ROUTES));
 watchConnection();
 watchOwner();
 watchListing();
+watchSharedAddresses();
 effect(() => {
   document.documentElement.lang = language.value;
 });

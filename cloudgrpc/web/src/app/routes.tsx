@@ -34,6 +34,7 @@ export const ROUTES: Record<string, Route> = {
   connect: { title: ["Connect a device", "Connecter un appareil"], view: later("ConnectPage") },
   help: { title: ["Help", "Aide"], view: later("HelpPage"), icon: "info", isRailOnly: true },
   signin: { title: ["Sign in", "Connexion"], view: SignInPage, frame: "none" },
+  join: { title: ["Invitation", "Invitation"], view: later("JoinPage") },
   search: { title: ["Results", "Résultats"], view: later("ResultsPage") },
   backup: { title: ["Back up this phone", "Sauvegarder ce téléphone"], view: later("BackupPage") },
   preview: { title: ["Details", "Détails"], view: later("PreviewPage"), frame: "none" },

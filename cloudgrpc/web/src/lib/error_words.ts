@@ -38,6 +38,7 @@ export const frenchErrors: Record<string, string> = {
   links_off: "Les liens publics sont désactivés sur ce serveur.",
   album_unknown: "Cet album n’existe plus.",
   link_unknown: "Ce lien n’existe plus.",
+  link_ended: "Ce lien ne fonctionne plus.",
   link_too_long: "Ici, un lien doit se terminer d’ici {days} jours.",
   too_many_albums: "Vous avez {most} albums et liens vers plusieurs fichiers, ce qui est la limite.",
   album_full: "Un album peut contenir {most} fichiers et dossiers, et tous vos albums ensemble {in_all}.",

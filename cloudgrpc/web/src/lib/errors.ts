@@ -25,6 +25,12 @@ const SIMPLER: Record<string, (facts: ErrorFacts) => string> = {
 const FIELDS: Record<string, (reason: string) => Sentence> = {
   email: () => "This is not an e-mail address.",
   share_with_email: (reason) => /own/.test(reason) ? "This is your own address." : "This is not an e-mail address.",
+  addresses: (reason) =>
+    /own/.test(reason)
+      ? "This is your own address."
+      : /more/.test(reason)
+      ? "This list is too long. Paste up to 200 addresses."
+      : "This is not an e-mail address.",
   otp: () => "The code has six digits.",
   full_name: () => "This name cannot be used.",
   filename: nameFault,
@@ -45,10 +51,13 @@ export function errorText(error: unknown): string {
   const ended = "ended" in facts
     ? ` ${t("Your paid storage ran out on {day}.", { day: day(`${facts.ended}T12:00`) })}`
     : "";
+  const owner = "owner" in facts
+    ? ` ${t("What is shared with you uses the storage of its owner, {owner}, not yours.")}`
+    : "";
   const past = "trash" in facts ? ` ${t("The trash holds {trash}, and older versions hold {versions}.")}` : "";
   const unfinished = "uploads" in facts ? ` ${t("Unfinished uploads hold {uploads}.")}` : "";
   return fill(
-    frenchErrors[code] + ended + past + unfinished,
+    frenchErrors[code] + owner + ended + past + unfinished,
     Object.fromEntries(Object.entries(facts).map(([name, fact]) => [name, inFrench(fact)])),
   );
 }

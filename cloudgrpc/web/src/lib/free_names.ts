@@ -13,6 +13,11 @@ export function numbered(name: string, number: number): string {
   return letters.join("") + tail;
 }
 
+/** Return what the name begins with whatever its number, to look up the numbers that are taken. */
+export function beforeNumber(name: string): string {
+  return numbered(name, 2).replace(/2\)[^)]*$/, "");
+}
+
 /** Return the name itself, or with the lowest number that is free. */
 export function freeName(name: string, taken: Iterable<string>): string {
   const known = new Set([...taken].map(compared));

@@ -225,6 +225,8 @@ export interface ListFilesRequest {
   withoutChecksums?: boolean;
   isBrief?: boolean;
   naturalOrder?: boolean;
+  withAuthors?: boolean;
+  withShares?: boolean;
 }
 
 export interface ListFilesResponse {
@@ -233,6 +235,7 @@ export interface ListFilesResponse {
   folders?: FolderEntry[];
   nextPageToken?: string;
   stamp?: string;
+  newestShares?: SharedFileEntry[];
   renameCount?: string;
 }
 
@@ -251,6 +254,7 @@ export interface FileEntry {
   parentFolderId?: string;
   attributes?: FileAttributes;
   media?: MediaInfo;
+  madeByEmail?: string;
 }
 
 export interface FileAttributes {
@@ -283,6 +287,20 @@ export interface FolderEntry {
   folderCount?: number;
   totalBytes?: string;
   stamp?: string;
+}
+
+export interface SharedFileEntry {
+  fileId?: string;
+  filename?: string;
+  sharedByEmail?: string;
+  permission?: string;
+  sharedAt?: string;
+  isFolder?: boolean;
+  until?: string;
+  shareToken?: string;
+  fileSize?: string;
+  shareName?: string;
+  totalBytes?: string;
 }
 
 export interface DeleteFileRequest {
@@ -345,24 +363,11 @@ export interface GetSharedFilesResponse {
   nextPageToken?: string;
 }
 
-export interface SharedFileEntry {
-  fileId?: string;
-  filename?: string;
-  sharedByEmail?: string;
-  permission?: string;
-  sharedAt?: string;
-  isFolder?: boolean;
-  until?: string;
-  shareToken?: string;
-  fileSize?: string;
-  shareName?: string;
-  totalBytes?: string;
-}
-
 export interface ResolvePathRequest {
   path?: string;
   folderId?: string;
   loosely?: boolean;
+  withMembers?: boolean;
 }
 
 export interface ResolvePathResponse {
@@ -373,6 +378,7 @@ export interface ResolvePathResponse {
   ownerEmail?: string;
   permission?: string;
   shareToken?: string;
+  hasMembers?: boolean;
 }
 
 export interface MoveFileRequest {
@@ -607,6 +613,7 @@ export interface TrashEntry {
   deletedAt?: string;
   endsAt?: string;
   fileSize?: string;
+  ownerEmail?: string;
 }
 
 export interface RestoreFileRequest {
@@ -702,6 +709,7 @@ export interface DeleteOlderVersionsResponse {
 export interface ListHistoryRequest {
   pageSize?: number;
   pageToken?: string;
+  folderId?: string;
 }
 
 export interface ListHistoryResponse {
@@ -740,6 +748,43 @@ export interface ShareEntry {
   sharedAt?: string;
   until?: string;
   isSuspended?: boolean;
+}
+
+export interface ShareWithListRequest {
+  fileId?: string;
+  addresses?: string;
+  permission?: string;
+  until?: string;
+  notify?: boolean;
+}
+
+export interface ShareWithListResponse {
+  success?: boolean;
+  sharedWith?: string[];
+  notUnderstood?: string[];
+  notMailed?: string[];
+}
+
+export interface GetInvitationRequest {
+  link?: string;
+}
+
+export interface GetInvitationResponse {
+  success?: boolean;
+  folderId?: string;
+  name?: string;
+  ownerEmail?: string;
+  permission?: string;
+  isMember?: boolean;
+}
+
+export interface JoinFolderRequest {
+  link?: string;
+}
+
+export interface JoinFolderResponse {
+  success?: boolean;
+  folderId?: string;
 }
 
 export interface UnshareFileRequest {
@@ -2150,6 +2195,9 @@ export interface Requests {
   "HistoryService/DeleteOlderVersions": DeleteOlderVersionsRequest;
   "HistoryService/ListHistory": ListHistoryRequest;
   "SharingService/ListShares": ListSharesRequest;
+  "SharingService/ShareWithList": ShareWithListRequest;
+  "SharingService/GetInvitation": GetInvitationRequest;
+  "SharingService/JoinFolder": JoinFolderRequest;
   "SharingService/UnshareFile": UnshareFileRequest;
   "SharingService/OpenShare": OpenShareRequest;
   "SharingService/CreateLink": CreateLinkRequest;
@@ -2229,6 +2277,9 @@ export interface Answers {
   "HistoryService/DeleteOlderVersions": DeleteOlderVersionsResponse;
   "HistoryService/ListHistory": ListHistoryResponse;
   "SharingService/ListShares": ListSharesResponse;
+  "SharingService/ShareWithList": ShareWithListResponse;
+  "SharingService/GetInvitation": GetInvitationResponse;
+  "SharingService/JoinFolder": JoinFolderResponse;
   "SharingService/UnshareFile": UnshareFileResponse;
   "SharingService/OpenShare": OpenShareResponse;
   "SharingService/CreateLink": CreateLinkResponse;

@@ -59,6 +59,8 @@ export const t = translator(outer, {
   "Buy storage": "Acheter de l’espace",
   "The trash holds {trash}, and older versions hold {versions}.":
     "La corbeille occupe {trash}, les anciennes versions {versions}.",
+  "What is shared with you uses the storage of its owner, {owner}, not yours.":
+    "Ce qui est partagé avec vous occupe l’espace de son propriétaire, {owner}, pas le vôtre.",
   "Unfinished uploads hold {uploads}.": "Les envois inachevés occupent {uploads}.",
   "Sign out": "Déconnecter",
   "Devices": "Appareils",
@@ -75,6 +77,7 @@ export const t = translator(outer, {
     "Le serveur est en lecture seule pour l’instant. Vous pouvez consulter et télécharger.",
   "The code has six digits.": "Le code a six chiffres.",
   "This is not an e-mail address.": "Ce n’est pas une adresse e-mail.",
+  "This list is too long. Paste up to 200 addresses.": "Cette liste est trop longue. Collez 200 adresses au plus.",
   "This is your own address.": "C’est votre propre adresse.",
   "This name cannot be used.": "Ce nom ne peut pas être utilisé.",
   "This did not load": "Ceci ne s’est pas chargé",

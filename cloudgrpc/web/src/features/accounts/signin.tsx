@@ -71,6 +71,9 @@ function MailStep({ email }: { email: string }): JSX.Element {
     <>
       <form onSubmit={submit}>
         <h1>{t("Your files, on every phone and computer")}</h1>
+        {address.value.place === "join" && (
+          <p class="note">{t("Sign in or create an account to join the shared folder.")}</p>
+        )}
         {start.site?.text && <p class="welcome" dir="auto">{start.site.text}</p>}
         <AddressField label={t("E-mail address")} email={email} error={work.error} />
         <button type="submit" class="button main wide" aria-disabled={work.isBusy}>{t("Send me a code")}</button>

@@ -4,6 +4,8 @@ import { t as outer } from "../../lib/words.ts";
 
 export const t = translator(outer, {
   "Your files, on every phone and computer": "Vos fichiers, sur tous vos téléphones et ordinateurs",
+  "Sign in or create an account to join the shared folder.":
+    "Connectez-vous ou créez un compte pour rejoindre le dossier partagé.",
   "Send me a code": "Recevoir un code",
   "No password. New here? The same code opens your account, with {free} free.":
     "Pas de mot de passe. Nouveau ? Le même code ouvre votre compte, avec {free} gratuit.",

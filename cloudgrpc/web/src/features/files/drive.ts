@@ -11,6 +11,9 @@ export interface Existing {
   isFolder: boolean;
   version: number;
   checksum?: string | undefined;
+  /** The address of whoever stored a file's newest version, and when. */
+  madeBy?: string | undefined;
+  storedAt?: string | undefined;
 }
 
 /** Look up and create folders on the server. */
@@ -27,7 +30,7 @@ export const drive: Drive = {
     const prefixes = names.length > FEW ? [""] : names;
     await Promise.all(prefixes.map(async (namePrefix) => {
       const listed = pages((pageToken) =>
-        call("FileService/ListFiles", { folderId, namePrefix, pageSize: PAGE, pageToken })
+        call("FileService/ListFiles", { folderId, namePrefix, pageSize: PAGE, pageToken, withAuthors: true })
       );
       for await (const page of listed) add(page, found);
     }));
@@ -40,8 +43,10 @@ export const drive: Drive = {
 };
 
 function add({ files = [], folders = [] }: Answers["FileService/ListFiles"], found: Map<string, Existing>): void {
-  for (const { fileId = "", filename = "", version = 1, checksum } of files) {
-    found.set(compared(filename), { id: fileId, isFolder: false, version, checksum });
+  for (
+    const { fileId = "", filename = "", version = 1, checksum, madeByEmail: madeBy, modifiedAt: storedAt } of files
+  ) {
+    found.set(compared(filename), { id: fileId, isFolder: false, version, checksum, madeBy, storedAt });
   }
   for (const { folderId = "", folderName = "" } of folders) {
     found.set(compared(folderName), { id: folderId, isFolder: true, version: 0 });

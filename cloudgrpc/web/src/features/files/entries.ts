@@ -2,7 +2,7 @@
 import { type Kind, kindOf } from "../../lib/kinds.ts";
 import { orCached } from "../../lib/offline.ts";
 import { pathTo } from "../../lib/router.ts";
-import type { FileEntry, FolderEntry, FoundEntry, MediaInfo } from "../../lib/rpc_types.ts";
+import type { FileEntry, FolderEntry, FoundEntry, MediaInfo, SharedFileEntry } from "../../lib/rpc_types.ts";
 
 export type Permission = "own" | "write" | "read";
 
@@ -104,6 +104,10 @@ export function previewAddress(id: string, list: string): string {
 
 export function editorAddress(id: string, list: string): string {
   return previewAddress(id, list).replace("preview", "edit");
+}
+
+export function addressOfShare({ fileId, isFolder }: SharedFileEntry): string {
+  return isFolder ? `/shared/${fileId}` : `/preview/${fileId}?in=/shared`;
 }
 
 /** Return the address of a file's bytes. */

@@ -3,6 +3,7 @@ export { copy, move } from "./actions/elsewhere.ts";
 export { FavouritesPage, RecentPage, SearchPage } from "./browse/search.tsx";
 export { EditorPage } from "./editor/editor.tsx";
 export { newTextFile } from "./editor/new_file.ts";
+export { showHistory } from "./history/history.tsx";
 export { MassDeletionPage } from "./trash/mass_deletion.tsx";
 export { PreviewPage } from "./preview/preview.tsx";
 export { TrashPage } from "./trash/trash.tsx";

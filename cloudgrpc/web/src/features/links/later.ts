@@ -2,4 +2,5 @@
 export { addToAlbum, removeFromAlbum } from "./albums/changes.tsx";
 export { AlbumsPage } from "./albums/pages.tsx";
 export { share } from "./views/dialog.tsx";
+export { JoinPage } from "./views/join.tsx";
 export { SharedPage } from "./views/shared.tsx";

@@ -41,6 +41,10 @@ export async function linksOf({ fileId, albumId }: Partial<Shareable>): Promise<
   return found;
 }
 
+export function isInvitation({ access = "" }: LinkInfo): boolean {
+  return access.startsWith("join_");
+}
+
 /** Copy a link for downloading, and create it if there is none. `show`: for a browser that refuses to copy. */
 export async function copyLinkTo(fileId: string, show: () => void): Promise<void> {
   const options = { hidePosition: hidesPosition.value };
@@ -82,10 +86,16 @@ export async function copyLink(link: LinkInfo | Promise<LinkInfo>): Promise<bool
 export function summaryOf(link: LinkInfo): string {
   const { access, until, maxDownloads } = link;
   const [state, done] = [STATES[link.state ?? ""], Number(link.downloads ?? 0)];
+  const end = until && t("until {day}", { day: moment(new Date(until)) });
+  if (isInvitation(link)) {
+    const joined = t("{n} people joined", { n: Number(link.visits ?? 0) });
+    return [state && t(state), t(access === "join_write" ? "can change" : "can read"), end, joined].filter(Boolean)
+      .join(" · ");
+  }
   return [
     state && t(state),
     access === "drop" && t("upload only"),
-    until && t("until {day}", { day: moment(new Date(until)) }),
+    end,
     link.hasPassword && t("with password"),
     link.hidePosition && t("without position"),
     t("opened {n} times", { n: Number(link.visits ?? 0) }),

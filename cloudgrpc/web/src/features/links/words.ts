@@ -16,10 +16,12 @@ export const t = translator(outer, {
   "upload only": "dépôt seul",
   "with password": "avec mot de passe",
   "opened {n} times": "ouvert {n} fois",
+  "{n} people joined": "{n} personnes ont rejoint",
   "{n} downloads": "{n} téléchargements",
   "{done} of {n} downloads": "{done} sur {n} téléchargements",
   "{size} of {limit} received": "{size} reçus sur {limit}",
 }, {
+  "{n} people joined": ["{n} person joined", "{n} personne a rejoint"],
   "opened {n} times": ["opened once", "ouvert {n} fois"],
   "{n} downloads": ["{n} download", "{n} téléchargement"],
   "{done} of {n} downloads": ["{done} of {n} download", "{done} sur {n} téléchargement"],

@@ -1,8 +1,11 @@
 /** What a person can do with uploads on the list: pause, continue, try again, remove. */
+import { isError } from "../../lib/api.ts";
+import { randomId } from "../../lib/random.ts";
 import { toast } from "../../ui/dialogs.tsx";
 import { chooseAgain } from "./choosing/choosing.ts";
 import { FileChanged } from "./failures.ts";
 import { list, listed, unlist } from "./list.ts";
+import { nameOf } from "./names.ts";
 import { begin, halt, next } from "./queue.ts";
 import { forget, remember } from "./resuming/memory.ts";
 import { keyOf, rememberedOf } from "./sending/sending.ts";
@@ -38,6 +41,16 @@ export async function retry(upload: Upload): Promise<void> {
     again = newUpload({ file, path, renew }, batch);
     unlist([upload]);
     list([again]);
+  } else if (isError(upload.error, "version_moved") && !batch.rules) {
+    discard([upload]);
+    Object.assign(upload, {
+      name: nameOf(path),
+      expectedVersion: 0,
+      requestId: randomId(),
+      url: undefined,
+      kept: 0,
+      sent: 0,
+    });
   }
   Object.assign(again, { state: "preparing", tries: 0, retryAt: 0 });
   await forget([keyOf(again)]); // or its name would not be looked at again

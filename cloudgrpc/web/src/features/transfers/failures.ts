@@ -10,7 +10,9 @@ export function failureText(error: unknown): string {
   if (error instanceof FileChanged) return t("The file changed while it was sent.");
   if (!(error instanceof ApiError)) return t("This file could not be sent.");
   if (error.code === "not_found") return t("This folder was deleted on another device.");
-  if (error.code === "version_moved") return t("“{name}” exists here already.", { name: String(error.facts.name) });
+  if (error.code === "version_moved") {
+    return t("Somebody changed this file meanwhile. Nothing was replaced. Try again to choose.");
+  }
   return errorText(error);
 }
 

@@ -1,6 +1,6 @@
 /** The folders that a batch of uploads goes to: which exist, what is in them, and how the others are made. */
 import { ApiError } from "../../lib/api.ts";
-import { compared, numbered } from "../../lib/free_names.ts";
+import { beforeNumber, compared, numbered } from "../../lib/free_names.ts";
 import type { Drive, Existing } from "../files/index.ts";
 import { folderOf, joined, nameOf, takeName } from "./names.ts";
 
@@ -37,7 +37,7 @@ export class Folders {
 
   /** Return names that nothing in a folder has yet, for files whose own names are taken. */
   async freeNames(folder: string, names: string[]): Promise<string[]> {
-    const begins = names.map((name) => numbered(name, 2).replace(/2\)[^)]*$/, ""));
+    const begins = names.map(beforeNumber);
     const found = await this.drive.find(await this.idOf(folder), begins);
     const taken = new Set([...found.keys(), ...names.map(compared)]);
     return names.map((name) => takeName(name, taken));

@@ -29,7 +29,7 @@ export async function prepare(batch: Batch, uploads: Upload[], emptyFolders: str
     return !isDone;
   });
   const clashing = open.filter(({ path }) => taken.has(path));
-  const choices = clashing.length ? await askInTurn(clashing.map(({ path }) => path), open.length) : undefined;
+  const choices = clashing.length ? await askInTurn(batch, clashing, taken, open.length) : undefined;
   const left = clashing.length && !choices ? open : await decide(batch, clashing, taken, choices);
   const gone = new Set(left);
   const ready = uploads.filter((upload) => upload.state === "preparing" && !gone.has(upload));
@@ -73,7 +73,10 @@ async function decide(
     const free = await persistently(() => batch.folders.freeNames(folder, uploads.map(({ name }) => name)));
     uploads.forEach((upload, at) => Object.assign(upload, { name: free[at], requestId: randomId() }));
   }
-  for (const upload of clashing) if (choiceOf(upload) === "version") upload.expectedVersion = undefined;
+  for (const upload of clashing) {
+    // The person agreed to replace this version, not one that somebody stores meanwhile.
+    if (choiceOf(upload) === "version") upload.expectedVersion = taken.get(upload.path)?.version;
+  }
   return clashing.filter((upload) => choiceOf(upload) === "skip");
 }
 
@@ -99,10 +102,18 @@ function byFolder(uploads: Upload[]): Map<string, Upload[]> {
 let lastAnswer: Promise<unknown> = Promise.resolve();
 
 /** Ask one question after another. */
-function askInTurn(taken: string[], all: number): Promise<NameChoices | undefined> {
-  const others = all - taken.length;
+async function askInTurn(
+  batch: Batch,
+  clashing: Upload[],
+  existing: Map<string, Existing>,
+  all: number,
+): Promise<NameChoices | undefined> {
+  const [{ path, name }] = clashing;
+  const [freeName] = await persistently(() => batch.folders.freeNames(folderOf(path), [name]));
+  const taken = new Map(clashing.map(({ path }) => [path, existing.get(path)!]));
+  const others = all - clashing.length;
   const skipHint = others ? t("The other {n} are uploaded.", { n: others }) : "";
-  const answer = lastAnswer.then(() => askAboutEachName({ taken, all, button: t("Upload"), skipHint }));
+  const answer = lastAnswer.then(() => askAboutEachName({ taken, freeName, all, button: t("Upload"), skipHint }));
   lastAnswer = answer;
   return answer;
 }

@@ -4,6 +4,8 @@ import { t as outer } from "../../lib/words.ts";
 
 export const t = translator(outer, {
   "Waiting": "En attente",
+  "Somebody changed this file meanwhile. Nothing was replaced. Try again to choose.":
+    "Quelqu’un a modifié ce fichier entre-temps. Rien n’a été remplacé. Réessayez pour choisir.",
   "The file changed while it was sent.": "Le fichier a changé pendant l’envoi.",
   "Uploading {n} of {all}": "Envoi {n} sur {all}",
   "{done} · {speed}/s · {time} left": "{done} · {speed}/s · encore {time}",

@@ -49,12 +49,11 @@ export async function markFavourites(entries: Entry[], isFavourite: boolean): Pr
   await report(outcome, "");
 }
 
-/** Move to the trash. Only the owner can restore from there. */
+/** Move to the trash. */
 export async function remove(entries: Entry[]): Promise<void> {
   const outcome = await forEach(entries, ({ id }) => call("FileService/DeleteFile", { fileId: id }));
   const { done } = outcome;
   hide(done);
-  if (done.some(({ parent }) => parent.permission !== "own")) return report(outcome, t("Moved to the owner’s trash."));
   const words = done.length === 1
     ? t("“{name}” is in the trash.", { name: done[0].name })
     : t("{n} items are in the trash.", { n: done.length });

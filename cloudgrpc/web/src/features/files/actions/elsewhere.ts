@@ -14,10 +14,16 @@ export async function move(entries: Entry[]): Promise<void> {
 export async function copy(entries: Entry[]): Promise<void> {
   const folder = await askForFolder(t("Copy {n} items", { n: entries.length }), t("Copy here"), entries);
   if (!folder) return;
-  const put: Put = ({ id }, newName, replace) =>
-    call("FileService/CopyFile", { fileId: id, targetFolderId: folder.id, newName, replace });
+  const put: Put = ({ id }, newName, expectedVersion) =>
+    call("FileService/CopyFile", {
+      fileId: id,
+      targetFolderId: folder.id,
+      newName,
+      replace: expectedVersion !== undefined,
+      expectedVersion,
+    });
   const outcome = entries.every(({ parentId }) => parentId === folder.id)
     ? await forEach(entries, (entry) => putNumbered(entry, put))
-    : await place(entries, put, t("Copy"), ["both", "version", "skip"]);
+    : await place(entries, folder.id, put, t("Copy"), ["both", "version", "skip"]);
   await report(outcome, t("{n} items copied to “{folder}”.", { n: outcome.done.length, folder: folder.name }));
 }

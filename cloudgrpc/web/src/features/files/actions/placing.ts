@@ -1,33 +1,55 @@
 /** Put files into a folder, and ask about names that exist there. */
 import { call, isError } from "../../../lib/api.ts";
-import { numbered } from "../../../lib/free_names.ts";
+import { beforeNumber, compared, freeName, numbered } from "../../../lib/free_names.ts";
 import { toast } from "../../../ui/dialogs.tsx";
 import type { Destination } from "../dialogs/folders.tsx";
 import { askAboutNames, type NameChoice } from "../dialogs/names.tsx";
+import { drive, type Existing } from "../drive.ts";
 import type { Entry } from "../entries.ts";
 import { t } from "../words.ts";
 import { forEach, type Outcome, report } from "./each.ts";
 
-export type Put = (entry: Entry, newName: string, replace: boolean) => Promise<unknown>;
+/** `replaced`: the version of the existing file that the person agreed to replace. */
+export type Put = (entry: Entry, newName: string, replaced?: number) => Promise<unknown>;
 
 export async function moveTo(entries: Entry[], folder: Destination): Promise<void> {
   const put = (fileId: string, targetFolderId: string, newName: string) =>
     call("FileService/MoveFile", { fileId, targetFolderId, newName });
   const elsewhere = entries.filter(({ parentId }) => parentId !== folder.id);
   if (!elsewhere.length) return toast(t("This is in “{folder}” already.", { folder: folder.name }));
-  const outcome = await place(elsewhere, ({ id }, name) => put(id, folder.id, name), t("Move"), ["both", "skip"]);
+  const outcome = await place(elsewhere, folder.id, ({ id }, name) => put(id, folder.id, name), t("Move"), [
+    "both",
+    "skip",
+  ]);
   const words = t("{n} items moved to “{folder}”.", { n: outcome.done.length, folder: folder.name });
   await report(outcome, words, ({ id, parentId, name }) => put(id, parentId, name));
 }
 
-export async function place(entries: Entry[], put: Put, button: string, choices: NameChoice[]): Promise<Outcome> {
-  const first = await forEach(entries, (entry) => put(entry, "", false));
+export async function place(
+  entries: Entry[],
+  folderId: string,
+  put: Put,
+  button: string,
+  choices: NameChoice[],
+): Promise<Outcome> {
+  const first = await forEach(entries, (entry) => put(entry, ""));
   const taken = first.failed.filter(({ error }) => isError(error, "name_taken")).map(({ entry }) => entry);
   if (!taken.length) return first;
-  const choice = await askAboutNames({ taken: taken.map(({ name }) => name), all: entries.length, button, choices });
+  const names = taken.map(({ name }) => name);
+  // If this fails, nothing is known, and so no version can be replaced.
+  const found = await drive.find(folderId, [...names, beforeNumber(names[0])]).catch(() => new Map<string, Existing>());
+  const existing = (name: string) => found.get(compared(name)) ?? { id: "", isFolder: false, version: 0 };
+  const choice = await askAboutNames({
+    taken: new Map(names.map((name) => [name, existing(name)])),
+    freeName: freeName(names[0], [names[0], ...found.keys()]),
+    all: entries.length,
+    button,
+    choices,
+  });
   const second = await forEach(
     choice && choice !== "skip" ? taken : [],
-    (entry) => choice === "version" && !entry.isFolder ? put(entry, "", true) : putNumbered(entry, put),
+    (entry) =>
+      choice === "version" && !entry.isFolder ? put(entry, "", existing(entry.name).version) : putNumbered(entry, put),
   );
   const failed = first.failed.filter(({ error }) => !isError(error, "name_taken"));
   return { done: [...first.done, ...second.done], failed: [...failed, ...second.failed] };
@@ -36,7 +58,7 @@ export async function place(entries: Entry[], put: Put, button: string, choices:
 export async function putNumbered(entry: Entry, put: Put): Promise<unknown> {
   for (let number = 2;; number++) {
     try {
-      return await put(entry, numbered(entry.name, number), false);
+      return await put(entry, numbered(entry.name, number));
     } catch (error) {
       if (!isError(error, "name_taken")) throw error;
     }

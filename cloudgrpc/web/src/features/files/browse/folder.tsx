@@ -2,12 +2,15 @@
 import type { JSX } from "preact";
 import { isError } from "../../../lib/api.ts";
 import { errorText } from "../../../lib/errors.ts";
+import { kindOf } from "../../../lib/kinds.ts";
 import { withoutMarks } from "../../../lib/marks.ts";
 import { pathTo } from "../../../lib/router.ts";
 import { Empty } from "../../../ui/answers.tsx";
+import { withLater } from "../../../ui/lazy.tsx";
 import { Link } from "../../../ui/link.tsx";
-import { Icon, IconButton } from "../../../ui/parts.tsx";
+import { FileName, Icon, IconButton, KindIcon } from "../../../ui/parts.tsx";
 import { newFolder } from "../actions/changes.ts";
+import { addressOfShare } from "../entries.ts";
 import { t } from "../words.ts";
 import { dropOnCrumb } from "./dragging.ts";
 import { LayoutButtons } from "./heads.tsx";
@@ -15,7 +18,10 @@ import { HAS_MOUSE } from "./layout.ts";
 import { List } from "./list.tsx";
 import { listing, nameOf, refresh } from "./listing.ts";
 
+type Later = typeof import("../history/history.tsx");
+
 const MAX_CRUMBS = 5;
+const MAX_SHARES = 3;
 /** The places for which a phone has no tab. */
 const NEARBY = [["/recent", "clock", "Recent"], ["/favourites", "star", "Favourites"], [
   "/trash",
@@ -25,12 +31,19 @@ const NEARBY = [["/recent", "clock", "Recent"], ["/favourites", "star", "Favouri
 
 /** `addFiles`: what the button of an empty folder does. */
 export function FolderPage({ addFiles }: { addFiles: () => void }): JSX.Element {
-  const { permission, error, path } = listing.value;
+  const { permission, error, path, id, hasMembers } = listing.value;
   return (
     <>
       <div class="head">
         <Crumbs />
         <div class="buttons">
+          {id && hasMembers && (
+            <IconButton
+              icon="clock"
+              name={t("History")}
+              onClick={() => withLater<Later>(({ showHistory }) => showHistory(id, nameOf(listing.value)))}
+            />
+          )}
           {permission !== "read" && !error && (
             <IconButton icon="folder-new" class="only-wide" name={t("New folder")} onClick={newFolder} />
           )}
@@ -47,10 +60,37 @@ export function FolderPage({ addFiles }: { addFiles: () => void }): JSX.Element 
           ))}
         </div>
       )}
+      <Shares />
       {error
         ? <NotOpened error={error} />
         : <List name={t("Files in this folder")} empty={<EmptyFolder addFiles={addFiles} />} />}
     </>
+  );
+}
+
+function Shares(): JSX.Element | null {
+  const { shares = [] } = listing.value;
+  if (!shares.length) return null;
+  return (
+    <section class="received" aria-labelledby="received">
+      <h2 id="received">{t("Shared with you")}</h2>
+      <Link href="/shared">{t("Show all")}</Link>
+      <ul>
+        {shares.slice(0, MAX_SHARES).map((share) => (
+          <li key={share.shareToken}>
+            <Link href={addressOfShare(share)}>
+              <KindIcon kind={share.isFolder ? "folder" : kindOf(share.filename ?? "")} />
+              <span>
+                <span class="label-row">
+                  <FileName name={share.filename ?? ""} isFolder={!!share.isFolder} />
+                </span>
+                <small>{share.sharedByEmail}</small>
+              </span>
+            </Link>
+          </li>
+        ))}
+      </ul>
+    </section>
   );
 }
 

@@ -2,6 +2,7 @@
 import { batch, computed, effect, signal, untracked } from "@preact/signals";
 import { ApiError, call, isError, isOnline } from "../../../lib/api.ts";
 import { address, go, parse, pathTo } from "../../../lib/router.ts";
+import type { SharedFileEntry } from "../../../lib/rpc_types.ts";
 import { isSignedIn, refreshStorage } from "../../../lib/session.ts";
 import { type Entry, namesIn, type Parent } from "../entries.ts";
 import { t } from "../words.ts";
@@ -17,6 +18,9 @@ export interface Listing extends Parent {
   /** Of the folder; "" for one's own top folder, undefined while it is unknown and for a search. */
   id?: string;
   stamp?: string;
+  hasMembers?: boolean;
+  /** Only for one's own top folder: the newest that others share. */
+  shares?: SharedFileEntry[];
   /** Sorted by name, but photos and recent files by date. */
   entries: Entry[];
   /** Only for the photos, of which `entries` has just those that were needed. */
@@ -41,6 +45,8 @@ export const shownIds = computed(() => shown.value.map(({ id }) => id));
 export const picked = computed(() => shown.value.filter(({ id }) => selection.value.picked.has(id)));
 /** Counts how often a list was read again, which every change causes. */
 export const reads = signal(0);
+/** Counts the moments at which a view without such a list may look for changes. */
+export const looks = signal(0);
 
 const remembered = new Map<string, Listing>();
 const confirmed = new Map<string, Date>();
@@ -184,6 +190,7 @@ async function look(): Promise<void> {
   const { id, path, stamp, error, months } = listing.value;
   if (document.hidden || isReading || changing || !isOnline.value) return;
   if (error instanceof ApiError && error.isOffline) return refresh();
+  if (!path) looks.value++;
   if (!stamp) return;
   // A photo gets its date when the server reads it, which changes no stamp.
   if (months?.some(({ entries, fresh }) => entries.slice(0, fresh).some(({ media }) => media?.isUnread))) {

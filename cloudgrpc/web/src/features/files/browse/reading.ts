@@ -3,13 +3,16 @@ import { call, pages } from "../../../lib/api.ts";
 import { fold } from "../../../lib/collation.ts";
 import { callOrRecall } from "../../../lib/offline.ts";
 import type { Address } from "../../../lib/router.ts";
+import type { SharedFileEntry } from "../../../lib/rpc_types.ts";
 import { type Entry, entryOf, foundEntry, namesIn, OWN, type Parent, type Permission } from "../entries.ts";
 import { type Month, unreadMonth } from "./timeline.ts";
 
 export interface Part {
   entries: Entry[];
   /** With the first page of a folder, and with the photos. */
-  about?: Partial<Parent & { id: string; stamp: string; months: Month[] }>;
+  about?: Partial<
+    Parent & { id: string; stamp: string; months: Month[]; hasMembers: boolean; shares: SharedFileEntry[] }
+  >;
 }
 
 const FIRST_PAGE = 200; // fills a screen at once
@@ -32,11 +35,16 @@ export function readList(address: Address): AsyncGenerator<Part> {
 
 async function* readFolder(address: Address): AsyncGenerator<Part> {
   const parent = folderAt(address);
-  let folderId = "";
+  let [folderId, hasMembers] = ["", false];
   if (address.parts.length) {
     const from = address.place === "shared" ? address.parts[0] : "";
-    const found = await callOrRecall("FileService/ResolvePath", { folderId: from, path: `/${parent.names.join("/")}` });
+    const found = await callOrRecall("FileService/ResolvePath", {
+      folderId: from,
+      withMembers: true,
+      path: `/${parent.names.join("/")}`,
+    });
     folderId = found.folder?.folderId ?? found.file?.fileId ?? "";
+    hasMembers = !!found.hasMembers;
     parent.permission = found.permission as Permission;
     if (from) parent.top = namesIn(found.path).at(-parent.names.length - 1) ?? found.ownerEmail ?? "";
   }
@@ -46,12 +54,13 @@ async function* readFolder(address: Address): AsyncGenerator<Part> {
       pageToken,
       pageSize: pageToken ? PAGE : FIRST_PAGE,
       withStamp: !pageToken,
+      withShares: !pageToken,
       naturalOrder: true, // so that the first page is the top of the list
     })
   );
-  for await (const { folders = [], files = [], stamp } of listed) {
+  for await (const { folders = [], files = [], stamp, newestShares: shares = [] } of listed) {
     const entries = [...folders, ...files].map((found) => entryOf(found, parent));
-    yield { entries, about: stamp ? { ...parent, id: folderId, stamp } : undefined };
+    yield { entries, about: stamp ? { ...parent, id: folderId, stamp, hasMembers, shares } : undefined };
   }
 }
 

@@ -1,15 +1,22 @@
 /** Ask what to do with files whose names exist in the folder that they go to. */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
+import { moment } from "../../../lib/format.ts";
+import { withoutMarks } from "../../../lib/marks.ts";
+import { account } from "../../../lib/session.ts";
 import { openDialog } from "../../../ui/dialogs.tsx";
 import { submitted } from "../../../ui/forms.ts";
 import { FileName, Icon } from "../../../ui/parts.tsx";
+import type { Existing } from "../drive.ts";
 import { type Sentence, t } from "../words.ts";
 
 export type NameChoice = "version" | "both" | "skip";
 
 export interface TakenNames {
-  taken: string[];
+  /** What exists, by name or path. */
+  taken: Map<string, Existing>;
+  /** The name that the first of them gets if both are kept. */
+  freeName: string;
   /** How many files there are, with those whose names are free. */
   all: number;
   /** What the main button says, such as "Upload". */
@@ -37,16 +44,23 @@ export function askAboutEachName(names: TakenNames): Promise<NameChoices | undef
 }
 
 const MAX_ASKED_EACH = 200;
+const MAX_NOTED = 3;
 
 function Names(
-  { taken, all, button, choices = ["version", "both", "skip"], skipHint = "", hasEach = false, close }:
+  { taken, freeName, all, button, choices = ["version", "both", "skip"], skipHint = "", hasEach = false, close }:
     & TakenNames
     & { hasEach?: boolean; close: (choices?: NameChoices) => void },
 ): JSX.Element {
   const [each, setEach] = useState(new Map<string, NameChoice>());
+  const names = [...taken.keys()];
   const texts: Record<NameChoice, [title: string, hint: string]> = {
     version: [t("Keep as new versions"), t("The old content stays under “Details and versions”.")],
-    both: [t("Keep both"), t("The new ones get a number, as in “Notes (2).md”.")],
+    both: [
+      t("Keep both"),
+      t(names.length > 1 ? "The new ones get a number, as in “{name}”." : "The new one is called “{name}”.", {
+        name: freeName,
+      }),
+    ],
     skip: [t("Skip them"), skipHint],
   };
   return (
@@ -54,14 +68,15 @@ function Names(
       <header>
         <h2>
           {all > 1
-            ? t("{n} of {all} names exist here", { n: taken.length, all })
-            : t("“{name}” exists here already.", { name: taken[0] })}
+            ? t("{n} of {all} names exist here", { n: taken.size, all })
+            : t("“{name}” exists here already.", { name: names[0] })}
         </h2>
         <button type="button" class="button plain" aria-label={t("Close")} onClick={() => close()}>
           <Icon name="close" />
         </button>
       </header>
       <div class="body">
+        {all > 1 ? <ByOthers taken={taken} /> : <Author of={taken.get(names[0])!} />}
         <fieldset class="choices">
           <legend class="sr">{t("What should happen to them?")}</legend>
           {choices.map((choice, number) => (
@@ -76,8 +91,8 @@ function Names(
         <details hidden={all === 1}>
           <summary>{t("Which ones?")}</summary>
           {hasEach
-            ? <EachName names={taken.slice(0, MAX_ASKED_EACH)} choices={choices} each={each} setEach={setEach} />
-            : <p class="small quiet">{taken.join(", ")}</p>}
+            ? <EachName taken={taken} choices={choices} each={each} setEach={setEach} />
+            : <p class="small quiet">{names.join(", ")}</p>}
         </details>
       </div>
       <footer>
@@ -88,11 +103,48 @@ function Names(
   );
 }
 
+function isByOther({ madeBy }: Existing): boolean {
+  return !!madeBy && madeBy !== account.value?.email;
+}
+
+function lastChange(existing: Existing): string {
+  const { madeBy: who = "", storedAt } = existing;
+  const sentence = isByOther(existing)
+    ? "Changed by {who}: {time}"
+    : who
+    ? "Changed by you: {time}"
+    : "Changed: {time}";
+  return storedAt ? t(sentence, { who, time: moment(new Date(storedAt)) }) : "";
+}
+
+function Author({ of }: { of: Existing }): JSX.Element | null {
+  if (of.isFolder) return null;
+  return isByOther(of) ? <Warning lines={[lastChange(of)]} /> : <p class="hint">{lastChange(of)}</p>;
+}
+
+/** Name the latest work of other people, which nobody would look for under "Which ones?". */
+function ByOthers({ taken }: { taken: Map<string, Existing> }): JSX.Element | null {
+  const at = ({ storedAt = "" }: Existing) => Date.parse(storedAt);
+  const others = [...taken].filter(([, one]) => isByOther(one)).sort(([, a], [, b]) => at(b) - at(a));
+  const lines = others.slice(0, MAX_NOTED).map(([name, one]) => `${withoutMarks(name)} · ${lastChange(one)}`);
+  if (others.length > MAX_NOTED) lines.push(t("Others changed {n} of these files.", { n: others.length }));
+  return lines.length ? <Warning lines={lines} /> : null;
+}
+
+function Warning({ lines }: { lines: string[] }): JSX.Element {
+  return (
+    <div class="note warn authors">
+      <Icon name="people" />
+      <p>{lines.map((line) => <span key={line}>{line}</span>)}</p>
+    </div>
+  );
+}
+
 const FOR_ONE: Record<NameChoice, Sentence> = { version: "New version", both: "Keep both", skip: "Skip" };
 
 function EachName(
-  { names, choices, each, setEach }: {
-    names: string[];
+  { taken, choices, each, setEach }: {
+    taken: Map<string, Existing>;
     choices: NameChoice[];
     each: Map<string, NameChoice>;
     setEach: (each: Map<string, NameChoice>) => void;
@@ -106,10 +158,11 @@ function EachName(
   };
   return (
     <ul class="items">
-      {names.map((name) => (
+      {[...taken].slice(0, MAX_ASKED_EACH).map(([name, existing]) => (
         <li key={name}>
           <div>
             <FileName name={name} />
+            <small class="author">{lastChange(existing)}</small>
           </div>
           <select class="input role" aria-label={name} onChange={(event) => choose(name, event.currentTarget.value)}>
             <option value="">{t("as above")}</option>

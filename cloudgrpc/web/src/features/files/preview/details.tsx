@@ -7,7 +7,7 @@ import { countdown, moment, size, written } from "../../../lib/format.ts";
 import { useLoaded } from "../../../lib/loading.ts";
 import { withoutMarks } from "../../../lib/marks.ts";
 import { address, go, pathTo } from "../../../lib/router.ts";
-import { refreshStorage } from "../../../lib/session.ts";
+import { account, refreshStorage } from "../../../lib/session.ts";
 import { Shown } from "../../../ui/answers.tsx";
 import { ask, toast } from "../../../ui/dialogs.tsx";
 import { useWork } from "../../../ui/forms.ts";
@@ -96,7 +96,7 @@ function Versions({ entry, viewed, back, changed }: Props): JSX.Element {
     <Shown of={loaded}>
       {({ versions = [] }) => (
         <ul class="items">
-          {versions.map(({ version: n = 0, createdAt, fileSize, isNewest, isExtra }) => (
+          {versions.map(({ version: n = 0, createdAt, fileSize, isNewest, isExtra, madeByEmail }) => (
             <li key={n} aria-current={n === viewed || undefined}>
               <div>
                 <b>{moment(new Date(createdAt ?? 0))}</b>
@@ -105,6 +105,11 @@ function Versions({ entry, viewed, back, changed }: Props): JSX.Element {
                   {isNewest && ` · ${t("current")}`}
                   {isExtra && ` · ${t("kept while storage is free")}`}
                 </small>
+                {madeByEmail && (
+                  <small class="author">
+                    {madeByEmail === account.value?.email ? t("by you") : t("by {who}", { who: madeByEmail })}
+                  </small>
+                )}
               </div>
               <span class="buttons">
                 {n !== viewed && (

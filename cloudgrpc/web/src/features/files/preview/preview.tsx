@@ -4,7 +4,7 @@ import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { call, isError } from "../../../lib/api.ts";
 import { useLoaded } from "../../../lib/loading.ts";
 import { withoutMarks } from "../../../lib/marks.ts";
-import { address, go, pathTo } from "../../../lib/router.ts";
+import { address, go, parse, pathTo } from "../../../lib/router.ts";
 import { Shown } from "../../../ui/answers.tsx";
 import { siteName } from "../../../ui/brand.tsx";
 import { Link } from "../../../ui/link.tsx";
@@ -66,6 +66,13 @@ export function PreviewPage(): JSX.Element {
     last.current = { id, at };
     if (at >= 0) selection.value = { ...selection.value, current: id };
   }, [id, at]);
+  useEffect(() => {
+    // The address came from the owner's browser, and names the owner's folder.
+    const { parent, parentId } = loaded.data ?? {};
+    if (loaded.data && parent?.permission !== "own" && parse(query.get("in") ?? "/shared").place === "files") {
+      go(addressOf(loaded.data, parentId ? `/shared/${parentId}` : "/shared"), { replace: true });
+    }
+  }, [loaded.data]);
   useEffect(() => void (loaded.data && loaded.reload()), [reads.value]);
   useEffect(() => void (loaded.data && isError(loaded.error, "not_found") && go(back, { replace: true })), [
     loaded.error,

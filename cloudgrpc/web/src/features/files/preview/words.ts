@@ -4,6 +4,8 @@ import { t as outer } from "../words.ts";
 
 export const t = translator(outer, {
   "Link to": "Lien vers",
+  "by you": "par vous",
+  "by {who}": "par {who}",
   "kept while storage is free": "gardée tant qu’il reste de l’espace",
   "current": "actuelle",
   "Back to the folder": "Retour au dossier",

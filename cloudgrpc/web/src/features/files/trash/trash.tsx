@@ -30,15 +30,21 @@ interface Trash {
 
 async function readTrash(): Promise<Trash> {
   const [list, usage] = await Promise.all([
-    call("HistoryService/ListTrash", { pageSize: PAGE }),
+    withNextPage({ entries: [], bytes: 0, next: "" }),
     call("StorageService/GetStorageUsage", {}),
   ]);
-  return { entries: list.entries ?? [], bytes: Number(usage.trashBytes ?? 0), next: list.nextPageToken ?? "" };
+  return { ...list, bytes: Number(usage.trashBytes ?? 0) };
 }
 
 async function withNextPage(trash: Trash): Promise<Trash> {
   const list = await call("HistoryService/ListTrash", { pageSize: PAGE, pageToken: trash.next });
-  return { ...trash, entries: [...trash.entries, ...list.entries ?? []], next: list.nextPageToken ?? "" };
+  const read = { ...trash, entries: [...trash.entries, ...list.entries ?? []], next: list.nextPageToken ?? "" };
+  return list.entries || !read.next ? read : withNextPage(read); // a page may be empty
+}
+
+/** What the person deleted in a shared folder can be restored, but only its owner deletes it permanently. */
+function isOwn({ ownerEmail }: Trashed): boolean {
+  return !ownerEmail;
 }
 
 export function TrashPage(): JSX.Element {
@@ -78,7 +84,9 @@ export function TrashPage(): JSX.Element {
         {entries.length > 0 && (
           <div class="buttons">
             <button type="button" class="button" onClick={() => change(restoreSince)}>{t("Restore all")}</button>
-            <button type="button" class="button bad" onClick={empty}>{t("Empty the trash")}</button>
+            {(entries.some(isOwn) || !!trash.data?.next) && (
+              <button type="button" class="button bad" onClick={empty}>{t("Empty the trash")}</button>
+            )}
           </div>
         )}
       </div>
@@ -92,6 +100,10 @@ export function TrashPage(): JSX.Element {
                     n: daysBetween(entries[0].deletedAt, entries[0].endsAt),
                     size: size(bytes),
                   })}
+                  {!entries.every(isOwn) &&
+                    ` ${
+                      t("What you deleted in shared folders counts for their owners, who alone can delete it permanently.")
+                    }`}
                 </p>
                 <Rows entries={entries} change={change} isWhole={!next} readAll={readAll} />
                 {next && <button type="button" class="button" onClick={more}>{t("Show more")}</button>}
@@ -157,10 +169,16 @@ function Rows({ entries, change, isWhole, readAll }: RowsProps): JSX.Element {
             <Icon name="restore" />
             <span>{t("Restore")}</span>
           </button>
-          <button type="button" class="button plain" onClick={() => remove(picked, change)}>
-            <Icon name="trash" />
-            <span>{t("Delete permanently")}</span>
-          </button>
+          {picked.some(isOwn) && (
+            <button
+              type="button"
+              class="button plain"
+              onClick={() => remove(picked.filter(isOwn), change)}
+            >
+              <Icon name="trash" />
+              <span>{t("Delete permanently")}</span>
+            </button>
+          )}
         </div>
       )}
       <ul class="items">
@@ -192,10 +210,10 @@ interface RowProps {
 }
 
 function Row({ entry, change, isPicked, pick }: RowProps): JSX.Element {
-  const { fileId: id = "", name = "", isFolder = false, path = "", endsAt, fileSize } = entry;
+  const { fileId: id = "", name = "", isFolder = false, path = "", endsAt, fileSize, ownerEmail } = entry;
   const days = Math.min(daysLeft(endsAt, serverNow()), daysLeft(endsAt, Date.parse(entry.deletedAt ?? "")));
   const kind = isFolder ? "folder" : kindOf(name);
-  const [hasThumbnail, setThumbnail] = useState(["picture", "video", "pdf"].includes(kind));
+  const [hasThumbnail, setThumbnail] = useState(!ownerEmail && ["picture", "video", "pdf"].includes(kind));
   return (
     <li>
       <label title={path}>
@@ -215,17 +233,23 @@ function Row({ entry, change, isPicked, pick }: RowProps): JSX.Element {
           <span class="label-row">
             <FileName name={name} isFolder={isFolder} />
           </span>
-          <small>{t("{n} days left", { n: days })}{!isFolder && ` · ${size(fileSize)}`}</small>
+          <small>
+            {t("{n} days left", { n: days })}
+            {!isFolder && ` · ${size(fileSize)}`}
+            {ownerEmail && ` · ${t("shared by {who}", { who: ownerEmail })}`}
+          </small>
         </span>
       </label>
       <IconButton icon="restore" name={t("Restore")} onClick={() => change(() => restore([entry]))} />
-      <IconButton
-        icon="trash"
-        class="only-wide"
-        name={t("Delete “{name}” permanently?", { name })}
-        title={t("Delete permanently")}
-        onClick={() => remove([entry], change)}
-      />
+      {!ownerEmail && (
+        <IconButton
+          icon="trash"
+          class="only-wide"
+          name={t("Delete “{name}” permanently?", { name })}
+          title={t("Delete permanently")}
+          onClick={() => remove([entry], change)}
+        />
+      )}
     </li>
   );
 }

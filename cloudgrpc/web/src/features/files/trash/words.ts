@@ -9,6 +9,9 @@ export const t = translator(outer, {
   "Deleted files stay here for {n} days and count as used storage: {size}.":
     "Les fichiers supprimés restent ici {n} jours et comptent dans l’espace utilisé : {size}.",
   "Delete “{name}” permanently?": "Supprimer « {name} » définitivement ?",
+  "What you deleted in shared folders counts for their owners, who alone can delete it permanently.":
+    "Ce que vous avez supprimé dans des dossiers partagés compte pour leurs propriétaires, seuls à pouvoir l’effacer.",
+  "shared by {who}": "partagé par {who}",
   "Empty the trash?": "Vider la corbeille ?",
   "Restored to “{folder}”.": "Restauré dans « {folder} ».",
   "Restore all": "Tout restaurer",

@@ -8,7 +8,7 @@ import { openDialog } from "../../../ui/dialogs.tsx";
 import { useWork } from "../../../ui/forms.ts";
 import { FieldError, FileName, Icon, IconButton } from "../../../ui/parts.tsx";
 import { refresh } from "../../files/index.ts";
-import { hidesPosition, type Links as Known, linksOf, type Shareable } from "../links.ts";
+import { hidesPosition, isInvitation, type Links as Known, linksOf, type Shareable } from "../links.ts";
 import { changeMembers, PER_CALL } from "../members.ts";
 import { HidePosition, LinkPart, saved } from "./link.tsx";
 import { People } from "./people.tsx";
@@ -28,8 +28,7 @@ export async function share(file: Shareable): Promise<void> {
         <IconButton icon="close" name={t("Close")} onClick={() => close()} />
       </header>
       <div class="body" onKeyDown={leaveField}>
-        <Links file={file} />
-        {file.fileId && <People fileId={file.fileId} />}
+        <Sharing file={file} />
       </div>
     </>
   ));
@@ -44,12 +43,12 @@ async function knownLinks(file: Shareable): Promise<Known> {
   return { links: [], enabled, maxDays };
 }
 
-function Links({ file }: { file: Shareable }): JSX.Element {
+function Sharing({ file }: { file: Shareable }): JSX.Element {
   const [found, work] = [useLoaded(() => knownLinks(file)), useWork()];
   const create = async (access: string) => {
     const [known, { fileId, fileIds = [] }] = [found.data!, file];
     const albumId = file.albumId ?? known.links[0]?.albumId;
-    const options = { access, hidePosition: hidesPosition.value };
+    const options = { access, hidePosition: hidesPosition.value && !isInvitation({ access }) };
     const subject = albumId ? { albumId } : { fileId, fileIds: fileIds.slice(0, PER_CALL) };
     const { link = {} } = await call("SharingService/CreateLink", { ...subject, options });
     // Until this has worked the link is not shown, so nobody sends one that lacks files.
@@ -70,11 +69,13 @@ function Links({ file }: { file: Shareable }): JSX.Element {
       {text}
     </button>
   );
-  return (
+  const all = found.data?.links ?? [];
+  const [links, invitations] = [all.filter((link) => !isInvitation(link)), all.filter(isInvitation)];
+  const publicLinks = (
     <section class="stack near">
       <h3>{t("Public link")}</h3>
       <Shown of={found}>
-        {({ links, enabled, maxDays }) => (
+        {({ enabled, maxDays }) => (
           <>
             <p class="hint">
               {t(
@@ -113,5 +114,31 @@ function Links({ file }: { file: Shareable }): JSX.Element {
       </Shown>
       <FieldError id="links-error" error={work.error} />
     </section>
+  );
+  return (
+    <>
+      {publicLinks}
+      {file.fileId && (
+        <People fileId={file.fileId}>
+          {invitations.length > 0 && <h3>{t("Invitation link")}</h3>}
+          {[...invitations].reverse().map((link) => (
+            <LinkPart
+              key={link.linkId}
+              first={link}
+              maxDays={found.data!.maxDays}
+              ended={() => ended(link)}
+            >
+              <p class="hint">
+                {t("Anyone with this link can sign in and join the folder, also somebody whom you removed.")}
+              </p>
+              {link.url && <Sending link={async () => (await saved(), link)} />}
+            </LinkPart>
+          ))}
+          {file.isFolder && found.data?.enabled && !invitations.length && (
+            <div class="buttons">{adding("join_read", "people", t("Create an invitation link"))}</div>
+          )}
+        </People>
+      )}
+    </>
   );
 }

@@ -1,4 +1,4 @@
-/** One public link in the dialog. Each option is saved when it changes, so that no password is left unsaved. */
+/** One public link or invitation link in the dialog. Each option is saved when it changes, so that no password is left unsaved. */
 import type { ComponentChildren, JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { call } from "../../../lib/api.ts";
@@ -7,7 +7,7 @@ import type { LinkInfo, LinkOptions } from "../../../lib/rpc_types.ts";
 import { ask, toast } from "../../../ui/dialogs.tsx";
 import { End, Option } from "../../../ui/options.tsx";
 import { FieldError, Icon } from "../../../ui/parts.tsx";
-import { copyLink, hidesPosition, summaryOf } from "../links.ts";
+import { copyLink, hidesPosition, isInvitation, summaryOf } from "../links.ts";
 import { t } from "./words.ts";
 
 const MB = 1 << 20;
@@ -50,7 +50,14 @@ export function LinkPart(
     if (await copyLink(link) || document.execCommand("copy")) setOutcome((last) => ({ ...last, done: t("Copied") }));
   };
   const end = async () => {
-    const question = { title: t("End this link?"), text: t("Nobody can open it again. Your files stay.") };
+    const question = {
+      title: t("End this link?"),
+      text: t(
+        isInvitation(link)
+          ? "Nobody can join by it again. The people who have joined stay."
+          : "Nobody can open it again. Your files stay.",
+      ),
+    };
     if (await ask({ ...question, button: t("End the link") })) {
       await call("SharingService/EndLink", { linkId }).then(ended, fail);
     }
@@ -64,7 +71,7 @@ export function LinkPart(
           readOnly
           value={link.url}
           placeholder={t("The address can no longer be shown.")}
-          aria-label={t("Public link")}
+          aria-label={t(isInvitation(link) ? "Invitation link" : "Public link")}
         />
         <button type="button" class="button main" disabled={!link.url} onClick={copy}>
           <Icon name={outcome.done === t("Copied") ? "check" : "copy"} />
@@ -72,17 +79,20 @@ export function LinkPart(
         </button>
       </div>
       {children}
-      {link.access !== "drop" && (
+      {isInvitation(link) && <InvitationFields key={failures} link={link} maxDays={maxDays} save={save} end={end} />}
+      {["read", "upload"].includes(link.access ?? "") && (
         <HidePosition
           key={failures}
           isChecked={!!link.hidePosition}
           change={(hidePosition) => save({ hidePosition: hidesPosition.value = hidePosition })}
         />
       )}
-      <details>
-        <summary>{t("Options")}</summary>
-        <Fields key={failures} link={link} maxDays={maxDays} save={save} end={end} />
-      </details>
+      {!isInvitation(link) && (
+        <details>
+          <summary>{t("Options")}</summary>
+          <Fields key={failures} link={link} maxDays={maxDays} save={save} end={end} />
+        </details>
+      )}
       <p class="hint">
         {link.label && (
           <>
@@ -111,14 +121,38 @@ export function HidePosition(
   );
 }
 
-function Fields(
-  { link, maxDays, save, end }: {
-    end: () => void;
-    link: LinkInfo;
-    maxDays: number;
-    save: (options: LinkOptions) => void;
-  },
-): JSX.Element {
+interface FieldsProps {
+  end: () => void;
+  link: LinkInfo;
+  maxDays: number;
+  save: (options: LinkOptions) => void;
+}
+
+function InvitationFields({ link, maxDays, save, end }: FieldsProps): JSX.Element {
+  return (
+    <div class="options">
+      <Option label={t("Whoever joins")}>
+        {(id) => (
+          <select
+            class="input"
+            id={id}
+            value={link.access}
+            onChange={(e) => save({ access: e.currentTarget.value })}
+          >
+            <option value="join_read">{t("can read")}</option>
+            <option value="join_write">{t("can change")}</option>
+          </select>
+        )}
+      </Option>
+      <End until={link.until ?? ""} maxDays={maxDays} choose={(until) => save({ until })} />
+      <div class="buttons">
+        <button type="button" class="button" onClick={end}>{t("End the link")}</button>
+      </div>
+    </div>
+  );
+}
+
+function Fields({ link, maxDays, save, end }: FieldsProps): JSX.Element {
   const password = useRef<HTMLInputElement>(null);
   const field = (label: string, options: (value: string) => LinkOptions, attributes: object) => (
     <Option label={label}>

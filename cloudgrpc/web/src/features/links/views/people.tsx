@@ -1,7 +1,7 @@
 /** The people with whom a file is shared. */
-import type { JSX } from "preact";
+import type { ComponentChildren, JSX, TargetedKeyboardEvent } from "preact";
 import { useState } from "preact/hooks";
-import { call, pages } from "../../../lib/api.ts";
+import { type Answers, call, pages } from "../../../lib/api.ts";
 import { byName } from "../../../lib/collation.ts";
 import { moment } from "../../../lib/format.ts";
 import { useLoaded } from "../../../lib/loading.ts";
@@ -21,14 +21,22 @@ export async function sharesOf(fileId: string): Promise<ShareEntry[]> {
   return byName(rows, ({ sharedWithEmail }) => sharedWithEmail);
 }
 
-export function People({ fileId }: { fileId: string }): JSX.Element {
+type Report = Answers["SharingService/ShareWithList"];
+
+const MAX_LINES = 6;
+
+/** `children`: the invitation links. */
+export function People({ fileId, children }: { fileId: string; children: ComponentChildren }): JSX.Element {
   const [shares, work] = [useLoaded(() => sharesOf(fileId)), useWork()];
-  const [email, setEmail] = useState("");
+  const [addresses, setAddresses] = useState("");
+  const [report, setReport] = useState<Report>({});
   const [until, setUntil] = useState("");
   const invite = ({ permission }: Record<string, string>) =>
     work.run(async () => {
-      await call("FileService/ShareFile", { fileId, shareWithEmail: email, permission, until, notify: true });
-      setEmail("");
+      setReport({});
+      const done = await call("SharingService/ShareWithList", { fileId, addresses, permission, until, notify: true });
+      setReport(done);
+      setAddresses(done.notUnderstood?.join("\n") ?? "");
       await shares.reload();
     });
   const change = ({ shareToken, sharedWithEmail: shareWithEmail, until }: ShareEntry, permission: string) =>
@@ -42,18 +50,23 @@ export function People({ fileId }: { fileId: string }): JSX.Element {
       <h3>{t("People")}</h3>
       <form class="stack near" onSubmit={submitted(invite)}>
         <div class="joined">
-          <input
+          <textarea
             class="input"
-            type="email"
             required
-            value={email}
-            onInput={({ currentTarget }) => setEmail(currentTarget.value)}
-            aria-label={t("E-mail address")}
-            placeholder={t("E-mail address")}
+            rows={Math.min(MAX_LINES, addresses.split("\n").length)}
+            inputMode="email"
+            autocapitalize="off"
+            spellcheck={false}
+            value={addresses}
+            onInput={({ currentTarget }) => setAddresses(currentTarget.value)}
+            onKeyDown={submitByEnter}
+            aria-label={t("E-mail addresses")}
+            placeholder={t("One address, or paste a list")}
           />
           <button type="submit" class="button" aria-disabled={work.isBusy}>{t("Invite")}</button>
         </div>
-        {email && (
+        <Outcome {...report} />
+        {addresses && (
           <div class="options">
             <Option label={t("May")}>
               {(id) => (
@@ -63,11 +76,13 @@ export function People({ fileId }: { fileId: string }): JSX.Element {
               )}
             </Option>
             <End until={until} choose={setUntil} />
-            <p class="hint">{t("They get a mail, and sign in with this address.")}</p>
+            <p class="hint">{t("Each gets a mail, and signs in with that address.")}</p>
           </div>
         )}
         <FieldError id="people-error" error={work.error} />
       </form>
+      {children}
+      {!!shares.data?.length && <h3>{t("{n} people have access", { n: shares.data.length })}</h3>}
       <Shown of={shares}>
         {(rows) => (
           <ul class="items">
@@ -93,6 +108,38 @@ export function People({ fileId }: { fileId: string }): JSX.Element {
         )}
       </Shown>
     </section>
+  );
+}
+
+function submitByEnter(event: TargetedKeyboardEvent<HTMLTextAreaElement>): void {
+  if (event.key !== "Enter" || event.shiftKey || event.isComposing) return;
+  event.preventDefault();
+  event.currentTarget.form?.requestSubmit();
+}
+
+function Outcome({ sharedWith, notUnderstood, notMailed }: Report): JSX.Element {
+  const lines = [
+    notUnderstood &&
+    t("Not understood, and left in the field: {text}", {
+      text: notUnderstood.slice(0, MAX_LINES).join(" · ") + (notUnderstood.length > MAX_LINES ? " …" : ""),
+    }),
+    notMailed &&
+    t("You have sent many invitations today, so these people get no mail. Tell them yourself: {who}", {
+      who: notMailed.join(", "),
+    }),
+  ];
+  return (
+    <div class="outcome stack near" role="status">
+      {sharedWith && <p>{t("Shared with {n} people.", { n: sharedWith.length })}</p>}
+      {lines.map((line) =>
+        line && (
+          <div key={line} class="note warn">
+            <Icon name="warning" />
+            <p>{line}</p>
+          </div>
+        )
+      )}
+    </div>
   );
 }
 

@@ -1,6 +1,7 @@
 /** What others share with the person, and what the person shares. */
 import type { JSX } from "preact";
-import { type Answers, call, pages } from "../../../lib/api.ts";
+import { useEffect, useRef, useState } from "preact/hooks";
+import { type Answers, call, isError, pages } from "../../../lib/api.ts";
 import { byName } from "../../../lib/collation.ts";
 import { errorText } from "../../../lib/errors.ts";
 import { when } from "../../../lib/format.ts";
@@ -12,8 +13,8 @@ import { Empty, Shown } from "../../../ui/answers.tsx";
 import { ask, toast } from "../../../ui/dialogs.tsx";
 import { Link } from "../../../ui/link.tsx";
 import { FileName, Icon, KindIcon } from "../../../ui/parts.tsx";
-import { namesIn } from "../../files/index.ts";
-import { copyLink, linksOf, type Shareable, summaryOf } from "../links.ts";
+import { addressOfShare, looks, namesIn } from "../../files/index.ts";
+import { copyLink, isInvitation, linksOf, type Shareable, summaryOf } from "../links.ts";
 import { share } from "./dialog.tsx";
 import { sharesOf } from "./people.tsx";
 import { t } from "./words.ts";
@@ -39,6 +40,24 @@ export function SharedPage(): JSX.Element {
   );
 }
 
+/** Read again when the top folder's stamp changes, which it does with each share given or received. */
+function useChanges(reload: () => unknown): void {
+  const [known, [firstLook]] = [useRef<string | undefined>(""), useState(looks.value)];
+  useEffect(() => {
+    if (looks.value === firstLook || known.current === undefined) return;
+    call("FileService/ListFiles", { pageSize: 1, withStamp: true, knownStamp: known.current }).then(
+      ({ stamp = "" }) => {
+        if (stamp !== known.current) reload();
+        known.current = stamp;
+      },
+      (error) => {
+        // The person declined to sign in again. Asking at each look would send a mail each time.
+        if (isError(error, "session_ended")) known.current = undefined;
+      },
+    );
+  }, [looks.value]);
+}
+
 function WithMe(): JSX.Element {
   const shares = useLoaded(async () => {
     const rows: Received[] = [];
@@ -46,6 +65,7 @@ function WithMe(): JSX.Element {
     for await (const { sharedFiles = [] } of listed) rows.push(...sharedFiles);
     return byName(rows, ({ filename }) => filename);
   });
+  useChanges(shares.reload);
   const leave = async ({ shareToken, filename: name = "", sharedByEmail: who = "" }: Received) => {
     const isSure = await ask({
       title: t("Remove “{name}” from your list?", { name }),
@@ -75,14 +95,13 @@ function WithMe(): JSX.Element {
 }
 
 function ReceivedRow({ share, leave }: { share: Received; leave: () => void }): JSX.Element {
-  const { fileId = "", filename = "", isFolder = false, sharedByEmail, until, shareName } = share;
+  const { filename = "", isFolder = false, sharedByEmail, until, shareName } = share;
   const inPaths = shareName && shareName !== filename.normalize() &&
     t("“{name}” in your programs", { name: shareName });
-  const href = isFolder ? `/shared/${fileId}` : `/preview/${fileId}?in=/shared`;
   return (
     <li>
       <KindIcon kind={isFolder ? "folder" : kindOf(filename)} />
-      <Link href={href}>
+      <Link href={addressOfShare(share)}>
         <b class="label-row">
           <FileName name={filename} isFolder={isFolder} />
         </b>
@@ -100,6 +119,7 @@ function ByMe(): JSX.Element {
     const [given, { links }] = await Promise.all([sharesOf(""), linksOf({})]);
     return byFile(given, links);
   });
+  useChanges(shares.reload);
   const end = async (share: Given) => {
     const { shareToken, sharedWithEmail: who = "" } = share;
     try {
@@ -193,7 +213,8 @@ function GivenRow(
           <li key={link.linkId}>
             <Icon name="link" />
             <div>
-              <bdi>{link.label || t("Public link")}</bdi> <small>{summaryOf(link)}</small>
+              <bdi>{link.label || t(isInvitation(link) ? "Invitation link" : "Public link")}</bdi>{" "}
+              <small>{summaryOf(link)}</small>
             </div>
             {link.state === "suspended"
               ? resumeButton(link.label || name, () => call("SharingService/ChangeLink", { linkId: link.linkId }))

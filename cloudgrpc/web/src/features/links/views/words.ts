@@ -42,7 +42,30 @@ export const t = translator(outer, {
   "Turn on again": "Réactiver",
   "May": "Droits",
   "remove": "retirer",
-  "They get a mail, and sign in with this address.": "La personne reçoit un e-mail et se connecte avec cette adresse.",
+  "Each gets a mail, and signs in with that address.": "Chacun reçoit un e-mail et se connecte avec son adresse.",
+  "E-mail addresses": "Adresses e-mail",
+  "One address, or paste a list": "Une adresse, ou collez une liste",
+  "Shared with {n} people.": "Partagé avec {n} personnes.",
+  "Not understood, and left in the field: {text}": "Non compris, et laissé dans le champ : {text}",
+  "{n} people have access": "{n} personnes ont accès",
+  "You have sent many invitations today, so these people get no mail. Tell them yourself: {who}":
+    "Vous avez envoyé beaucoup d’invitations aujourd’hui : ces personnes ne reçoivent pas d’e-mail. Prévenez-les : {who}",
+  "Invitation link": "Lien d’invitation",
+  "Create an invitation link": "Créer un lien d’invitation",
+  "Anyone with this link can sign in and join the folder, also somebody whom you removed.":
+    "Toute personne qui a ce lien peut se connecter et rejoindre le dossier, même si vous l’avez retirée.",
+  "Whoever joins": "Qui rejoint",
+  "Nobody can join by it again. The people who have joined stay.":
+    "Personne ne pourra plus rejoindre par ce lien. Les personnes qui ont rejoint restent.",
+  "Join “{name}”?": "Rejoindre « {name} » ?",
+  "Join": "Rejoindre",
+  "{who} lets you read this folder.": "{who} vous permet de lire ce dossier.",
+  "{who} lets you read and change this folder.": "{who} vous permet de lire et de modifier ce dossier.",
+  "You join as {mail}. The owner sees this address.": "Vous rejoignez avec {mail}. Le propriétaire voit cette adresse.",
+  "This invitation no longer works": "Cette invitation ne fonctionne plus",
+  "Ask the person who sent it for a new one.": "Demandez-en une nouvelle à la personne qui l’a envoyée.",
 }, {
+  "{n} people have access": ["{n} person has access", "{n} personne a accès"],
+  "Shared with {n} people.": ["Shared with {n} person.", "Partagé avec {n} personne."],
   "with {n} people": ["with {n} person", "avec {n} personne"],
 });

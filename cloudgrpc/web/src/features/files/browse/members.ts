@@ -1,0 +1,34 @@
+/** Let the address of a shared folder open for everybody who may open the folder: its names mean nothing to members. */
+import { effect } from "@preact/signals";
+import { call, isError } from "../../../lib/api.ts";
+import { address, go, pathTo } from "../../../lib/router.ts";
+import { isSignedIn } from "../../../lib/session.ts";
+import { namesIn } from "../entries.ts";
+import { listing } from "./listing.ts";
+
+export function watchSharedAddresses(): void {
+  effect(() => {
+    const { place, query } = address.value;
+    const id = place === "files" && query.get("id");
+    if (id && isSignedIn.value && id !== listing.peek().id) follow(id);
+  });
+  effect(() => {
+    const [{ id, path, hasMembers }, { place, parts }] = [listing.value, address.value];
+    if (hasMembers && place === "files" && path === pathTo(parts) && !location.search) {
+      history.replaceState(history.state, "", `${path}?id=${id}`);
+    }
+  });
+}
+
+/** The ID counts, not the names: a member may have an own folder of that name, and the owner may have renamed it. */
+async function follow(folderId: string): Promise<void> {
+  const before = address.value;
+  let path = `/shared/${encodeURIComponent(folderId)}`;
+  try {
+    const found = await call("FileService/ResolvePath", { folderId });
+    if (found.permission === "own") path = pathTo(namesIn(found.path));
+  } catch (error) {
+    if (!isError(error, "not_found")) return;
+  }
+  if (address.value === before && path !== pathTo(before.parts)) go(path, { replace: true });
+}

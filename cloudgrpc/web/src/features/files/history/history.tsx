@@ -1,0 +1,87 @@
+/** Who changed what in a shared folder, the newest first. */
+import type { JSX } from "preact";
+import { call } from "../../../lib/api.ts";
+import { moment } from "../../../lib/format.ts";
+import { useLoaded } from "../../../lib/loading.ts";
+import type { HistoryEntry } from "../../../lib/rpc_types.ts";
+import { account } from "../../../lib/session.ts";
+import { Shown } from "../../../ui/answers.tsx";
+import { openDialog } from "../../../ui/dialogs.tsx";
+import { useWork } from "../../../ui/forms.ts";
+import { FieldError, Icon, IconButton } from "../../../ui/parts.tsx";
+import { type Sentence, t } from "./words.ts";
+
+const PAGE = 50;
+const ACTIONS: Record<string, [icon: string, Sentence]> = {
+  added: ["plus", "Added: {path}"],
+  changed: ["upload", "Changed: {path}"],
+  renamed: ["rename", "Renamed: {before} → {path}"],
+  moved: ["move", "Moved: {before} → {path}"],
+  moved_in: ["move", "Moved in: {path}"],
+  moved_out: ["move", "Moved out: {path}"],
+  deleted: ["trash", "Deleted: {path}"],
+  restored: ["restore", "Restored: {path}"],
+};
+
+interface Read {
+  entries: HistoryEntry[];
+  next: string;
+}
+
+export function showHistory(folderId: string, name: string): Promise<unknown> {
+  return openDialog((close) => (
+    <>
+      <header>
+        <h2>{t("History of “{name}”", { name })}</h2>
+        <IconButton icon="close" name={t("Close")} onClick={() => close()} />
+      </header>
+      <div class="body" tabIndex={0}>
+        <History folderId={folderId} />
+      </div>
+    </>
+  ));
+}
+
+/** The server searches a part of the owner's events at a time, and may find nothing in it. */
+async function readOn(folderId: string, known: Read = { entries: [], next: "" }): Promise<Read> {
+  const page = await call("HistoryService/ListHistory", { folderId, pageSize: PAGE, pageToken: known.next });
+  const read = { entries: [...known.entries, ...page.entries ?? []], next: page.nextPageToken ?? "" };
+  return page.entries || !read.next ? read : readOn(folderId, read);
+}
+
+function History({ folderId }: { folderId: string }): JSX.Element {
+  const [history, work] = [useLoaded(() => readOn(folderId)), useWork()];
+  const more = () => work.run(async () => history.set(await readOn(folderId, history.data)));
+  return (
+    <Shown of={history}>
+      {({ entries, next }) => (
+        <>
+          {entries.length
+            ? <ul class="items folder-history">{entries.map((entry, row) => <Row key={row} {...entry} />)}</ul>
+            : <p class="hint">{t("Nothing has changed here lately.")}</p>}
+          {next && (
+            <button type="button" class="button" aria-disabled={work.isBusy} onClick={more}>{t("Show more")}</button>
+          )}
+          {!!work.error && <FieldError id="folder-history-error" error={work.error} />}
+        </>
+      )}
+    </Shown>
+  );
+}
+
+function Row({ eventType, details = "{}", timestamp = "", byEmail }: HistoryEntry): JSX.Element {
+  const facts = JSON.parse(details);
+  const [icon, sentence] = ACTIONS[facts.action] ?? ACTIONS.changed;
+  const nobody = t(eventType === "link.received" ? "a visitor of a link" : "a deleted account");
+  return (
+    <li>
+      <Icon name={icon} />
+      <div>
+        {t(sentence, facts)}
+        <small class="author">
+          {byEmail === account.value?.email ? t("you") : byEmail || nobody} · {moment(new Date(timestamp))}
+        </small>
+      </div>
+    </li>
+  );
+}

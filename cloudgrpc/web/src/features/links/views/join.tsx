@@ -1,0 +1,70 @@
+/** The page of an invitation link. It asks first, because joining shows the person's address to others. */
+import type { JSX } from "preact";
+import { useEffect, useState } from "preact/hooks";
+import { call, isError } from "../../../lib/api.ts";
+import { useLoaded } from "../../../lib/loading.ts";
+import { go } from "../../../lib/router.ts";
+import { account } from "../../../lib/session.ts";
+import { Empty, Shown } from "../../../ui/answers.tsx";
+import { useWork } from "../../../ui/forms.ts";
+import { Link } from "../../../ui/link.tsx";
+import { FieldError } from "../../../ui/parts.tsx";
+import { t } from "./words.ts";
+
+export function JoinPage(): JSX.Element {
+  const link = useFragment();
+  const [invitation, work] = [useLoaded(() => call("SharingService/GetInvitation", { link }), link), useWork()];
+  const { folderId, isMember } = invitation.data ?? {};
+  // The token does not stay in the tab's history.
+  const open = () => go(`/files?id=${folderId}`, { replace: true });
+  const join = () => work.run(() => call("SharingService/JoinFolder", { link }).then(open));
+  useEffect(() => void (isMember && open()), [isMember]);
+  if (isError(invitation.error, "link_ended") || isError(work.error, "link_ended")) {
+    return (
+      <Empty icon="link">
+        <h1>{t("This invitation no longer works")}</h1>
+        <p>{t("Ask the person who sent it for a new one.")}</p>
+        <Link class="button main" href="/">{t("Open my files")}</Link>
+      </Empty>
+    );
+  }
+  return (
+    <Shown of={invitation}>
+      {({ name = "", ownerEmail: who = "", permission }) =>
+        !isMember && (
+          <div class="invitation">
+            <Empty icon="people">
+              <h1>{t("Join “{name}”?", { name })}</h1>
+              <p>
+                {t(
+                  permission === "write"
+                    ? "{who} lets you read and change this folder."
+                    : "{who} lets you read this folder.",
+                  { who },
+                )}
+              </p>
+              <p>{t("You join as {mail}. The owner sees this address.", { mail: account.value?.email ?? "…" })}</p>
+              <FieldError id="join-error" error={work.error} />
+              <div class="buttons">
+                <button type="button" class="button main" aria-disabled={work.isBusy} onClick={join}>
+                  {t("Join")}
+                </button>
+                <Link class="button" href="/">{t("Cancel")}</Link>
+              </div>
+            </Empty>
+          </div>
+        )}
+    </Shown>
+  );
+}
+
+/** Another invitation that is opened in this tab changes only the fragment. */
+function useFragment(): string {
+  const [hash, setHash] = useState(location.hash);
+  useEffect(() => {
+    const read = () => setHash(location.hash);
+    addEventListener("hashchange", read);
+    return () => removeEventListener("hashchange", read);
+  }, []);
+  return hash.slice(1);
+}

@@ -1,0 +1,140 @@
+"""A class and an office each work in one folder, in real browsers."""
+
+from __future__ import annotations
+
+import re
+
+import pytest
+from playwright.sync_api import expect
+
+from support.clients.file_transfers import someone
+
+pytestmark = pytest.mark.slow
+
+HOW = [("phone", "fr"), pytest.param(("desktop", "en"), marks=pytest.mark.soak)]
+
+
+def shows(tab, text):
+    expect(tab.page.get_by_text(text).filter(visible=True).first).to_be_visible()
+
+
+@pytest.mark.parametrize("how", HOW)
+def test_a_class_is_invited_by_a_list_and_a_link_and_shares_a_folder(visit, user, calm, how):
+    folder, pupil = user.mkdir("Maths", user.mkdir("School")), someone(calm)
+    week = user.mkdir("Week 1", folder)
+    notes = user.upload("notes.txt", b"theorem", folder=week).file_id
+    pupil.mkdir("School")
+    student = visit(pupil, "/", *how)
+    student.lists("School")
+
+    teacher = visit(user, "/files/School", *how)
+    teacher.menu("Maths", "Share")
+    others = [f'"Pupil, No. {n}" <pupil{n}.{user.user_id[:6]}@example.org>' for n in range(39)]
+    teacher.field("E-mail addresses").fill("\n".join([", ".join(others), f"Aïcha\t{pupil.email}", "carl@gmail"]))
+    teacher.field("May").select_option("write")
+    teacher.press("Invite")
+    teacher.sees("Shared with {n} people.", n=40)
+    teacher.sees("Not understood, and left in the field: {text}", text="carl@gmail")
+    expect(teacher.field("E-mail addresses")).to_have_value("carl@gmail")
+    assert len(calm.rows(f"SELECT email FROM notice WHERE line = '{user.email}: Maths'")) == 40
+    teacher.press("Create an invitation link")
+    invitation = teacher.field("Invitation link").input_value()
+    teacher.is_accessible()
+
+    # The page that was open all the time shows the share.
+    received = student.page.get_by_role("region", name=student.say("Shared with you"))
+    expect(received).to_contain_text("Maths")
+    student.is_accessible()
+    student.touch(received.get_by_role("link", name="Maths"))
+    student.lists("Week 1")
+
+    newcomer = visit(calm, invitation, *how)
+    newcomer.sees("Sign in or create an account to join the shared folder.")
+    email = f"new.{user.email}"
+    newcomer.field("E-mail address").fill(email)
+    newcomer.enter_code(email, lambda: newcomer.press("Send me a code"))
+    newcomer.field("Your name").fill("Carl Ewane")
+    newcomer.press("Open my files")
+    newcomer.sees("{who} lets you read this folder.", who=user.email)
+    newcomer.is_accessible()
+    newcomer.press("Join")
+    newcomer.lists("Week 1")
+    assert "#" not in newcomer.page.url
+
+    teacher.press("End the link")
+    teacher.sees("End this link?")
+    teacher.press("End the link")
+    teacher.sees("Create an invitation link")
+    visit(someone(calm), invitation, *how).sees("This invitation no longer works")
+
+    # The teacher sends what her address bar shows. The student has an own folder "School".
+    teacher.page.goto("/files/School/Maths/Week 1")
+    expect(teacher.page).to_have_url(re.compile(week))
+    student.page.goto(teacher.page.url)
+    student.lists("notes.txt")
+    student.page.goto(f"/preview/{notes}?in=/files/School/Maths/Week 1")
+    shows(student, "theorem")
+    expect(student.page).to_have_url(re.compile(week))
+    student.press("Back to the folder", "link")
+
+    student.menu("notes.txt", "Delete")
+    student.lists()
+    student.press("Undo")
+    student.lists("notes.txt")
+    student.menu("notes.txt", "Delete")
+    teacher.lists()
+    student.lists()
+    student.page.goto("/trash")
+    student.sees("shared by {who}", who=user.email)
+    expect(student.page.get_by_role("button", name=student.say("Empty the trash"))).to_have_count(0)
+    student.press("Restore")
+    teacher.lists("notes.txt")
+
+    newcomer.press("History")
+    newcomer.sees("Added: {path}", path="Week 1/notes.txt")
+    teacher.press("History")
+    expect(teacher.page.locator(".folder-history li").nth(1)).to_contain_text(pupil.email)
+    teacher.sees("Deleted: {path}", path="notes.txt")
+    teacher.is_accessible()
+
+
+@pytest.mark.parametrize("how", HOW)
+def test_in_an_office_nobody_replaces_a_colleagues_work_unnoticed(visit, user, calm, tmp_path, how):
+    folder, anna, ben = user.mkdir("Office"), someone(calm), someone(calm)
+    tab = visit(ben, "/shared", *how)
+    tab.sees("Nobody shares anything with you yet.")
+    user.share_with_list(folder, f"{anna.email}; {ben.email}", permission="write")
+    user.upload("Notes (2).csv", b"old", folder=folder)
+    notes = anna.upload("Notes.csv", b"Anna's", folder=folder).file_id
+    tab.touch(tab.page.get_by_role("link", name="Office"))
+    tab.lists("Notes (2).csv", "Notes.csv")
+
+    (mine := tmp_path / "Notes.csv").write_text("Ben's")
+    tab.give(mine)
+    tab.sees("Changed by {who}: {time}", who=anna.email, time="")
+    tab.sees("The new one is called “{name}”.", name="Notes (3).csv")
+    tab.is_accessible()
+    user.upload("Notes.csv", b"the boss's", folder=folder)
+    tab.press("Upload")
+    shows(tab, re.compile("was not uploaded|pas été envoyé"))
+    assert user.download(notes) == b"the boss's"
+    if tab.screen == "phone":
+        tab.press("Show or hide the list")
+    tab.sees("Somebody changed this file meanwhile. Nothing was replaced. Try again to choose.")
+    tab.touch(tab.page.get_by_role("button", name=f"{tab.say('Try again')}: Notes.csv"))
+    tab.sees("Changed by {who}: {time}", who=user.email, time="")
+    tab.press("Upload")
+    shows(tab, re.compile("1 file uploaded|1 fichier envoyé"))
+    assert user.download(notes) == b"Ben's"
+
+    tab.page.goto(f"/preview/{notes}?in=/shared/{folder}&details=1")
+    authors = [tab.say("by you"), *(tab.say("by {who}", who=one.email) for one in (user, anna))]
+    expect(tab.page.locator(".author")).to_have_text(authors)
+
+    user.begin("backup", user.storage().available_bytes)
+    tab.page.goto(f"/shared/{folder}")
+    (bill := tmp_path / "Bill.csv").write_text("1 500")
+    tab.give(bill)
+    if tab.screen == "phone":
+        tab.press("Show or hide the list")
+    tab.sees("What is shared with you uses the storage of its owner, {owner}, not yours.", owner=user.email)
