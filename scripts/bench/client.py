@@ -2,7 +2,6 @@
 
     client.py upload ADDRESS TOKEN PATH
     client.py download ADDRESS TOKEN FILE_ID          verifies the file and writes it to /dev/null
-    client.py stall ADDRESS TOKEN FILE_ID READERS     opens that many downloads and stops reading them
     client.py upload-http ADDRESS TOKEN PORT PATH     as the page does, by tus on the port of [web]
     client.py download-http ADDRESS TOKEN PORT FILE_ID
     client.py upload-dav ADDRESS TOKEN PORT KEY PATH  by WebDAV; download-dav takes the same arguments
@@ -24,7 +23,6 @@ from typing import TYPE_CHECKING, Any
 from cloudgrpc.client.session import Gateway, Session
 from cloudgrpc.client.transfers.file_download import Extent
 from cloudgrpc.client.transfers.transfer import Transfers
-from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -37,26 +35,11 @@ def upload(session: Session, path: str) -> dict[str, object]:
 
 
 def download(session: Session, file_id: str) -> dict[str, object]:
-    """Download a file to /dev/null.
-
-    So the client's disk does not affect the result, as in the comparison with bare gRPC.
-    """
+    """Download a file to /dev/null, so that the client's disk does not affect the result."""
     transfers = Transfers(session)
     with Path("/dev/null").open("wb") as sink:
         info = transfers.copy_out(transfers.reader(file_id), sink, Extent())
     return {"size": info.file_size}
-
-
-def stall(session: Session, file_id: str, readers: str) -> dict[str, object]:
-    """Start several downloads, stop reading them, and keep them open until stdin ends."""
-    request = pb.DownloadFileRequest(session_token=session.token, file_id=file_id)
-    calls = [session.gateway.files.DownloadFile(request) for _ in range(int(readers))]
-    received = sum(len(next(call).chunk_data) for call in calls for _ in range(2))
-    print("stalled", flush=True)
-    sys.stdin.read()
-    for call in calls:
-        call.cancel()
-    return {"size": received}
 
 
 def upload_http(session: Session, port: str, path: str) -> dict[str, object]:
@@ -111,7 +94,6 @@ def main(words: list[str]) -> None:
     roles: dict[str, Callable[..., dict[str, object]]] = {
         "upload": upload,
         "download": download,
-        "stall": stall,
         "upload-http": upload_http,
         "download-http": download_http,
         "upload-dav": upload_dav,

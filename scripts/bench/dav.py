@@ -51,7 +51,7 @@ def measure(disk: Path, files: Path, size: int, count: int, rounds: int) -> list
     if not shutil.which("rclone") or UNPACED not in _rclone(files, "help", "backend", "webdav"):
         raise SystemExit(f"error: this needs an rclone with {UNPACED}; older ones send only 100 requests a second")
     port = free_port()
-    with ops.running(disk / "cluster", files, web_port=port, **UNLIMITED) as bench, ExitStack() as others:
+    with ops.running(disk / "cluster", web_port=port, **UNLIMITED) as bench, ExitStack() as others:
         key = bench.user.add_key().key
         servers = {OURS: _webdav(port, key, [program.pid for program in bench.cluster.programs.values()])}
         servers[BARE] = others.enter_context(_bare(bench))
@@ -102,7 +102,7 @@ def big_file(bench: Bench, key: str, source: Path, rounds: int) -> Iterator[Figu
         max_cpu_s = None
         for name in works:
             row = ops.row_of(f"{op} by {name}", source.stat().st_size, samples[name])
-            yield Figure(f"{row.op}: MiB/s", row.mib_s or 0)
+            yield Figure(f"{row.op}: MiB/s", row.mib_s)
             yield Figure(f"{row.op}: gateway's CPU-s a GiB", row.cpu_s_per_gib["gateway"], max_cpu_s)
             yield Figure(f"{row.op}: gateway's growth, MiB", row.rss_growth_mib["gateway"], 200)
             max_cpu_s = row.cpu_s_per_gib["gateway"]

@@ -1,117 +1,109 @@
-"""Measure what this machine does without CloudGrpc: curl fetches a plain file, and the disk takes flushed files."""
+"""Run what CloudGrpc is compared with on the machines of a site: SeaweedFS, MinIO, and nginx for curl."""
 
 from __future__ import annotations
 
-import os
-import shutil
-import socket
-import ssl
-import subprocess
-import threading
+import secrets
 import time
-from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
-from dataclasses import dataclass
-from http.server import BaseHTTPRequestHandler, HTTPServer
 from typing import TYPE_CHECKING
 
-from cloudgrpc.chunks.durable import NewFile, Os, write_durably
-from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
-from support.program import HOST, free_port
-from support.tls_cluster import TlsCluster
-
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable
     from pathlib import Path
 
-    from support.cluster import Cluster
+    from bench.machines import Site
+    from support.faults.namespaces import Host
 
-WRITERS = 4  # the nodes, too, write several chunks at once
-
-
-@dataclass(frozen=True)
-class FileServer:
-    curl_words: list[str]
-
-    def fetch_s(self, target: Path) -> float:
-        started = time.perf_counter()
-        command = ["curl", "-q", "-fsS", "--noproxy", "*", "-o", str(target), *self.curl_words]
-        subprocess.run(command, check=True)
-        return time.perf_counter() - started
+PROGRAMS = ("weed", "minio")
+BUCKET, REGION = "bench", "us-east-1"
+KEY_ID, SECRET = "bench", secrets.token_hex(16)
+KEYS = {"AWS_ACCESS_KEY_ID": KEY_ID, "AWS_SECRET_ACCESS_KEY": SECRET}
+START_S = 45.0
+AT_ONCE = 16  # small files
 
 
-def flushed_write_s(folder: Path, size: int) -> float:
-    """Return how long it takes to write `size` bytes in flushed files, with the system calls that a node uses."""
-    data = os.urandom(CHUNK_BYTES)
-    files = [NewFile(folder / f"{number}.new", folder / str(number), [data]) for number in range(size // CHUNK_BYTES)]
-    started = time.perf_counter()
-    with ThreadPoolExecutor(WRITERS) as pool:
-        list(pool.map(lambda file: write_durably(Os(), file), files))
-    return time.perf_counter() - started
+class ObjectStore:
+    """An S3 server with curl as its client, which hashes nothing and so leaves the most CPU time to the servers."""
+
+    def __init__(self, site: Site, url: str, pids: list[int]) -> None:
+        self.pids = pids
+        self._site, self._url = site, f"{url}/{BUCKET}"
+        _when_ready(lambda: self._request(site.client, [f"request = PUT\nurl = {self._url}"]))
+        _when_ready(lambda: self.upload(site.client, site.certificate, "warm"))
+
+    def prepare(self, folder: str) -> None:
+        pass
+
+    def upload(self, host: Host, source: Path, folder: str) -> None:
+        url = f"{self._url}/{folder}"
+        self._request(host, [f"upload-file = {file}\nurl = {url}/{file.name}" for file in _files(source)])
+
+    def download(self, host: Host, source: Path, folder: str, out: Path) -> None:
+        url = f"{self._url}/{folder}"
+        self._request(host, [f"output = {out / file.name}\nurl = {url}/{file.name}" for file in _files(source)])
+
+    def _request(self, host: Host, requests: list[str]) -> None:
+        listed = self._site.folder / "requests"
+        listed.write_text("\n".join(requests))
+        signing = ["--aws-sigv4", f"aws:amz:{REGION}:s3", "-u", f"{KEY_ID}:{SECRET}"]
+        headers = ["-H", "x-amz-content-sha256: UNSIGNED-PAYLOAD", "-H", "Expect:"]
+        parallel = ["--http1.1", "--fail-early", "--parallel", "--parallel-immediate", "--parallel-max", AT_ONCE]
+        self._site.curl(host, *signing, *headers, *parallel, "-K", listed)
 
 
-def server_name() -> str:
-    return "nginx" if shutil.which("nginx") else "http.server"
+def seaweedfs(site: Site) -> ObjectStore:
+    """Start master, filer and S3 in front, and three volume servers. Only the client's connection has TLS."""
+    front, master = site.front.address, f"-master={site.front.address}:9333"
+    words = ["weed", "master", f"-ip={front}", "-mdir=.", "-peers=none", "-defaultReplication=001", "-telemetry=false"]
+    pids = [site.serve(site.front, "weed-master", words)]
+    for number, host in enumerate(site.storage):
+        words = ["weed", "volume", f"-ip={host.address}", "-dir=.", "-max=100", master]
+        pids.append(site.serve(host, f"weed-volume{number}", words))
+    s3 = ["-s3", f"-s3.cert.file={site.certificate}", f"-s3.key.file={site.key}", "-s3.port.iceberg=0"]
+    sockets = ["-localSocket=filer.sock", "-s3.localSocket=s3.sock"]
+    pids.append(site.serve(site.front, "weed-filer", ["weed", "filer", f"-ip={front}", master, *s3, *sockets], KEYS))
+    store = ObjectStore(site, f"https://{front}:8333", pids)
+    flushing = f"fs.configure -locationPrefix=/buckets/{BUCKET}/ -fsync -apply\n"
+    site.run(site.front, ["weed", "shell", master, f"-filer={front}:8888"], text=flushing)
+    return store
 
 
-@contextmanager
-def serving(file: Path, cluster: Cluster) -> Iterator[FileServer]:
-    """Serve a file on this machine, with the gateway's certificate if the cluster has one."""
-    port, pem = free_port(), None
-    words = [f"http://{HOST}:{port}/{file.name}"]
-    if isinstance(cluster, TlsCluster):
-        pem, tls = cluster.folder / "peer.pem", cluster.tls_of()
-        pem.write_bytes(tls.key + tls.certificate)
-        words = ["--cacert", str(cluster.ca), f"https://{HOST}:{port}/{file.name}"]
-    with _nginx(file, port, pem, cluster.folder) if server_name() == "nginx" else _http_server(file, port, pem):
-        cluster.wait(lambda: _listens(port), what=f"{server_name()} listening")
-        yield FileServer(words)
+def minio(site: Site) -> ObjectStore:
+    """Start three servers with one parity shard, which survives the loss of one machine as two copies do."""
+    drives = [f"https://{host.address}:9000{site.folder}/minio{n}/drive" for n, host in enumerate(site.storage)]
+    env = {"MINIO_ROOT_USER": KEY_ID, "MINIO_ROOT_PASSWORD": SECRET, "MINIO_STORAGE_CLASS_STANDARD": "EC:1"}
+    env |= dict.fromkeys(["MINIO_UPDATE", "MINIO_CALLHOME_ENABLE", "MINIO_BROWSER"], "off")
+    env["MINIO_CI_CD"] = "on"  # allows drives on the system's disk
+    words = ["minio", "server", "--certs-dir", site.certs, *drives]
+    pids = [site.serve(host, f"minio{number}", words, env) for number, host in enumerate(site.storage)]
+    return ObjectStore(site, f"https://{site.storage[0].address}:9000", pids)
 
 
-@contextmanager
-def _nginx(file: Path, port: int, pem: Path | None, folder: Path) -> Iterator[None]:
-    tls = f' ssl; ssl_certificate "{pem}"; ssl_certificate_key "{pem}"' if pem else ""
-    temporary = "".join(
-        f"{kind}_temp_path nginx-tmp; " for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi")
+def nginx(site: Site) -> str:
+    """Start a server in front that stores and sends plain files, and return its address."""
+    kinds = ("client_body", "proxy", "fastcgi", "uwsgi", "scgi")
+    settings = site.folder / "nginx.conf"
+    settings.write_text(
+        "daemon off; master_process off; user root; pid nginx.pid; error_log stderr; events {}\n"
+        f"http {{ access_log off; client_max_body_size 0; {''.join(f'{kind}_temp_path tmp; ' for kind in kinds)}\n"
+        "server { listen 443 ssl; ssl_protocols TLSv1.3; root .; dav_methods PUT;\n"
+        f'ssl_certificate "{site.certificate}"; ssl_certificate_key "{site.key}"; }} }}\n'
     )
-    (folder / "nginx.conf").write_text(
-        "daemon off; master_process off; pid nginx.pid; error_log stderr; events {}\n"
-        f"http {{ access_log off; sendfile on; {temporary}\n"
-        f'server {{ listen {HOST}:{port}{tls}; root "{file.parent}"; }} }}\n'
-    )
-    command = ["nginx", "-p", str(folder), "-c", "nginx.conf"]
-    with subprocess.Popen(command) as server:
+    site.serve(site.front, "nginx", ["nginx", "-p", site.folder / "nginx", "-c", settings])
+    url = f"https://{site.front.address}"
+    _when_ready(lambda: site.curl(site.client, "-T", settings, f"{url}/"))
+    return url
+
+
+def _files(source: Path) -> list[Path]:
+    return sorted(source.iterdir()) if source.is_dir() else [source]
+
+
+def _when_ready(request: Callable[[], None]) -> None:
+    ends_at = time.monotonic() + START_S
+    while True:
         try:
-            yield
-        finally:
-            server.kill()
-
-
-@contextmanager
-def _http_server(file: Path, port: int, pem: Path | None) -> Iterator[None]:
-    class Handler(BaseHTTPRequestHandler):
-        def do_GET(self) -> None:
-            self.send_response_only(200)
-            self.send_header("Content-Length", str(file.stat().st_size))
-            self.end_headers()
-            with file.open("rb") as content:
-                if pem:
-                    shutil.copyfileobj(content, self.wfile)
-                else:
-                    self.connection.sendfile(content)
-
-    with HTTPServer((HOST, port), Handler) as server:
-        if pem:
-            context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-            context.load_cert_chain(pem)
-            server.socket = context.wrap_socket(server.socket, server_side=True)
-        threading.Thread(target=server.serve_forever).start()
-        try:
-            yield
-        finally:
-            server.shutdown()
-
-
-def _listens(port: int) -> bool:
-    with socket.socket() as probe:
-        return not probe.connect_ex((HOST, port))
+            return request()
+        except RuntimeError:
+            if time.monotonic() > ends_at:
+                raise
+            time.sleep(0.5)

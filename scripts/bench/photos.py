@@ -45,11 +45,11 @@ ALL_SHOWN = """(selector) => {
 
 
 def measure(disk: Path, files: Path, rounds: int) -> list[Figure]:
-    with ops.running(disk / "previews", files, web_port=free_port()) as bench:
+    with ops.running(disk / "previews", web_port=free_port()) as bench:
         figures = [*previews(bench, rounds * PHOTOS_PER_ROUND)]
         with launched() as chromium:
             figures += backing_up(chromium, bench.user, files / "Camera", PHONE_PHOTOS)
-    with ops.running(disk / "looking", files, web_port=free_port()) as bench, launched() as chromium:
+    with ops.running(disk / "looking", web_port=free_port()) as bench, launched() as chromium:
         return [*figures, *first_screens(bench, chromium), *looking(bench, chromium)]
 
 

@@ -67,12 +67,12 @@ def measure(disk: Path, files: Path, size: int, rounds: int) -> list[Figure]:
         raise SystemExit(MISSING)
     # Without upkeep, which would look for the chunks that the large folder does not have.
     with (
-        ops.running(disk / "page", files, web_port=free_port(), upkeep_round_s=3600) as bench,
+        ops.running(disk / "page", web_port=free_port(), upkeep_round_s=3600) as bench,
         launched() as chromium,
     ):
         fill(bench.cluster, bench.user, bench.user.mkdir("big"), FILES)
         figures = [*first_visits(chromium, bench.user, rounds), *scrolling(chromium, bench.user, rounds)]
-    with ops.running(disk / "bytes", files, web_port=free_port()) as bench:
+    with ops.running(disk / "bytes", web_port=free_port()) as bench:
         return [*figures, *transfers(bench, ops.random_file(files / "big", size), rounds)]
 
 
@@ -124,7 +124,7 @@ def transfers(bench: Bench, source: Path, rounds: int) -> Iterator[Figure]:
         max_cpu_s = None
         for protocol in works:
             row = ops.row_of(f"{op} by {protocol}", size, samples[protocol])
-            yield Figure(f"{row.op}: MiB/s", row.mib_s or 0)
+            yield Figure(f"{row.op}: MiB/s", row.mib_s)
             yield Figure(f"{row.op}: gateway's CPU-s a GiB", row.cpu_s_per_gib["gateway"], max_cpu_s)
             yield Figure(f"{row.op}: gateway's growth, MiB", row.rss_growth_mib["gateway"], 200)
             max_cpu_s = row.cpu_s_per_gib["gateway"]

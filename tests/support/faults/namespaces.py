@@ -15,6 +15,7 @@ from __future__ import annotations
 import ctypes
 import fcntl
 import os
+import random
 import select
 import socket
 import struct
@@ -172,13 +173,16 @@ class Internet:
     def __exit__(self, *_: object) -> None:
         self._closing.close()
 
-    def host(self, *, nat: bool = False, mbit_s: float = 0, round_trip_ms: float = 0) -> Host:
-        """Add a host. `nat`: behind a router that forwards no port. `mbit_s`: 0 for no limit."""
+    def host(self, *, nat: bool = False, mbit_s: float = 0, round_trip_ms: float = 0, loss: float = 0) -> Host:
+        """Add a host. `nat`: behind a router that forwards no port. `mbit_s`: 0 for no limit.
+
+        `loss`: the share of packets that a line with a round trip loses in each direction.
+        """
         self._hosts += 1
         device, edge = f"line{self._hosts}", self._router() if nat else self._namespace()
         if round_trip_ms:
             ends = self._backbone.call(lambda: _tun(device)), edge.call(lambda: _tun("wan"))
-            self._closing.callback(_Delay(*ends, round_trip_ms / 2000).close)
+            self._closing.callback(_Delay(*ends, round_trip_ms / 2000, loss).close)
         else:
             self._backbone.sh(f"ip link add {device} type veth peer name wan netns {edge.pid}")
         host = Host(self._backbone, self._hosts, edge, self._home(edge) if nat else edge)
@@ -220,10 +224,10 @@ def _tun(name: str) -> int:
 
 
 class _Delay:
-    """Pass packets between two devices after `delay_s`. Not every kernel has netem, which does the same."""
+    """Pass packets between two devices after `delay_s`, or lose them. Not every kernel has netem, which does the same."""
 
-    def __init__(self, one: int, other: int, delay_s: float) -> None:
-        self._peers, self._delay_s = {one: other, other: one}, delay_s
+    def __init__(self, one: int, other: int, delay_s: float, loss: float) -> None:
+        self._peers, self._delay_s, self._loss = {one: other, other: one}, delay_s, loss
         self._is_closed = False
         self._thread = threading.Thread(target=self._run, daemon=True)
         self._thread.start()
@@ -241,7 +245,9 @@ class _Delay:
             poll.register(descriptor, select.POLLIN)
         while not self._is_closed:
             for source, _ in poll.poll(max(0.0, waiting[0][0] - time.monotonic()) * 1000 if waiting else 100):
-                waiting.append((time.monotonic() + self._delay_s, self._peers[source], os.read(source, 65536)))
+                packet = os.read(source, 65536)
+                if random.random() >= self._loss:
+                    waiting.append((time.monotonic() + self._delay_s, self._peers[source], packet))
             while waiting and waiting[0][0] <= time.monotonic():
                 _, target, packet = waiting.popleft()
                 with suppress(OSError):  # the device is not up yet

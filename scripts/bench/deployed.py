@@ -1,0 +1,131 @@
+"""Measure CloudGrpc as it is deployed, in turns with SeaweedFS and MinIO on the same machines.
+
+Each time is that of a whole command. An upload ends with `sync`, so every system pays for writing all its copies. A
+large file is downloaded once before that is timed.
+"""
+
+from __future__ import annotations
+
+import os
+import shutil
+import time
+import zipfile
+from contextlib import ExitStack
+from typing import TYPE_CHECKING
+
+import environment
+from bench import peers
+from bench.drive import Drive
+from bench.far_line import FarLine
+from bench.ops import GIB, MIB, SMALL_BYTES, check_arrived, random_file
+from bench.results import MINIO, ONE_BY_ONE, OURS, SEAWEEDFS, Results
+from bench.machines import Site, Stopwatch
+
+if TYPE_CHECKING:
+    from collections.abc import Collection
+    from pathlib import Path
+
+    System = Drive | peers.ObjectStore
+
+ROUNDS_S = 240.0  # a further round begins only if it will probably end within this time
+FAR_SHARE = 8  # the file for the far line is this many times smaller
+ZIPPED_PER_FILE = 2
+
+
+class Comparison:
+    """`files`: the folder for the client's files."""
+
+    def __init__(self, site: Site, files: Path, results: Results) -> None:
+        self._site = site
+        self._files = files
+        self._results = results
+
+    def in_turns(self, systems: dict[str, System], size: int, count: int, rounds: int) -> None:
+        big, small = random_file(self._files / "big", size), self._small_files("small", count)
+        began = time.monotonic()
+        for number in range(rounds):
+            if number and (time.monotonic() - began) / number * (number + 1) > ROUNDS_S:
+                return
+            environment.say(f"round {number + 1} …")
+            for name, system in systems.items():
+                with self._results.attempt(f"large file, {name}"):
+                    self._big_file(name, system, big)
+                with self._results.attempt(f"small files, {name}"):
+                    for row, watch in self._up_and_down(system, small).items():
+                        self._results.note(f"small_{row}", name, count / watch.seconds)
+
+    def zip(self, drive: Drive, count: int, rounds: int) -> None:
+        source, host = self._small_files("zipped", count), self._site.client
+        drive.prepare("zip")
+        drive.upload(host, source, "zip")
+        for _ in range(rounds):
+            self._results.note("zip", ONE_BY_ONE, self._download(drive, source, "zip").servers_cpu_s)
+            with (watch := Stopwatch(drive.pids)):
+                drive.download_zip(host, f"/zip/{source.name}", self._files / "zip")
+            with zipfile.ZipFile(self._files / "zip") as archive:
+                if sum(member.file_size for member in archive.infolist()) != count * SMALL_BYTES:
+                    raise RuntimeError("the archive is not complete")
+            self._results.note("zip", OURS, watch.servers_cpu_s)
+
+    def _big_file(self, name: str, system: System, source: Path) -> None:
+        size = source.stat().st_size
+        for row, watch in self._up_and_down(system, source).items():
+            self._results.note(row, name, size / MIB / watch.seconds)
+            self._results.note(f"{row}_cpu", name, watch.servers_cpu_s * GIB / size)
+            self._results.note(f"{row}_client_cpu", name, watch.client_cpu_s * GIB / size)
+
+    def _up_and_down(self, system: System, source: Path) -> dict[str, Stopwatch]:
+        folder = str(time.monotonic_ns())
+        system.prepare(folder)
+        os.sync()
+        with (up := Stopwatch(system.pids)):
+            system.upload(self._site.client, source, folder)
+            os.sync()
+        if source.is_file():
+            self._download(system, source, folder)
+        return {"up": up, "down": self._download(system, source, folder)}
+
+    def _download(self, system: System, source: Path, folder: str) -> Stopwatch:
+        out = self._files / "out"
+        shutil.rmtree(out, ignore_errors=True)
+        out.mkdir()
+        with (watch := Stopwatch(system.pids)):
+            system.download(self._site.client, source, folder, out)
+        check_arrived(out, source)
+        return watch
+
+    def _small_files(self, name: str, count: int) -> Path:
+        (self._files / name).mkdir()
+        for number in range(count):
+            random_file(self._files / name / f"{number:05}.bin", SMALL_BYTES)
+        return self._files / name
+
+
+def measure(disk: Path, files: Path, *, size: int, count: int, rounds: int, parts: Collection[str]) -> Results:
+    """Measure these parts of the table. After Ctrl-C, return what is known so far."""
+    results = Results()
+    try:
+        with ExitStack() as closing:
+            site = Site(disk, closing)
+            drive, comparison = Drive(site), Comparison(site, files, results)
+            if "zip" in parts:
+                with results.attempt("zip"):
+                    comparison.zip(drive, count * ZIPPED_PER_FILE, rounds)
+            if "far" in parts:
+                environment.say("the far line …")
+                with results.attempt("far line"):
+                    FarLine(site, drive, random_file(files / "far.bin", size // FAR_SHARE), results).measure()
+            systems: dict[str, System] = {OURS: drive} if "near" in parts else {}
+            for name, start in {SEAWEEDFS: peers.seaweedfs, MINIO: peers.minio}.items() if "peers" in parts else ():
+                with results.attempt(f"start of {name}"):
+                    systems[name] = start(site)
+            if systems:
+                comparison.in_turns(systems, size, count, rounds)
+    except KeyboardInterrupt:
+        results.failures.append("the run was stopped")
+    return results
+
+
+def table(results: Results, size: int, count: int) -> str:
+    sizes = {"size": f"{size // MIB:,} MiB", "far_size": f"{size // FAR_SHARE // MIB:,} MiB"}
+    return results.table(files=count, zipped=count * ZIPPED_PER_FILE, **sizes)

@@ -1,0 +1,84 @@
+"""Measure a large file on a long line that loses packets: by curl, by the shell and by the page.
+
+All three run at the same time, each on a line of its own, because the lines limit them and not the CPU.
+"""
+
+from __future__ import annotations
+
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
+from typing import TYPE_CHECKING
+
+from bench import peers
+from bench.ops import check_arrived
+from bench.results import CURL, OURS
+from bench.machines import COMMAND_S, Stopwatch
+from support.clients.browser_tab import launched
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+    from pathlib import Path
+
+    from bench.drive import Drive
+    from bench.results import Results
+    from bench.machines import Site
+    from support.faults.namespaces import Host
+
+ROUND_TRIP_MS, MBIT_S, LOSS = 200, 20, 0.01
+
+
+class FarLine:
+    def __init__(self, site: Site, drive: Drive, source: Path, results: Results) -> None:
+        self._site = site
+        self._drive = drive
+        self._source = source
+        self._results = results
+
+    def measure(self) -> None:
+        ways = {"curl": self._by_curl, "shell": self._by_shell, "page": self._by_page}
+        hosts = [self._site.internet.host(mbit_s=MBIT_S, round_trip_ms=ROUND_TRIP_MS, loss=LOSS) for _ in ways]
+        with ThreadPoolExecutor(len(ways)) as threads:
+            list(threads.map(self._attempt, ways, ways.values(), hosts))
+
+    def _attempt(self, name: str, way: Callable[[Host, Path], None], host: Host) -> None:
+        out = self._source.with_name(f"far-{name}")
+        out.mkdir()
+        with self._results.attempt(f"far line, {name}"):
+            host.inside.call(lambda: way(host, out))  # a browser stays in the namespace of the thread that starts it
+
+    def _by_curl(self, host: Host, out: Path) -> None:
+        url = f"{peers.nginx(self._site)}/{self._source.name}"
+        with self._timed(CURL, "shell_up", "page_up"):
+            self._site.curl(host, "-T", self._source, url)
+        with self._timed(CURL, "shell_down", "page_down"):
+            self._site.curl(host, "-o", out / self._source.name, url)
+            check_arrived(out, self._source)
+
+    def _by_shell(self, host: Host, out: Path) -> None:
+        self._drive.prepare(out.name)
+        with self._timed(OURS, "shell_up"):
+            self._drive.upload(host, self._source, out.name)
+        with self._timed(OURS, "shell_down"):
+            self._drive.download(host, self._source, out.name, out)
+            check_arrived(out, self._source)
+
+    def _by_page(self, _host: Host, out: Path) -> None:
+        self._drive.prepare(out.name)
+        with launched() as chromium:
+            tab = self._drive.open_page(chromium, out.name)
+            tab.context.set_default_timeout(COMMAND_S * 1000)
+            with tab.page.expect_response(lambda response: "cloudgrpc-file-id" in response.headers) as stored:
+                tab.give(self._source)
+                with self._timed(OURS, "page_up"):
+                    stored.value.finished()
+            tab.press("More for {name}", name=self._source.name)
+            with self._timed(OURS, "page_down"):
+                _, saved = tab.download(lambda: tab.press("Download", "menuitem"))
+                check_arrived(saved, self._source)
+
+    @contextmanager
+    def _timed(self, system: str, *rows: str) -> Iterator[None]:
+        with (watch := Stopwatch()):
+            yield
+        for row in rows:
+            self._results.note(row, system, self._source.stat().st_size * 8 / 1e6 / watch.seconds)

@@ -1,0 +1,110 @@
+"""Lay out the machines of a deployment as network namespaces, and run programs on them. None has a way out."""
+
+from __future__ import annotations
+
+import os
+import subprocess
+import time
+from contextlib import ExitStack, closing
+from typing import TYPE_CHECKING
+
+import psutil
+
+from bench.ops import NODES, SETTINGS
+
+# isort: split
+# Only now is the folder of the tests on the path.
+from cloudgrpc.trust.credentials import Credentials
+from cloudgrpc.trust.gateway_credentials import HERE, certify
+from cloudgrpc.trust.identity import THE_GATEWAY
+from support.faults.namespaces import Internet
+from support.home_cluster import HomeCluster
+from support.installed import search_path
+from support.program import free_port
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping
+    from pathlib import Path
+
+    from support.faults.namespaces import Host
+
+COMMAND_S = 150.0
+
+
+class Site:
+    """A front machine, three for storage, and a client. `closing` ends all that runs on them."""
+
+    def __init__(self, folder: Path, closing_all: ExitStack) -> None:
+        self.folder = folder
+        self._closing = closing_all
+        self.internet = closing_all.enter_context(Internet())
+        cluster = HomeCluster(folder / "cloudgrpc", self.internet, web_port=free_port(), **SETTINGS)
+        self.cluster = closing_all.enter_context(closing(cluster))
+        self.front = cluster.hosts["gateway"]
+        self.storage = [self.internet.host() for _ in range(NODES)]
+        self.client = self.internet.host()
+        # The peers present the gateway's certificate, so all handshakes cost the same.
+        credentials = Credentials(cluster.certs, THE_GATEWAY)
+        certify(cluster.authority, credentials, [*HERE, *(host.address for host in (self.front, *self.storage))])
+        self.certs = folder / "certs"
+        self.certificate, self.key = self.certs / "public.crt", self.certs / "private.key"  # as MinIO names them
+        (self.certs / "CAs").mkdir(parents=True)
+        (self.certs / "CAs" / "ca.crt").write_bytes(cluster.ca.read_bytes())
+        self.certificate.write_bytes(credentials.tls.certificate)
+        self.key.write_bytes(credentials.tls.key)
+
+    def serve(self, host: Host, name: str, words: Iterable[object], env: Mapping[str, str] | None = None) -> int:
+        """Start a server in a new folder of this name, and return its process ID."""
+        home = self.folder / name
+        home.mkdir()
+        command, env = [*host.inside.prefix, *map(str, words)], self._environment(env)
+        with (self.folder / f"{name}.log").open("wb") as log:
+            server = subprocess.Popen(command, cwd=home, env=env, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+        self._closing.enter_context(server)
+        self._closing.callback(server.kill)
+        return server.pid
+
+    def run(self, host: Host, words: Iterable[object], env: Mapping[str, str] | None = None, text: str = "") -> str:
+        """Run a command with `text` as its input, and return its output. Raises: RuntimeError, TimeoutExpired."""
+        command = [*host.inside.prefix, *map(str, words)]
+        done = subprocess.run(
+            command,
+            cwd=self.folder,
+            env=self._environment(env),
+            input=text,
+            capture_output=True,
+            text=True,
+            timeout=COMMAND_S,
+            check=False,
+        )
+        if done.returncode:
+            raise RuntimeError(f"exit code {done.returncode}: {(done.stderr or done.stdout)[-500:]}")
+        return done.stdout
+
+    def curl(self, host: Host, *words: object) -> None:
+        self.run(host, ["curl", "-q", "-fsS", "--no-progress-meter", "--cacert", self.cluster.ca, *words])
+
+    def _environment(self, env: Mapping[str, str] | None) -> dict[str, str]:
+        """Leave out the developer's proxies and credentials."""
+        return {"PATH": search_path(), "HOME": str(self.folder), "TMPDIR": str(self.folder), **(env or {})}
+
+
+class Stopwatch:
+    """Measure the time of a block, and the CPU seconds that servers and ended clients spend in it."""
+
+    seconds = servers_cpu_s = client_cpu_s = 0.0
+
+    def __init__(self, server_pids: Iterable[int] = ()) -> None:
+        self._servers = [psutil.Process(pid) for pid in server_pids]
+
+    def __enter__(self) -> None:
+        self._began = self._read()
+
+    def __exit__(self, *_: object) -> None:
+        spent = (after - before for before, after in zip(self._began, self._read(), strict=True))
+        self.seconds, self.servers_cpu_s, self.client_cpu_s = spent
+
+    def _read(self) -> tuple[float, float, float]:
+        own = os.times()
+        servers = sum(sum(server.cpu_times()[:2]) for server in self._servers)
+        return time.perf_counter(), servers, own.children_user + own.children_system

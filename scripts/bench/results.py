@@ -1,0 +1,87 @@
+"""Collect the measurements of a deployment, and print them as the table of the manual."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from contextlib import contextmanager
+from dataclasses import dataclass
+from statistics import median
+from typing import TYPE_CHECKING
+
+import environment
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+OURS, SEAWEEDFS, MINIO, CURL, ONE_BY_ONE = "CloudGrpc", "SeaweedFS", "MinIO", "curl", "`download -r`"
+COLUMNS = (OURS, SEAWEEDFS, MINIO)
+
+
+@dataclass(frozen=True)
+class Row:
+    """`aim`: for the ratio of our figure to the best other one. `is_cost`: less is better."""
+
+    title: str
+    digits: int
+    aim: float
+    is_cost: bool = False
+
+
+ROWS = {
+    "up": Row("upload of {size}, MiB/s", 0, 2),
+    "down": Row("download of {size}, MiB/s", 0, 1),
+    "small_up": Row("{files:,} files of 4 KiB up, a second", 0, 1),
+    "small_down": Row("the same down", 0, 0.8),
+    "up_cpu": Row("servers' CPU seconds a GiB, up", 1, 1, is_cost=True),
+    "down_cpu": Row("the same down", 1, 1, is_cost=True),
+    "zip": Row("zip of {zipped:,} small files, servers' CPU seconds", 2, 2, is_cost=True),
+    "shell_up": Row("far line: upload of {far_size} by shell, Mbit/s", 1, 0.9),
+    "shell_down": Row("far line: download by shell", 1, 0.9),
+    "page_up": Row("far line: upload by page", 1, 0.9),
+    "page_down": Row("far line: download by page", 1, 0.9),
+}
+
+
+class Results:
+    def __init__(self) -> None:
+        self.failures: list[str] = []
+        self._rounds = defaultdict[tuple[str, str], list[float]](list)
+
+    def note(self, row: str, system: str, value: float) -> None:
+        self._rounds[row, system].append(value)
+        environment.say(f"  {row}, {system}: {value:,.2f}")
+
+    @contextmanager
+    def attempt(self, what: str) -> Iterator[None]:
+        """Record a failure of the block instead of raising it, so that it costs no other figure."""
+        try:
+            yield
+        except Exception as error:  # noqa: BLE001 - whatever a peer or a browser does
+            self.failures.append(f"{what}: {error}")
+            environment.say(f"  failed: {self.failures[-1]}")
+
+    def figures(self) -> dict[str, dict[str, float]]:
+        """Return by row and system the median of the rounds."""
+        figures: dict[str, dict[str, float]] = {row: {} for row in ROWS}
+        for (row, system), values in self._rounds.items():
+            if row in ROWS:
+                figures[row][system] = median(values)
+        return figures
+
+    def table(self, **facts: object) -> str:
+        lines = [["as deployed", *COLUMNS, "compared with", "ratio", "aim for the ratio"], ["---"] * (len(COLUMNS) + 4)]
+        for key, figures in self.figures().items():
+            row = ROWS[key]
+            shown = {system: f"{value:,.{row.digits}f}" for system, value in figures.items()}
+            cells = [row.title.format(**facts), *(shown.get(system, "") for system in COLUMNS)]
+            aim = f"{'≤' if row.is_cost else '≥'} {row.aim:g}"
+            others = {system: value for system, value in figures.items() if system != OURS and value}
+            if OURS not in figures or not others:
+                lines.append([*cells, "", "", aim])
+                continue
+            best = (min if row.is_cost else max)(others, key=others.__getitem__)
+            ratio = round(figures[OURS] / others[best], 2)
+            is_met = ratio <= row.aim if row.is_cost else ratio >= row.aim
+            compared = best if best in COLUMNS else f"{best}: {shown[best]}"
+            lines.append([*cells, compared, f"{ratio:.2f}", aim if is_met else f"{aim}, **missed**"])
+        return "\n".join(f"| {' | '.join(cells)} |" for cells in lines)
