@@ -37,7 +37,7 @@ export interface Progress {
 
 export const CHUNK_BYTES = 4 << 20; // the server keeps whole chunks
 const MAX_CHUNKS = 16; // some proxies refuse requests of more than 100 MB
-const PIECE_S = 8;
+const PIECE_S = 30; // on a long line, each pause between two pieces costs about a second
 const TUS = { "Tus-Resumable": "1.0.0" };
 
 /** Send what the server does not have yet, and return the stored file. After a failure, call it again. */
@@ -70,7 +70,7 @@ export async function cancelTus(url: string, transmit: Transmit): Promise<void> 
   await transmit("DELETE", url, { headers: TUS });
 }
 
-/** How much to send at once: some seconds' worth, so that what is kept grows visibly, and few pauses in between. */
+/** How much to send at once: half a minute's worth, so that what is kept grows visibly, with few pauses. */
 export function pieceBytes(bytesPerS: number): number {
   const chunks = Math.floor(bytesPerS * PIECE_S / CHUNK_BYTES);
   return CHUNK_BYTES * Math.min(MAX_CHUNKS, Math.max(1, chunks));

@@ -75,5 +75,5 @@ Deno.test("an upload that the server has deleted begins again", async () => {
 });
 
 Deno.test("pieces are whole chunks, more of them on a fast line", () => {
-  assertEquals([0, 50_000, 2 * MB, 1000 * MB].map((speed) => pieceBytes(speed) / CHUNK_BYTES), [1, 1, 4, 16]);
+  assertEquals([0, 50_000, 2 * MB, 1000 * MB].map((speed) => pieceBytes(speed) / CHUNK_BYTES), [1, 1, 15, 16]);
 });
