@@ -4,10 +4,9 @@ from __future__ import annotations
 
 import math
 import os
-import socket
 import threading
 import time
-from contextlib import suppress
+from contextlib import closing, suppress
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import CloudError
@@ -17,6 +16,8 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 if TYPE_CHECKING:
     import ssl
     from collections.abc import Callable
+
+    from cloudgrpc.network.chunk_http import ChunkConnection
 
 VARIABLE = "CLOUDGRPC_DIRECT"
 CONNECT_S = 2.0
@@ -73,18 +74,11 @@ class NodeReach:
     def leave_out(self, node: pb.DirectNode, seconds: float = LEFT_OUT_S) -> None:
         self._left_out[_key(node)] = time.monotonic() + seconds
 
-    def connect(self, node: pb.DirectNode) -> socket.socket:
+    def connect(self, node: pb.DirectNode) -> ChunkConnection:
         """Connect to a node. With TLS it must prove that it is this node. Raises: OSError."""
-        try:
-            connected = socket.create_connection((node.host.strip("[]"), node.port), CONNECT_S)
-        except ValueError as error:
-            raise ConnectionError("the node's address is not valid") from error
-        from cloudgrpc.network.chunk_http import tune  # it imports ssl, which most commands do not need
+        from cloudgrpc.network import chunk_http  # it imports ssl, which most commands do not need
 
-        tune(connected, is_loopback=rpc.is_loopback(node.host))
-        if self._context is None:
-            return connected
-        return self._context.wrap_socket(connected, server_hostname=node.certificate_name)
+        return chunk_http.connect(node.host, node.port, self._context, node.certificate_name, CONNECT_S)
 
     def _is_allowed(self, node: pb.DirectNode) -> bool:
         if rpc.is_loopback(node.host):  # an address that means the gateway's machine
@@ -102,11 +96,9 @@ class NodeReach:
 
     def _probe_all(self, listed: pb.ListDirectNodesResponse) -> None:
         if listed.authorities:
-            import ssl
+            from cloudgrpc.network.chunk_http import client_context
 
-            context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-            context.load_verify_locations(cadata=listed.authorities.decode())
-            self._context = context
+            self._context = client_context(listed.authorities)
         nodes = [node for node in listed.nodes if self._is_allowed(node)]
         for node in nodes:
             if node not in self._listed.nodes or not self.is_usable(node):
@@ -120,7 +112,7 @@ class NodeReach:
             probe.join(began + (CONNECT_S if rpc.is_loopback(node.host) else PROBE_S) - time.monotonic())
 
     def _probe(self, node: pb.DirectNode) -> None:
-        with suppress(OSError), self.connect(node):
+        with suppress(OSError), closing(self.connect(node)):
             self._left_out.pop(_key(node), None)
 
 

@@ -1,9 +1,10 @@
 """Speak the part of HTTP/1.1 in which chunks travel between clients and nodes.
 
-    GET /chunks/ID    Ticket                              -> 200, the encrypted chunk
-    PUT /chunks/ID    Ticket, Checksum, Content-Length    -> 200, Receipt
+    GET /chunks/ID    Ticket                                      -> 200, the encrypted chunk
+    PUT /chunks/ID    Ticket, Checksum, Content-Length, Onward    -> 200, Receipt, Onward-Receipts
 
 The standard library has no deadline for a whole message, so a trickling peer could hold a thread. h11 copies bodies.
+TLS works on buffers, because an SSLSocket calls the system for every 16 KiB, which costs half as much CPU time again.
 """
 
 from __future__ import annotations
@@ -14,10 +15,16 @@ import socket
 import ssl
 import time
 from contextlib import suppress
+from typing import TYPE_CHECKING
+
+from cloudgrpc.network import rpc
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
 
 PATH = "/chunks/"
 HEAD_BYTES = 2048
-PIECE_BYTES = 256 << 10
+PIECE_BYTES = 256 << 10  # larger ones no longer fit into the processor's cache
 
 
 def tune(connected: socket.socket, *, is_loopback: bool) -> None:
@@ -29,6 +36,29 @@ def tune(connected: socket.socket, *, is_loopback: bool) -> None:
             connected.setsockopt(socket.IPPROTO_TCP, socket.TCP_CONGESTION, b"reno")
 
 
+def connect(host: str, port: int, context: ssl.SSLContext | None, name: str, timeout_s: float) -> ChunkConnection:
+    """Connect to a node. With a `context`, its certificate must be for `name`. Raises: OSError."""
+    try:
+        connection = ChunkConnection(socket.create_connection((host.strip("[]"), port), timeout_s))
+    except ValueError as error:
+        raise ConnectionError("the node's address is not valid") from error
+    try:
+        tune(connection.socket, is_loopback=rpc.is_loopback(host))
+        if context:
+            connection.allow(timeout_s, timeout_s)
+            connection.secure(context, name)
+    except BaseException:
+        connection.close()
+        raise
+    return connection
+
+
+def client_context(authorities: bytes) -> ssl.SSLContext:
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.load_verify_locations(cadata=authorities.decode())
+    return context
+
+
 class ChunkConnection:
     """One end of a connection. Methods raise OSError, which is a TimeoutError once the allowed time is over."""
 
@@ -36,6 +66,20 @@ class ChunkConnection:
         self.socket = connected
         self._ahead = b""  # arrived together with a head
         self._silence_s = self._ends_at = 0.0
+        self._tls: ssl.SSLObject | None = None
+        self._incoming, self._outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
+
+    def secure(self, context: ssl.SSLContext, name: str | None = None) -> None:
+        """Make the TLS handshake: as the client of the server `name`, or without a name as the server."""
+        self._tls = context.wrap_bio(self._incoming, self._outgoing, server_side=name is None, server_hostname=name)
+        while True:
+            try:
+                return self._tls.do_handshake()
+            except ssl.SSLWantReadError:
+                pass
+            finally:
+                self._send_raw(self._outgoing.read())  # also the alert that explains a failure
+            self._receive_records()
 
     def allow(self, total_s: float, silence_s: float) -> None:
         """Limit the time of all that follows, and of each pause in it."""
@@ -59,23 +103,27 @@ class ChunkConnection:
     def read_body(self, buffer: memoryview) -> None:
         at = min(len(self._ahead), len(buffer))
         buffer[:at], self._ahead = self._ahead[:at], self._ahead[at:]
-        if isinstance(self.socket, ssl.SSLSocket):
-            at += self._receive_records(self.socket, buffer[at:])
         while at < len(buffer):
             at += self._receive(buffer[at:])
 
     def send_head(self, first: str, length: int, **headers: str) -> None:
-        lines = [first, f"content-length: {length}", *(f"{name}: {value}" for name, value in headers.items())]
+        given = (f"{name.replace('_', '-')}: {value}" for name, value in headers.items() if value)
+        lines = [first, f"content-length: {length}", *given]
         self.send("\r\n".join([*lines, "", ""]).encode())
 
-    def send(self, data: bytes | memoryview) -> None:
-        self._set_timeout()
-        self.socket.sendall(data)
+    def send(self, data: bytes | memoryview, on_sent: Callable[[int], None] = lambda _: None) -> None:
+        """`on_sent` gets the number of further bytes that have left, those of TLS included."""
+        for start in range(0, len(data), PIECE_BYTES):
+            piece = data[start : start + PIECE_BYTES]
+            if self._tls:
+                self._tls.write(piece)
+                piece = self._outgoing.read()
+            self._send_raw(piece, on_sent)
 
     def send_file(self, descriptor: int, offset: int, length: int) -> None:
         end = offset + length
         while offset < end:
-            if isinstance(self.socket, ssl.SSLSocket):
+            if self._tls:
                 piece = os.pread(descriptor, min(PIECE_BYTES, end - offset), offset)
                 self.send(piece)
                 sent = len(piece)
@@ -88,8 +136,18 @@ class ChunkConnection:
     def interrupt(self) -> None:
         """Make the thread that uses the connection fail."""
         with suppress(OSError):
-            # SSLSocket's own method would drop the encryption while that thread may still send.
-            socket.socket.shutdown(self.socket, socket.SHUT_RDWR)
+            self.socket.shutdown(socket.SHUT_RDWR)
+
+    def close(self) -> None:
+        self.socket.close()
+
+    def _send_raw(self, data: bytes | memoryview, on_sent: Callable[[int], None] = lambda _: None) -> None:
+        left = memoryview(data)
+        while left:  # the timeout of `sendall` would limit the whole piece instead of a pause
+            self._set_timeout()
+            sent = self.socket.send(left)
+            left = left[sent:]
+            on_sent(sent)
 
     def _send_without_copy(self, descriptor: int, offset: int, length: int) -> int:
         writable = select.poll()
@@ -100,17 +158,23 @@ class ChunkConnection:
         raise TimeoutError
 
     def _receive(self, buffer: memoryview) -> int:
-        self._set_timeout()
-        if count := self.socket.recv_into(buffer):
-            return count
-        raise ConnectionError("the connection has ended")
-
-    def _receive_records(self, secured: ssl.SSLSocket, buffer: memoryview) -> int:
-        """Receive while the deadline is far. TLS brings only 16 KiB with each call, so the loop must be short."""
-        at, length, until = 0, len(buffer), self._ends_at - self._set_timeout()
-        while at < length and time.monotonic() < until and (count := secured.recv_into(buffer[at:], length - at)):
-            at += count
+        """Fill the beginning of `buffer` with what has arrived, and return its length."""
+        if self._tls is None:
+            self._set_timeout()
+            return _unless_ended(self.socket.recv_into(buffer))
+        at, length, read = 0, len(buffer), self._tls.read
+        while not at:
+            try:
+                while at < length:  # each call brings at most 16 KiB
+                    at += _unless_ended(read(length - at, buffer[at:]))  # type: ignore[arg-type]  # it returns a count
+            except ssl.SSLWantReadError:
+                if not at:
+                    self._receive_records()
         return at
+
+    def _receive_records(self) -> None:
+        self._set_timeout()
+        _unless_ended(self._incoming.write(self.socket.recv(PIECE_BYTES)))
 
     def _set_timeout(self) -> float:
         timeout_s = min(self._silence_s, self._ends_at - time.monotonic())
@@ -119,3 +183,9 @@ class ChunkConnection:
         if timeout_s != self.socket.gettimeout():
             self.socket.settimeout(timeout_s)
         return timeout_s
+
+
+def _unless_ended(count: int) -> int:
+    if not count:
+        raise ConnectionError("the connection has ended")
+    return count

@@ -17,9 +17,9 @@ import environment
 from bench import peers
 from bench.drive import Drive
 from bench.far_line import FarLine
+from bench.machines import Site, Stopwatch
 from bench.ops import GIB, MIB, SMALL_BYTES, check_arrived, random_file
 from bench.results import MINIO, ONE_BY_ONE, OURS, SEAWEEDFS, Results
-from bench.machines import Site, Stopwatch
 
 if TYPE_CHECKING:
     from collections.abc import Collection

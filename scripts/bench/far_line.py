@@ -10,9 +10,9 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
 from bench import peers
+from bench.machines import COMMAND_S, Stopwatch
 from bench.ops import check_arrived
 from bench.results import CURL, OURS
-from bench.machines import COMMAND_S, Stopwatch
 from support.clients.browser_tab import launched
 
 if TYPE_CHECKING:
@@ -20,8 +20,8 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from bench.drive import Drive
-    from bench.results import Results
     from bench.machines import Site
+    from bench.results import Results
     from support.faults.namespaces import Host
 
 ROUND_TRIP_MS, MBIT_S, LOSS = 200, 20, 0.01

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import signal
 import socket
 import ssl
@@ -15,8 +16,9 @@ from contextlib import ExitStack, closing, suppress
 from typing import TYPE_CHECKING
 
 import pytest
+import requests
 
-from cloudgrpc.client.node_reach import CONNECT_S
+from cloudgrpc.client.node_reach import CONNECT_S, LEFT_OUT_S
 from cloudgrpc.client.session import Gateway, Session
 from cloudgrpc.client.transfers.transfer import Transfers
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
@@ -26,7 +28,7 @@ from support.clients.direct_client import CALLS_BYTES, DATA, Midway, call, conne
 from support.clients.shell_user import Person
 from support.cluster import CALM, Cluster
 from support.faults.failing_nodes import NOTHING_MOVES
-from support.program import FAULTS, PATIENCE_S
+from support.program import FAULTS, HOST, PATIENCE_S, free_port
 from support.servers.tcp_proxy import Line
 from support.tls_cluster import TlsCluster
 
@@ -184,6 +186,28 @@ def test_tls_proves_each_node_and_a_node_out_of_reach_is_served_by_the_gateway(t
         with connected(user, cluster.people) as (transfers, line):
             assert read(transfers, file_id) == FILM
         check_stored(user)
+
+
+def test_nodes_pass_chunks_on_by_tls_instead_of_reading_them_again(tmp_path: Path, film: Path) -> None:
+    def fetched_copies() -> float:
+        metrics = "".join(requests.get(f"http://{HOST}:{port}/metrics", timeout=20).text for port in ports.values())
+        assert "GetDirectAccess" in metrics
+        return sum(map(float, re.findall(r"requests_total.*CopyChunk.* (.*)", metrics)))
+
+    def is_passed_on() -> bool:  # on a busy machine a node may give up, and tries again later
+        before = fetched_copies()
+        with connected(user := cluster.enroll(f"{uuid.uuid4().hex}@example.org"), cluster.people) as (transfers, line):
+            transfers.upload_file(film)
+        check_stored(user)
+        return line.up.count < CALLS_BYTES and fetched_copies() - before < len(FILM) // CHUNK_BYTES
+
+    ports = {node_id: free_port() for node_id in NODES[:2]}
+    with closing(TlsCluster(tmp_path / "tls", nodes=0, capacity_gb=50, **CALM)) as cluster:
+        cluster.start()
+        for node_id, port in ports.items():
+            cluster.start_node(node_id, more_words=["--http-port", str(port)])
+        cluster.wait(lambda: call(cluster.enroll(f"{uuid.uuid4().hex}@example.org"), "ListDirectNodes").nodes[1:])
+        cluster.wait(is_passed_on, LEFT_OUT_S + PATIENCE_S)
 
 
 @SOAK

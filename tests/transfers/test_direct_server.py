@@ -1,27 +1,29 @@
-"""Test the limits that a node sets for its clients."""
+"""Test the limits that a node sets for its clients, and how it passes their chunks on."""
 
 from __future__ import annotations
 
 import asyncio
+import os
 import select
 import socket
 import time
-from contextlib import closing, suppress
+from contextlib import ExitStack, closing, suppress
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from cloudgrpc.chunks.base import checksum_of
 from cloudgrpc.chunks.disk import DiskStore
 from cloudgrpc.config import Node
-from cloudgrpc.core.transfers.tickets import KEY_MS, READ, WRITE, DirectAccess, keys_at
+from cloudgrpc.core.transfers.tickets import KEY_MS, READ, WRITE, DirectAccess, Hop, keys_at
 from cloudgrpc.network.chunk_http import tune
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.servers.node.direct_requests import DirectLimits
 from cloudgrpc.servers.node.direct_server import DirectServer
 from cloudgrpc.system.meters import Meters
-from support.clients.direct_client import ask
+from support.clients.direct_client import ask, write
 from support.program import HOST, PATIENCE_S
 
 if TYPE_CHECKING:
@@ -30,7 +32,8 @@ if TYPE_CHECKING:
 pytestmark = pytest.mark.slow
 
 ID = "a" * 32
-PATIENT = DirectLimits(head_s=300, silence_s=300)
+PATIENT = DirectLimits(head_s=300, silence_s=300, onward_s=300)
+CHUNK = os.urandom(300_000)
 
 
 @pytest.fixture(scope="module")
@@ -48,6 +51,34 @@ def serve(store: DiskStore, client: Callable[[DirectAccess], None], **limits: An
         serving.cancel()
 
     asyncio.run(run())
+
+
+def serve_three(folder: Path, client: Callable[[list[DirectAccess]], None], **limits: Any) -> list[int]:
+    """Serve a client by three nodes, and return how many chunks each has afterwards."""
+
+    def start(accesses: list[DirectAccess]) -> None:
+        if len(accesses) == len(stores):
+            client(accesses)
+        else:
+            serve(stores[len(accesses)], lambda access: start([*accesses, access]), **limits)
+
+    with ExitStack() as stack:
+        opened = (DiskStore.open(folder / name, name, capacity_bytes=1 << 20) for name in "abc")
+        stores = [stack.enter_context(closing(one)) for one in opened]
+        start([])
+        return [one.chunk_count for one in stores]
+
+
+def hop_to(access: DirectAccess, node_id: str, onward: str = "") -> Hop:
+    return Hop(node_id, HOST, access.port, access.ticket(WRITE, ID, len(CHUNK), "ann"), onward)
+
+
+def confirmed(accesses: list[DirectAccess], onward: str) -> str:
+    """Send a chunk to the node "a", and return the nodes whose true receipts come back."""
+    node = pb.DirectNode(node_id="a", host=HOST, port=accesses[0].port)
+    receipts = write(pb.NodeTicket(node=node, ticket=hop_to(accesses[0], "a").ticket, onward=onward), ID, CHUNK)
+    terms = ID, len(CHUNK), checksum_of(CHUNK)
+    return "".join(n for n, one in zip("abc", accesses, strict=True) if one.has_confirmed(receipts.get(n, ""), *terms))
 
 
 def connect(access: DirectAccess, sent: str = "") -> socket.socket:
@@ -125,6 +156,41 @@ def test_a_trickling_client_runs_out_of_time(store: DiskStore, limit: str) -> No
 
     serve(store, client, **{limit: 0.2})
     assert store.chunk_count == 0
+
+
+def test_a_chunk_that_is_sent_once_reaches_every_node_of_its_chain(tmp_path: Path) -> None:
+    def client(accesses: list[DirectAccess]) -> None:
+        first, second, third = accesses
+        last = hop_to(third, "c").signed(second.keys[0], ID)
+        assert confirmed(accesses, hop_to(second, "b", last).signed(first.keys[0], ID)) == "abc"
+
+    assert serve_three(tmp_path, client) == [1, 1, 1]
+
+
+def test_a_node_passes_a_chunk_on_only_where_the_gateway_said(tmp_path: Path) -> None:
+    def client(accesses: list[DirectAccess]) -> None:
+        first, second, third = accesses
+        signature, _, _ = hop_to(second, "b").signed(first.keys[0], ID).partition(" ")
+        for onward in (
+            f"{signature} c {HOST} {third.port} {hop_to(third, 'c').ticket}",
+            hop_to(third, "c").signed(first.keys[0], "b" * 32),
+            hop_to(third, "c").signed(second.keys[0], ID),
+            "é",
+        ):
+            assert confirmed(accesses, onward) == "a"
+
+    assert serve_three(tmp_path, client) == [1, 0, 0]
+
+
+def test_a_silent_next_node_costs_the_client_no_receipt_and_is_not_tried_again(tmp_path: Path) -> None:
+    def client(accesses: list[DirectAccess]) -> None:
+        with socket.create_server((HOST, 0)) as silent:
+            onward = replace(hop_to(accesses[1], "b"), port=silent.getsockname()[1]).signed(accesses[0].keys[0], ID)
+            assert [confirmed(accesses, onward) for _ in range(2)] == ["a", "a"]
+            silent.accept()[0].close()
+            assert not select.select([silent], [], [], 0)[0]
+
+    assert serve_three(tmp_path, client, onward_s=0.2) == [1, 0, 0]
 
 
 def test_only_a_disk_is_offered_and_only_if_the_operator_wants(store: DiskStore) -> None:

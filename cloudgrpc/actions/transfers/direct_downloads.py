@@ -31,6 +31,7 @@ class NodeTicket:
     access: DirectAccess
     ticket: str = field(repr=False)
     is_spare: bool = False
+    onward: str = field(default="", repr=False)
 
 
 @dataclass(frozen=True)

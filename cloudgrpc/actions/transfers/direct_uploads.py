@@ -17,11 +17,12 @@ from cloudgrpc.actions.transfers.intake import plan
 from cloudgrpc.core.encryption.sealing import TAG_BYTES
 from cloudgrpc.core.replication import placement
 from cloudgrpc.core.transfers.chunking import DIRECT_BYTES, chunk_count
-from cloudgrpc.core.transfers.tickets import PAGE_CHUNKS, WRITE
+from cloudgrpc.core.transfers.tickets import PAGE_CHUNKS, WRITE, Hop
 from cloudgrpc.errors import CloudError, InvalidField, PoolFull
 from cloudgrpc.meta.replication import unused
 from cloudgrpc.meta.transfers import direct_uploads, upload_sessions, uploads
 from cloudgrpc.meta.transfers.uploads import Stored
+from cloudgrpc.network import rpc
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
@@ -30,10 +31,12 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.transfers.intake import Parts
     from cloudgrpc.config import Drive
     from cloudgrpc.meta.files.tree import Person
+    from cloudgrpc.meta.nodes.nodes import NodeState
 
 log = logging.getLogger(__name__)
 
 COPIES_AT_ONCE = 4  # of one call
+MAX_HOPS = 3  # more might not fit into the headers of a request
 
 
 @dataclass(frozen=True)
@@ -73,7 +76,7 @@ class DirectUploads:
         if not await self._storing.admit_tickets(upload_id, sum(lengths.values())):
             return TicketPage()
         await self._db.run(uploads.receive, upload_id, [], planned, self._lease_us)
-        direct, chunks = await self._direct_nodes.current(), []
+        direct, view, chunks = await self._direct_nodes.current(), await self._nodes.view(), []
         for one, placing in zip(planned, placings, strict=True):
             names = [store.name for store in placing.stores]
             usable = [name for name in names if name in direct and name not in avoided][: placing.wanted + 1]
@@ -82,7 +85,7 @@ class DirectUploads:
                 NodeTicket(name, direct[name], direct[name].ticket(*terms), name not in names[: placing.wanted])
                 for name in usable
             ]
-            chunks.append(ChunkTickets(one.position, one.chunk_id, tickets))
+            chunks.append(ChunkTickets(one.position, one.chunk_id, _chained(tickets, one.chunk_id, view)))
         places = [(chunk.chunk_id, ticket.node_id) for chunk in chunks for ticket in chunk.tickets]
         await self._db.run(unused.note_tickets, places)
         return TicketPage(seal.data_key, chunks)
@@ -144,3 +147,17 @@ class DirectUploads:
             else:
                 holders.append(target)
         return replace(chunk, node_ids=tuple(one.node_id for one in holders))
+
+
+def _chained(tickets: Sequence[NodeTicket], chunk_id: str, view: Mapping[str, NodeState]) -> list[NodeTicket]:
+    """Let each node pass the chunk on to the next that should have it, at the address by which the cluster knows it."""
+    chain = list(tickets)
+    for at in reversed(range(min(len(chain) - 1, MAX_HOPS))):
+        this, following = chain[at : at + 2]
+        source, target = view.get(this.node_id), view.get(following.node_id)
+        if following.is_spare or source is None or target is None:
+            continue
+        if rpc.is_loopback(source.host) or not rpc.is_loopback(target.host):
+            hop = Hop(target.node_id, target.host, following.access.port, following.ticket, following.onward)
+            chain[at] = replace(this, onward=hop.signed(this.access.keys[0], chunk_id))
+    return chain

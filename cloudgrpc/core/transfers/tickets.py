@@ -16,11 +16,13 @@ if TYPE_CHECKING:
 
 READ, WRITE = "GET", "PUT"
 TICKET_MS = 120_000
-REQUEST_MS = 120_000  # a request that a ticket opened may take this long
+REQUEST_MS = 600_000  # a request that a ticket opened may take this long: a chunk at 56 kbit/s
+ONWARD_S = 2.0  # a node passes a chunk on for at most this long, while the client waits
 KEY_MS = 86_400_000  # a node changes its key daily
 PAGE_CHUNKS = 32  # in one call for tickets or receipts
 
 _TICKET = re.compile(r"([0-9]{1,9})\.([0-9]{1,15})\.([0-9a-f]{16})\.[0-9a-f]{64}")
+_HOP = re.compile(r"([0-9a-f]{64}) ((\S+) (\S+) ([0-9]{1,5}) (\S+) ?(.*))")
 
 
 @dataclass(frozen=True)
@@ -62,6 +64,30 @@ class Ticket:
     def signed(self, key: bytes) -> str:
         terms = f"{self.length}.{self.expires_ms}.{self.holder}"
         return f"{terms}.{_mac(key, 'ticket', self.method, self.chunk_id, terms)}"
+
+
+@dataclass(frozen=True)
+class Hop:
+    """The node to which another passes a chunk on. `onward`: the signed hop after that one, or ""."""
+
+    node_id: str
+    host: str
+    port: int
+    ticket: str = field(repr=False)
+    onward: str = field(repr=False)
+
+    def signed(self, key: bytes, chunk_id: str) -> str:
+        """Sign with the key of the node that passes on, so that no client can make it call another address."""
+        terms = f"{self.node_id} {self.host} {self.port} {self.ticket} {self.onward}".strip()
+        return f"{_mac(key, 'onward', chunk_id, terms)} {terms}"
+
+
+def hop_in(text: str, key: bytes, chunk_id: str) -> Hop | None:
+    """Return the hop if `text` was signed for this node and chunk."""
+    match = _HOP.fullmatch(text)
+    if match is None or not hmac.compare_digest(match[1], _mac(key, "onward", chunk_id, match[2])):
+        return None
+    return Hop(match[3], match[4], int(match[5]), match[6], match[7])
 
 
 def reading_order(chunk_id: str, node_ids: Sequence[str]) -> list[str]:

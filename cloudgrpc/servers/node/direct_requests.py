@@ -18,11 +18,12 @@ from cloudgrpc.errors import BadInput, CloudError
 from cloudgrpc.network.chunk_http import PATH
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Callable, Iterator, Mapping
 
     from cloudgrpc.chunks.disk import DiskStore
     from cloudgrpc.core.transfers.tickets import DirectAccess, Ticket
     from cloudgrpc.network.chunk_http import ChunkConnection
+    from cloudgrpc.servers.node.onward import Onward
     from cloudgrpc.system.meters import Meters
 
 OK_LINE = "HTTP/1.1 200 OK"
@@ -40,6 +41,7 @@ class DirectLimits:
     head_s: float = 5.0  # for the TLS handshake, and for the next request's headers
     silence_s: float = 30.0
     request_s: float = tickets.REQUEST_MS / 1000
+    onward_s: float = tickets.ONWARD_S
 
 
 class ConcurrencyLimit:
@@ -69,10 +71,11 @@ class ConcurrencyLimit:
 
 class DirectRequests:
     def __init__(
-        self, store: DiskStore, access: Callable[[], DirectAccess], meters: Meters, limits: DirectLimits
+        self, store: DiskStore, access: Callable[[], DirectAccess], onward: Onward, meters: Meters, limits: DirectLimits
     ) -> None:
         self._store = store
         self._access = access
+        self._onward = onward
         self._limits = limits
         self._running = ConcurrencyLimit(limits.requests, limits.requests_of_account)
         self._buffers = deque[FileImage](maxlen=KEPT_BUFFERS)
@@ -100,7 +103,7 @@ class DirectRequests:
         try:
             connection.allow(self._limits.request_s, self._limits.silence_s)
             if method == tickets.WRITE:
-                return self._write(connection, ticket, key, headers.get("checksum", ""))
+                return self._write(connection, ticket, key, headers)
             return self._read(connection, ticket)
         finally:
             self._running.release(ticket.holder)
@@ -118,18 +121,26 @@ class DirectRequests:
         self._count_out(ticket.length)
         return None
 
-    def _write(self, connection: ChunkConnection, ticket: Ticket, key: bytes, checksum: str) -> HTTPStatus | None:
+    def _write(
+        self, connection: ChunkConnection, ticket: Ticket, key: bytes, headers: Mapping[str, str]
+    ) -> HTTPStatus | None:
+        hop = tickets.hop_in(headers.get("onward", ""), key, ticket.chunk_id)
         try:
             with self._buffer(ticket.length) as data:
                 connection.read_body(data)
-                self._store.put_new(Chunk(ticket.chunk_id, data, checksum))
+                chunk = Chunk(ticket.chunk_id, data, headers.get("checksum", ""))
+                self._store.put_new(chunk)
+                is_fresh = self._access().clock_ms < ticket.expires_ms  # the hop's ticket is as old as this one
+                further = self._onward.send(hop, chunk) if hop and is_fresh else {}
         except BadInput:
             return HTTPStatus.CONFLICT
         except CloudError:
             return HTTPStatus.INSUFFICIENT_STORAGE
         self._count_in(ticket.length)
-        receipt = tickets.receipt(key, ticket.chunk_id, ticket.length, checksum)
-        connection.send_head(OK_LINE, 0, receipt=receipt)
+        self._count_out(ticket.length if further else 0)
+        receipt = tickets.receipt(key, ticket.chunk_id, ticket.length, chunk.checksum)
+        onward_receipts = " ".join(f"{node_id}={text}" for node_id, text in further.items())
+        connection.send_head(OK_LINE, 0, receipt=receipt, onward_receipts=onward_receipts)
         return None
 
     @contextmanager

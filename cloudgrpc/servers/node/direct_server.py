@@ -6,7 +6,6 @@ import asyncio
 import logging
 import secrets
 import socket
-import ssl
 import threading
 import time
 from typing import TYPE_CHECKING
@@ -17,6 +16,7 @@ from cloudgrpc.network import rpc
 from cloudgrpc.network.chunk_http import ChunkConnection, tune
 from cloudgrpc.network.tls_contexts import server_context
 from cloudgrpc.servers.node.direct_requests import ConcurrencyLimit, DirectLimits, DirectRequests
+from cloudgrpc.servers.node.onward import Onward
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -41,7 +41,10 @@ class DirectServer:
         tls: Callable[[], rpc.Tls] | None,
         limits: DirectLimits = LIMITS,
     ) -> None:
-        self._requests = DirectRequests(store, self.access, meters, limits) if isinstance(store, DiskStore) else None
+        self._onward = Onward(tls, limits.onward_s)
+        self._requests = None
+        if isinstance(store, DiskStore):
+            self._requests = DirectRequests(store, self.access, self._onward, meters, limits)
         self._settings = settings
         self._limits = limits
         self._context = server_context(tls) if tls else None
@@ -87,6 +90,7 @@ class DirectServer:
                     self._start(self._requests, accepted, peer)
         finally:
             self._listener.close()
+            self._onward.close()
             for connection, thread in self._threads.copy().items():
                 connection.interrupt()
                 thread.join(self._limits.head_s)
@@ -98,9 +102,6 @@ class DirectServer:
         connection = ChunkConnection(accepted)
         try:
             tune(accepted, is_loopback=rpc.is_loopback(peer))
-            accepted.settimeout(self._limits.head_s)
-            if self._context:
-                connection.socket = self._context.wrap_socket(accepted, server_side=True, do_handshake_on_connect=False)
             thread = threading.Thread(target=self._serve, args=(requests, connection, peer), daemon=True)
             self._threads[connection] = thread
             thread.start()
@@ -109,8 +110,9 @@ class DirectServer:
 
     def _serve(self, requests: DirectRequests, connection: ChunkConnection, peer: str) -> None:
         try:
-            if isinstance(connection.socket, ssl.SSLSocket):
-                connection.socket.do_handshake()
+            if self._context:
+                connection.allow(self._limits.head_s, self._limits.head_s)
+                connection.secure(self._context)
             requests.serve(connection)
         except OSError as error:
             log.debug("client %s: %r", peer, error)
@@ -119,5 +121,5 @@ class DirectServer:
 
     def _end(self, connection: ChunkConnection, peer: str) -> None:
         self._connection_limit.release(peer)
-        connection.socket.close()
+        connection.close()
         self._threads.pop(connection, None)

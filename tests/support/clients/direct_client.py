@@ -71,6 +71,16 @@ def ask(ticket: pb.NodeTicket, chunk_id: str, data: bytes | None = None) -> tupl
             return response.status, response.read() or response.getheader("Receipt", "").encode()
 
 
+def write(ticket: pb.NodeTicket, chunk_id: str, data: bytes) -> dict[str, str]:
+    """Write a chunk and let the node pass it on. Return the receipts by node."""
+    headers = {"Ticket": ticket.ticket, "Checksum": checksum_of(data), "Onward": ticket.onward}
+    with closing(HTTPConnection(ticket.node.host, ticket.node.port, timeout=CALL_S)) as connection:
+        connection.request("PUT", f"/chunks/{chunk_id}", data, headers)
+        with connection.getresponse() as response:
+            further = dict(word.split("=") for word in response.getheader("Onward-Receipts", "").split())
+            return {ticket.node.node_id: response.getheader("Receipt", ""), **further}
+
+
 def deliver(chunk: pb.ChunkTickets, data: bytes) -> pb.ChunkReceipts:
     """Send a chunk to one node."""
     status, receipt = ask(chunk.tickets[0], chunk.chunk_id, data)

@@ -224,7 +224,7 @@ def _tun(name: str) -> int:
 
 
 class _Delay:
-    """Pass packets between two devices after `delay_s`, or lose them. Not every kernel has netem, which does the same."""
+    """Pass packets between two devices after `delay_s`, or lose them, as netem does in kernels that have it."""
 
     def __init__(self, one: int, other: int, delay_s: float, loss: float) -> None:
         self._peers, self._delay_s, self._loss = {one: other, other: one}, delay_s, loss

@@ -106,5 +106,6 @@ def _response(kind: type[Tickets], page: TicketPage) -> Tickets:
     for chunk in page.chunks:
         tickets = response.chunks.add(position=chunk.position, chunk_id=chunk.chunk_id).tickets
         for one in chunk.tickets:
-            tickets.add(node=_node(one.node_id, one.access), ticket=one.ticket, is_spare=one.is_spare)
+            node = _node(one.node_id, one.access)
+            tickets.add(node=node, ticket=one.ticket, is_spare=one.is_spare, onward=one.onward)
     return response

@@ -1,28 +1,36 @@
-"""Fetch and send chunks over the connections that one transfer has to nodes."""
+"""Fetch and send chunks over connections to nodes, and keep these for the next chunks."""
 
 from __future__ import annotations
 
 import threading
 import time
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING, Protocol, TypeVar
 
 from cloudgrpc.client.transfers.retries import Stopped
-from cloudgrpc.core.transfers.tickets import READ, TICKET_MS, WRITE
-from cloudgrpc.network import rpc
+from cloudgrpc.core.transfers.tickets import ONWARD_S, READ, REQUEST_MS, TICKET_MS, WRITE
 from cloudgrpc.network.chunk_http import PATH, ChunkConnection
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from cloudgrpc.client.node_reach import NodeReach
     from cloudgrpc.pb import cloud_storage_pb2 as pb
 
 T = TypeVar("T")
 
 FRESH_S = TICKET_MS / 2000  # older tickets are replaced before they are used
 FETCH_S, FETCH_SILENCE_S = 15.0, 3.0  # short, because only quick lines download directly
-SEND_S, SEND_SILENCE_S = 120.0, 5.0
-PIECE_BYTES, LOCAL_PIECE_BYTES = 64 << 10, 1 << 20
+SEND_S, SEND_SILENCE_S = REQUEST_MS / 1000, 5.0
+IDLE_S = 4.0  # a node closes an idle connection a second later
+
+
+class Reach(Protocol):
+    """Connects to nodes, and remembers those that have failed."""
+
+    def is_usable(self, node: pb.DirectNode) -> bool: ...
+
+    def leave_out(self, node: pb.DirectNode) -> None: ...
+
+    def connect(self, node: pb.DirectNode) -> ChunkConnection: ...
 
 
 class Refused(OSError):
@@ -36,10 +44,10 @@ class CopyAbsent(Refused):
 class NodeConnections:
     """Safe to use from several threads. Requests raise OSError, or Stopped after `cancel`."""
 
-    def __init__(self, reach: NodeReach) -> None:
+    def __init__(self, reach: Reach) -> None:
         self._reach = reach
         self._lock = threading.Lock()
-        self._idle: dict[str, list[ChunkConnection]] = {}
+        self._idle: dict[ChunkConnection, tuple[str, float]] = {}  # to which node, and since when
         self._busy: set[ChunkConnection] = set()
         self._is_cancelled = False
 
@@ -55,21 +63,42 @@ class NodeConnections:
         self._run(ticket.node, request)
 
     def send(
-        self, ticket: pb.NodeTicket, chunk_id: str, data: memoryview, checksum: str, on_sent: Callable[[int], None]
-    ) -> str:
-        """Store an encrypted chunk and return the receipt. `on_sent` gets the number of bytes sent so far."""
-        step = LOCAL_PIECE_BYTES if rpc.is_loopback(ticket.node.host) else PIECE_BYTES
+        self,
+        ticket: pb.NodeTicket,
+        chunk_id: str,
+        data: memoryview,
+        checksum: str,
+        *,
+        on_sent: Callable[[int], None] = lambda _: None,
+        within_s: float = SEND_S,
+    ) -> dict[str, str]:
+        """Store an encrypted chunk, and return by node the receipts of this one and of those to which it passed it on.
 
-        def request(connection: ChunkConnection) -> str:
-            began = time.monotonic()
-            connection.allow(SEND_S, SEND_SILENCE_S)
-            _ask(connection, WRITE, ticket, chunk_id, len(data), checksum=checksum)
-            for start in range(0, len(data), step):
-                connection.send(data[start : start + step])
-                on_sent(min(start + step, len(data)))
-            patience_s = SEND_SILENCE_S + time.monotonic() - began  # on a slow line, much is still in buffers
-            connection.allow(patience_s, patience_s)
-            return _answer(connection, 0).get("receipt", "")
+        `on_sent` gets the number of bytes sent so far.
+        """
+        ends_at = time.monotonic() + within_s
+
+        def request(connection: ChunkConnection) -> dict[str, str]:
+            began, sent_bytes = time.monotonic(), 0
+
+            def allow_pause(seconds: float) -> None:
+                """The slower a line is, the longer its buffers take to empty."""
+                moment = time.monotonic()
+                connection.allow(ends_at - moment, seconds + moment - began)
+
+            def note(more: int) -> None:
+                nonlocal sent_bytes
+                sent_bytes += more
+                on_sent(sent_bytes)
+                allow_pause(SEND_SILENCE_S)
+
+            allow_pause(SEND_SILENCE_S)
+            _ask(connection, WRITE, ticket, chunk_id, len(data), checksum=checksum, onward=ticket.onward)
+            connection.send(data, note)
+            allow_pause(SEND_SILENCE_S + ONWARD_S)
+            headers = _answer(connection, 0)
+            further = (word.partition("=") for word in headers.get("onward-receipts", "").split())
+            return {ticket.node.node_id: headers.get("receipt", ""), **{node: text for node, _, text in further}}
 
         return self._run(ticket.node, request)
 
@@ -84,17 +113,13 @@ class NodeConnections:
             for connection in self._busy:
                 connection.interrupt()
             while self._idle:
-                for connection in self._idle.popitem()[1]:
-                    connection.socket.close()
+                self._idle.popitem()[0].close()
 
     def _run(self, node: pb.DirectNode, request: Callable[[ChunkConnection], T]) -> T:
         while self._reach.is_usable(node):
-            with self._lock:
-                self.check_running()
-                idle = self._idle.setdefault(node.node_id, [])
-                reused = idle.pop() if idle else None
+            reused = self._take_idle(node.node_id)
             try:
-                return self._use(reused or ChunkConnection(self._reach.connect(node)), idle, request)
+                return self._use(reused or self._reach.connect(node), node.node_id, request)
             except Refused:
                 raise
             except OSError as error:
@@ -104,9 +129,19 @@ class NodeConnections:
                     raise
         raise ConnectionError("the node is left out")
 
-    def _use(
-        self, connection: ChunkConnection, idle: list[ChunkConnection], request: Callable[[ChunkConnection], T]
-    ) -> T:
+    def _take_idle(self, node_id: str) -> ChunkConnection | None:
+        with self._lock:
+            self.check_running()
+            for connection, (its_node_id, since) in list(self._idle.items()):
+                if time.monotonic() - since > IDLE_S:
+                    del self._idle[connection]
+                    connection.close()
+                elif its_node_id == node_id:
+                    del self._idle[connection]
+                    return connection
+        return None
+
+    def _use(self, connection: ChunkConnection, node_id: str, request: Callable[[ChunkConnection], T]) -> T:
         is_reusable = False
         try:
             with self._lock:
@@ -119,16 +154,16 @@ class NodeConnections:
             with self._lock:
                 self._busy.discard(connection)
                 if is_reusable and not self._is_cancelled:
-                    idle.append(connection)
+                    self._idle[connection] = node_id, time.monotonic()
                 else:
-                    connection.socket.close()
+                    connection.close()
 
 
 def _ask(
     connection: ChunkConnection, method: str, ticket: pb.NodeTicket, chunk_id: str, length: int, **headers: str
 ) -> None:
     host = ticket.node.certificate_name
-    if not all(word.isprintable() and " " not in word for word in (host, ticket.ticket)) or not chunk_id.isalnum():
+    if not f"{host}{ticket.ticket}{ticket.onward}".isprintable() or not chunk_id.isalnum():
         raise ConnectionError("the ticket is not valid")
     connection.send_head(f"{method} {PATH}{chunk_id} HTTP/1.1", length, host=host, ticket=ticket.ticket, **headers)
 

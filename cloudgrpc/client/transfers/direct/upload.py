@@ -22,7 +22,6 @@ from cloudgrpc.core.encryption.sealing import TAG_BYTES, Seal
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.core.transfers.tickets import PAGE_CHUNKS
 from cloudgrpc.errors import NotOffered
-from cloudgrpc.network import rpc
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.system.buffers import LargeBuffer
 
@@ -124,12 +123,11 @@ class DirectUpload:
     def _send(self, sending: _Sending) -> pb.ChunkReceipts:
         data = sending.buffer[: sending.length + TAG_BYTES]
         sent = pb.ChunkReceipts(chunk_id=sending.chunk.chunk_id, checksum=xxhash.xxh3_128_hexdigest(data))
-        for ticket in sending.chunk.tickets:
-            # A second copy over the same line would halve the speed, so the nodes make it.
-            if not sent.receipts or (rpc.is_loopback(ticket.node.host) and not ticket.is_spare):
-                with suppress(OSError):
-                    receipt = self._connections.send(ticket, sent.chunk_id, data, sent.checksum, sending.note)
-                    sent.receipts.add(node_id=ticket.node.node_id, receipt=receipt)
+        for ticket in sending.chunk.tickets:  # one node is enough, because the nodes make the other copies
+            with suppress(OSError):
+                receipts = self._connections.send(ticket, sent.chunk_id, data, sent.checksum, on_sent=sending.note)
+                sent.receipts.extend(pb.NodeReceipt(node_id=node, receipt=text) for node, text in receipts.items())
+                break
         return sent
 
     def _collect(self) -> None:

@@ -1,0 +1,63 @@
+"""Pass a client's chunk on to the node that gets its next copy, from memory.
+
+This is only an attempt. If that node is slow or out of reach, the gateway lets it fetch the chunk later.
+"""
+
+from __future__ import annotations
+
+import logging
+import math
+import time
+from functools import lru_cache
+from typing import TYPE_CHECKING
+
+from cloudgrpc.client.node_reach import LEFT_OUT_S
+from cloudgrpc.client.transfers.direct.connections import NodeConnections
+from cloudgrpc.client.transfers.retries import Stopped
+from cloudgrpc.network import chunk_http
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+from cloudgrpc.trust.identity import node_identity
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from cloudgrpc.chunks.base import Chunk
+    from cloudgrpc.core.transfers.tickets import Hop
+    from cloudgrpc.network.rpc import Tls
+
+log = logging.getLogger(__name__)
+
+
+class Onward:
+    """Safe to use from several threads. `tls`: None for plaintext. `within_s`: for one chunk."""
+
+    def __init__(self, tls: Callable[[], Tls] | None, within_s: float) -> None:
+        self._tls = tls
+        self._within_s = within_s
+        self._context_of = lru_cache(1)(chunk_http.client_context)
+        self._left_out: dict[str, float] = {}  # until when
+        self._connections = NodeConnections(self)
+
+    def send(self, hop: Hop, chunk: Chunk) -> dict[str, str]:
+        """Return the receipts of the nodes that have stored the chunk, by node."""
+        name = node_identity(hop.node_id).host
+        node = pb.DirectNode(node_id=hop.node_id, host=hop.host, port=hop.port, certificate_name=name)
+        ticket, data = pb.NodeTicket(node=node, ticket=hop.ticket, onward=hop.onward), memoryview(chunk.data)
+        try:
+            return self._connections.send(ticket, chunk.chunk_id, data, chunk.checksum, within_s=self._within_s)
+        except (OSError, Stopped) as error:
+            log.debug("chunk %s was not passed on to %s: %r", chunk.chunk_id, hop.node_id, error)
+            return {}
+
+    def close(self) -> None:
+        self._connections.cancel()
+
+    def is_usable(self, node: pb.DirectNode) -> bool:
+        return self._left_out.get(node.node_id, -math.inf) <= time.monotonic()
+
+    def leave_out(self, node: pb.DirectNode) -> None:
+        self._left_out[node.node_id] = time.monotonic() + LEFT_OUT_S
+
+    def connect(self, node: pb.DirectNode) -> chunk_http.ChunkConnection:
+        context = self._context_of(self._tls().roots) if self._tls else None
+        return chunk_http.connect(node.host, node.port, context, node.certificate_name, self._within_s / 2)
