@@ -98,6 +98,8 @@ class Places:
     working: WorkingFolder
     is_loose: bool = True  # also find a name that differs only in its kinds of spaces or in direction marks
     _shares: Shares | None = field(default=None, init=False)
+    _listing: pb.ListFilesRequest | None = field(default=None, init=False)  # to make with the next lookup
+    _first_page: tuple[pb.ListFilesRequest, pb.ListFilesResponse] | None = field(default=None, init=False)
 
     def find(self, word: str) -> RemotePlace:
         """Return what `word` names: a path or an ID.
@@ -146,6 +148,10 @@ class Places:
         found = {place.path: place for word in words for place in self._expand(word)}
         return list(found.values())
 
+    def expect_listing(self, *, with_trash: bool, with_checksums: bool, briefly: bool) -> None:
+        """Let the next lookup also bring the first of these `pages` if it finds a folder. This saves a round trip."""
+        self._listing = _list_request("", PAGE, with_trash=with_trash, with_checksums=with_checksums, briefly=briefly)
+
     def children(
         self, folder: RemotePlace, prefix: str = "", page: int = PAGE, *, briefly: bool = False
     ) -> Iterator[RemotePlace]:
@@ -178,17 +184,8 @@ class Places:
         if folder.is_shared_list:
             yield [place for place in self._shared_children(folder) if _begins(place.name, prefix)]
             return
-        request = pb.ListFilesRequest(
-            session_token=self.session.token,
-            folder_id=folder.entry_id,
-            include_deleted=with_trash,
-            page_size=size,
-            name_prefix="" if prefix in NO_NAMES else prefix,
-            without_checksums=not with_checksums,
-            is_brief=briefly,
-            with_stamp=with_stamps,
-            natural_order=not prefix,
-        )
+        request = _list_request(prefix, size, with_trash=with_trash, with_checksums=with_checksums, briefly=briefly)
+        request.session_token, request.folder_id, request.with_stamp = self.session.token, folder.entry_id, with_stamps
         passes = Passes(folder.path)
         while True:
             renames = []
@@ -202,7 +199,8 @@ class Places:
 
     def _replies(self, request: pb.ListFilesRequest, *, ahead: bool) -> Iterator[pb.ListFilesResponse]:
         method = self.session.gateway.files.ListFiles
-        page = self.session.call(method, request)
+        known, self._first_page = self._first_page, None
+        page = known[1] if known and known[0] == request else self.session.call(method, request)
         while True:
             request.page_token = page.next_page_token
             following = self.session.gateway.begin(method, request) if ahead and page.next_page_token else None
@@ -266,10 +264,15 @@ class Places:
         return _place(reply, str(_as_stored(address, reply.path, len(names))))
 
     def _resolved(self, path: str, start_id: str) -> pb.ResolvePathResponse:
+        listing, self._listing = self._listing, None
         request = pb.ResolvePathRequest(
-            session_token=self.session.token, path=path, folder_id=start_id, loosely=self.is_loose
+            session_token=self.session.token, path=path, folder_id=start_id, loosely=self.is_loose, listing=listing
         )
-        return self.session.call(self.session.gateway.files.ResolvePath, request)
+        reply = self.session.call(self.session.gateway.files.ResolvePath, request)
+        if listing is not None and reply.HasField("listing"):
+            listing.session_token, listing.folder_id = self.session.token, reply.folder.folder_id
+            self._first_page = listing, reply.listing
+        return reply
 
     def _expand(self, word: str) -> list[RemotePlace]:
         check_word(word)
@@ -362,6 +365,19 @@ def sure_start(pattern: str) -> str:
     """Return a prefix to list by. It avoids spaces, of which there are many, and scripts with direction marks."""
     start = literal_start(pattern).partition(" ")[0]
     return start if start.isascii() else ""
+
+
+def _list_request(
+    prefix: str, size: int, *, with_trash: bool, with_checksums: bool, briefly: bool
+) -> pb.ListFilesRequest:
+    return pb.ListFilesRequest(
+        include_deleted=with_trash,
+        page_size=size,
+        name_prefix="" if prefix in NO_NAMES else prefix,
+        without_checksums=not with_checksums,
+        is_brief=briefly,
+        natural_order=not prefix,
+    )
 
 
 def _as_stored(address: Address, stored_path: str, count: int) -> Address:

@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 4065aa1c0e2a8873be702835c89431150add6cffc80848cc0a976bd642f50e49
+# sha256 of the proto: 1360a9eadbcc3d202ff0067f279b77c975c768b77746093dd06aa0a4afb9d81f

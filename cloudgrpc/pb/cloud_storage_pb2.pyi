@@ -2196,6 +2196,7 @@ class ResolvePathRequest(_message.Message):
     FOLDER_ID_FIELD_NUMBER: _builtins.int
     LOOSELY_FIELD_NUMBER: _builtins.int
     WITH_MEMBERS_FIELD_NUMBER: _builtins.int
+    LISTING_FIELD_NUMBER: _builtins.int
     session_token: _builtins.str
     path: _builtins.str
     """begins with /; "/" or "" is the starting point itself"""
@@ -2205,6 +2206,10 @@ class ResolvePathRequest(_message.Message):
     """Where no entry has exactly a name, accept one that differs only in the kind of spaces or in direction marks."""
     with_members: _builtins.bool
     """also return has_members"""
+    @_builtins.property
+    def listing(self) -> Global___ListFilesRequest:
+        """If the path names a folder, also list it like this, which saves a round trip. Its token and folder_id are ignored."""
+
     def __init__(
         self,
         *,
@@ -2213,10 +2218,11 @@ class ResolvePathRequest(_message.Message):
         folder_id: _builtins.str = ...,
         loosely: _builtins.bool = ...,
         with_members: _builtins.bool = ...,
+        listing: Global___ListFilesRequest | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["listing", b"listing"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["folder_id", b"folder_id", "loosely", b"loosely", "path", b"path", "session_token", b"session_token", "with_members", b"with_members"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["folder_id", b"folder_id", "listing", b"listing", "loosely", b"loosely", "path", b"path", "session_token", b"session_token", "with_members", b"with_members"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -2234,6 +2240,7 @@ class ResolvePathResponse(_message.Message):
     PERMISSION_FIELD_NUMBER: _builtins.int
     SHARE_TOKEN_FIELD_NUMBER: _builtins.int
     HAS_MEMBERS_FIELD_NUMBER: _builtins.int
+    LISTING_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     path: _builtins.str
     """from the caller's root folder, or from the shared file or folder, e.g. /photos/2026"""
@@ -2248,6 +2255,10 @@ class ResolvePathResponse(_message.Message):
     def file(self) -> Global___FileEntry: ...
     @_builtins.property
     def folder(self) -> Global___FolderEntry: ...
+    @_builtins.property
+    def listing(self) -> Global___ListFilesResponse:
+        """if it was asked for; older gateways leave it out"""
+
     def __init__(
         self,
         *,
@@ -2259,10 +2270,11 @@ class ResolvePathResponse(_message.Message):
         permission: _builtins.str = ...,
         share_token: _builtins.str = ...,
         has_members: _builtins.bool = ...,
+        listing: Global___ListFilesResponse | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["entry", b"entry", "file", b"file", "folder", b"folder"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["entry", b"entry", "file", b"file", "folder", b"folder", "listing", b"listing"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["entry", b"entry", "file", b"file", "folder", b"folder", "has_members", b"has_members", "owner_email", b"owner_email", "path", b"path", "permission", b"permission", "share_token", b"share_token", "success", b"success"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["entry", b"entry", "file", b"file", "folder", b"folder", "has_members", b"has_members", "listing", b"listing", "owner_email", b"owner_email", "path", b"path", "permission", b"permission", "share_token", b"share_token", "success", b"success"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType_entry: _TypeAlias = _typing.Literal["file", "folder"]  # noqa: Y015
     _WhichOneofArgType_entry: _TypeAlias = _typing.Literal["entry", b"entry"]  # noqa: Y015
@@ -11439,9 +11451,12 @@ class NodeTicket(_message.Message):
     NODE_FIELD_NUMBER: _builtins.int
     TICKET_FIELD_NUMBER: _builtins.int
     IS_SPARE_FIELD_NUMBER: _builtins.int
+    ONWARD_FIELD_NUMBER: _builtins.int
     ticket: _builtins.str
     is_spare: _builtins.bool
     """use it only if no other node took the chunk"""
+    onward: _builtins.str
+    """as the header Onward of a PUT, it lets the node pass the chunk on for its other copies"""
     @_builtins.property
     def node(self) -> Global___DirectNode: ...
     def __init__(
@@ -11450,10 +11465,11 @@ class NodeTicket(_message.Message):
         node: Global___DirectNode | None = ...,
         ticket: _builtins.str = ...,
         is_spare: _builtins.bool = ...,
+        onward: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["node", b"node"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["is_spare", b"is_spare", "node", b"node", "ticket", b"ticket"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["is_spare", b"is_spare", "node", b"node", "onward", b"onward", "ticket", b"ticket"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

@@ -10,8 +10,11 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from cloudgrpc.client.places import Places, WorkingFolder
+from cloudgrpc.client.session import Gateway, Session
 from cloudgrpc.errors import Exit
 from cloudgrpc.pb import cloud_storage_pb2 as pb
+from cloudgrpc.shell.files.listing import Listing, ListOptions
 from support.clients.grpc_user import CALL_S, upload_messages
 from support.clients.shell_user import Person
 from support.clients.terminal_screen import Screen
@@ -94,6 +97,18 @@ def bob(drive: Drive, tmp_path: Path) -> Person:
 
 def json_of(person: Person, *words: str) -> Any:
     return json.loads(person.here(*words))
+
+
+@pytest.mark.parametrize("options", [ListOptions(), ListOptions(is_long=True, with_trash=True)])
+def test_a_folder_is_found_and_listed_in_one_call(
+    drive: Drive, options: ListOptions, capsys: pytest.CaptureFixture[str]
+) -> None:
+    with Gateway(drive.alice.cluster.address) as gateway:
+        listing = Listing(Places(Session(gateway, drive.alice.token), WorkingFolder()), options)
+        listing.show(["/photos"])
+        assert "cat.jpg" in capsys.readouterr().out
+        assert [one["name"] for one in listing.facts(["/photos/2026"])] == ["beach.jpg"]
+        assert gateway.answers == 2
 
 
 def test_a_script_keeps_its_current_folder_from_line_to_line(alice: Person) -> None:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import sys
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING, Any, TypeAlias
 
 from msgspec import Struct
 
@@ -48,6 +48,7 @@ class Listing:
     def show(self, words: Sequence[str]) -> None:
         """Print the named files first, then the contents of each named folder. Raises: one error for all failures."""
         attempts = Attempts()
+        self._places.expect_listing(**self._details(with_checksums=False))
         found = attempts.named(self._places, words)
         files = [place for place in found if not place.is_folder]
         folders = [place for place in found if place.is_folder]
@@ -61,6 +62,7 @@ class Listing:
 
     def facts(self, words: Sequence[str]) -> Iterator[dict[str, object]]:
         """Yield the named files and the contents of the named folders as JSON data. Raises: Missing."""
+        self._places.expect_listing(**self._details(with_checksums=True))
         for found in self._places.expand(words):
             if not found.is_folder:
                 yield facts(found)
@@ -91,10 +93,7 @@ class Listing:
     ) -> Iterator[list[RemotePlace]]:
         """Yield the pages of a folder. For a recursive listing, add the subfolders to `inner`."""
         try:
-            with_trash, briefly = self._options.with_trash, not (with_checksums or self._options.is_long)
-            for page in self._places.pages(
-                folder, with_trash=with_trash, with_checksums=with_checksums, ahead=True, briefly=briefly
-            ):
+            for page in self._places.pages(folder, ahead=True, **self._details(with_checksums)):
                 if self._options.is_recursive:
                     inner += [place for place in page if place.is_folder and not place.is_deleted]
                 yield page
@@ -103,6 +102,10 @@ class Listing:
             # exist.
             if is_top:
                 raise
+
+    def _details(self, with_checksums: bool) -> dict[str, Any]:
+        briefly = not (with_checksums or self._options.is_long)
+        return {"with_trash": self._options.with_trash, "with_checksums": with_checksums, "briefly": briefly}
 
     def _print(self, pages: Iterable[list[RemotePlace]], name: Callable[[RemotePlace], str]) -> None:
         table, columns = None, LONG

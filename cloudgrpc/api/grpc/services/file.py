@@ -203,12 +203,12 @@ class FileService(FileServiceServicer):
             bytes=copied.size_bytes,
         )
 
-    async def ResolvePath(self, request: pb.ResolvePathRequest, _context: Context) -> pb.ResolvePathResponse:
+    async def ResolvePath(self, request: pb.ResolvePathRequest, context: Context) -> pb.ResolvePathResponse:
         caller = await self._accounts.reader(request.session_token)
         found = await self._files.resolve(
             caller, serializers.folder_id(request.folder_id), request.path, loosely=request.loosely
         )
-        return pb.ResolvePathResponse(
+        response = pb.ResolvePathResponse(
             success=True,
             path=found.reached.path,
             owner_email=found.reached.owner_email,
@@ -217,6 +217,10 @@ class FileService(FileServiceServicer):
             has_members=request.with_members and await self._sharing.has_members(found.reached),
             **serializers.entry(found.entry, with_stamp=True),
         )
+        if request.HasField("listing") and response.HasField("folder"):
+            request.listing.session_token, request.listing.folder_id = request.session_token, response.folder.folder_id
+            response.listing.CopyFrom(await self.ListFiles(request.listing, context))
+        return response
 
     async def SearchFiles(self, request: pb.SearchFilesRequest, _context: Context) -> pb.SearchFilesResponse:
         caller = await self._accounts.reader(request.session_token)

@@ -368,6 +368,7 @@ export interface ResolvePathRequest {
   folderId?: string;
   loosely?: boolean;
   withMembers?: boolean;
+  listing?: ListFilesRequest;
 }
 
 export interface ResolvePathResponse {
@@ -379,6 +380,7 @@ export interface ResolvePathResponse {
   permission?: string;
   shareToken?: string;
   hasMembers?: boolean;
+  listing?: ListFilesResponse;
 }
 
 export interface MoveFileRequest {
