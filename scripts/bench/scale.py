@@ -50,7 +50,8 @@ if TYPE_CHECKING:
 Figures = dict[str, float]
 MIB = 1 << 20
 NODES, COPIES, USERS, TRANSFER_MIB = 3, 2, 8, 8
-REPEATS = 9
+REPEATS, CALLS = 9, 100
+SERVING = "SELECT pid FROM pg_stat_activity WHERE datname = current_database() AND backend_type = 'client backend'"
 SETTINGS: dict[str, Any] = {
     **CALM,
     "capacity_gb": 1000,
@@ -174,21 +175,25 @@ def _fill(database: db.Database, account_id: str, first: int, end: int) -> None:
 def _of_database(database: db.Database, files: int) -> Figures:
     """Measure the parts of upkeep that would need nodes with the chunks."""
     say("measuring the audit, repair and inventories …")
-    figures = {"first count of all, s": _seconds(lambda: asyncio.run(ChunkAudit(database, COPIES).round()))}
+    figures = {
+        "first count of all, CPU s": _cpu_of(database, lambda: asyncio.run(ChunkAudit(database, COPIES).round()))
+    }
     counted = database.call(census.count, COPIES)
     if (counted.files, counted.chunks, counted.lost) != (files, files * generated.CHUNKS, 0):
         raise RuntimeError(f"the generated rows are not those of {files} files: {counted}")
     _sql(database, "UPDATE node SET is_online = FALSE, offline_since_at = 1 WHERE node_id = 'node1'")
-    figures["repair batch of 2,000 chunks, ms"] = 1000 * statistics.median(_repair_s(database) for _ in range(REPEATS))
+    figures["repair batch of 2,000 chunks, CPU ms"] = 1000 * statistics.median(
+        _repair_s(database) for _ in range(REPEATS)
+    )
     _sql(database, "UPDATE node SET is_online = TRUE, offline_since_at = NULL")
-    figures["inventories, ms a minute"] = 1000 * NODES * _inventory_s(database) * 60 / config.Upkeep().inventory_s
+    figures["inventories, CPU ms a minute"] = 1000 * NODES * _inventory_s(database) * 60 / config.Upkeep().inventory_s
     postgres_bytes, sqlite_bytes = "pg_database_size(current_database())", "page_count * page_size"
     size = postgres_bytes if db.is_postgres() else f"{sqlite_bytes} FROM pragma_page_count, pragma_page_size"
     return figures | {"database, MB": _sql(database, f"SELECT {size}")[0][0] / 1e6}
 
 
 def _repair_s(database: db.Database) -> float:
-    """Return the time to find a batch of node1's chunks, and to count their ranges again."""
+    """Return the CPU time to find a batch of node1's chunks, and to count their ranges again."""
 
     async def batch() -> None:
         survey = await database.read(spread.look, COPIES, 0)
@@ -196,11 +201,11 @@ def _repair_s(database: db.Database) -> float:
         await database.run(audit.note, [one.chunk_id for one in short])
         await ChunkAudit(database, COPIES).follow_notes()
 
-    return _seconds(lambda: asyncio.run(batch()))
+    return _cpu_of(database, lambda: asyncio.run(batch()))
 
 
 def _inventory_s(database: db.Database) -> float:
-    """Return the time to compare all pages of a node that has its chunks."""
+    """Return the CPU time to compare all pages of a node that has its chunks."""
     found = _sql(database, "SELECT chunk_id FROM copy WHERE node_id = 'node1' ORDER BY chunk_id")
     ids = ["", *(chunk_id for (chunk_id,) in found)]
 
@@ -210,7 +215,7 @@ def _inventory_s(database: db.Database) -> float:
             listed_at, _ = await database.read(orphans.begin_page, "node1", after, COPIES_AT_ONCE)
             await database.read(orphans.differences, "node1", listed, (after, listed[-1]), listed_at, COPIES)
 
-    return _seconds(lambda: asyncio.run(compare()))
+    return _cpu_of(database, lambda: asyncio.run(compare()))
 
 
 def _of_gateway(cluster: Cluster, idle_s: float) -> Figures:
@@ -218,26 +223,41 @@ def _of_gateway(cluster: Cluster, idle_s: float) -> Figures:
     figures = {"start of the gateway, s": _seconds(cluster.start_gateway)}
     status = partial(cluster.admin.GetSystemStatus, pb.SystemStatusRequest(admin_key=admin_key(cluster)))
     status(wait_for_ready=True)
-    figures["status call, ms"] = 1000 * statistics.median(_seconds(status) for _ in range(5 * REPEATS))
     time.sleep(config.Upkeep().round_s)  # the first round compiles its queries
-    before = _cpu_s(cluster)
-    time.sleep(idle_s)
-    used_s = sum(cpu_s - before.get(pid, 0) for pid, cpu_s in _cpu_s(cluster).items())
-    figures["idle minute without inventories, CPU ms"] = 1000 * used_s * 60 / idle_s
+
+    def serving() -> list[int]:
+        return [cluster.gateway.pid, *(pid for (pid,) in (cluster.rows(SERVING) if cluster.database else []))]
+
+    figures["status call, CPU ms"] = 1000 * _cpu_s(serving, lambda: [status() for _ in range(CALLS)]) / CALLS
+    figures["idle minute without inventories, CPU ms"] = (
+        1000 * _cpu_s(serving, lambda: time.sleep(idle_s)) * 60 / idle_s
+    )
     began = time.monotonic()
     pieces = cluster.admin.BackupMetadata(pb.BackupMetadataRequest(admin_key=admin_key(cluster)))
     figures["backup, MB"] = sum(len(piece.data) for piece in pieces) / 1e6
     return figures | {"backup, s": time.monotonic() - began}
 
 
-def _cpu_s(cluster: Cluster) -> dict[int, float]:
-    """Return the CPU time of the gateway and of the PostgreSQL processes that serve it, by process."""
-    serving = "SELECT pid FROM pg_stat_activity WHERE datname = current_database() AND pid <> pg_backend_pid()"
-    used = {}
-    for (pid,) in [(cluster.gateway.pid,), *(cluster.rows(serving) if cluster.database else [])]:
-        with suppress(psutil.NoSuchProcess):
-            used[pid] = sum(psutil.Process(pid).cpu_times()[:2])
-    return used
+def _cpu_of(database: db.Database, work: Callable[[], object]) -> float:
+    """Return the CPU seconds of work in this process, with those of PostgreSQL."""
+    return _cpu_s(
+        lambda: [os.getpid(), *(pid for (pid,) in (_sql(database, SERVING) if db.is_postgres() else []))], work
+    )
+
+
+def _cpu_s(pids: Callable[[], list[int]], work: Callable[[], object]) -> float:
+    """Return the CPU seconds that these processes use during the work."""
+
+    def used() -> dict[int, float]:
+        found = {}
+        for pid in pids():
+            with suppress(psutil.NoSuchProcess):
+                found[pid] = sum(psutil.Process(pid).cpu_times()[:2])
+        return found
+
+    before = used()
+    work()
+    return sum(cpu_s - before.get(pid, 0) for pid, cpu_s in used().items())
 
 
 def _seconds(work: Callable[[], object]) -> float:
