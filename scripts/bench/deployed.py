@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
     System = Drive | peers.ObjectStore
 
-ROUNDS_S = 240.0  # a further round begins only if it will probably end within this time
+ROUNDS_S = 220.0  # a further round begins only if it will probably end within this time
 FAR_SHARE = 8  # the file for the far line is this many times smaller
 ZIPPED_PER_FILE = 2
 

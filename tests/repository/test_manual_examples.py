@@ -157,11 +157,11 @@ def test_the_readme_leads_to_the_index_and_the_index_to_every_page() -> None:
     assert [page for page in sorted(pages) if f"]({page})" not in PAGES["docs/README.md"]] == []
 
 
-def test_the_speeds_in_the_readme_are_measured_ones_with_tls() -> None:
-    speeds = re.findall(r"with TLS \| ([\d,]+) and ([\d,]+) ", PAGES["README.md"])
+def test_the_speeds_in_the_readme_are_those_measured_as_deployed() -> None:
+    speeds = re.findall(r"as deployed \| ([\d,]+) and ([\d,]+) ", PAGES["README.md"])
     rows = re.findall(r"^\|(.*)\|$", PAGES["docs/running/performance.md"], flags=re.MULTILINE)
     head, *table = [[cell.strip() for cell in row.split("|")] for row in rows]
-    measured = {cell for row in table for title, cell in zip(head, row, strict=False) if "TLS" in title}
+    measured = {cell for row in table for title, cell in zip(head, row, strict=False) if title == "CloudGrpc"}
     assert speeds
     assert {speed for pair in speeds for speed in pair} <= measured
 
