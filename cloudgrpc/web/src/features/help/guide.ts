@@ -94,6 +94,10 @@ export const GUIDE: Topic[] = [
         "Pour travailler ensemble : saisissez des adresses e-mail, choisissez *peut lire* ou *peut modifier*, puis *Inviter*.",
       ],
       [
+        "For a whole class, paste its list, or send it the link of *Create an invitation link*. The clock above a shared folder shows who changed what.",
+        "Pour toute une classe, collez sa liste, ou envoyez-lui le lien de *Créer un lien d’invitation*. L’horloge au-dessus d’un dossier partagé montre qui a modifié quoi.",
+      ],
+      [
         "*Shared* lists what others share with you, and what you share. You can end a share there.",
         "*Partagés* montre ce qu’on partage avec vous et ce que vous partagez. Vous pouvez y arrêter un partage.",
       ],
