@@ -17,7 +17,7 @@ from cloudgrpc.meta.database import restore_mode
 from cloudgrpc.meta.db import is_postgres, now
 from cloudgrpc.meta.encryption import plain_data, sealing
 from cloudgrpc.meta.encryption.plain_data import Copies, Sealed
-from cloudgrpc.meta.events import event_lists, events, history
+from cloudgrpc.meta.events import event_lists, events, folder_history, history
 from cloudgrpc.meta.files import (
     brief_lists,
     changes,
@@ -259,6 +259,10 @@ def test_no_statement_of_a_change_of_a_drive_reads_a_whole_table(database: Meta,
         partial(reclaiming.unused_bytes, "pool"),
         partial(versions.drop_extra, alice.account_id, 10),
         partial(versions.prune_overfull, due, 2),
+        partial(changes.trash, bob, file_id),
+        partial(trash.page, bob, (1 << 60, "f"), 10),
+        partial(trash.restore_since, bob, 0, None, 10, LIMITS),
+        partial(folder_history.happenings, bob, folder, history.NEWEST, 10),
         partial(changes.trash, bob, file_id),
         partial(trash.page, alice, None, 10),
         partial(trash.page, alice, (1 << 60, "f"), 10),

@@ -173,7 +173,7 @@ class Drives(RuleBasedStateMachine):
         resolves_conflicts=st.booleans(),
     )
     def restore(self, person: str, entry: int, folder: int | None, name: str, resolves_conflicts: bool) -> None:
-        trashed = self.model.trash_of(person)
+        trashed = self.model.restorable(person)
         entry_id = trashed[entry % len(trashed)].entry_id if trashed and entry % 3 else self.pick(entry)
         folder_id = None if folder is None else self.pick(folder)
         self.both(
@@ -253,7 +253,7 @@ class Drives(RuleBasedStateMachine):
             assert _listing(person, "") == self.listing(self.model.roots[name])
             assert _rights(person, self.model.things) == self.rights(name)
             tops, _ = trash.page(person, None, 100)
-            assert {one.entry_id for one in tops} == {one.entry_id for one in self.model.trash_of(name)}
+            assert {one.entry_id for one in tops} == {one.entry_id for one in self.model.restorable(name)}
             storage = files.storage_usage(person.account_id)
             assert storage.used_bytes == self.model.used(name) <= QUOTA
             usage = files.usage(person)

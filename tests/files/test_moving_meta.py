@@ -222,7 +222,7 @@ def test_what_a_grantee_deletes_lies_in_the_owners_trash_and_says_who_did_it(
     database.run(sharing.share, alice, folder, bob.email, Terms("write", None))
     database.run(changes.trash, bob, file_id)
     assert [one.path for one in database.read(trash.page, alice, None, 10)[0]] == ["/secret/shared/file"]
-    assert database.read(trash.page, bob, None, 10)[0] == []
+    assert [one.path for one in database.read(trash.page, bob, None, 10)[0]] == [f"shared:{alice.email}/shared/file"]
     event = database.run(lambda: Event.get(Event.kind == "entry.trashed"))
     assert (event.account_id, event.actor_id) == (alice.account_id, bob.account_id)
     assert event.message == "/secret/shared/file was moved to the trash"

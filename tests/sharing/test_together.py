@@ -3,16 +3,17 @@
 from __future__ import annotations
 
 import json
-from urllib.error import HTTPError
-from urllib.request import urlopen
 
 import pytest
+import requests
 
 from cloudgrpc.meta.files.sharing import MAILS_PER_DAY
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin
+from support.clients.app_client import App
+from support.clients.dav_client import Dav
 from support.clients.file_transfers import someone
-from support.clients.grpc_user import refused
+from support.clients.grpc_user import CALL_S, refused
 
 
 @pytest.fixture
@@ -113,13 +114,28 @@ def test_the_pages_of_a_folders_history_miss_nothing(anna, ben, folder):
     assert (found, request.page_token) == (list("edcba"), "")
 
 
+def test_a_programs_save_is_one_change_by_its_author(anna, ben, folder):
+    notes, dav, top = anna.upload("notes.docx", b"1", folder=folder).file_id, Dav(ben), f"/shared/{anna.email}/Class"
+    dav("PUT", f"{top}/~WRD0000.tmp", 201, b"2")
+    dav("MOVE", f"{top}/notes.docx", 201, to=f"{top}/~WRL0001.tmp")
+    dav("MOVE", f"{top}/~WRD0000.tmp", 201, to=f"{top}/notes.docx")
+    dav("DELETE", f"{top}/~WRL0001.tmp", 204)
+    assert changes(anna, folder)[1:] == [("changed", "notes.docx", ben.email)]
+    assert authors(anna, notes) == [ben.email, anna.email]
+
+
+def test_a_file_that_a_visitor_sends_is_not_the_owners_work(anna, ben, folder):
+    url = anna.link(folder, access="drop").url
+    requests.post(url, files={"files": ("bill", b"1")}, timeout=CALL_S).raise_for_status()
+    assert changes(ben, folder) == [("added", "bill", "")]
+
+
 def test_a_list_names_authors_and_a_removed_account_leaves_no_address(anna, ben, folder):
     anna.upload("notes", b"1", folder=folder)
     notes = ben.upload("notes", b"2", folder=folder).file_id
     request = pb.ListFilesRequest(session_token=anna.token, folder_id=folder, with_authors=True)
     assert [one.made_by_email for one in anna.cluster.files.ListFiles(request).files] == [ben.email]
-    with urlopen(anna.link(folder).url) as answer:
-        page = answer.read().decode()
+    page = requests.get(anna.link(folder).url, timeout=CALL_S).text
     assert "notes" in page
     assert "@example.org" not in page
     admin(anna.cluster, "user", "remove", ben.email, "--yes")
@@ -228,9 +244,10 @@ def test_an_expired_or_suspended_invitation_admits_nobody(anna, folder, change):
 
 def test_invitations_and_public_links_never_act_as_each_other(anna, folder):
     invitation, public = anna.link(folder, access="join_write"), anna.link(folder)
-    with pytest.raises(HTTPError, match="404") as refusal:
-        urlopen(invitation.url.replace("/join#", "/s/"))
-    refusal.value.close()
+    assert requests.get(invitation.url.replace("/join#", "/s/"), timeout=CALL_S).status_code == 404
+    assert [one["url"] for one in App(anna, for_device=True).ocs("GET", "/apps/files_sharing/api/v1/shares")] == [
+        public.url
+    ]
     with refused("NOT_FOUND", "link_ended"):
         someone(anna.cluster).join(public.url)
     for link, change in [(public, {"access": "join_read"}), (invitation, {"access": "read"})]:

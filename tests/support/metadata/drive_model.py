@@ -48,6 +48,7 @@ class Thing:
     parent: str | None  # None for a root folder, and for what lies in the trash
     versions: dict[int, tuple[str, int]] | None = None  # of a file: (digest, size) by version number
     trashed_from: str | None = None
+    deleted_by: str = ""
     made_by: dict[int, str] = field(default_factory=dict)  # who uploaded each version, by its number
 
     @property
@@ -130,6 +131,20 @@ class Model:
     def trash_of(self, person: str) -> list[Thing]:
         return [thing for thing in self.things.values() if thing.owner == person and self._is_trashed(thing)]
 
+    def restorable(self, person: str) -> list[Thing]:
+        """Return the person's trash, and what they deleted in shared folders and may still restore."""
+        return self.trash_of(person) + [one for one in self.things.values() if self._way_back(person, one)]
+
+    def _way_back(self, person: str, thing: Thing) -> View | None:
+        """Return the nearest live folder above what a member deleted, if they may write to it."""
+        if thing.owner == person or thing.deleted_by != person or not self._is_trashed(thing):
+            return None
+        if thing.trashed_from not in self.things:
+            return None
+        if view := self.view(person, thing.trashed_from):
+            return view if view.permission == "write" else None
+        return self._way_back(person, list(self.chain(thing.trashed_from))[-1])
+
     def _is_trashed(self, thing: Thing) -> bool:
         return thing.parent is None and thing.entry_id != self.roots[thing.owner]
 
@@ -195,7 +210,7 @@ class Model:
         thing = self._movable(person, entry_id)
         self._check_version(thing, expected)
         _refuse(only_empty and bool(self.held_by(entry_id)), FolderNotEmpty)
-        thing.parent, thing.trashed_from = None, thing.parent
+        thing.parent, thing.trashed_from, thing.deleted_by = None, thing.parent, person
 
     def purge(self, person: str, entry_id: str) -> None:
         if not self.is_in_trash_of(person, entry_id):
@@ -211,15 +226,17 @@ class Model:
     def restore(
         self, person: str, entry_id: str, folder_id: str | None, name: str, *, resolves_conflicts: bool
     ) -> None:
-        _refuse(not self.is_in_trash_of(person, entry_id), NotInTrash)
+        way_back = self._way_back(person, self.things[entry_id]) if entry_id in self.things else None
+        _refuse(not way_back and not self.is_in_trash_of(person, entry_id), NotInTrash)
         thing = self.things[entry_id]
         if folder_id is not None:
             target = self._reach_folder(person, folder_id)
-            _refuse(target.permission != "own", OtherDrive)
+            _refuse(target.thing.owner != thing.owner, OtherDrive)
+            self._writable(target)
         else:
             place = self.view(person, thing.trashed_from or thing.parent or "")
             _refuse(place is None and not resolves_conflicts, PlaceGone)
-            target = place or self._reach(person, "")
+            target = place or way_back or self._reach(person, "")
         name = name or thing.name
         taken = self.held_by(target.thing.entry_id)
         _refuse(name in taken and not resolves_conflicts, NameTaken)
