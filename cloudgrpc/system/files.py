@@ -65,13 +65,24 @@ def open_locked(path: str, mode: int) -> int | None:
         if error.errno in {errno.ELOOP, errno.EISDIR, errno.ENXIO, errno.EACCES} and os.path.lexists(path):
             return None
         raise
+    is_gone = False
     with suppress(OSError):
         if stat.S_ISREG((state := os.fstat(descriptor)).st_mode) and not is_link(state):
             if sys.platform != "win32":
                 fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
-            return descriptor
+                is_gone = not is_at(path, descriptor)  # another process finished and removed it a moment ago
+            if not is_gone:
+                return descriptor
     os.close(descriptor)
-    return None
+    return open_locked(path, mode) if is_gone else None
+
+
+def is_at(path: str, descriptor: int) -> bool:
+    """Return whether an open file still has this name."""
+    try:
+        return os.path.samestat(os.lstat(path), os.fstat(descriptor))
+    except FileNotFoundError:
+        return False
 
 
 @contextmanager

@@ -122,7 +122,7 @@ def part_of(target: Path, file_id: str, version: int, *, is_private: bool = Fals
         try:
             yield PartialFile(path, handle, is_lasting=is_lasting)
         finally:
-            if not (is_lasting and os.fstat(handle).st_size) and _is_file_at(path, handle):
+            if not (is_lasting and os.fstat(handle).st_size) and files.is_at(path, handle):
                 os.unlink(path)
             os.close(handle)
     except OSError as error:
@@ -181,10 +181,8 @@ def _open_locked(target: Path, named: str, mode: int) -> tuple[str, int]:
 
     Return its path and descriptor. Raises: OSError.
     """
-    while (handle := files.open_locked(named, mode)) is not None:
-        if _is_file_at(named, handle):
-            return named, handle
-        os.close(handle)  # another process finished and removed it a moment ago
+    if (handle := files.open_locked(named, mode)) is not None:
+        return named, handle
     path = _beside(target, _random_label())
     return path, files.create(path, mode)
 
@@ -196,13 +194,6 @@ def _delete_unused(path: Path) -> None:
             path.unlink()
         finally:
             os.close(handle)
-
-
-def _is_file_at(path: str, handle: int) -> bool:
-    try:
-        return os.path.samestat(os.lstat(path), os.fstat(handle))
-    except FileNotFoundError:
-        return False
 
 
 def _version_label(file_id: str, version: object) -> str:
