@@ -1,0 +1,44 @@
+"""`python3 scripts/windows.py`: puts Python for Windows and the locked packages into build/windows, for tests/windows.
+
+The tests run it under Wine. This needs micromamba, and `ld` of binutils for x86-64.
+"""
+
+from __future__ import annotations
+
+import shutil
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+import environment
+
+FOLDER = environment.ROOT / "build" / "windows"
+# Packages written in Rust take random numbers from this library. Wine 8 has the function only by an older name.
+RANDOM = "LIBRARY bcryptprimitives.dll\nEXPORTS\nProcessPrng = advapi32.SystemFunction036\n"
+
+
+def main() -> None:
+    if not shutil.which("micromamba"):
+        sys.exit("error: this needs micromamba, to install Python for Windows from conda-forge")
+    environment.ensure("dev")
+    shutil.rmtree(FOLDER, ignore_errors=True)
+    pins = [pin for pin in environment.pins("run") if "!= 'win32'" not in pin]
+    pins += [pin for pin in environment.pins("dev") if pin.startswith("fsspec==")]
+    version = "{}.{}".format(*environment.OLDEST)
+    with tempfile.TemporaryDirectory() as scratch:
+        Path(scratch, "pins.txt").write_text("\n".join(pins), encoding="utf-8")
+        Path(scratch, "random.def").write_text(RANDOM, encoding="utf-8")
+        conda = ["micromamba", "create", "-qy", "--platform=win-64", "-c", "conda-forge", "-r", scratch]
+        pip = [str(environment.PYTHON), "-I", "-m", "pip", "install", "-q", "--no-deps", "--no-compile"]
+        pip += ["--platform=win_amd64", f"--python-version={version}", "--only-binary=:all:"]
+        for command in (
+            [*conda, "--always-copy", "-p", str(FOLDER), f"python={version}"],
+            [*pip, "--target", str(FOLDER / "packages"), "-r", "pins.txt"],
+            ["ld", "-m", "i386pep", "--shared", "-e", "0", "-o", str(FOLDER / "bcryptprimitives.dll"), "random.def"],
+        ):
+            subprocess.run(command, cwd=scratch, check=True)
+
+
+if __name__ == "__main__":
+    main()

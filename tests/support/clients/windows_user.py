@@ -1,0 +1,112 @@
+"""Run Python for Windows under Wine, as a user of Windows runs the shell and programs."""
+
+from __future__ import annotations
+
+import os
+import subprocess
+import textwrap
+from typing import TYPE_CHECKING
+
+import pytest
+
+from cloudgrpc.client.session import SessionStore, SignIn
+from cloudgrpc.errors import Exit
+from support.installed import installed
+from support.program import ROOT, clean_environment
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from support.clients.grpc_user import User
+
+PYTHON = ROOT / "build" / "windows" / "python.exe"
+PACKAGES = PYTHON.with_name("packages")
+TIMEOUT_S = 240
+
+
+def windows_path(path: Path) -> str:
+    return "Z:" + str(path).replace("/", "\\")
+
+
+class Wine:
+    """One installation of Windows. Close it, to end its processes."""
+
+    def __init__(self, folder: Path) -> None:
+        self.program = installed("/usr/lib/wine/wine64", "wine64", "wine")
+        self._server = installed("/usr/lib/wine/wineserver64", "wineserver")
+        if not PYTHON.exists():
+            (pytest.fail if os.environ.get("CI") else pytest.skip)("needs Python for Windows; run scripts/windows.py")
+        self.prefix = folder / "wine"
+        self.prefix.mkdir()
+        unwanted = ("XDG_", "PYTHON", "DISPLAY", "WAYLAND_", "SSL_", "TMP", "TERM")
+        self.environment = {key: value for key, value in clean_environment().items() if not key.startswith(unwanted)}
+        self.environment |= {
+            "HOME": str(folder),
+            "LC_ALL": "C.UTF-8",  # how Wine writes names on this disk; programs still get the code page 1252
+            "PYTHONPATH": f"{windows_path(ROOT)};{windows_path(PACKAGES)}",
+            "PYTHONSAFEPATH": "1",
+            "WINEDEBUG": "-all",
+            "WINEDLLOVERRIDES": "mscoree,mshtml,winemenubuilder.exe=",  # no offers to download .NET and a browser
+            "WINEPATH": windows_path(PYTHON.parent),
+            "WINEPREFIX": str(self.prefix),
+        }
+        self._quietly(self._server, "--persistent")
+        self._quietly(self.program, "wineboot", "--init")
+        self._quietly(self.program, "winecfg", "-v", "win10")
+
+    def close(self) -> None:
+        self._quietly(self._server, "--kill")
+        self._quietly(self._server, "--wait")
+
+    def _quietly(self, *command: str) -> None:
+        # The services that Wine starts would keep a pipe open.
+        quiet = dict.fromkeys(["stdin", "stdout", "stderr"], subprocess.DEVNULL)
+        subprocess.run(command, env=self.environment, timeout=TIMEOUT_S, check=False, **quiet)
+
+
+class WindowsUser:
+    """A user who is signed in, with a working folder. Other tests' users lose their sign-in."""
+
+    def __init__(self, wine: Wine, user: User, folder: Path) -> None:
+        self.user = user
+        self.folder = folder
+        (self.settings,) = (path / "cloudgrpc" for path in wine.prefix.glob("drive_c/users/*/AppData/Local"))
+        self.environment = dict(wine.environment)
+        self._python = [wine.program, str(PYTHON)]
+        store = SessionStore(self.settings)
+        store.remember(user.cluster.address, SignIn(user.email, user.token))
+        store.remember_last(user.cluster.address)
+
+    def start(self, *words: str) -> subprocess.Popen[bytes]:
+        """Start Python with these arguments."""
+        pipes = dict.fromkeys(["stdin", "stdout", "stderr"], subprocess.PIPE)
+        return subprocess.Popen([*self._python, *words], cwd=self.folder, env=self.environment, **pipes)
+
+    def python(self, *words: str, said: bytes = b"", exit_code: int = Exit.OK) -> tuple[bytes, str]:
+        """Run Python to its end, check the exit code, and return stdout and stderr."""
+        with self.start(*words) as process:
+            try:
+                out, err = process.communicate(said, TIMEOUT_S)
+            finally:
+                process.kill()
+        told = err.decode(errors="replace")
+        assert process.returncode == exit_code, f"{process.returncode} instead of {exit_code}:\n{out[:2000]!r}\n{told}"
+        return out, told
+
+    def run(self, *words: str, said: str = "", exit_code: int = Exit.OK) -> str:
+        """Run `cloudgrpc`, and return all that it printed, which must be UTF-8."""
+        out, err = self.python("-m", "cloudgrpc", *words, said=said.encode(), exit_code=exit_code)
+        return (out.decode() + err).replace("\r\n", "\n")
+
+    def script(self, *lines: str, exit_code: int = Exit.OK) -> str:
+        return self.run("shell", said="\r\n".join(lines), exit_code=exit_code)
+
+    def program(self, code: str) -> None:
+        """Run a program, which checks its own results."""
+        self.python("-", said=textwrap.dedent(code).encode())
+
+    def write(self, name: str, data: bytes) -> Path:
+        path = self.folder / name
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_bytes(data)
+        return path
