@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 from PIL import Image
 
-from support.clients.other_browsers import firefox, webkit
+from support.clients.other_browsers import firefox, wait, webkit
 from support.program import HOST
 
 pytestmark = pytest.mark.slow
@@ -69,4 +69,4 @@ def test_a_student_uploads_reads_and_writes(browser, user, tmp_path):
         assert (stored["Notes.txt"], stored["letter.docx"]) == (b"Devoirs", (OFFICE / "letter.docx").read_bytes())
 
         window.open(user.link(pdf_id).url)
-        cluster.wait(lambda: shows_the_pdf(window), 90, "the PDF on its link's page")
+        wait(lambda: shows_the_pdf(window), "the PDF on its link's page")

@@ -8,12 +8,12 @@ import os
 import signal
 import socket
 import subprocess
+import time
 from contextlib import ExitStack, contextmanager, suppress
 from typing import TYPE_CHECKING, Any
 
 import requests
 
-from support.executable import wait
 from support.installed import installed
 from support.program import HOST, PATIENCE_S, free_port
 
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
     Send = Callable[[str, dict[str, Any]], Any]
 
-STEP_S = 3 * PATIENCE_S
+STEP_S = 5 * PATIENCE_S  # a browser's first start on a busy machine
 ELEMENT = "element-6066-11e4-a52e-4f735466cecf"
 # By their names in Firefox's protocol, Marionette.
 PATHS = {
@@ -31,7 +31,6 @@ PATHS = {
     "ExecuteScript": "execute/sync",
     "ElementClick": "element/{id}/click",
     "ElementSendKeys": "element/{id}/value",
-    "SwitchToFrame": "frame",
     "TakeScreenshot": "screenshot",
 }
 FIREFOX_PREFERENCES = {
@@ -53,6 +52,13 @@ return [...document.querySelectorAll(selector)].filter(isMeant).pop() ?? null;
 
 class DriverError(Exception):
     pass
+
+
+def wait(predicate: Callable[[], object], what: str, describe: Callable[[], str] = str) -> None:
+    deadline = time.monotonic() + STEP_S
+    while not predicate():
+        assert time.monotonic() < deadline, f"not within {STEP_S:g} s: {what}\n{describe()}"
+        time.sleep(0.1)
 
 
 class Window:
@@ -79,9 +85,6 @@ class Window:
 
     def type(self, selector: str, keys: str) -> None:
         self._on(selector, "", lambda found: self._send("ElementSendKeys", {"id": found[ELEMENT], "text": keys}))
-
-    def enter_frame(self) -> None:
-        self._patiently(lambda: self._send("SwitchToFrame", {"id": 0}) or True, "a frame")
 
     def screenshot(self) -> bytes:
         return base64.b64decode(self._send("TakeScreenshot", {"full": False}))
