@@ -73,9 +73,13 @@ def around_async(function: Callable[..., Any], name_of: Callable[..., str]) -> C
     return reached
 
 
+def transaction_name(_database: Database, function: Callable[..., Any], *_: object) -> str:
+    return (function.func if isinstance(function, functools.partial) else function).__name__
+
+
 # Wrap each function where its callers find it. A transaction is committed only when Database.run returns, so that is
 # wrapped instead of the transaction's function.
-Database.run = around_async(Database.run, lambda _, function, *args: function.__name__)  # type: ignore[method-assign]
+Database.run = around_async(Database.run, transaction_name)  # type: ignore[method-assign]
 ReplicatedStore.put = around_async(ReplicatedStore.put, lambda *args: "put")  # type: ignore[method-assign]
 RemoteStore.put = around_async(RemoteStore.put, lambda *args: "put_one")  # type: ignore[method-assign]
 Campay.collect = around_async(Campay.collect, lambda *args: "collect")  # type: ignore[method-assign]
