@@ -130,7 +130,7 @@ def test_codes_cannot_be_guessed_by_asking_for_new_ones(strict: Callable[..., Cl
                 verify(cluster, "alice@example.org", "000000" if code != "000000" else "111111")
             except grpc.RpcError as failure:
                 answers.append(rpc.error_of(failure, "the gateway").code)  # type: ignore[arg-type]
-    assert answers == ["code_wrong"] * 7 + ["too_many_tries"] * 5
+    assert answers == ["code_wrong"] * 5 + ["code_spent"] * 2 + ["too_many_tries"] * 5
     with refused("RESOURCE_EXHAUSTED", "too_many_tries"):
         verify(cluster, "alice@example.org", code)
 

@@ -271,7 +271,7 @@ def test_tiles_on_a_phone_have_a_menu_and_show_what_tells_their_names_apart(visi
     tab = visit(user, "/", "phone")
     tab.press("As pictures")
     ends = tab.page.locator(".tile .ext")
-    expect(ends).to_have_text(["101502.txt", "at 10.15.07.txt"])
+    expect(ends).to_have_text(["101502.txt", "10.15.07.txt"])
     for end in ends.all():
         expect(end).to_be_in_viewport(ratio=0.95)
     tab.is_accessible()
