@@ -28,6 +28,7 @@ FIRST_STYLES = ("ui", "features/files/browse", "features/transfers", "app")
 BUNDLES = {
     "admin.js": "src/admin/app/main.tsx",
     "markdown.js": "src/features/files/preview/markdown.ts",
+    "french_errors.js": "src/lib/error_words.ts",
     "help.js": "src/features/help/guide.ts",
     "word.js": "src/features/files/office/word.ts",
     "sheets.js": "src/features/files/office/sheets.ts",

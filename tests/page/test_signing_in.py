@@ -104,6 +104,9 @@ def test_a_link_survives_a_scanner_and_signs_in_once_in_another_browser(visit, d
     other, sent = visit(drive, "about:blank", "phone", "fr"), []
     other.page.on("request", lambda request: sent.append(f"{request.url} {request.headers}"))
     other.page.goto(link)
+    other.field("Your e-mail address").fill("typo@example.org")
+    other.press(ENTER)
+    expect(other.page.locator("#mail-error")).to_contain_text("pas été envoyé à typo@example.org")
     other.field("Your e-mail address").fill(email.upper())
     other.is_accessible()
     other.press(ENTER)

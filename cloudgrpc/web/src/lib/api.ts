@@ -1,5 +1,7 @@
 /** Calls to the gateway: every unary RPC as POST /api/Service/Method with JSON. */
 import { signal } from "@preact/signals";
+import { loadFrenchErrors } from "./bundles.ts";
+import { language } from "./language.ts";
 import type { Answers, Method, Requests } from "./rpc_types.ts";
 
 export type { Answers, Method, Requests };
@@ -124,6 +126,7 @@ function isOfProxy({ status, headers }: Response): boolean {
 export async function errorOf(answer: Response): Promise<ApiError> {
   const body = await answer.json().catch(() => ({}));
   if (body.error === "drive_restored") isReadOnly.value = true;
+  if (body.error && language.peek() === "fr") await loadFrenchErrors();
   const retryAfterS = Number(answer.headers.get("Retry-After") ?? 0);
   if (!body.error && answer.status >= 502) return lostLine();
   return new ApiError(

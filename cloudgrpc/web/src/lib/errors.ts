@@ -1,6 +1,6 @@
 /** Errors as sentences for people. */
 import { ApiError, type ErrorFacts } from "./api.ts";
-import { frenchErrors } from "./error_words.ts";
+import { frenchErrors, loadFrenchErrors } from "./bundles.ts";
 import { day, duration } from "./format.ts";
 import { fill, language } from "./language.ts";
 import { withoutMarks } from "./marks.ts";
@@ -47,7 +47,9 @@ export function errorText(error: unknown): string {
   if (ofField) return t(ofField(String(facts.reason)));
   if (SIMPLER[code] && Object.keys(facts).length) return SIMPLER[code](facts);
   if (language.value === "en" && !code.startsWith("http_")) return withoutMarks(message);
-  if (!frenchErrors[code]) return t("The server refused this ({code}).", { code });
+  if (language.value === "fr") loadFrenchErrors(); // the language may have changed since the error came
+  const french = frenchErrors.value?.[code];
+  if (!french) return t("The server refused this ({code}).", { code });
   const ended = "ended" in facts
     ? ` ${t("Your paid storage ran out on {day}.", { day: day(`${facts.ended}T12:00`) })}`
     : "";
@@ -57,7 +59,7 @@ export function errorText(error: unknown): string {
   const past = "trash" in facts ? ` ${t("The trash holds {trash}, and older versions hold {versions}.")}` : "";
   const unfinished = "uploads" in facts ? ` ${t("Unfinished uploads hold {uploads}.")}` : "";
   return fill(
-    frenchErrors[code] + owner + ended + past + unfinished,
+    french + owner + ended + past + unfinished,
     Object.fromEntries(Object.entries(facts).map(([name, fact]) => [name, inFrench(fact)])),
   );
 }

@@ -1,6 +1,7 @@
 /** A short guide with pictures, and the operator's contact. Strangers see it, too. */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
+import { loadBundle } from "../../lib/bundles.ts";
 import { inLanguage, language } from "../../lib/language.ts";
 import { useLoaded } from "../../lib/loading.ts";
 import { t } from "../../lib/words.ts";
@@ -8,25 +9,15 @@ import { Shown } from "../../ui/answers.tsx";
 import { Contact } from "../../ui/brand.tsx";
 import type { Topic } from "./guide.ts";
 
-let tries = 0;
-
 /** The text is a bundle of its own, because every phone that installs the page loads later.js. */
-async function loadGuide(): Promise<Topic[]> {
-  // Chrome remembers that an address failed, so each new try needs another one.
-  const address = new URL(`/static/help.js?try=${tries}`, location.href).href;
-  const loaded: typeof import("./guide.ts") = await import(address).catch((error) => {
-    tries++;
-    throw error;
-  });
-  return loaded.GUIDE;
-}
+const loadGuide = () => loadBundle<typeof import("./guide.ts")>("help.js");
 
 export function HelpPage(): JSX.Element {
   return (
     <div class="guide">
       <h1 class="title">{t("Help")}</h1>
       <Shown of={useLoaded(loadGuide)}>
-        {(topics) => <div>{topics.map((topic) => <Chapter key={topic.name} topic={topic} />)}</div>}
+        {({ GUIDE }) => <div>{GUIDE.map((topic) => <Chapter key={topic.name} topic={topic} />)}</div>}
       </Shown>
       <Contact />
     </div>

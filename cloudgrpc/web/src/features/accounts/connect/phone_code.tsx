@@ -2,6 +2,7 @@
 import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { call } from "../../../lib/api.ts";
+import { loadBundle } from "../../../lib/bundles.ts";
 import { account } from "../../../lib/session.ts";
 import { useWork } from "../../../ui/forms.ts";
 import { FieldError, Icon } from "../../../ui/parts.tsx";
@@ -19,7 +20,7 @@ interface Code {
 }
 
 async function newCode(name: string): Promise<Code> {
-  const { qrPath }: typeof import("./qr.ts") = await import(new URL("/static/qr.js", location.href).href);
+  const { qrPath } = await loadBundle<typeof import("./qr.ts")>("qr.js");
   const { key, info } = await call("AuthService/AddAccessKey", { options: { name, forDevice: true } });
   // The app for iOS expects this order. That for Android would read the + of an e-mail address as a space.
   const link = `nc://login/user:${account.value?.userId}&password:${key}&server:${location.origin}`;

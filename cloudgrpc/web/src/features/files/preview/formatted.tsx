@@ -1,5 +1,6 @@
 /** Show Markdown and Office files as elements. No text of a file is ever read as HTML, and no picture comes from another site. */
 import { type ComponentChild, h, type JSX } from "preact";
+import { loadBundle } from "../../../lib/bundles.ts";
 import { compared } from "../../../lib/free_names.ts";
 import { Link } from "../../../ui/link.tsx";
 import { listing } from "../browse/listing.ts";
@@ -9,7 +10,7 @@ import type { Tree } from "./tree.ts";
 
 /** Load the parser with the first Markdown file, so that it is no part of the first visit. */
 export async function readMarkdown(text: string): Promise<Tree[]> {
-  const parser: typeof import("./markdown.ts") = await import(new URL("/static/markdown.js", location.href).href);
+  const parser = await loadBundle<typeof import("./markdown.ts")>("markdown.js");
   return parser.parseMarkdown(text);
 }
 
