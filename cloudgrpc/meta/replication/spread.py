@@ -170,14 +170,12 @@ def _search(wanted: Iterable[tuple[Sequence[Group], int]]) -> Iterator[tuple[tal
             if span not in seen:
                 seen.add(span)
                 tallies.without_compiling()
-                yield (
-                    span,
-                    [
-                        Held(chunk_id, length, checksum, tuple(key.split(",")))
-                        for chunk_id, length, checksum, key in _NEEDED_IN.all(**span._asdict())
-                        if key in keys and length <= longest
-                    ],
-                )
+                held = [
+                    Held(chunk_id, length, checksum, tuple(key.split(",")))
+                    for chunk_id, length, checksum, joined in _NEEDED_IN.all(**span._asdict())
+                    if (key := tallies.in_order(joined)) in keys and length <= longest
+                ]
+                yield span, held
 
 
 _NEEDED_IN = Prepared(

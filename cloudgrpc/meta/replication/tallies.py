@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from dataclasses import dataclass, replace
+from functools import lru_cache
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from peewee import SQL, Case, fn
@@ -67,7 +68,8 @@ def count(span: Span) -> Counted:
     previews = set(_PREVIEWS_IN.column(**bounds))
     sums: defaultdict[str, Counter[str]] = defaultdict(Counter)
     shortest: dict[str, int] = {}
-    for chunk_id, length, is_sealed, holders, unused_copies in _CHUNKS_IN.all(**bounds):
+    for chunk_id, length, is_sealed, joined, unused_copies in _CHUNKS_IN.all(**bounds):
+        holders = in_order(joined)
         its = sums[holders]
         if unused_copies is not None:
             its["deleted_bytes"] += length * unused_copies
@@ -97,16 +99,15 @@ def spans_with(holders: str, max_bytes: int, first: str = "") -> Iterator[Span]:
 
 
 def holders_of_chunk() -> Any:
-    """Return an SQL expression that joins the IDs of the nodes with a good copy of a Chunk.
-
-    The IDs must be sorted, or one group would get two names. SQLite reads them in order from an index.
-    """
-    joined = (
-        fn.STRING_AGG(Copy.node, SQL("',' ORDER BY node_id COLLATE \"C\""))
-        if is_postgres()
-        else fn.GROUP_CONCAT(Copy.node)
-    )
+    """Return an SQL expression that joins the IDs of the nodes with a good copy of a Chunk, in any order."""
+    joined = fn.STRING_AGG(Copy.node, SQL("','")) if is_postgres() else fn.GROUP_CONCAT(Copy.node)
     return Copy.select(fn.COALESCE(joined, NOBODY)).where(Copy.chunk == Chunk.chunk_id, Copy.state == "good")
+
+
+@lru_cache(maxsize=1 << 16)
+def in_order(holders: str) -> str:
+    """Sort the result of `holders_of_chunk`, so that a group has one name, on each engine and in each language."""
+    return ",".join(sorted(holders.split(",")))
 
 
 def within(column: Any) -> Any:
