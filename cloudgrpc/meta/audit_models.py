@@ -44,7 +44,7 @@ class RangeTally(TallyColumns):
     class Meta:
         table_name = "range_tally"
         primary_key = CompositeKey("after_id", "holders")
-        indexes = ((("holders", "after_id"), False),)
+        indexes = ((("holders", "after_id"), False),)  # the migration leaves out rows without needed chunks
 
 
 class TotalTally(TallyColumns):

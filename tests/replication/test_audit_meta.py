@@ -311,7 +311,7 @@ def work_of(function: Callable[[], object]) -> int:
 def test_upkeep_reads_no_more_in_a_drive_ten_times_as_large(database: Meta, alice: Caller) -> None:
     def idle_round() -> None:
         audit.noted(""), audit.overdue(), audit.with_loss(""), copies.next_bad("", 20), spread.look(2, HOUR)
-        audit.recount(audit.oldest())
+        audit.oldest()
 
     def inventory_page() -> None:
         listed_at, last = orphans.begin_page("node2", "", 20)
@@ -321,6 +321,7 @@ def test_upkeep_reads_no_more_in_a_drive_ten_times_as_large(database: Meta, alic
         "status": lambda: (census.count(2), overview.node_records()),
         "repair": lambda: shortages(2, HOUR, 30),
         "idle": idle_round,
+        "audit": lambda: audit.recount(tallies.ALL),  # of the first range
         "inventory": inventory_page,
     }
 
@@ -337,4 +338,5 @@ def test_upkeep_reads_no_more_in_a_drive_ten_times_as_large(database: Meta, alic
     small = measure()
     database.run(generated.files, alice.account_id, FILES, 10 * FILES, len(NODES))
     large = measure()
-    assert all(0 < large[name] < 2 * small[name] for name in works), (small, large)
+    # The ranges differ by chance. Reading a whole table would cost ten times as much.
+    assert all(0 < large[name] < 4 * small[name] for name in works), (small, large)

@@ -38,7 +38,7 @@ STATEMENTS: list[str] = [
     f"""CREATE TABLE range_tally (
         after_id TEXT NOT NULL, holders TEXT NOT NULL, shortest_bytes BIGINT, {TALLY},
         PRIMARY KEY (after_id, holders))""",
-    "CREATE INDEX range_tally_holders ON range_tally (holders, after_id)",
+    "CREATE INDEX range_tally_holders ON range_tally (holders, after_id) WHERE shortest_bytes IS NOT NULL",
     f"CREATE TABLE total_tally (holders TEXT PRIMARY KEY, {TALLY})",
     "CREATE TABLE audit_note (chunk_id TEXT NOT NULL, note_id TEXT NOT NULL, PRIMARY KEY (chunk_id, note_id))",
     "ALTER TABLE cluster ADD COLUMN copies_expected INTEGER NOT NULL DEFAULT 0",
