@@ -125,5 +125,5 @@ def test_versions_are_viewed_restored_and_deleted(visit, user):
     assert user.download(file_id) == b"first"
     tab.press("Delete version 2")
     tab.press("Delete permanently")
-    expect(tab.page.locator("aside small")).to_contain_text(["Version 3", "Version 1"])
-    expect(tab.page.locator("aside small")).to_have_count(2)
+    expect(tab.page.locator("aside small:not(.author)")).to_contain_text(["Version 3", "Version 1"])
+    expect(tab.page.locator("aside small:not(.author)")).to_have_count(2)
