@@ -203,6 +203,15 @@ def test_names_are_found_in_both_ways(app: App) -> None:
     app.send("SEARCH", "/remote.php/dav", 400, "<nonsense/>")
 
 
+def test_names_are_found_without_their_accents_and_in_natural_order(app: App) -> None:
+    names = [f"Reçu {number}" for number in (1, 2, 3, 10, 20, 100)]
+    for name in names:
+        app("PUT", f"/{name}", 201, b"a")
+    assert list(search(app, compare("like", "d:displayname", "%recu%"))) == [f"/{name}" for name in names]
+    found = app.ocs("GET", "/search/providers/files/search?term=RECU&cursor=2")["entries"]
+    assert [one["title"] for one in found] == names[2:]
+
+
 def test_the_trash_lists_restores_and_deletes_only_what_is_in_it(either: App) -> None:
     app, trash = either, f"/remote.php/dav/trashbin/{either.user_id}/trash"
     app("MKCOL", "/f", 201)

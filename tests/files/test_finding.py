@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from dataclasses import replace
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any
@@ -12,7 +13,7 @@ import pytest
 from cloudgrpc import Drive
 from cloudgrpc.errors import Exit
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from support.clients.file_transfers import someone
+from support.clients.file_transfers import delete_on_one_day, someone
 from support.clients.grpc_user import refused, small_file
 from support.clients.shell_user import Person
 
@@ -138,6 +139,32 @@ def test_a_favourite_in_a_share_is_the_readers_own_and_ends_with_the_share(anna:
     assert paths(anna, "ListFavourites") == []
     anna.unshare(share)
     assert paths(ben, "ListFavourites") == []
+
+
+def test_shell_and_library_find_without_accents_and_list_in_natural_order(user: User, tmp_path: Path) -> None:
+    names = ["reçu 2", "Reçu 10", "RECU 100"]
+    folder = user.mkdir("f")
+    ids = [add(user, name, folder=folder) for name in reversed(names)]
+    for entry_id in reversed(ids):
+        mark(user, entry_id)
+        user.share(entry_id, "somebody@example.org")
+        user.link(entry_id)
+    person = Person(user.cluster, tmp_path)
+    person.is_signed_in_as(user)
+
+    def shown(*words: str) -> list[str]:
+        return re.findall("|".join(names), person.here(*words))
+
+    for line in ("ls /f", "ls -l /f", "ls /f/*", "tree /", "find recu", "favourites", "shares", "links"):
+        assert shown(*line.split()) == names, line
+    with Drive(user.cluster.address, key=user.add_key().key) as drive:
+        assert [entry.name for entry in drive.ls("/f")] == names
+        assert {entry.name for entry in drive.find(name="REÇU")} == set(names)
+    assert user.names(folder) == sorted(names), "the order that programs rely on"
+    with refused("INVALID_ARGUMENT"):
+        call(user, "ListFiles", natural_order=True, name_prefix="r")
+    delete_on_one_day(user, ids[::-1])
+    assert shown("trash") == names
 
 
 def test_shell_and_library_change_and_list_the_same_favourites(user: User, tmp_path: Path) -> None:

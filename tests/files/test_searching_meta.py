@@ -131,9 +131,7 @@ def test_a_call_looks_at_a_bounded_part_of_the_drive(
         database.put(alice, f"file{n}", 1)
     page, after = database.read(searching.search, alice, "", wanted("file", larger_than=1), "", 100)
     assert page == []
-    (seen,) = database.rows(
-        f"SELECT COUNT(*) FROM entry WHERE account_id = '{alice.account_id}' AND entry_id <= '{after}'"
-    )
+    (seen,) = database.rows(f"SELECT COUNT(*) FROM entry WHERE kind = 'file' AND entry_id <= '{after}'")
     assert seen == (3,)
 
 

@@ -6,7 +6,7 @@ import html
 import io
 import re
 import zipfile
-from urllib.parse import urljoin
+from urllib.parse import unquote, urljoin
 
 import requests
 
@@ -140,6 +140,19 @@ def test_a_folder_of_pictures_is_a_gallery_with_a_card(anna):
     )
     assert is_upright(requests.get(shown["image"]).content)
     assert anna.links()[0].downloads == 0
+
+
+def test_a_gallery_and_its_arrows_follow_the_natural_order(anna):
+    folder, names = anna.mkdir("Kribi"), ["été 2.jpg", "Eté 10.jpg", "Zoé.jpg"]
+    for name in names:
+        photo(anna, name, 1, folder)
+    url = anna.link(folder).url
+    assert tiles(url) == names
+    middle = step(f"{url}/Zoé.jpg", "prev")
+    assert [unquote(step(middle, way)) for way in ("prev", "next")] == [f"{url}/{names[0]}", f"{url}/{names[2]}"]
+    ids = [anna.upload(name, b"text").file_id for name in ("Notes 10.txt", "notes 2.txt")]
+    selection = requests.get(anna.link_several(*ids).url).text
+    assert selection.rindex("notes 2.txt") < selection.rindex("Notes 10.txt")
 
 
 def test_a_password_or_a_limit_keeps_cards_and_pictures_back(anna):

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+import re
 import zipfile
 
 import pytest
 from playwright.sync_api import expect
 
-from support.clients.file_transfers import someone
+from support.clients.file_transfers import delete_on_one_day, someone
 from support.clients.grpc_user import refused, small_file
 from support.cluster import CALM
 from support.large_folder import fill
@@ -160,6 +161,26 @@ def test_what_others_share_is_found_and_offers_only_what_is_allowed(visit, user)
     tab.press("Copy here")
     tab.sees("1 item copied to “Files”.")
     assert user.names() == ["dues.txt"]
+
+
+def test_a_search_ignores_accents_and_every_list_has_the_same_order(visit, user):
+    names = ["l\u2019œuvre 2", "L'Œuvre 10", "l'oeuvré 100"]
+    owner, ids = someone(user.cluster), store(user, *names)
+    for name, own_id, other_id in zip(names, ids, store(owner, *names), strict=True):
+        user.share(own_id, owner.email)
+        user.album(name)
+        owner.share(other_id, user.email)
+    tab = visit(user)
+
+    def shows(path, expected):
+        tab.page.goto(path)
+        expect(tab.page.locator("main")).to_contain_text(re.compile(".*".join(expected), re.DOTALL))
+
+    shows("/search?q=l'oeuvre", [name for name in names for _ in ("own", "shared")])
+    for path in ("/", "/shared", "/shared?by=me", "/albums"):
+        shows(path, names)
+    delete_on_one_day(user, ids)
+    shows("/trash", names)
 
 
 def test_of_ten_thousand_files_only_those_in_view_are_drawn(visit, make_cluster):

@@ -6,6 +6,7 @@ import itertools
 import socket
 import sqlite3
 import threading
+import time
 from contextlib import closing, contextmanager, suppress
 from typing import TYPE_CHECKING, Any
 
@@ -234,3 +235,11 @@ class Unfinished:
     def cancel(self) -> None:
         request = pb.CancelUploadRequest(session_token=self.user.token, upload_id=self.upload_id)
         self.user.cluster.uploads.CancelUpload(request, timeout=CALL_S)
+
+
+def delete_on_one_day(user: User, entry_ids: list[str]) -> None:
+    """Move entries to the trash in this order, within one minute of the clock, even if midnight passes."""
+    minute = int(time.time()) // 60 * 60 * 10**6
+    for number, entry_id in enumerate(entry_ids):
+        user.delete(entry_id)
+        user.cluster.change(f"UPDATE entry SET trashed_at = {minute + number} WHERE entry_id = '{entry_id}'")
