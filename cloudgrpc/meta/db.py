@@ -232,6 +232,18 @@ def lift_timeouts() -> None:
         DATABASE.execute_sql(Timeouts(0, 0, 0).sql)
 
 
+def prefer_indexes(*, for_order: bool = False) -> None:
+    """Let the rest of the transaction look up rows one by one, as SQLite does.
+
+    PostgreSQL expects a walk through folders to find thousands of rows, and would read whole tables to join them.
+    `for_order`: also join tables as they are written, and take the order from an index, so that a page stops early.
+    """
+    if is_postgres():
+        ways = ["enable_seqscan", "enable_bitmapscan", "enable_hashjoin", "enable_mergejoin", "enable_material", "jit"]
+        settings = [f"{way} = off" for way in ways] + ["enable_sort = off", "join_collapse_limit = 1"] * for_order
+        DATABASE.execute_sql("; ".join(f"SET LOCAL {setting}" for setting in settings))
+
+
 def locked(query: peewee.ModelSelect[Any], only: type[peewee.Model] | None = None) -> peewee.ModelSelect[Any]:
     """Lock the query's rows until the transaction ends. SQLite needs no locks, because it has one writer at a time.
 

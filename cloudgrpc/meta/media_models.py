@@ -23,6 +23,7 @@ class Media(Table):
     account_id = TextField()  # the owner
     kind = TextField()  # picture, video or pdf
     taken_at = BigIntegerField()  # the best date, see `core.photos.dates`
+    changed_at = BigIntegerField(default=0)  # the time of change that lists show; triggers follow its changes
     is_dated = BooleanField(default=False)  # taken_at comes from the content, so no time of change alters it
     width = IntegerField(default=0)  # in pixels, as it is shown; 0 if unknown, like the next two
     height = IntegerField(default=0)
@@ -35,4 +36,7 @@ class Media(Table):
     class Meta:
         table_name = "media"
         # The migration adds partial indexes for the waiting and the unsupported rows.
-        indexes = ((("account_id", "taken_at", "version", "kind"), False),)
+        indexes = (
+            (("account_id", "taken_at", "version", "kind"), False),
+            (("account_id", "changed_at", "version", "kind"), False),
+        )

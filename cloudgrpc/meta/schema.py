@@ -11,7 +11,7 @@ from playhouse.migrations import Runner
 from cloudgrpc.errors import CopyUnfinished, SchemaNewer
 from cloudgrpc.meta.accounts import mailboxes, quota
 from cloudgrpc.meta.db import is_postgres, lift_timeouts, now
-from cloudgrpc.meta.files import missing_types, names, share_names
+from cloudgrpc.meta.files import missing_types, names, share_names, totals
 from cloudgrpc.meta.models import DATABASE, Cluster, new_id
 from cloudgrpc.meta.photos import media
 
@@ -58,6 +58,7 @@ def fill_derived() -> None:
     mailboxes.record_existing()
     missing_types.fill()
     media.add_missing()
+    totals.recount()
 
 
 def fill_restored(steps_of_backup: Collection[str]) -> None:

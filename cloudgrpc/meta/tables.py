@@ -47,6 +47,7 @@ from cloudgrpc.meta.operator_models import AlertLog, NodeBackup
 from cloudgrpc.meta.payment_models import Countdown, JoinedRequest, Mailbox, Payment, Plan, StorageGrant, Voucher
 from cloudgrpc.meta.save_models import ScratchFile, VacatedName
 from cloudgrpc.meta.site_models import Invitation, SiteSetting
+from cloudgrpc.meta.total_models import DriveTotal
 from cloudgrpc.meta.webdav_models import DavLock, DavProperties
 
 TABLES: list[type[Table]] = [
@@ -66,6 +67,7 @@ TABLES: list[type[Table]] = [
     DeletingKey,
     Entry,
     EntryChange,
+    DriveTotal,
     Version,
     Thumbnail,
     Media,

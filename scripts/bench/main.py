@@ -27,7 +27,7 @@ UNITS = {"": 1, "KIB": 1 << 10, "MIB": 1 << 20, "GIB": 1 << 30}
 STEP_BYTES = 32 << 20
 MEMORY = Path("/dev/shm")  # noqa: S108 - only private folders are created in it
 PARTS = ("near", "peers", "zip", "far")  # of the main table
-OTHERS = ("start", "web", "dav", "scale", "photos", "lines")
+OTHERS = ("start", "web", "dav", "scale", "calls", "photos", "lines")
 
 
 def size_of(word: str) -> int:
@@ -53,7 +53,9 @@ def arguments(words: list[str]) -> argparse.Namespace:
     parser.add_argument("--peers", type=Path, help="a folder with weed, minio and curl 8, if they are not in PATH")
     parser.add_argument("--parts", nargs="+", choices=PARTS, default=PARTS, help="of the main table (all)")
     parser.add_argument("--only", choices=OTHERS, help="measure this instead of the main table")
-    parser.add_argument("--rows", type=positive, default=100_000, help="generated files of --only scale (100000)")
+    parser.add_argument(
+        "--rows", type=positive, default=100_000, help="generated files of --only scale and calls (100000)"
+    )
     parser.add_argument("--json", action="store_true", help="print the figures as JSON")
     options = parser.parse_args(words)
     options.rounds = options.rounds or (1 if options.only == "dav" else 3)
@@ -78,6 +80,8 @@ def main(words: list[str]) -> int:
         return start_up(options.rounds, is_json=options.json)
     if not options.disk.is_dir():
         return refuse(f"{options.disk}: no such folder")
+    if options.only == "calls":
+        return measure_calls(options)
     if options.only == "lines":
         return measure_lines(options)
     return measure_scale(options) if options.only == "scale" else transfers(options)
@@ -92,6 +96,15 @@ def transfers(options: argparse.Namespace) -> int:
         return refuse(f"{options.disk} has not the {needed * 1.2 / (1 << 30):.1f} GiB free that this takes; see --disk")
     with folder_in(options.disk) as disk, folder_in(MEMORY if in_memory else options.disk) as files:
         return (measure_http if options.only else measure_deployed)(options, disk, files)
+
+
+def measure_calls(options: argparse.Namespace) -> int:
+    from bench import calls
+
+    with folder_in(options.disk) as disk:
+        figures = calls.measure(disk, options.rows)
+    print(json.dumps(figures) if options.json else calls.table(figures, options.rows))
+    return 0
 
 
 def measure_scale(options: argparse.Namespace) -> int:

@@ -247,6 +247,7 @@ class Drives(RuleBasedStateMachine):
     @invariant()
     def the_database_says_what_the_model_says(self) -> None:
         self.database.run(self.check)
+        self.database.check_totals()
 
     def check(self) -> None:
         for name, person in self.people.items():

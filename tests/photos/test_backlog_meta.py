@@ -5,17 +5,22 @@ from __future__ import annotations
 from functools import partial
 
 from cloudgrpc.core.encryption.sealing import TAG_BYTES
+from cloudgrpc.core.files.attributes import Attributes
 from cloudgrpc.meta import schema
 from cloudgrpc.meta.encryption.plain_data import Sealed
-from cloudgrpc.meta.files import changes, files, versions
+from cloudgrpc.meta.files import changes, copying, files, versions
+from cloudgrpc.meta.files.attributes import set_attributes
+from cloudgrpc.meta.files.changes import Move
+from cloudgrpc.meta.files.copying import CopyTo
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.monitoring import census
 from cloudgrpc.meta.nodes import node_admin
-from cloudgrpc.meta.photos import backlog, previews
+from cloudgrpc.meta.photos import backlog, previews, timeline
 from cloudgrpc.meta.photos.backlog import Facts, Picture
+from cloudgrpc.meta.photos.timeline import PhotoFilter
 from cloudgrpc.meta.replication import consistency
 from cloudgrpc.meta.transfers import committing
-from support.metadata.meta_database import HOUR, KEEP
+from support.metadata.meta_database import HOUR, KEEP, LIMITS
 
 FACTS = Facts(640, 480, 0, "2024:03:15 18:30:12")
 
@@ -108,6 +113,36 @@ def test_previews_pass_the_check_follow_a_restored_version_and_end_with_their_fi
     database.check_books(alice)
     assert all(map(database.unreferenced_at, chunk_ids))
     assert states(database) == []
+
+
+def test_the_months_and_the_times_of_change_follow_all_that_happens_to_a_photo(database, alice):
+    def check(*expected):
+        kept = database.read(timeline.months, alice, PhotoFilter())
+        assert kept == database.read(timeline.months, alice, PhotoFilter(before=1 << 60)), "counted from the rows"
+        assert [(month if month < "2025" else "now", count) for month, count in kept] == list(expected)
+        database.check_totals()
+
+    folder = database.mkdir(alice, "folder")
+    file = photo(database, alice)
+    check(("now", 1))
+    database.run(set_attributes, alice, file.file_id, Attributes(modified_ns=1_000_000_000 * 10**9), None)
+    check(("2001-09", 1))
+    make(database, file)
+    database.run(changes.move, alice, file.file_id, Move(folder), LIMITS)
+    copy = database.run(copying.copy, alice, folder, CopyTo("", "copy"), LIMITS, KEEP).entry_id
+    check(("2024-03", 2))
+    for parent_id in (folder, copy):
+        database.put(alice, "a.jpg", 5, parent_id=parent_id)
+    database.run(changes.trash, alice, copy)
+    check(("now", 1))
+    database.run(versions.restore, alice, file.file_id, 1, None, KEEP)
+    database.run(versions.delete, alice, file.file_id, 1)
+    database.run(changes.purge, alice, copy)
+    check(("2024-03", 1))
+    database.run(changes.move, alice, database.put(alice, "scan", 5), Move(None, "scan.jpg"), LIMITS)
+    database.run(changes.purge, alice, folder)
+    database.sweep()
+    check(("now", 1))
 
 
 def test_a_lost_preview_is_no_lost_file_and_waits_again(database, alice):

@@ -7,7 +7,7 @@ import functools
 import io
 import random
 from dataclasses import replace
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 import pytest
 
@@ -15,15 +15,16 @@ from cloudgrpc.actions.replication.audit import ChunkAudit
 from cloudgrpc.core.replication.repair import CopyOrder
 from cloudgrpc.errors import NodeNotOffline
 from cloudgrpc.meta.database import backup
-from cloudgrpc.meta.db import is_postgres, now
+from cloudgrpc.meta.db import now
 from cloudgrpc.meta.files import changes
-from cloudgrpc.meta.models import DATABASE, new_id
+from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.monitoring import census, overview
 from cloudgrpc.meta.nodes import node_admin, nodes
 from cloudgrpc.meta.replication import audit, copies, orphans, spread, tallies
 from cloudgrpc.meta.replication.spread import Spare
 from support.metadata import generated
 from support.metadata.meta_database import HOUR, Meta, fresh_meta, shortages
+from support.metadata.work import work_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -288,24 +289,6 @@ def postgres_meta(postgres: Postgres, tmp_path_factory: pytest.TempPathFactory) 
     """Open a database for this module alone, because PostgreSQL's plans depend on what other tests left."""
     with fresh_meta(postgres, tmp_path_factory) as meta:
         yield meta
-
-
-def work_of(function: Callable[[], object]) -> int:
-    """Run a function, and return the steps of SQLite's machine, or the rows that PostgreSQL has read."""
-    if is_postgres():
-        for way in ("seqscan", "bitmapscan", "hashjoin", "mergejoin"):  # as it does with many rows
-            DATABASE.execute_sql(f"SET LOCAL enable_{way} = off")
-        ours = "pg_class WHERE relnamespace = 'public'::regnamespace"
-        read = f"SELECT SUM(pg_stat_get_xact_tuples_returned(oid)) FROM {ours}"
-        (before,) = DATABASE.execute_sql(read).fetchone()
-        function()
-        return int(DATABASE.execute_sql(read).fetchone()[0] - before)
-    steps: list[None] = []
-    connection: Any = DATABASE.obj.connection()
-    connection.set_progress_handler(lambda: steps.append(None), 1)
-    function()
-    connection.set_progress_handler(None, 1)
-    return len(steps)
 
 
 def test_upkeep_reads_no_more_in_a_drive_ten_times_as_large(database: Meta, alice: Caller) -> None:

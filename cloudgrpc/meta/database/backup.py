@@ -37,6 +37,7 @@ from cloudgrpc.meta.models import (
 from cloudgrpc.meta.operator_models import AlertLog, NodeBackup
 from cloudgrpc.meta.payment_models import Countdown
 from cloudgrpc.meta.tables import TABLES
+from cloudgrpc.meta.total_models import DriveTotal
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -48,7 +49,7 @@ BATCH = 2_000  # how many rows are in memory at once
 # thumbnails again, which would be most of a backup. What is known about the clock and other backups would be outdated.
 # Waiting mails would be sent twice. An access key may have been ended since the backup, because it was stolen.
 # A countdown to a deletion begins again, because the owner may have paid since.
-# A restore abandons unfinished uploads, so their tails are of no use. The audit counts everything again.
+# A restore abandons unfinished uploads, so their tails are of no use. All totals are counted again.
 LEFT_OUT: frozenset[type[Table]] = frozenset(
     {
         Pace,
@@ -75,6 +76,7 @@ LEFT_OUT: frozenset[type[Table]] = frozenset(
         Countdown,
         Notice,
         EntryChange,
+        DriveTotal,
     }
 )
 KEPT = [table for table in TABLES if table not in LEFT_OUT]

@@ -10,9 +10,9 @@ from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, Attributes
 from cloudgrpc.core.files.folder_history import Change
 from cloudgrpc.errors import FolderCycle, FolderNotEmpty, Missing, NameTaken, OtherDrive, VersionMoved
 from cloudgrpc.meta.accounts import quota
-from cloudgrpc.meta.db import now, rows
+from cloudgrpc.meta.db import now, prefer_indexes, rows
 from cloudgrpc.meta.events import events
-from cloudgrpc.meta.files import item_counts, mass_deletions, tree
+from cloudgrpc.meta.files import item_counts, mass_deletions, totals, tree
 from cloudgrpc.meta.files.files import Folder
 from cloudgrpc.meta.files.names import name_columns
 from cloudgrpc.meta.models import Entry, Version, new_id
@@ -182,7 +182,9 @@ def take_out(account_id: str, entry_ids: Sequence[str]) -> dict[str, int]:
     The entries must belong to this account, and the caller must have locked its drive. No entry may be inside another.
     """
     sizes: dict[str, int] = {}
+    prefer_indexes()
     quota.count(account_id, -item_counts.within(entry_ids))
+    totals.remove_entries(account_id, entry_ids)
     for batch in tree.batches(entry_ids):
         tops = Entry.entry_id.in_(batch)
         sizes |= dict.fromkeys(batch, 0) | tree.bytes_below(tops)
@@ -199,6 +201,7 @@ def discard(owner_id: str, version_ids: Sequence[str]) -> int:
     rows in small steps. The caller must have locked the drive.
     """
     quota.end_credits(owner_id, Version.get_by_id(version_ids[0]).entry_id)
+    totals.remove_versions(owner_id, version_ids)
     moment = now()
     purged_entry = Entry.create(
         entry_id=new_id(),

@@ -13,9 +13,9 @@ from cloudgrpc.core.files import paths
 from cloudgrpc.core.files.attributes import NO_ATTRIBUTES, Attributes
 from cloudgrpc.core.transfers import chunking
 from cloudgrpc.errors import InvalidField, Missing, VersionUnknown
-from cloudgrpc.meta.db import now, rows
+from cloudgrpc.meta.db import now, prefer_indexes
 from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meta.files import authors, digests, favourites, past, stamps, tree
+from cloudgrpc.meta.files import authors, digests, favourites, stamps, totals, tree
 from cloudgrpc.meta.link_models import Link
 from cloudgrpc.meta.media_models import Media
 from cloudgrpc.meta.models import IS_CONTENT, Account, Chunk, Copy, Entry, Extent, Share, Version
@@ -297,52 +297,38 @@ def pieces(version_id: str, after: int, limit: int, seal: Seal | None = None) ->
 def storage_usage(account_id: str) -> StorageUsage:
     """Return the account's quota and how much of it is used."""
     account = Account.get_by_id(account_id)
-    freeable_bytes = past.measure(account_id).total_bytes if account.auto_free else 0
+    freeable_bytes = account.used_bytes - _live_bytes(account.root_id) if account.auto_free else 0
     return StorageUsage(
         account.quota_bytes, account.used_bytes + account.reserved_bytes, account.auto_free, freeable_bytes
     )
 
 
 def usage(person: Person) -> Usage:
-    """Calculate the use of the account's storage. This reads every entry that the person owns and reaches."""
-    is_confined = tree.is_confined(person)
-    tops = (Entry.account == person.account_id) & Entry.parent.is_null() & Entry.purged_at.is_null()
-    found = tree.below(Entry.entry_id == person.root_id if is_confined else tops)
-    is_live = Case(None, [(found.c.top_id == person.root_id, 1)], 0)
-    is_newest = Case(None, [(Version.version_id == Entry.version_id, 1)], 0)
-    query = (
-        tree.entries_of(
-            found,
-            is_live,
-            Entry.kind,
-            is_newest,
-            Version.mime_type,
-            fn.COUNT(Entry.entry_id),
-            fn.SUM(Version.size_bytes),
-        )
-        .join(Version, JOIN.LEFT_OUTER, on=(Version.entry == Entry.entry_id) & ~Version.is_extra)
-        .group_by(is_live, Entry.kind, is_newest, Version.mime_type)
-    )
-    by_type: dict[str, int] = {}
-    counts = {"live": 0, "versions": 0, "trash": 0, "files": 0, "folders": 0}
-    for live, kind, newest, mime_type, count, size in rows(query):
-        if kind == "folder":
-            counts["folders"] += count if live else 0
-            continue
-        by_type[mime_type] = by_type.get(mime_type, 0) + int(size)
-        counts["files"] += count if live and newest else 0
-        counts["trash" if not live else "live" if newest else "versions"] += int(size)
+    """Return the use of the account's storage. This reads the trash, or for the key of one folder all that is in it."""
+    prefer_indexes()
+    if tree.is_confined(person):
+        everything, trash, reserved_bytes = totals.within([person.root_id]), totals.Totals(), 0
+    else:
+        everything, trash = totals.kept(person.account_id), totals.of_trash(person.account_id)
+        reserved_bytes = Account.get_by_id(person.account_id).reserved_bytes
+    live, live_bytes = everything.counts - trash.counts, _live_bytes(person.root_id)
     return Usage(
-        by_type=by_type,
-        total_files=counts["files"],
-        total_folders=counts["folders"] - 1,  # the root folder does not count
-        live_bytes=counts["live"],
-        trash_bytes=counts["trash"],
-        version_bytes=counts["versions"],
-        reserved_bytes=0 if is_confined else Account.get_by_id(person.account_id).reserved_bytes,
+        by_type={name: everything.sizes[totals.TYPE, name] for name in everything.names(totals.TYPE)},
+        total_files=live[totals.ENTRY, "file"],
+        total_folders=max(0, live[totals.ENTRY, "folder"] - 1),  # the root folder does not count
+        live_bytes=live_bytes,
+        trash_bytes=trash.size_bytes,
+        version_bytes=everything.size_bytes - trash.size_bytes - live_bytes,
+        reserved_bytes=reserved_bytes,
     )
 
 
+def _live_bytes(folder_id: str) -> int:
+    """Return the size of the newest versions below a folder, without the changes of the running transaction."""
+    return sum(_TOTAL_BYTES.column(entry_id=folder_id))
+
+
+_TOTAL_BYTES = Prepared(lambda: Entry.select(Entry.total_bytes).where(Entry.entry_id == blank("entry_id")))
 _IS_NEWEST = Entry.version_id == Version.version_id
 _IS_NUMBERED = (Version.entry == Entry.entry_id) & (Version.number == blank("number"))
 _NEWEST = Prepared(lambda: listed().where(Entry.entry_id == blank("entry_id")))

@@ -20,6 +20,8 @@ if TYPE_CHECKING:
 
 FIRST_ITEMS = 1000
 FIRST_VERSIONS = 64  # each further read of older versions takes eight times as many
+# Each new version sets modified_at. The second condition makes SQLite choose the index that has only such entries.
+WAS_REPLACED = (Entry.modified_at != Entry.created_at) & (Entry.version_id > "")
 
 
 @dataclass(frozen=True)
@@ -114,9 +116,9 @@ def _versions(owner_id: str) -> Iterator[Item]:
 
 
 def _is_older() -> Any:
-    # Each new version sets modified_at. With that condition, an index leaves out the files that were never replaced.
-    is_changed = Entry.modified_at != Entry.created_at
-    return is_changed & (Version.entry == Entry.entry_id) & (Version.version_id != Entry.version_id) & ~Version.is_extra
+    return (
+        WAS_REPLACED & (Version.entry == Entry.entry_id) & (Version.version_id != Entry.version_id) & ~Version.is_extra
+    )
 
 
 def _version_bytes() -> Any:

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, cast
 from peewee import JOIN, SQL, NodeList, fn
 
 from cloudgrpc.core.paging import how_many_fit
-from cloudgrpc.meta.db import rows
+from cloudgrpc.meta.db import prefer_indexes, rows
 from cloudgrpc.meta.files import favourites, files, tree
 from cloudgrpc.meta.files.ancestry import Ancestry
 from cloudgrpc.meta.models import Entry, Version
@@ -50,6 +50,7 @@ def search(person: Person, folder_id: str, wanted: SearchFilter, after: str, lim
     Raises: Missing.
     """
     folder = tree.reach_folder(person, folder_id)
+    prefer_indexes()
     entry_ids, last = _candidates(folder, wanted, after)
     paths: dict[str, str] = {}
     for entry_id, names in _matches(folder.entry_id, entry_ids, wanted):

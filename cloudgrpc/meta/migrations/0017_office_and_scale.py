@@ -13,6 +13,16 @@ STATEMENTS: list[str] = [
     "CREATE INDEX entry_natural ON entry (parent_id, kind, sort_key, entry_id)",
     "DROP INDEX entry_account",
     "CREATE INDEX entry_account ON entry (account_id, entry_id, sort_key)",
+    # A drive's totals, and its photos by their time of change. `_drive_triggers` keeps them.
+    """CREATE TABLE drive_total (
+        account_id TEXT NOT NULL REFERENCES account (account_id) ON DELETE CASCADE, kind TEXT NOT NULL,
+        name TEXT NOT NULL, item_count BIGINT NOT NULL, size_bytes BIGINT NOT NULL,
+        PRIMARY KEY (account_id, kind, name))""",
+    "CREATE INDEX entry_top ON entry (account_id, kind, parent_id) WHERE parent_id IS NULL",
+    "DROP INDEX link_album",  # SQLite took it for "album_id IS NULL", and read the links of all accounts
+    "CREATE INDEX link_album ON link (album_id) WHERE album_id IS NOT NULL",
+    "ALTER TABLE media ADD COLUMN changed_at BIGINT NOT NULL DEFAULT 0",
+    "CREATE INDEX media_changed ON media (account_id, changed_at, version_id, kind)",
     #
     # Authors, a shared folder's history and its trash.
     "CREATE INDEX version_author ON version (made_by)",
@@ -52,16 +62,79 @@ STATEMENTS: list[str] = [
 
 FILLS: list[str] = []
 
+SET_CHANGED_AT = """UPDATE media SET changed_at = (
+    SELECT COALESCE(version.modified_ns / 1000, entry.modified_at) FROM version JOIN entry USING (entry_id)
+    WHERE version.version_id = media.version_id)"""
+ADD_TO_TOTALS = """
+    INSERT INTO drive_total (account_id, kind, name, item_count, size_bytes)
+    SELECT account_id, kind, name, {sign}COUNT(*), {sign}SUM(size_bytes) FROM ({rows}) counted
+    WHERE account_id IS NOT NULL GROUP BY account_id, kind, name ON CONFLICT (account_id, kind, name) DO UPDATE
+    SET item_count = drive_total.item_count + excluded.item_count,
+        size_bytes = drive_total.size_bytes + excluded.size_bytes;"""
+DAYS = "(({row}.taken_at + 62135596800000000) / 86400000000)"  # since the year 1
+SQLITE_MONTH = f"strftime('%Y-%m', '0001-01-01', {DAYS} || ' days')"
+POSTGRES_MONTH = f"to_char(TIMESTAMP '0001-01-01' + {DAYS} * INTERVAL '1 day', 'YYYY-MM')"
+# By table: the columns whose change counts, and what a row adds. A permanently deleted version has no account.
+COUNTED = {
+    "entry": (
+        "",
+        "{row}.account_id, 'entry' AS kind, {row}.kind AS name, 0 AS size_bytes {source} WHERE {row}.purged_at IS NULL",
+    ),
+    "version": (
+        "mime_type, is_extra",
+        """(SELECT account_id FROM entry WHERE entry_id = NEW.entry_id AND purged_at IS NULL) AS account_id,
+        'type' AS kind, {row}.mime_type AS name, {row}.size_bytes {source} WHERE NOT {row}.is_extra""",
+    ),
+    "media": (
+        "taken_at",
+        "{row}.account_id, 'month' AS kind, {month} AS name, 0 AS size_bytes {source} WHERE {row}.kind <> 'pdf'",
+    ),
+}
+
+
+def _drive_triggers(*, is_postgres: bool) -> list[str]:
+    def add(counted: str, row: str, source: str = "") -> str:
+        month = (POSTGRES_MONTH if is_postgres else SQLITE_MONTH).format(row=row)
+        rows = "SELECT " + counted.format(row=row, source=source, month=month)
+        # In a function of PostgreSQL, NEW cannot name the rows of a statement.
+        return ADD_TO_TOTALS.format(sign="-" * (row == "OLD"), rows=rows.replace("NEW.", "added.") if source else rows)
+
+    redate = f"{SET_CHANGED_AT} WHERE version_id = NEW.version_id;"
+    triggers = {
+        "redate_version": ("UPDATE OF modified_ns ON version FOR EACH ROW", redate),
+        "redate_entry": ("UPDATE OF version_id, modified_at ON entry FOR EACH ROW", redate),
+    }
+    for table, (columns, counted) in COUNTED.items():
+        if is_postgres:  # once for a statement, because each update of a row in one transaction is slower than the last
+            event = f"INSERT ON {table} REFERENCING NEW TABLE AS added FOR EACH STATEMENT"
+            triggers[f"total_{table}_insert"] = event, add(counted, "added", "FROM added")
+        else:
+            triggers[f"total_{table}_insert"] = f"INSERT ON {table} FOR EACH ROW", add(counted, "NEW")
+        if columns:
+            event = f"UPDATE OF {columns} ON {table} FOR EACH ROW"
+            triggers[f"total_{table}_update"] = event, add(counted, "OLD") + add(counted, "NEW")
+    if not is_postgres:
+        return [f"CREATE TRIGGER {name} AFTER {event} BEGIN {body} END" for name, (event, body) in triggers.items()]
+    # Plans are cached, also those made for an empty table.
+    return [
+        f"""CREATE OR REPLACE FUNCTION {name}() RETURNS trigger LANGUAGE plpgsql SET enable_seqscan = off SET jit = off
+            AS $$ BEGIN {body} RETURN NULL; END $$;
+        CREATE TRIGGER {name} AFTER {event}
+            WHEN (current_setting('cloudgrpc.copying', TRUE) IS DISTINCT FROM 'on') EXECUTE FUNCTION {name}()"""
+        for name, (event, body) in triggers.items()
+    ]
+
 
 def up(_migrator: SchemaMigrator, db: Database) -> None:
-    by_code_points = 'COLLATE "C"' if isinstance(db, PostgresqlDatabase) else ""
+    is_postgres = isinstance(db, PostgresqlDatabase)
+    by_code_points = 'COLLATE "C"' if is_postgres else ""
     db.execute_sql(f"ALTER TABLE entry ADD COLUMN sort_key TEXT {by_code_points} NOT NULL DEFAULT ''")  # type: ignore[no-untyped-call]
-    for statement in STATEMENTS:
+    for statement in [*STATEMENTS, *_drive_triggers(is_postgres=is_postgres)]:
         db.execute_sql(statement)  # type: ignore[no-untyped-call]
     fill(db)
 
 
 def fill(db: Database) -> None:
     """Give the rows of earlier releases their new columns, also after the restore of their backup."""
-    for statement in FILLS:
+    for statement in [SET_CHANGED_AT, *FILLS]:
         db.execute_sql(statement)  # type: ignore[no-untyped-call]

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any, Protocol
 
-from peewee import JOIN
+from peewee import JOIN, fn
 
 from cloudgrpc.core.photos import dates
 from cloudgrpc.core.photos.media import MediaInfo, kind_of
@@ -45,6 +45,7 @@ class _Named:
     link_target: str
     modified_ns: int | None
     created_at: int
+    modified_at: int  # of the file
     is_dated: bool | None  # None if it has no row
 
 
@@ -56,18 +57,19 @@ def info(row: dict[str, Any]) -> MediaInfo | None:
     )
 
 
-def add(file: Described, version_id: str, stored_at: int) -> None:
-    """Add the row of a new version, if it needs one."""
+def add(file: Described, version_id: str, stored_at: int, modified_at: int | None = None) -> None:
+    """Add the row of a new version, if it needs one. `modified_at`: of its file, unless that is `stored_at`."""
     if file.size_bytes and not file.link_target and (kind := kind_of(file.name, file.mime_type)):
         taken_at = dates.by_name(file.name, file.modified_ns, stored_at)
-        NEW.run(version_id=version_id, account_id=file.owner_id, kind=kind, taken_at=taken_at)
+        changed_at = (modified_at or stored_at) if file.modified_ns is None else file.modified_ns // 1000
+        NEW.run(version_id=version_id, account_id=file.owner_id, kind=kind, taken_at=taken_at, changed_at=changed_at)
 
 
 def review(version_id: str | None) -> None:
     """Add the row of a version that has got another name or type, if it needs one now. None is a folder's."""
     version = _NAMED.one(version_id=version_id) if version_id else None
     if version and version.is_dated is None:
-        add(version, version.version_id, version.created_at)
+        add(version, version.version_id, version.created_at, version.modified_at)
 
 
 def redate(version_id: str) -> None:
@@ -87,7 +89,9 @@ def copies(version_id: Any, account_id: Any) -> tuple[Any, list[Any]]:
     """Return a query for copies of rows with another version and owner, and the columns that it fills."""
     kept = [Media.kind, Media.taken_at, Media.is_dated, Media.width, Media.height, Media.duration_ms]
     kept += [Media.state, Media.needs]
-    return Media.select(version_id, account_id, *kept), [Media.version, Media.account_id, *kept]
+    changed_at = Version.select(fn.COALESCE(Version.modified_ns / 1000, Version.created_at))
+    query = Media.select(version_id, account_id, changed_at.where(Version.version_id == version_id), *kept)
+    return query, [Media.version, Media.account_id, Media.changed_at, *kept]
 
 
 def add_missing() -> None:
@@ -96,7 +100,7 @@ def add_missing() -> None:
     while found := _WITHOUT_ROW.all(after=after):
         with inserted_together(NEW):
             for version in found:
-                add(version, version.version_id, version.created_at)
+                add(version, version.version_id, version.created_at, version.modified_at)
         after = found[-1].version_id
 
 
@@ -111,6 +115,7 @@ def _named() -> Any:
             Version.link_target,
             Version.modified_ns,
             Version.created_at,
+            Entry.modified_at,
             Media.is_dated,
         )
         .join(Entry, on=(Entry.entry_id == Version.entry))
@@ -126,7 +131,11 @@ def _copy() -> Any:
 
 NEW = Prepared(
     lambda: Media.insert(
-        version=blank("version_id"), account_id=blank("account_id"), kind=blank("kind"), taken_at=blank("taken_at")
+        version=blank("version_id"),
+        account_id=blank("account_id"),
+        kind=blank("kind"),
+        taken_at=blank("taken_at"),
+        changed_at=blank("changed_at"),
     )
 )
 _NAMED = Records(_Named, lambda: _named().where(Version.version_id == blank("version_id")))

@@ -4,24 +4,19 @@ from __future__ import annotations
 
 from collections import Counter
 from dataclasses import dataclass
-from datetime import date, timedelta
 from typing import TYPE_CHECKING, Any
 
 from peewee import JOIN, fn
 
-from cloudgrpc.core.clock import DAY_US
-from cloudgrpc.meta.db import rows
+from cloudgrpc.meta.db import prefer_indexes, rows
 from cloudgrpc.meta.favourite_models import Favourite
-from cloudgrpc.meta.files import searching, tree
+from cloudgrpc.meta.files import past, searching, totals, tree
 from cloudgrpc.meta.media_models import Media
 from cloudgrpc.meta.models import Entry, Version
 
 if TYPE_CHECKING:
     from cloudgrpc.meta.files.searching import Found
     from cloudgrpc.meta.files.tree import Person, Reached
-
-_FIRST_DAY = date(1, 1, 1)  # days count from here, because SQL rounds a negative quotient up
-_FIRST_DAY_US = (_FIRST_DAY - date(1970, 1, 1)).days * DAY_US
 
 
 @dataclass(frozen=True)
@@ -32,20 +27,21 @@ class PhotoFilter:
     only_favourites: bool = False
     since: int | None = None
     before: int | None = None
-    is_by_change: bool = False  # by the time of change instead, by which the sync apps page; it has no index
+    is_by_change: bool = False  # by the time of change instead, by which the sync apps page
 
     @property
     def moment(self) -> Any:
-        return fn.COALESCE(Version.modified_ns / 1000, Entry.modified_at) if self.is_by_change else Media.taken_at
+        return Media.changed_at if self.is_by_change else Media.taken_at
 
 
 def months(person: Person, wanted: PhotoFilter) -> list[tuple[str, int]]:
     """Return each month that has photos, as "2024-03", with their number. The newest comes first. Raises: Missing."""
-    day = ((Media.taken_at - _FIRST_DAY_US) / DAY_US).alias("day")
-    query = _photos(person, tree.reach_folder(person, wanted.folder_id), wanted, day, fn.COUNT(Entry.entry_id))
-    counts: Counter[str] = Counter()
-    for days, count in rows(query.group_by(day)):
-        counts[(_FIRST_DAY + timedelta(days)).isoformat()[:7]] += count
+    folder = tree.reach_folder(person, wanted.folder_id)
+    prefer_indexes()
+    if folder.depth == 0 and wanted == PhotoFilter(wanted.folder_id):
+        counts = _months_of_drive(folder)
+    else:
+        counts = _by_month(_photos(person, folder, wanted))
     return sorted(counts.items(), reverse=True)
 
 
@@ -57,25 +53,54 @@ def page(
     The second value is the `after` of the next page: the last photo's date and ID. It is None at the end.
     """
     folder = tree.reach_folder(person, wanted.folder_id)
-    query = _photos(person, folder, wanted, wanted.moment, Entry.entry_id, Entry.parent, Entry.name)
+    prefer_indexes(for_order=not wanted.only_favourites)
+    query = _photos(person, folder, wanted).select(wanted.moment, Entry.entry_id, Entry.parent, Entry.name)
     return searching.newest_first(person, folder, query, after, limit)
 
 
-def _photos(person: Person, folder: Reached, wanted: PhotoFilter, *columns: Any) -> Any:
-    folders = tree.folders_below(Entry.entry_id == folder.entry_id)
-    # CROSS JOIN makes SQLite begin with the index of dates, so that a page reads only its own rows.
-    query = (
-        Media.select(*columns)
-        .join_from(Media, Version, JOIN.CROSS)
-        .join_from(Version, Entry, JOIN.CROSS)
-        .where(Media.account_id == folder.owner_id, Media.kind != "pdf", Version.version_id == Media.version)
-        .where(Entry.entry_id == Version.entry, Entry.version_id == Version.version_id)
-        .where(Entry.parent.concat("").in_(folders.select(folders.c.entry_id)))  # as an expression, it uses no index
-        .with_cte(folders)
-    )
+def _months_of_drive(root: Reached) -> Counter[str]:
+    """Subtract the trash and the older versions from the drive's totals."""
+    counts = totals.kept(root.owner_id).counts - totals.of_trash(root.owner_id).counts
+    older = _joined(Entry, Version, Media).where(Entry.account == root.owner_id, past.WAS_REPLACED)
+    older = older.where(Entry.version_id != Version.version_id)
+    found = Counter({name: count for (kind, name), count in counts.items() if kind == totals.MONTH})
+    return found - _by_month(_below(root, older))
+
+
+def _by_month(photos: Any) -> Counter[str]:
+    day = totals.DAY.alias("day")
+    counts: Counter[str] = Counter()
+    for days, count in rows(photos.select(day, fn.COUNT(Entry.entry_id)).group_by(day)):
+        counts[totals.month_of(days)] += count
+    return counts
+
+
+def _photos(person: Person, folder: Reached, wanted: PhotoFilter) -> Any:
     if wanted.only_favourites:
-        marked = Favourite.select(Favourite.entry).where(Favourite.account == person.account_id)
-        query = query.where(Version.entry.in_(marked))
+        query = _joined(Favourite, Entry, Version, Media)
+        query = query.where(Favourite.account == person.account_id, Entry.entry_id == Favourite.entry)
+    else:
+        query = _joined(Media, Version, Entry)  # by an index of dates, so that a page reads only its own rows
+    query = _below(folder, query.where(Media.account_id == folder.owner_id, Entry.version_id == Version.version_id))
     if wanted.since is not None:
         query = query.where(wanted.moment >= wanted.since)
     return query if wanted.before is None else query.where(wanted.moment < wanted.before)
+
+
+def _joined(first: Any, *others: Any) -> Any:
+    """Return a query for pictures and videos with their versions and entries. SQLite reads the tables in this order."""
+    query = first.select()
+    for table in others:
+        query = query.join(table, JOIN.CROSS)
+    return query.where(Media.kind != "pdf", Version.version_id == Media.version, Entry.entry_id == Version.entry)
+
+
+def _below(folder: Reached, query: Any) -> Any:
+    """Confine a query to the entries below a folder. For a whole drive, it reads only the deleted folders."""
+    parent = Entry.parent.concat("")  # as an expression, it uses no index
+    if folder.depth:
+        folders = tree.folders_below(Entry.entry_id == folder.entry_id)
+        return query.where(parent.in_(folders.select(folders.c.entry_id))).with_cte(folders)
+    is_deleted = (Entry.account == folder.owner_id) & Entry.parent.is_null() & (Entry.entry_id != folder.entry_id)
+    folders = tree.folders_below(is_deleted)
+    return query.where(parent.is_null(False), parent.not_in(folders.select(folders.c.entry_id))).with_cte(folders)

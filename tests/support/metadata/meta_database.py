@@ -19,7 +19,7 @@ from cloudgrpc.meta.accounts.accounts import Caller, NewSession
 from cloudgrpc.meta.accounts.overcommit import OvercommitPolicy
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.encryption import sealing
-from cloudgrpc.meta.files import changes, purging, tree
+from cloudgrpc.meta.files import changes, purging, totals, tree
 from cloudgrpc.meta.models import Account, Chunk, Copy, Entry, Event, Extent, Upload, Version, new_id
 from cloudgrpc.meta.nodes import nodes
 from cloudgrpc.meta.replication import consistency, copies, orphans, spread
@@ -159,14 +159,7 @@ class Meta:
 
     def put(self, person: Caller, name: str, *lengths: int, on: Iterable[str] = ("pool",), parent_id: str = "") -> str:
         """Upload a file with chunks of these lengths to these nodes, and return its id."""
-
-        def work() -> str:
-            upload_id = _begin(upload_request(person, name, sum(lengths), parent_id=parent_id))
-            for position, length in enumerate(lengths):
-                _send(upload_id, position, length, tuple(on))
-            return committing.commit(upload_id, [], "blake3:00", 1, KEEP).file_id
-
-        return self.run(work)
+        return self.run(put_file, person, name, *lengths, on=on, parent_id=parent_id)
 
     def mkdir(self, person: Caller, name: str, parent_id: str = "") -> str:
         """Create a folder, and return its id."""
@@ -184,11 +177,24 @@ class Meta:
         assert all(
             key == sort_key(name) for name, key in self.rows("SELECT name, sort_key FROM entry WHERE name <> ''")
         )
+        self.check_totals()
         self.sweep()
         named = {chunk_id for (chunk_id,) in self.rows("SELECT chunk_id FROM extent")}
         assert named == {
             chunk_id for (chunk_id,) in self.rows("SELECT chunk_id FROM chunk WHERE unreferenced_at IS NULL")
         }
+
+    def check_totals(self) -> None:
+        """Check the drives' totals and the photos' times of change against the rows that they follow from."""
+        query = """SELECT drive_total.* FROM drive_total JOIN account USING (account_id)
+            WHERE root_id <> '' AND item_count <> 0"""
+        kept = sorted(self.rows(query))
+        self.run(totals.recount)
+        assert kept == sorted(self.rows(query))
+        assert not self.rows(
+            """SELECT 1 FROM media JOIN version USING (version_id) JOIN entry USING (version_id)
+            WHERE purged_at IS NULL AND ABS(changed_at - COALESCE(version.modified_ns / 1000, modified_at)) > 1"""
+        )
 
     def sweep(self) -> None:
         """Delete all rows of permanently deleted entries."""
@@ -239,6 +245,14 @@ def sealing_with(keys: MasterKeys | None) -> Iterator[None]:
 def shortages(factor: int, delay_us: int, limit: int) -> list[Shortage]:
     """Survey all copies, and return the chunks that have too few."""
     return copies.short(spread.look(factor, delay_us), limit)
+
+
+def put_file(person: Caller, name: str, *lengths: int, on: Iterable[str] = ("pool",), parent_id: str = "") -> str:
+    """Do as `Meta.put`, inside a transaction."""
+    upload_id = _begin(upload_request(person, name, sum(lengths), parent_id=parent_id))
+    for position, length in enumerate(lengths):
+        _send(upload_id, position, length, tuple(on))
+    return committing.commit(upload_id, [], "blake3:00", 1, KEEP).file_id
 
 
 def upload_request(

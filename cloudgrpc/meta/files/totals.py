@@ -1,0 +1,164 @@
+"""Keep sums over each drive, so that its use of storage and its months of photos are known without reading its files.
+
+Triggers of migration 0017 add each new entry, version and photo to `DriveTotal`, and follow their changes. What is
+permanently deleted is subtracted here at once, because the sweep that later deletes its rows locks no drive.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from dataclasses import dataclass, field
+from datetime import date, timedelta
+from typing import TYPE_CHECKING, Any
+
+from peewee import EXCLUDED, JOIN, fn
+
+from cloudgrpc.core.clock import DAY_US
+from cloudgrpc.meta.db import rows
+from cloudgrpc.meta.files import tree
+from cloudgrpc.meta.media_models import Media
+from cloudgrpc.meta.models import Account, Entry, Version
+from cloudgrpc.meta.prepared import Prepared, Records, blank, some
+from cloudgrpc.meta.total_models import DriveTotal
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Sequence
+
+ENTRY, TYPE, MONTH = "entry", "type", "month"
+_FIRST_DAY = date(1, 1, 1)  # days count from here, because SQL rounds a negative quotient up
+DAY = (Media.taken_at + (date(1970, 1, 1) - _FIRST_DAY).days * DAY_US) / DAY_US
+
+
+@dataclass
+class Totals:
+    """Sums by the kind and the name of a `DriveTotal`."""
+
+    counts: Counter[tuple[str, str]] = field(default_factory=Counter)
+    sizes: Counter[tuple[str, str]] = field(default_factory=Counter)
+
+    @property
+    def size_bytes(self) -> int:
+        return self.sizes.total()
+
+    def add(self, kind: str, name: str, count: int, size_bytes: int = 0) -> None:
+        self.counts[kind, name] += count
+        self.sizes[kind, name] += size_bytes
+
+    def names(self, kind: str) -> list[str]:
+        return [name for its_kind, name in self.counts if its_kind == kind]
+
+
+@dataclass(slots=True)
+class _Group:
+    """Folders, or versions that are alike."""
+
+    kind: str
+    is_newest: bool | None
+    is_extra: bool | None
+    mime_type: str | None
+    day: int | None
+    count: int
+    size_bytes: int | None
+
+
+def month_of(day: int) -> str:
+    """Return a value of `DAY` as "2024-03"."""
+    return (_FIRST_DAY + timedelta(day)).isoformat()[:7]
+
+
+def kept(account_id: str) -> Totals:
+    """Return the totals of a drive with its trash."""
+    found = Totals()
+    for row in _KEPT.all(account_id=account_id):
+        found.add(*row)
+    return found
+
+
+def of_trash(account_id: str) -> Totals:
+    """Count a drive's trash."""
+    return _summed(_OF_TRASH.all(account_id=account_id))
+
+
+def within(entry_ids: Sequence[str]) -> Totals:
+    """Count entries with everything in them. None may be inside another."""
+    return _summed(_WITHIN.among(entry_ids))
+
+
+def remove_entries(account_id: str, entry_ids: Sequence[str]) -> None:
+    """Subtract entries that are being permanently deleted. The caller must have locked the drive."""
+    _change(account_id, within(entry_ids), -1)
+
+
+def remove_versions(account_id: str, version_ids: Sequence[str]) -> None:
+    """Do as `remove_entries` for older versions."""
+    _change(account_id, _summed(_OF_VERSIONS.among(version_ids)), -1)
+
+
+def recount() -> None:
+    """Count all drives again, because an earlier release or a backup has no totals."""
+    DriveTotal.delete().execute()
+    for account_id, root_id in rows(Account.select(Account.account_id, Account.root_id).where(Account.root_id != "")):
+        _change(account_id, _summed([*_WITHIN.among([root_id]), *_OF_TRASH.all(account_id=account_id)]), 1)
+
+
+def _summed(groups: Iterable[_Group]) -> Totals:
+    found = Totals()
+    for group in groups:
+        if group.kind == "folder" or group.is_newest:
+            found.add(ENTRY, group.kind, group.count)
+        if group.mime_type is not None and not group.is_extra:
+            found.add(TYPE, group.mime_type, group.count, int(group.size_bytes or 0))
+        if group.day is not None:
+            found.add(MONTH, month_of(group.day), group.count)
+    return found
+
+
+def _change(account_id: str, by: Totals, sign: int) -> None:
+    for (kind, name), count in by.counts.items():
+        _ADD.run(account_id=account_id, kind=kind, name=name, count=sign * count, size=sign * by.sizes[kind, name])
+    _DROP_EMPTY.run(account_id=account_id)
+
+
+def _grouped(entries: Any, join: str) -> Any:
+    """Turn a query for the kinds of entries into one for the `_Group`s of these and their versions."""
+    is_newest, day = (Version.version_id == Entry.version_id).alias("is_newest"), DAY.alias("day")
+    sums = fn.COUNT(Entry.entry_id).alias("count"), fn.SUM(Version.size_bytes).alias("size_bytes")
+    return (
+        entries.select_extend(is_newest, Version.is_extra, Version.mime_type, day, *sums)
+        .join(Version, join, on=(Version.entry == Entry.entry_id))
+        .join(Media, JOIN.LEFT_OUTER, on=(Media.version == Version.version_id) & (Media.kind != "pdf"))
+        .group_by(Entry.kind, is_newest, Version.is_extra, Version.mime_type, day)
+    )
+
+
+def _below(tops: Any) -> Any:
+    return _grouped(tree.entries_of(tree.below(tops), Entry.kind), JOIN.LEFT_OUTER)
+
+
+_OWN = DriveTotal.account == blank("account_id")
+_WITHIN = Records(_Group, lambda: _below(Entry.entry_id.in_(some("ids"))))
+_OF_TRASH = Records(_Group, lambda: _below((Entry.account == blank("account_id")) & Entry.trashed_at.is_null(False)))
+_OF_VERSIONS = Records(
+    _Group, lambda: _grouped(Entry.select(Entry.kind), JOIN.INNER).where(Version.version_id.in_(some("ids")))
+)
+_KEPT = Prepared(
+    lambda: DriveTotal.select(DriveTotal.kind, DriveTotal.name, DriveTotal.item_count, DriveTotal.size_bytes).where(
+        _OWN, DriveTotal.item_count > 0
+    )
+)
+_DROP_EMPTY = Prepared(lambda: DriveTotal.delete().where(_OWN, DriveTotal.item_count == 0))
+_ADD = Prepared(
+    lambda: DriveTotal.insert(
+        account=blank("account_id"),
+        kind=blank("kind"),
+        name=blank("name"),
+        item_count=blank("count"),
+        size_bytes=blank("size"),
+    ).on_conflict(
+        conflict_target=[DriveTotal.account, DriveTotal.kind, DriveTotal.name],
+        update={
+            DriveTotal.item_count: DriveTotal.item_count + EXCLUDED.item_count,
+            DriveTotal.size_bytes: DriveTotal.size_bytes + EXCLUDED.size_bytes,
+        },
+    )
+)

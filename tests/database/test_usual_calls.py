@@ -1,0 +1,49 @@
+"""A customer's usual calls read no more in a drive ten times as large."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import pytest
+
+from support.metadata import usual_calls
+from support.metadata.meta_database import Meta, fresh_meta
+from support.metadata.work import work_of
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from cloudgrpc.meta.accounts.accounts import Caller
+    from support.servers.postgres import Postgres
+
+pytestmark = pytest.mark.usefixtures("keyring")
+
+FEW, PAGE = 300, 2
+
+
+@pytest.fixture(scope="module")
+def postgres_meta(postgres: Postgres, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Meta]:
+    """Open a database for this module alone, because it changes the statistics by which PostgreSQL plans."""
+    with fresh_meta(postgres, tmp_path_factory) as meta:
+        yield meta
+
+
+def works(database: Meta, person: Caller) -> dict[str, int]:
+    return {name: database.run(work_of, call) for name, call in usual_calls.calls(person, PAGE).items()}
+
+
+def grown(before: dict[str, int], after: dict[str, int]) -> dict[str, tuple[int, int]]:
+    return {name: (work, after[name]) for name, work in before.items() if after[name] > 2 * work + 10}
+
+
+def test_only_a_search_reads_more_and_only_for_ones_own_files(database: Meta) -> None:
+    person, other = usual_calls.customer(database), usual_calls.customer(database)
+    usual_calls.grow(database, person, 0, FEW)
+    small = works(database, person)
+    usual_calls.grow(database, other, 10 * FEW, 20 * FEW)
+    assert grown(small, works(database, person)) == {}
+    usual_calls.grow(database, person, FEW, 10 * FEW)
+    large = works(database, person)
+    assert large.pop(usual_calls.SEARCH) < 10 * FEW * (5 if database.is_postgres else 15)  # one pass over an index
+    del small[usual_calls.SEARCH]
+    assert grown(small, large) == {}

@@ -1,0 +1,83 @@
+"""A customer's usual calls, and drives that grow around them. A test and the benchmark measure them."""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import TYPE_CHECKING, Any
+
+from cloudgrpc.core.files.name_patterns import NamePattern
+from cloudgrpc.meta import schema
+from cloudgrpc.meta.files import auto_free, brief_lists, changes, favourites, files, mass_deletions, searching
+from cloudgrpc.meta.files.searching import SearchFilter
+from cloudgrpc.meta.models import new_id
+from cloudgrpc.meta.photos import timeline
+from cloudgrpc.meta.photos.timeline import PhotoFilter
+from support.metadata import generated
+from support.metadata.meta_database import put_file
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from cloudgrpc.meta.accounts.accounts import Caller
+    from support.metadata.meta_database import Meta
+
+NODES = 3
+SEARCH = "search for a rare name"
+
+
+def customer(database: Meta) -> Caller:
+    """Create an account with a few photos, of which one is a favourite, one was replaced and one is in the trash."""
+    person = database.enroll(quota=1 << 50)
+    for number in range(1, NODES + 1):
+        database.add_node(f"node{number}")
+    ids = [database.put(person, name, 10) for name in ("Reçu.jpg", "old.jpg", "old.jpg", "gone.jpg")]
+    database.run(favourites.mark, person, ids[0], is_favourite=True)
+    database.run(changes.trash, person, ids[-1])
+    database.run(auto_free.choose, person, is_on=True)
+    return person
+
+
+def grow(database: Meta, person: Caller, first: int, end: int) -> None:
+    """Add generated videos to a drive, with all that their uploads would have recorded, and a link to every tenth."""
+    database.run(generated.files, person.account_id, first, end, NODES)
+    size, own = (end - first) * generated.FILE_BYTES, f"account_id = '{person.account_id}'"
+    database.sql(f"UPDATE account SET used_bytes = used_bytes + {size} WHERE {own}")
+    database.sql(f"UPDATE entry SET total_bytes = total_bytes + {size} WHERE entry_id = '{person.root_id}'")
+    database.sql(
+        f"""INSERT INTO link (link_id, entry_id, account_id, digest, sealed_token, access, label, password_hash,
+            max_downloads, max_upload_bytes, notify, created_at, visits, downloads, uploads, uploaded_bytes)
+        SELECT entry_id, entry_id, account_id, entry_id, '', 'read', '', '', 0, 0, FALSE, created_at, 0, 0, 0, 0
+        FROM entry WHERE {own} AND SUBSTR(name, LENGTH(name)) = '7'
+            AND SUBSTR(name, 1, 10) = 'recording-'
+        ON CONFLICT DO NOTHING"""
+    )
+    _tidy(database)
+    database.run(schema.fill_derived)
+    _tidy(database)
+
+
+def _tidy(database: Meta) -> None:
+    """Do what PostgreSQL does itself after a while. The product gathers no statistics in SQLite."""
+    if database.is_postgres:
+        engine: Any = database.database.engine
+        with engine.connection_context(), engine.connection().cursor() as cursor:
+            cursor.execute("SET statement_timeout = 0")
+            cursor.execute("VACUUM ANALYZE entry, version, media, link, drive_total, chunk, extent, copy")
+
+
+def calls(person: Caller, page: int) -> dict[str, Callable[[], object]]:
+    """Return the database's part of each call by its name. `page`: the number of entries that a list asks for."""
+    named = SearchFilter(NamePattern("recu", "name"), "", "", None, None)
+    return {
+        "list": partial(files.page, person, "", with_trash=False, after=None, limit=page, is_natural=True),
+        "ls": partial(brief_lists.page, person, "", None, page, is_natural=True),
+        "recent files": partial(searching.recent, person, None, page),
+        SEARCH: partial(searching.search, person, "", named, "", page),
+        "storage": lambda: (files.storage_usage(person.account_id), mass_deletions.reported(person)),
+        "storage by type": partial(files.usage, person),
+        "months of photos": partial(timeline.months, person, PhotoFilter()),
+        "photos": partial(timeline.page, person, PhotoFilter(), None, page),
+        "favourite photos": partial(timeline.page, person, PhotoFilter(only_favourites=True), None, page),
+        "media tab of the apps": partial(timeline.page, person, PhotoFilter(is_by_change=True), None, page),
+        "upload": lambda: put_file(person, new_id(), 10),
+    }

@@ -1,0 +1,29 @@
+"""Count the database's work in a way that does not depend on the machine."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from cloudgrpc.meta.db import is_postgres
+from cloudgrpc.meta.models import DATABASE
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+
+def work_of(function: Callable[[], object]) -> int:
+    """Run a function, and return the steps of SQLite's machine, or the rows that PostgreSQL has read."""
+    if is_postgres():
+        for way in ("seqscan", "bitmapscan", "hashjoin", "mergejoin"):  # as it does with many rows
+            DATABASE.execute_sql(f"SET LOCAL enable_{way} = off")
+        ours = "pg_class WHERE relnamespace = 'public'::regnamespace"
+        read = f"SELECT SUM(pg_stat_get_xact_tuples_returned(oid)) FROM {ours}"
+        (before,) = DATABASE.execute_sql(read).fetchone()
+        function()
+        return int(DATABASE.execute_sql(read).fetchone()[0] - before)
+    steps: list[None] = []
+    connection: Any = DATABASE.obj.connection()
+    connection.set_progress_handler(lambda: steps.append(None), 1)
+    function()
+    connection.set_progress_handler(None, 1)
+    return len(steps)
