@@ -30,6 +30,7 @@ class TallyColumns(Table):
     history_bytes = BigIntegerField()
     unsealed = BigIntegerField()
     bytes_unsealed = BigIntegerField()
+    saved_bytes = BigIntegerField()
     deleted_bytes = BigIntegerField()
     files = BigIntegerField()
 

@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 1360a9eadbcc3d202ff0067f279b77c975c768b77746093dd06aa0a4afb9d81f
+# sha256 of the proto: 8afdba9c25a654c219c17fa2d6e55fa19ee6c716180c4b0b05fdc798e28e1c1e

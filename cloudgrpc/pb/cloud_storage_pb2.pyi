@@ -10796,6 +10796,7 @@ class DiskSpace(_message.Message):
     REPLICA_BYTES_FIELD_NUMBER: _builtins.int
     OTHER_BYTES_FIELD_NUMBER: _builtins.int
     FREE_BYTES_FIELD_NUMBER: _builtins.int
+    SAVED_BYTES_FIELD_NUMBER: _builtins.int
     used_bytes: _builtins.int
     """the sum of the next five"""
     live_bytes: _builtins.int
@@ -10809,6 +10810,8 @@ class DiskSpace(_message.Message):
     other_bytes: _builtins.int
     """unfinished uploads, headers and unknown files"""
     free_bytes: _builtins.int
+    saved_bytes: _builtins.int
+    """how much more all copies of needed chunks would take without compression"""
     def __init__(
         self,
         *,
@@ -10819,10 +10822,11 @@ class DiskSpace(_message.Message):
         replica_bytes: _builtins.int = ...,
         other_bytes: _builtins.int = ...,
         free_bytes: _builtins.int = ...,
+        saved_bytes: _builtins.int = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["deleted_bytes", b"deleted_bytes", "free_bytes", b"free_bytes", "history_bytes", b"history_bytes", "live_bytes", b"live_bytes", "other_bytes", b"other_bytes", "replica_bytes", b"replica_bytes", "used_bytes", b"used_bytes"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["deleted_bytes", b"deleted_bytes", "free_bytes", b"free_bytes", "history_bytes", b"history_bytes", "live_bytes", b"live_bytes", "other_bytes", b"other_bytes", "replica_bytes", b"replica_bytes", "saved_bytes", b"saved_bytes", "used_bytes", b"used_bytes"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

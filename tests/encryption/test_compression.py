@@ -15,6 +15,7 @@ from apps.test_chunking import Parts
 from backups.test_lost_gateway import lose_the_gateway
 from cloudgrpc.chunks.disk import HEADER
 from cloudgrpc.core.encryption.sealing import TAG_BYTES
+from cloudgrpc.core.units import format_size
 from cloudgrpc.meta.nodes import nodes
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from encryption.test_encryption_at_rest import restart_gateway
@@ -164,7 +165,9 @@ def bytes_if_any(path: Path) -> bytes:
 
 
 @pytest.mark.slow
-def test_the_setting_stops_compression_and_leaves_files_readable(make_cluster: Callable[..., Cluster]) -> None:
+def test_the_setting_stops_compression_and_leaves_files_readable_and_their_saving_shown(
+    make_cluster: Callable[..., Cluster],
+) -> None:
     cluster = make_cluster(nodes=2, **CALM)
     ada = cluster.enroll("ada@example.org")
     before = ada.upload("before", NOTE).file_id
@@ -173,6 +176,9 @@ def test_the_setting_stops_compression_and_leaves_files_readable(make_cluster: C
     ada.upload_small(small_file("batch", NOTE))
     assert on_disk(ada, "before") < on_disk(ada, "stream") == on_disk(ada, "batch") == len(NOTE)
     assert ada.download(before) == NOTE
+    saved = 2 * (len(NOTE) - on_disk(ada, "before"))
+    cluster.wait(lambda: admin_json(cluster, "--status")["disk"]["saved_bytes"] == saved, what="the saving")
+    assert f"saves {format_size(saved)}" in admin(cluster, "--status")
 
 
 @pytest.mark.slow

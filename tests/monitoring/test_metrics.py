@@ -311,6 +311,7 @@ def agreement(site: Site) -> list[str]:
         "copies_missing_bytes": status.chunks.bytes_missing,
         "unsealed_chunks": status.chunks.unsealed,
         "unsealed_bytes": status.chunks.bytes_unsealed,
+        "compression_saved_bytes": status.disk.saved_bytes,
         "files": status.total_files,
         "accounts": status.total_users,
         "sessions": status.sessions,
@@ -337,6 +338,7 @@ def recount(site: Site) -> Figures:
     needed = dict(rows("SELECT chunk_id, length FROM chunk WHERE chunk_id IN (SELECT chunk_id FROM extent)"))
     lacking = {chunk_id: 2 - here[chunk_id] for chunk_id in needed if here.get(chunk_id, 2) < 2}
     unsealed = needed.keys() & {chunk_id for (chunk_id,) in rows("SELECT chunk_id FROM chunk WHERE NOT is_sealed")}
+    saved = dict(rows("SELECT chunk_id, saved_bytes FROM chunk"))
     parents = dict(rows("SELECT entry_id, parent_id FROM entry"))
     roots = {root_id for (root_id,) in rows("SELECT root_id FROM account")}
 
@@ -351,6 +353,7 @@ def recount(site: Site) -> Figures:
         "copies_missing_bytes": sum(needed[chunk_id] * copies for chunk_id, copies in lacking.items()),
         "unsealed_chunks": len(unsealed),
         "unsealed_bytes": sum(needed[chunk_id] for chunk_id in unsealed),
+        "compression_saved_bytes": sum(saved[chunk_id] for chunk_id, _ in copies if chunk_id in needed),
         "files": sum(is_live(entry_id) for (entry_id,) in rows("SELECT entry_id FROM entry WHERE kind = 'file'")),
         "accounts": len(roots),
         "sessions": len(rows("SELECT session_id FROM session")),

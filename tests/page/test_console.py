@@ -87,6 +87,11 @@ def pair(tmp_path):
         cluster.close()
 
 
+def test_the_overview_shows_what_compression_saves(pair, console):
+    pair.enroll("alice@example.org").upload("zeros", bytes(3 << 20))
+    console(pair).sees("Compression saves 6 MB on the nodes.")
+
+
 def test_the_mouse_alone_brings_a_cluster_from_a_dead_node_back_to_health(pair, console):
     alice, content = pair.enroll("alice@example.org"), os.urandom(1 << 20)
     file_id = alice.upload("thesis.pdf", content).file_id

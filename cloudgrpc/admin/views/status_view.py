@@ -66,6 +66,8 @@ def _lines(status: pb.SystemStatusResponse, address: str, now: datetime) -> Iter
     yield "Pool used", _bar(status_text.pool_used(status), status.global_capacity_bytes), ""
     for part, words in DISK_PARTS.items() if status.HasField("disk") else ():
         yield "", f"{format_size(getattr(status.disk, part)):>9}  {words}", ""
+    if status.disk.saved_bytes:
+        yield "Compression", f"saves {format_size(status.disk.saved_bytes)}", ""
     yield "Allocated", _bar(status.promised_bytes, status.promisable_bytes), ""
     yield "Nodes", status_text.nodes(status), ""
     yield "Chunks", status_text.chunks(status.chunks), ""
@@ -97,7 +99,8 @@ def facts(status: pb.SystemStatusResponse) -> dict[str, object]:
     state: the worst that applies of "healthy", "missing", "no_writes", "restored" and "lost".
     health: 0 to 1.
     mode: "open", or "restored" while the gateway is read-only after a restore.
-    pool: its used_bytes is what counts toward quotas. disk: the space on the nodes, and its parts.
+    pool: its used_bytes is what counts toward quotas. disk: the space on the nodes, its parts, and what compression
+        saves.
     chunks: the number of chunks by the state of their copies.
     repair: the copies to restore, and the remaining seconds, or null if they are unknown.
     encryption: whether new data is encrypted, and how much older data is not encrypted yet.
@@ -123,7 +126,7 @@ def facts(status: pb.SystemStatusResponse) -> dict[str, object]:
             "promised_bytes": status.promised_bytes,
             "promisable_bytes": status.promisable_bytes,
         },
-        "disk": {part: getattr(status.disk, part) for part in ("used_bytes", *DISK_PARTS)},
+        "disk": {part: getattr(status.disk, part) for part in ("used_bytes", *DISK_PARTS, "saved_bytes")},
         "nodes": {"total": status.total_nodes, "online": status.online_nodes},
         "chunks": {
             "total": status.total_chunks,

@@ -124,6 +124,7 @@ def _of_status(status: Status) -> Iterator[Metric]:
     yield _single("copies_promised", "Copies that a chunk has when there are enough nodes.", status.copies_promised)
     disk = {part.removesuffix("_bytes"): size for part, size in status.disk.items()}
     yield _gauge("pool_bytes", "Disk space of all nodes, by its use.", disk, "part")
+    yield _single("compression_saved_bytes", "Disk space that compression saves on all nodes.", count.saved_bytes)
     yield _single("unsealed_chunks", "Chunks that are not encrypted.", count.unsealed)
     yield _single("unsealed_bytes", "Bytes of the chunks that are not encrypted.", count.bytes_unsealed)
     yield _single("counted_timestamp_seconds", "When chunks, files and payments were counted.", count.counted_at / 1e6)

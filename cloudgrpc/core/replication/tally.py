@@ -21,6 +21,7 @@ class Tally:
     history_bytes: int = 0  # the part of size_bytes that only older versions and the trash need
     unsealed: int = 0  # needed chunks that are not encrypted
     bytes_unsealed: int = 0
+    saved_bytes: int = 0  # by compression, of one copy of the needed chunks
     deleted_bytes: int = 0  # of all copies of the chunks that no file needs
     files: int = 0  # outside the trash; no node holds an entry, so they count for NOBODY
 
@@ -48,6 +49,7 @@ class Redundancy:
     live_bytes: int = 0  # this and the next two are as in `pool.DiskUse`
     history_bytes: int = 0
     replica_bytes: int = 0
+    saved_bytes: int = 0  # by compression, of all copies
 
 
 def total(tallies: Iterable[Tally]) -> Tally:
@@ -78,4 +80,5 @@ def redundancy(tallies: Mapping[str, Tally], is_online: Mapping[str, bool], want
         found.live_bytes += tally.size_bytes - tally.history_bytes
         found.history_bytes += tally.history_bytes
         found.replica_bytes += (len(there) - 1) * tally.size_bytes
+        found.saved_bytes += len(there) * tally.saved_bytes
     return found

@@ -4,7 +4,8 @@ from peewee import Database, PostgresqlDatabase
 from playhouse.migrate import SchemaMigrator
 
 TALLY = """chunks BIGINT NOT NULL, size_bytes BIGINT NOT NULL, previews BIGINT NOT NULL, history_bytes BIGINT NOT NULL,
-    unsealed BIGINT NOT NULL, bytes_unsealed BIGINT NOT NULL, deleted_bytes BIGINT NOT NULL, files BIGINT NOT NULL"""
+    unsealed BIGINT NOT NULL, bytes_unsealed BIGINT NOT NULL, saved_bytes BIGINT NOT NULL,
+    deleted_bytes BIGINT NOT NULL, files BIGINT NOT NULL"""
 STATEMENTS: list[str] = [
     # Receipts after a restore.
     "ALTER TABLE cluster ADD COLUMN skipped_receipt_number BIGINT NOT NULL DEFAULT 0",

@@ -34,6 +34,7 @@ class Count:
     revenue_xaf: int  # from completed payments
     counted_at: int
     disk: DiskUse
+    saved_bytes: int  # by compression, of all copies that files need
 
     @property
     def chunks(self) -> int:
@@ -61,6 +62,7 @@ def count(factor: int) -> Count:
         revenue_xaf=revenue,
         counted_at=totals.counted_at,
         disk=DiskUse(held.live_bytes, held.history_bytes, sums.deleted_bytes, held.replica_bytes),
+        saved_bytes=held.saved_bytes,
     )
 
 

@@ -68,7 +68,7 @@ def count(span: Span) -> Counted:
     previews = set(_PREVIEWS_IN.column(**bounds))
     sums: defaultdict[str, Counter[str]] = defaultdict(Counter)
     shortest: dict[str, int] = {}
-    for chunk_id, length, is_sealed, joined, unused_copies in _CHUNKS_IN.all(**bounds):
+    for chunk_id, length, saved_bytes, is_sealed, joined, unused_copies in _CHUNKS_IN.all(**bounds):
         holders = in_order(joined)
         its = sums[holders]
         if unused_copies is not None:
@@ -77,6 +77,7 @@ def count(span: Span) -> Counted:
         shortest[holders] = min(length, shortest.get(holders, length))
         its["chunks"] += 1
         its["size_bytes"] += length
+        its["saved_bytes"] += saved_bytes
         if chunk_id in previews:
             its["previews"] += 1
         if chunk_id not in live:
@@ -142,7 +143,7 @@ def _live(folder_ids: Iterable[str | None]) -> set[str]:
 def _chunks_in() -> Any:
     on_disk = Copy.select(fn.COUNT(SQL("*"))).where(Copy.chunk == Chunk.chunk_id, Copy.state != "bad")
     unused_copies = Case(None, [(Chunk.unreferenced_at.is_null(False), on_disk)])
-    columns = Chunk.chunk_id, Chunk.length, Chunk.is_sealed, holders_of_chunk(), unused_copies
+    columns = Chunk.chunk_id, Chunk.length, Chunk.saved_bytes, Chunk.is_sealed, holders_of_chunk(), unused_copies
     return Chunk.select(*columns).where(within(Chunk.chunk_id))
 
 

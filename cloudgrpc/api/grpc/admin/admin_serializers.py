@@ -62,7 +62,7 @@ def status(overview: Status, speeds: Speeds, started_at: int) -> pb.SystemStatus
         database=overview.database,
         backup_made_at=rfc3339(figures.backups.made_at or None),
         is_backup_elsewhere=figures.backups.is_elsewhere,
-        disk=pb.DiskSpace(used_bytes=overview.disk_used_bytes, **overview.disk),
+        disk=pb.DiskSpace(used_bytes=overview.disk_used_bytes, saved_bytes=overview.count.saved_bytes, **overview.disk),
     )
 
 

@@ -1359,6 +1359,7 @@ export interface DiskSpace {
   replicaBytes?: string;
   otherBytes?: string;
   freeBytes?: string;
+  savedBytes?: string;
 }
 
 export interface Concern {

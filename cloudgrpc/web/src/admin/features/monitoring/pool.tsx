@@ -45,6 +45,9 @@ export function Pool(): JSX.Element {
           </li>
         ))}
       </ul>
+      {num(disk.savedBytes) > 0 && (
+        <p class="quiet">{t("Compression saves {size} on the nodes.", { size: size(disk.savedBytes) })}</p>
+      )}
     </section>
   );
 }

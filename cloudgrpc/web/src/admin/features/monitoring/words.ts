@@ -6,6 +6,7 @@ export const t = translator(outer, {
   "Further copies": "Autres copies",
   "Unfinished and other": "Inachevé et divers",
   "Free": "Libre",
+  "Compression saves {size} on the nodes.": "La compression économise {size} sur les nœuds.",
   "Pool": "Capacité",
   "{node} has been offline for {time}": "{node} est hors ligne depuis {time}",
   "{node} runs, but no gateway can read from it": "{node} tourne, mais aucune passerelle ne peut le lire",
