@@ -8,7 +8,7 @@ import socket
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.config import Cluster, Upkeep, Web
+from cloudgrpc.config import Cluster, Links, Upkeep, Web
 from cloudgrpc.errors import CloudError, UsageWrong
 from cloudgrpc.network import rpc
 from cloudgrpc.servers.demo import credentials
@@ -26,7 +26,7 @@ CLUSTER_OFFSET = 4  # the port for nodes is the gateway's port + 4; HTTP uses + 
 NODE_HTTP_OFFSET = 100  # a node's HTTP port is its gRPC port + 100, such as 9101 for 9001
 
 # Settings that a demo cluster shortens from minutes to seconds, unless the user configured them.
-DEMO = {("upkeep", "repair_delay_s"): 10.0}
+DEMO = {("upkeep", "repair_delay_s"): 10.0, ("links", "digest_s"): 5.0}
 SELF_TEST = {
     ("cluster", "heartbeat_s"): 1.0,
     ("cluster", "offline_after_s"): 3.0,
@@ -137,7 +137,7 @@ def _free_port() -> int:
 
 
 def environment_of(config: Config, plan: Plan, is_self_test: bool) -> dict[str, str]:
-    defaults = {"cluster": Cluster(), "upkeep": Upkeep()}
+    defaults = {"cluster": Cluster(), "links": Links(), "upkeep": Upkeep()}
     wanted = {**DEMO, **(SELF_TEST if is_self_test else {})}
     variables = {
         f"CLOUDGRPC_{section}_{key}".upper(): str(value)
