@@ -78,7 +78,6 @@ def test_a_class_is_invited_by_a_list_and_a_link_and_shares_a_folder(visit, user
     student.press("Back to the folder", "link")
 
     student.menu("notes.txt", "Delete")
-    student.lists()
     student.press("Undo")
     student.lists("notes.txt")
     student.menu("notes.txt", "Delete")
