@@ -105,11 +105,6 @@ function Versions({ entry, viewed, back, changed }: Props): JSX.Element {
                   {isNewest && ` · ${t("current")}`}
                   {isExtra && ` · ${t("kept while storage is free")}`}
                 </small>
-                {madeByEmail && (
-                  <small class="author">
-                    {madeByEmail === account.value?.email ? t("by you") : t("by {who}", { who: madeByEmail })}
-                  </small>
-                )}
               </div>
               <span class="buttons">
                 {n !== viewed && (
@@ -138,6 +133,11 @@ function Versions({ entry, viewed, back, changed }: Props): JSX.Element {
                   />
                 )}
               </span>
+              {madeByEmail && (
+                <small class="author">
+                  {madeByEmail === account.value?.email ? t("by you") : t("by {who}", { who: madeByEmail })}
+                </small>
+              )}
             </li>
           ))}
         </ul>
