@@ -45,6 +45,7 @@ def test_more_entries_than_16_bits_count_are_read(tmp_path: Path) -> None:
 
 @pytest.mark.soak
 @pytest.mark.on_disk
+@pytest.mark.timeout(900)
 @pytest.mark.parametrize("size", [3 << 30, 4_294_639_625, 1 << 32], ids=["32 bits", "at the limit", "64 bits"])
 def test_a_long_file_and_those_after_it_are_read(tmp_path: Path, size: int) -> None:
     writer, zeros, path = ZipWriter(0), memoryview(bytes(MIB)), tmp_path / "a.zip"
