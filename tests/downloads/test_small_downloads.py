@@ -204,7 +204,7 @@ def test_a_brief_list_has_what_ls_shows_wherever_its_pages_end(calm_on_either: C
         moment = file.attributes.modified_ns if file.attributes.HasField("modified_ns") else file.modified_at
         return file.file_id, file.filename, file.file_size, moment, file.attributes.link_target
 
-    whole = user.ls()
+    whole = user.cluster.files.ListFiles(pb.ListFilesRequest(session_token=user.token, natural_order=True))
     with Gateway(user.cluster.address) as gateway:
         places = Places(Session(gateway, user.token), WorkingFolder())
         for size in (1, 2, 3, 8, 9):
