@@ -36,6 +36,7 @@ NO_PACKAGES = ("_cython_", "_sysconfigdata_")  # ignored: modules that depend on
 SPEAKS = {"google", "msgspec"}  # in addition to the packages that gRPC imports
 SEALS = {"_cffi_backend", "_openssl", "cryptography"}
 SERVES = {"prometheus_client", "uvloop", "xxhash"}
+ZSTD = {"backports"} if sys.version_info < (3, 14) else set()
 KEEPS = {"peewee", "playhouse", "psycopg2"}  # peewee imports psycopg2 even when SQLite is used
 PROMPT = {"attr", "cmd2", "prompt_toolkit", "pygments", "pyperclip", "rich", "rich_argparse", "wcwidth"}
 
@@ -217,7 +218,7 @@ ROLES: list[tuple[Callable[[Start], None], str, set[str], float]] = [
     (admin_status, "--status", SPEAKS, 4),
     (admin_dashboard, "admin", SPEAKS | {"platformdirs", "rich", "textual"}, 10),
     (node, "node", SPEAKS | SERVES, 5),
-    (gateway, "gateway", SPEAKS | SERVES | SEALS | KEEPS | {"blake3", "pyotp"}, 9),
+    (gateway, "gateway", SPEAKS | SERVES | SEALS | KEEPS | ZSTD | {"blake3", "pyotp"}, 9),
     (demo_cluster, "demo-cluster", SPEAKS, 4),
     (certs, "certs", SEALS | {"msgspec"}, 5),
     (secrets, "secrets", {"msgspec", "rich"}, 4),

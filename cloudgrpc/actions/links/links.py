@@ -8,7 +8,8 @@ from typing import TYPE_CHECKING, Any
 from cloudgrpc.actions.page_tokens import read_token, write_token
 from cloudgrpc.config import MIB
 from cloudgrpc.core import units
-from cloudgrpc.core.files.link_secrets import JOIN_PATH, PATH, TOKEN_BYTES, token_digest, token_in
+from cloudgrpc.core.files.link_addresses import JOIN_PATH, PATH, token_in
+from cloudgrpc.core.files.link_secrets import TOKEN_BYTES, token_digest
 from cloudgrpc.core.files.link_terms import LinkPolicy
 from cloudgrpc.core.nodes.peers import VISITOR
 from cloudgrpc.core.paging import check_page_size

@@ -15,7 +15,7 @@ from cloudgrpc import __version__
 from cloudgrpc.api.http import branding, json_calls
 from cloudgrpc.api.http.http_calls import error_response
 from cloudgrpc.api.http.static_files import SERVICE_WORKER, StaticFiles
-from cloudgrpc.core.files import link_secrets
+from cloudgrpc.core.files import link_addresses
 from cloudgrpc.errors import CrossSite, NotOffered
 
 if TYPE_CHECKING:
@@ -138,7 +138,7 @@ class Guard:
         self._headers = {**HEADERS, **({"Strict-Transport-Security": HSTS} if has_tls else {})}
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        is_link = scope["path"].startswith(link_secrets.PATH)
+        is_link = scope["path"].startswith(link_addresses.PATH)
 
         async def guarded(message: Message) -> None:
             if message["type"] == "http.response.start":

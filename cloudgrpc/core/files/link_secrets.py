@@ -10,8 +10,6 @@ import unicodedata
 from cryptography.hazmat.primitives.keywrap import InvalidUnwrap, aes_key_unwrap, aes_key_wrap
 
 TOKEN_BYTES = 16
-PATH = "/s/"
-JOIN_PATH = "/join#"  # browsers send no fragment, so no log, proxy or referrer gets an invitation's token
 
 
 class LinkKey:
@@ -39,11 +37,6 @@ class LinkKey:
 def token_digest(token: str) -> str:
     """Return what a link is looked up by. 128 random bits need no key, so links outlive a change of keys."""
     return hashlib.sha256(token.encode(errors="replace")).hexdigest()
-
-
-def token_in(address: str) -> str:
-    """Return the token in an address of a link, also of a file below it. Return "" if it is no such address."""
-    return address.strip().partition(JOIN_PATH if JOIN_PATH in address else PATH)[2].partition("/")[0].partition("?")[0]
 
 
 def normalized(password: str) -> bytes:

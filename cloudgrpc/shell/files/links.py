@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from cloudgrpc.client import sharing
-from cloudgrpc.core.files.link_secrets import token_in
+from cloudgrpc.core.files.link_addresses import token_in
 from cloudgrpc.errors import LinkUnknown, Missing, UsageWrong
 from cloudgrpc.terminal import link_text, render, terminal
 from cloudgrpc.text.collation import path_key

@@ -15,7 +15,7 @@ from cloudgrpc.api.http.http_calls import error_response
 from cloudgrpc.api.http.links.contents import has_tile
 from cloudgrpc.api.http.links.words import Words
 from cloudgrpc.api.http.static_files import STATIC, StaticFiles
-from cloudgrpc.core.files.link_secrets import PATH
+from cloudgrpc.core.files.link_addresses import PATH
 from cloudgrpc.core.files.mime_types import usual_type
 from cloudgrpc.errors import LinkEnded, LinkLocked, LinkPasswordWrong, LinkUsedUp, TooManyTries
 from cloudgrpc.meta.files.files import Folder

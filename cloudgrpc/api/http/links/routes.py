@@ -30,8 +30,8 @@ from cloudgrpc.api.http.links.contents import etags_of
 from cloudgrpc.api.http.links.pages import address_of
 from cloudgrpc.api.http.links.words import LANGUAGES
 from cloudgrpc.api.http.streamed_response import StreamedResponse
+from cloudgrpc.core.files.link_addresses import PATH
 from cloudgrpc.core.files.link_downloads import ARCHIVE, Portion
-from cloudgrpc.core.files.link_secrets import PATH
 from cloudgrpc.core.photos.media import POSITIONS
 from cloudgrpc.errors import InvalidField, LinkLocked, Missing
 from cloudgrpc.meta.files.files import Folder
