@@ -62,6 +62,12 @@ def test_the_account_has_the_contact_and_the_guide(visit, drive):
     tab.sees("Get something back")
 
 
+def test_a_page_that_sends_people_to_the_operator_has_the_contact(visit, drive):
+    tab = visit(drive.enroll("buyer@example.cm"), "/buy", "phone")
+    tab.sees("Ask the operator of this drive for more storage.")
+    shows_contact(tab)
+
+
 def test_the_guide_quotes_only_words_that_the_page_has():
     guide = (SOURCES / "features" / "help" / "guide.ts").read_text(encoding="utf-8")
     steps = re.findall(r'\[\s*"(.*)",\s*"(.*)",?\s*\]', guide)

@@ -10,7 +10,7 @@ import { address, go } from "../../lib/router.ts";
 import type { GetStorageTiersResponse as Offer } from "../../lib/rpc_types.ts";
 import { account, refreshAccount } from "../../lib/session.ts";
 import { Shown } from "../../ui/answers.tsx";
-import { Terms } from "../../ui/brand.tsx";
+import { Contact, Terms } from "../../ui/brand.tsx";
 import { submitted, useWork } from "../../ui/forms.ts";
 import { Icon } from "../../ui/parts.tsx";
 import { callOnce, POLL_MS, recentPayments, usePolling } from "./calls.ts";
@@ -84,6 +84,7 @@ function NotSold(): JSX.Element {
     <section>
       <Title>{t("Storage is not sold here")}</Title>
       <p>{t("Ask the operator of this drive for more storage.")}</p>
+      <Contact />
       <Voucher />
       <BackToFiles />
     </section>

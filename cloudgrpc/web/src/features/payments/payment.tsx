@@ -8,6 +8,7 @@ import { address } from "../../lib/router.ts";
 import type { CheckPaymentStatusResponse as Report } from "../../lib/rpc_types.ts";
 import { refreshPurchases } from "../../lib/session.ts";
 import { Failed, Waiting } from "../../ui/answers.tsx";
+import { Contact } from "../../ui/brand.tsx";
 import { ask } from "../../ui/dialogs.tsx";
 import { useWork } from "../../ui/forms.ts";
 import { Link } from "../../ui/link.tsx";
@@ -185,6 +186,7 @@ function Unclear({ payment, at }: OfPayment & { at: Date }): JSX.Element {
           </>
         )}
       <Facts payment={payment} />
+      <Contact />
       <WaitLine>{t("Last asked at {time}", { time: time(at) })}</WaitLine>
       <BackToFiles />
     </>
