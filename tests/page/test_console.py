@@ -23,6 +23,7 @@ pytestmark = pytest.mark.slow
 
 CONSOLE_FRENCH = FRENCH | french_in("admin")
 HEALTHY = "All files have all their copies."
+ASKS_BEFORE_LEAVING = "!dispatchEvent(new Event('beforeunload', { cancelable: true }))"
 
 
 class Console(Tab):
@@ -222,8 +223,10 @@ def test_a_voucher_is_sold_redeemed_once_and_appears_in_the_books(make_cluster, 
     assert (sold["days"], sold["note"]) == ("7", "'=market")
     printed = "".join(sheet.get_textpage().get_text_range() for sheet in pypdfium2.PdfDocument(tab.page.pdf()))
     assert [printed.count(voucher["code"]) for voucher in (sold, lost, *rest)] == [1] * 40
+    assert tab.page.evaluate(ASKS_BEFORE_LEAVING)
     tab.press("Close")
     tab.answer("Hide the codes")
+    assert not tab.page.evaluate(ASKS_BEFORE_LEAVING)
     tab.page.get_by_role("row").filter(has_text=lost["voucher_id"]).get_by_role("button").click()
     tab.answer("Revoke")
 

@@ -2,6 +2,7 @@
 import { signal } from "@preact/signals";
 import type { JSX } from "preact";
 import { lasting, money, size } from "../../../lib/format.ts";
+import { askBeforeLeaving } from "../../../lib/leaving.ts";
 import type { VoucherInfo } from "../../../lib/rpc_types.ts";
 import { siteName } from "../../../ui/brand.tsx";
 import { call, num } from "../../lib/api.ts";
@@ -14,6 +15,7 @@ import { t } from "./words.ts";
 
 /** The gateway keeps no codes. They stay here, also while the operator looks at other views. */
 const created = signal<VoucherInfo[]>([]);
+askBeforeLeaving(() => created.value.length > 0);
 
 export function VouchersPage(): JSX.Element {
   if (created.value.length) return <Codes vouchers={created.value} />;
@@ -28,7 +30,7 @@ export function VouchersPage(): JSX.Element {
               [t("Voucher"), (voucher) => <span class="mono">{voucher.voucherId}</span>],
               [t("Storage"), worth],
               [t("Amount"), (voucher) => voucher.amountXaf ? money(voucher.amountXaf) : t("gift")],
-              [t("State"), (voucher) => <Badge of={voucher.paymentId ? [t("redeemed"), "ok"] : [t("open"), ""]} />],
+              [t("State"), (voucher) => <Badge of={voucher.paymentId ? [t("redeemed"), "ok"] : [t("unused"), ""]} />],
               [t("When"), (voucher) => dated(voucher.createdAt)],
               [t("Note"), (voucher) => <bdi>{voucher.note}</bdi>],
               ["", (voucher) =>

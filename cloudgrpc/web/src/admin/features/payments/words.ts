@@ -49,6 +49,7 @@ export const t = translator(outer, {
   "Vouchers": "Bons",
   "Create vouchers": "Créer des bons",
   "gift": "cadeau",
+  "unused": "non utilisé",
   "redeemed": "utilisé",
   "Note": "Note",
   "Worth": "Valeur",
