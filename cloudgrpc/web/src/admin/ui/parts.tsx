@@ -51,7 +51,12 @@ export function Table<T>({ rows = [], id, columns }: { rows?: T[]; id: keyof T; 
           <tr key={row[id]} role="row">
             <th role="rowheader" scope="row">{columns[0][1](row)}</th>
             {columns.slice(1).map(([title, cell, style]) => (
-              <td key={title} role="cell" class={style} data-label={title && style === "titled" ? title : undefined}>
+              <td
+                key={title}
+                role="cell"
+                class={style}
+                data-label={title && style?.includes("titled") ? title : undefined}
+              >
                 {cell(row)}
               </td>
             ))}

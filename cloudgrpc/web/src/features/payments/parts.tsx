@@ -2,12 +2,13 @@
 import type { ComponentChildren, JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import { day, lasting, money, size, time } from "../../lib/format.ts";
+import { OPERATORS } from "../../lib/mobile_money.ts";
 import { pathTo } from "../../lib/router.ts";
 import type { GetStorageTiersResponse as Offer, PaymentRecord } from "../../lib/rpc_types.ts";
 import { account } from "../../lib/session.ts";
 import { Link } from "../../ui/link.tsx";
 import { Icon } from "../../ui/parts.tsx";
-import { grouped, OPERATORS } from "./phone.ts";
+import { grouped } from "./phone.ts";
 import { t } from "./words.ts";
 
 export interface OfPayment {

@@ -1,8 +1,6 @@
 /** Mobile numbers of Cameroon, as people type and read them. The gateway checks them again. */
 import type { GetStorageTiersResponse } from "../../lib/rpc_types.ts";
 
-export const OPERATORS: Record<string, string> = { mtn_momo: "MTN MoMo", orange_money: "Orange Money" };
-
 /** Return the nine digits of a number in any usual notation, or "" if it is none. */
 export function localNumber(typed: string): string {
   const plain = typed.normalize("NFKC").replace(/[\s()./\p{Pd}\p{Cf}]/gu, "");

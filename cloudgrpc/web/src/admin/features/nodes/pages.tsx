@@ -70,8 +70,8 @@ export function NodeTable({ hasActions }: { hasActions?: boolean }): JSX.Element
         [t("Full"), (node) => <Bar name={node.nodeId} part={node.storageUsed} all={node.storageCapacity} />, "fill"],
         [t("Used"), (node) => sizeOf(node.storageUsed, node.storageCapacity), "num"],
         [t("Way"), (node) => t(node.way === "tunnel" ? "tunnel" : "inbound")],
-        [t("Round trip"), latency, "num"],
-        [t("Reading"), (node) => speed(node.readBytesS), "num"],
+        [t("Round trip"), latency, "num titled"],
+        [t("Reading"), (node) => speed(node.readBytesS), "num titled"],
         [t("Why"), (node) => why(node) || null, "quiet full"],
         ["", (node) => hasActions && <NodeActions node={node} class="plain" />],
       ]}

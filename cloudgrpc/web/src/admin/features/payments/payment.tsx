@@ -1,6 +1,7 @@
 /** One payment, and what an operator can decide about it. */
 import type { JSX } from "preact";
 import { day, lasting, money, size } from "../../../lib/format.ts";
+import { OPERATORS } from "../../../lib/mobile_money.ts";
 import type { PaymentRecord } from "../../../lib/rpc_types.ts";
 import { call } from "../../lib/api.ts";
 import { useLive } from "../../lib/live.ts";
@@ -28,7 +29,12 @@ export function Payment({ known }: { known: PaymentRecord }): JSX.Element {
           [t("Storage"), `${size(payment.storageBytes)} · ${lasting(payment.days)} · ${payment.tierName}`],
           [t("Period"), payment.validUntil && `${day(payment.validFrom!)} – ${day(payment.validUntil)}`],
           [t("Receipt number"), payment.receiptNumber],
-          [t("Number"), payment.phoneNumber ? `${payment.phoneNumber} · ${payment.provider}` : t("Voucher")],
+          [
+            t("Number"),
+            payment.phoneNumber
+              ? `${payment.phoneNumber} · ${OPERATORS[payment.provider!] ?? payment.provider}`
+              : t("Voucher"),
+          ],
           [t("When"), dated(payment.createdAt)],
           [t("Payment ID"), payment.paymentId],
           [t("Campay’s reference"), payment.transactionRef],
