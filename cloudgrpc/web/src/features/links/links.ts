@@ -95,6 +95,7 @@ export function summaryOf(link: LinkInfo): string {
   return [
     state && t(state),
     access === "drop" && t("upload only"),
+    access === "upload" && t("download and upload"),
     end,
     link.hasPassword && t("with password"),
     link.hidePosition && t("without position"),

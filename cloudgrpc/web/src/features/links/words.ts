@@ -13,6 +13,7 @@ export const t = translator(outer, {
   "Copy a public link": "Copier un lien public",
   "The link is copied.": "Le lien est copié.",
   "suspended after a restore": "suspendu après une restauration",
+  "download and upload": "voir et déposer",
   "upload only": "dépôt seul",
   "with password": "avec mot de passe",
   "opened {n} times": "ouvert {n} fois",

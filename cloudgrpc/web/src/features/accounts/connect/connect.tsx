@@ -87,7 +87,7 @@ function Steps(): JSX.Element {
           ))}
         </li>
         <li>
-          {t("Open it, choose Log in, and enter this address:")}
+          {t("Open it, choose “Log in”, and enter this address:")}
           <Copyable label={t("Address of the server")} text={location.origin} />
         </li>
         <li>{t("Your browser opens. Sign in with your e-mail address, and allow the device.")}</li>

@@ -7,7 +7,8 @@ export const t = translator(outer, {
   "Keep a folder of your computer in sync with {site}, or back up your phone.":
     "Synchronisez un dossier de votre ordinateur avec {site}, ou sauvegardez votre téléphone.",
   "System": "Système",
-  "Open it, choose Log in, and enter this address:": "Ouvrez-la, choisissez Se connecter et saisissez cette adresse :",
+  "Open it, choose “Log in”, and enter this address:":
+    "Ouvrez-la, choisissez « Se connecter » et saisissez cette adresse :",
   "Address of the server": "Adresse du serveur",
   "Your browser opens. Sign in with your e-mail address, and allow the device.":
     "Votre navigateur s’ouvre. Connectez-vous avec votre adresse e-mail et autorisez l’appareil.",

@@ -61,7 +61,7 @@ export function People({ fileId, children }: { fileId: string; children: Compone
             onInput={({ currentTarget }) => setAddresses(currentTarget.value)}
             onKeyDown={submitByEnter}
             aria-label={t("E-mail addresses")}
-            placeholder={t("One address, or paste a list")}
+            placeholder={t("An address or a list")}
           />
           <button type="submit" class="button" aria-disabled={work.isBusy}>{t("Invite")}</button>
         </div>
