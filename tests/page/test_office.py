@@ -17,6 +17,11 @@ from playwright.sync_api import expect
 pytestmark = pytest.mark.slow
 
 SHEET = "xl/worksheets/sheet1.xml"
+SCHEMAS = "http://schemas.openxmlformats.org"
+HALF = (
+    f'<m:oMath xmlns:m="{SCHEMAS}/officeDocument/2006/math">'
+    "<m:f><m:num><m:r><m:t>1</m:t></m:r></m:num><m:den><m:r><m:t>2</m:t></m:r></m:den></m:f></m:oMath>"
+)
 
 
 def made(name):
@@ -133,3 +138,39 @@ def test_a_file_that_cannot_be_shown_says_why(visit, user):
     for name, data, words in files:
         show(tab, user, name, data)
         tab.sees(words)
+
+
+def test_a_sheet_that_is_only_a_chart_leaves_the_others_readable(visit, user):
+    def second_as_chart(xml):
+        return xml.replace('worksheet" Target="worksheets/sheet3', 'chartsheet" Target="worksheets/sheet3')
+
+    tab = visit(user)
+    show(tab, user, "a.xlsx", changed("accounts.xlsx", "xl/_rels/workbook.xml.rels", second_as_chart))
+    expect(tab.page.get_by_role("group", name="Sheets").get_by_role("button")).to_have_text(["Mars", "Vide"])
+
+
+def test_a_formula_that_a_program_wrote_without_its_result_is_shown(visit, user):
+    rows = '<row r="1"><c r="A1" t="str"><f>""</f><v></v></c><c r="B1"><v>5</v></c></row>'
+    rows += '<row r="2"><c r="B2"><f>SUM(B1)</f><v/></c></row>'
+    sheet = f'<worksheet xmlns="{SCHEMAS}/spreadsheetml/2006/main"><sheetData>{rows}</sheetData></worksheet>'
+    tab = visit(user)
+    show(tab, user, "a.xlsx", changed("accounts.xlsx", SHEET, lambda _: sheet))
+    has_rows(tab, ["", "5"], ["", "=SUM(B1)"])
+
+
+def test_an_exercise_keeps_its_numbers_and_fields_and_marks_its_equations(visit, user):
+    def question(list_id, content):
+        numbered = f'<w:pPr><w:numPr><w:ilvl w:val="0"/><w:numId w:val="{list_id}"/></w:numPr></w:pPr>'
+        return f"<w:p>{numbered}{content}</w:p><w:p><w:r><w:t>Réponse</w:t></w:r></w:p>"
+
+    field = '<w:fldSimple w:instr="DATE"><w:r><w:t>5 mars</w:t></w:r></w:fldSimple>'
+    body = f"<w:body>{question(2, field)}{question(2, HALF)}{question(1, field)}</w:body>"
+    tab = visit(user)
+    exercise = changed("letter.docx", "word/document.xml", lambda xml: re.sub("(?s)<w:body>.*</w:body>", body, xml))
+    show(tab, user, "a.docx", exercise)
+    expect(tab.page.locator("article li")).to_have_text(["5 mars", "[equation]", "5 mars"])
+    assert tab.page.locator("article ol").evaluate_all("(lists) => lists.map(({start}) => start)") == [1, 2, 1]
+
+    slide = changed("lesson.pptx", "ppt/slides/slide1.xml", lambda xml: xml.replace("</a:r>", f"</a:r>{HALF}", 1))
+    show(tab, user, "a.pptx", slide)
+    expect(tab.page.locator("article h2").first).to_have_text("Leçon 1[equation]")

@@ -52,6 +52,11 @@ export function packed(parts: Parts): Uint8Array<ArrayBuffer> {
   return zipSync(parts, { level: 0 }) as Uint8Array<ArrayBuffer>;
 }
 
+/** Return what stands for an equation. Its bare text would mislead: a half would read "12". */
+export function equationMark(language: string): string {
+  return language === "fr" ? "[équation]" : "[equation]";
+}
+
 function shortened(page: Page): Page {
   let [nodes, letters, isCut] = [0, 0, page.isCut];
   const keep = (trees: Tree[]): Tree[] =>

@@ -4,6 +4,7 @@ import { format } from "numfmt";
 import type { Branch } from "../preview/tree.ts";
 import { MAX_COLUMNS, MAX_ROWS, type Page } from "./pages.ts";
 import { packed, type Parts, serve } from "./reader.ts";
+import { findAll, parseXml } from "./xml.ts";
 
 const MAX_BYTES = 32 << 20;
 const MAX_SHEETS = 100;
@@ -14,13 +15,23 @@ type Format = (value: CellValue, pattern?: string) => string;
 
 async function readSheets(parts: Parts, language: string): Promise<Page[]> {
   let visible = 0;
+  const charts = namesWithoutCells(parts);
   const { sheets, dateSystem } = await readXlsx(packed(parts), {
-    sheets: ({ hidden, veryHidden }) => !hidden && !veryHidden && ++visible <= MAX_SHEETS,
+    sheets: ({ name, hidden, veryHidden }) => !hidden && !veryHidden && !charts.has(name) && ++visible <= MAX_SHEETS,
     range: `A1:${colToLetter(MAX_COLUMNS)}${MAX_ROWS + 1}`, // one more of each, to notice a cut
     readStyles: true,
   });
   const pages = sheets.map((sheet) => pageOf(sheet, formatter(language, dateSystem === "1904")));
   return visible > MAX_SHEETS ? [...pages, { name: "…", trees: [], isCut: true }] : pages;
+}
+
+/** Return the names of the sheets that are a chart, a dialog or a macro. The library would refuse the whole file. */
+function namesWithoutCells(parts: Parts): Set<string> {
+  const listed = (path: string, name: string) =>
+    parts[path] ? findAll(parseXml(new TextDecoder().decode(parts[path])), name).map((one) => one.attributes) : [];
+  const others = listed("xl/_rels/workbook.xml.rels", "Relationship").filter(({ Type }) => !/worksheet$/.test(Type));
+  const ids = new Set(others.map(({ Id }) => Id));
+  return new Set(listed("xl/workbook.xml", "sheet").filter((one) => ids.has(one["r:id"])).map(({ name }) => name));
 }
 
 function formatter(language: string, is1904: boolean): Format {
@@ -39,14 +50,20 @@ function formatter(language: string, is1904: boolean): Format {
 
 function pageOf(sheet: Sheet, formatted: Format): Page {
   const lastFilled = (row: CellValue[]) => row.reduce<number>((last, value, at) => value === null ? last : at, -1);
-  const widths = sheet.rows.map((row) => lastFilled(row) + 1);
+  // Programs write formulas without results, and leave the calculation to Excel.
+  const orFormula = (key: string) => {
+    const formula = sheet.cells?.get(key)?.formula;
+    return formula ? `=${formula}` : null;
+  };
+  const values = sheet.rows.map((line, row) => line.map((value, column) => value ?? orFormula(`${row},${column}`)));
+  const widths = values.map((row) => lastFilled(row) + 1);
   const [width, height] = [Math.max(0, ...widths), widths.reduce((last, filled, at) => filled ? at + 1 : last, 0)];
   const columns = upTo(Math.min(width, MAX_COLUMNS)).filter((at) => !sheet.columns?.[at]?.hidden);
   const maxRows = Math.min(MAX_ROWS, Math.floor(MAX_CELLS / (columns.length + 1)));
   const rows = upTo(Math.min(height, maxRows)).filter((at) => !sheet.rowDefs?.get(at)?.hidden);
   const spans = spansOf(sheet, rows, columns);
   const cellOf = (row: number, column: number): Branch[] => {
-    const [key, value] = [`${row},${column}`, sheet.rows[row][column] ?? null];
+    const [key, value] = [`${row},${column}`, values[row][column] ?? null];
     if (spans.get(key) === null) return [];
     const [style, isNumber] = [sheet.cells?.get(key)?.style, typeof value === "number" || value instanceof Date];
     const text = formatted(value, style?.numFmt);

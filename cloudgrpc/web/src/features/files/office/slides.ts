@@ -1,7 +1,7 @@
 /** Read a PowerPoint file. This module is the bundle slides.js. */
 import type { Branch, Tree } from "../preview/tree.ts";
 import type { Page } from "./pages.ts";
-import { type Parts, serve } from "./reader.ts";
+import { equationMark, type Parts, serve } from "./reader.ts";
 import { findAll, parseXml, type XmlElement } from "./xml.ts";
 
 const MAX_BYTES = 30 << 20;
@@ -12,12 +12,12 @@ interface Part {
   related(id: string): Part | undefined;
 }
 
-function readSlides(parts: Parts): Page[] {
+function readSlides(parts: Parts, language: string): Page[] {
   const show = partAt(parts, "ppt/presentation.xml")!;
   // Only this list has the order. The names of the files need not follow it.
   const slides = findAll(show.root, "sldId").flatMap(({ attributes }) => show.related(attributes["r:id"]) ?? []);
   const trees = slides.map((slide): Branch => {
-    const found = treesOf(slide.root, slide);
+    const found = treesOf(slide.root, slide, language);
     return { tag: "section", children: [...found.filter(isTitle), ...found.filter((tree) => !isTitle(tree))] };
   });
   return [{ name: "", trees, isCut: false }];
@@ -35,12 +35,13 @@ function isTitle(tree: Tree): boolean {
   return typeof tree !== "string" && tree.tag === "h2";
 }
 
-function treesOf(element: XmlElement | string, part: Part): Tree[] {
+function treesOf(element: XmlElement | string, part: Part, language: string): Tree[] {
   if (typeof element === "string") return [];
   const { name, attributes } = element;
   if (name === "t") return element.children.filter((child) => typeof child === "string");
+  if (name === "oMath") return [equationMark(language)];
   if (name === "Fallback" || attributes.hMerge || attributes.vMerge) return [];
-  const children = element.children.flatMap((child) => treesOf(child, part));
+  const children = element.children.flatMap((child) => treesOf(child, part, language));
   switch (name) {
     case "sp":
       return ofShape(findAll(element, "ph")[0]?.attributes.type ?? "", children);
@@ -61,7 +62,7 @@ function treesOf(element: XmlElement | string, part: Part): Tree[] {
       }];
     case "relIds": { // SmartArt keeps its text in a file of its own
       const diagram = part.related(attributes["r:dm"]);
-      return diagram ? treesOf(diagram.root, diagram) : [];
+      return diagram ? treesOf(diagram.root, diagram, language) : [];
     }
     default:
       return children;
