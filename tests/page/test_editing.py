@@ -151,3 +151,18 @@ def test_no_editor_opens_for_a_reader_or_a_text_that_it_would_damage(visit, user
         tab.page.goto(f"/edit/{file_id}")
         tab.sees(words)
         expect(tab.page.locator("textarea")).to_have_count(0)
+
+
+def test_signing_out_asks_before_it_deletes_an_unsaved_text(visit, user):
+    tab = visit(user, f"/edit/{user.upload('a.txt', b'first').file_id}")
+    write(tab, "second")
+    assert tab.page.evaluate(KEPT_TEXTS) == ["second"]
+    tab.page.goto("/account")
+    tab.page.get_by_role("button", name="Sign out: ").first.click()
+    tab.sees("Signing out deletes your unsaved changes to: a.txt")
+    tab.press("Cancel")
+    assert tab.page.evaluate(KEPT_TEXTS) == ["second"]
+    tab.page.get_by_role("button", name="Sign out: ").first.click()
+    tab.page.get_by_role("dialog").get_by_role("button", name="Sign out").click()
+    tab.field("E-mail address").wait_for()
+    assert tab.page.evaluate(KEPT_TEXTS) == []

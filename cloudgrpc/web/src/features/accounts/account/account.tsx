@@ -2,6 +2,7 @@
 import type { JSX } from "preact";
 import { useEffect } from "preact/hooks";
 import { type Answers, call } from "../../../lib/api.ts";
+import { inDrafts } from "../../../lib/database.ts";
 import { errorText } from "../../../lib/errors.ts";
 import { day, when } from "../../../lib/format.ts";
 import { choose, type Language, language } from "../../../lib/language.ts";
@@ -11,7 +12,7 @@ import type { AccessKeyInfo } from "../../../lib/rpc_types.ts";
 import { account, refreshAccount, signOut, start } from "../../../lib/session.ts";
 import { Shown } from "../../../ui/answers.tsx";
 import { Contact, Terms } from "../../../ui/brand.tsx";
-import { openDialog, toast } from "../../../ui/dialogs.tsx";
+import { ask, openDialog, toast } from "../../../ui/dialogs.tsx";
 import { submitted, useWork } from "../../../ui/forms.ts";
 import { Link } from "../../../ui/link.tsx";
 import { Icon } from "../../../ui/parts.tsx";
@@ -163,7 +164,7 @@ function Devices(): JSX.Element {
       toast(t("{n} devices were signed out.", { n: ended + apps.length }));
     });
   const endOne = (one: Connected) =>
-    one.isCurrent ? signOut() : one.keyId ? end(undefined, [one]) : end({ sessionId: one.sessionId ?? "" });
+    one.isCurrent ? askAndSignOut() : one.keyId ? end(undefined, [one]) : end({ sessionId: one.sessionId ?? "" });
   return (
     <Shown of={devices}>
       {(all) => (
@@ -199,6 +200,13 @@ function Devices(): JSX.Element {
       )}
     </Shown>
   );
+}
+
+async function askAndSignOut(): Promise<void> {
+  const drafts = await inDrafts<{ name: string }[]>("readonly", (store) => store.getAll()) ?? [];
+  const names = drafts.map(({ name }) => withoutMarks(name)).join(", ");
+  const text = t("Signing out deletes your unsaved changes to: {names}", { names });
+  if (!names || await ask({ title: t("Sign out without saving?"), text, button: t("Sign out") })) await signOut();
 }
 
 /** This device first, then by last use. */
