@@ -20,6 +20,7 @@ from cloudgrpc.meta.files import changes
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.monitoring import census, overview
 from cloudgrpc.meta.nodes import node_admin, nodes
+from cloudgrpc.meta.prepared import Prepared
 from cloudgrpc.meta.replication import audit, copies, orphans, spread, tallies
 from cloudgrpc.meta.replication.spread import Spare
 from support.metadata import generated
@@ -202,6 +203,27 @@ def test_ranges_follow_the_size_of_the_drive_and_a_small_one_is_exact(database: 
     database.put(alice, "a", 10, on=["node1"])
     assert database.read(census.count, 2).missing == 1
     assert database.rows("SELECT * FROM audit_note") == []
+
+
+def test_a_large_drive_without_totals_is_read_in_parts(
+    database: Meta, alice: Caller, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """After an upgrade or a restore, status and repair would otherwise hold every chunk in memory."""
+    kept, its = database.read(tallies.totals).tallies, chunks_on(database, "node1")
+    for table in ("audit_range", "range_tally", "total_tally"):
+        database.sql(f"DELETE FROM {table}")
+    database.set_offline("node1", for_us=HOUR)
+    sizes, read_all = [], Prepared.all
+
+    def measured(query: Prepared, **values: object) -> object:
+        sizes.append(len(found := read_all(query, **values)))
+        return found
+
+    monkeypatch.setattr(tallies, "ROWS_AT_ONCE", 40)
+    monkeypatch.setattr(Prepared, "all", measured)
+    assert database.read(tallies.totals).tallies == kept
+    assert sorted(one.chunk_id for one in database.read(shortages, 2, 0, 1000)) == its
+    assert 0 < max(sizes) <= 40
 
 
 def test_two_gateways_that_store_the_same_range_count_it_once(database: Meta, alice: Caller) -> None:

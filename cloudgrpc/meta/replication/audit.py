@@ -16,10 +16,10 @@ from cloudgrpc.core.replication.placement import wanted_copies
 from cloudgrpc.core.replication.tally import NOBODY, NOTHING, SUMS, Tally
 from cloudgrpc.meta.audit_models import AuditNote, AuditRange, RangeTally, TotalTally
 from cloudgrpc.meta.db import locked, now
-from cloudgrpc.meta.models import Chunk, Cluster, Entry, Extent, Node, new_id
+from cloudgrpc.meta.models import Cluster, Node, new_id
 from cloudgrpc.meta.prepared import Prepared, blank, inserted_together, prepared, some, spread
 from cloudgrpc.meta.replication import tallies
-from cloudgrpc.meta.replication.tallies import ALL, Counted, Span, within
+from cloudgrpc.meta.replication.tallies import ALL, Counted, Span, cut, within
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -90,10 +90,10 @@ def recount(span: Span) -> Recount:
     moment = now()
     span = _span(_RANGE_FROM.one(after=span.after))  # it may have changed since the caller chose it
     following = _RANGE_FROM.one(after=span.last)
-    if following and following[0] == span.last and not _cut(Span(span.after, following[1]), RANGE_ROWS):
+    if following and following[0] == span.last and not cut(Span(span.after, following[1]), RANGE_ROWS):
         span = Span(span.after, following[1])
     pieces, rest = [], span
-    while _cut(rest, 2 * RANGE_ROWS) and (last := _cut(rest, RANGE_ROWS)):
+    while cut(rest, 2 * RANGE_ROWS) and (last := cut(rest, RANGE_ROWS)):
         pieces.append(Span(rest.after, last))
         rest = Span(last, span.last)
     counted = [tallies.count(piece) for piece in (*pieces, rest) if piece != ALL]
@@ -151,12 +151,6 @@ def _forget(notes: Sequence[tuple[str, str]]) -> None:
             _FORGET_NOTES.run(note_id=note_id, **ids)
 
 
-def _cut(span: Span, rows: int) -> str | None:
-    """Return the ID up to which a span has this many rows in some table, or None if it has no more than that."""
-    pairs = [query.column(**span._asdict(), skipped=rows - 1) for query in _ROWS_AFTER]
-    return min((pair[0] for pair in pairs if pair[1:] and pair[0] != span.last), default=None)
-
-
 def _span(row: tuple[str, str] | None) -> Span:
     return Span(*row) if row else ALL
 
@@ -173,11 +167,6 @@ def _ranges() -> Any:
     return AuditRange.select(AuditRange.after_id, AuditRange.last_id).limit(1)
 
 
-def _rows_after(column: Any) -> Prepared:
-    query = column.model.select(column).where(within(column)).order_by(column)
-    return Prepared(lambda: query.limit(2).offset(blank("skipped")))
-
-
 def _blanks(*names: str) -> dict[str, Any]:
     return {name: blank(name) for name in names}
 
@@ -187,7 +176,6 @@ def _add_to_total() -> Any:
     return TotalTally.insert(**_blanks("holders", *SUMS)).on_conflict(conflict_target=[TotalTally.holders], update=sums)
 
 
-_ROWS_AFTER = [_rows_after(column) for column in (Chunk.chunk_id, Extent.chunk, Entry.entry_id)]
 _RANGE_OF = Prepared(
     lambda: _ranges().where(AuditRange.after_id < blank("chunk_id")).order_by(AuditRange.after_id.desc())
 )

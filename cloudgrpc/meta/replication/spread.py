@@ -166,9 +166,11 @@ def _search(wanted: Iterable[tuple[Sequence[Group], int]]) -> Iterator[tuple[tal
     """Yield the chunks of the groups, range by range."""
     for groups, longest in wanted:
         keys, seen = {group.key for group in groups}, set()
-        for span in (span for group in groups for span in tallies.spans_with(group.key, longest)):
-            if span not in seen:
-                seen.add(span)
+        for found in (span for group in groups for span in tallies.spans_with(group.key, longest)):
+            if found in seen:
+                continue
+            seen.add(found)
+            for span in tallies.parts(found):
                 tallies.without_compiling()
                 held = [
                     Held(chunk_id, length, checksum, tuple(key.split(",")))

@@ -20,6 +20,7 @@ if TYPE_CHECKING:
 
 END = "z" * 33  # sorts after every ID
 RANGES_AT_ONCE = 16
+ROWS_AT_ONCE = 10_000  # of a drive that has no ranges yet; all its rows might not fit into memory
 
 
 class Span(NamedTuple):
@@ -53,7 +54,11 @@ def totals() -> Totals:
     """Return the kept totals. A drive that has none, such as a small one, is counted now."""
     (oldest_at,) = prepared(lambda: AuditRange.select(fn.MIN(AuditRange.counted_at))).one()
     if oldest_at is None:
-        return Totals(count(ALL).tallies, now())
+        sums: defaultdict[str, Tally] = defaultdict(Tally)
+        for part in parts(ALL):
+            for holders, tally in count(part).tallies.items():
+                sums[holders] += tally
+        return Totals(dict(sums), now())
     return Totals({row.pop("holders"): Tally(**row) for row in _TOTALS.all_named()}, oldest_at)
 
 
@@ -87,6 +92,21 @@ def count(span: Span) -> Counted:
     sums[NOBODY]["files"] = sum(folder_id in live_folders for folder_id in files)
     tallies = {holders: replace(NOTHING, **its) for holders, its in sums.items() if its.total()}
     return Counted(span, tallies, shortest)
+
+
+def cut(span: Span, rows: int) -> str | None:
+    """Return the ID up to which a span has this many rows in some table, or None if it has no more than that."""
+    pairs = [query.column(**span._asdict(), skipped=rows - 1) for query in _ROWS_AFTER]
+    return min((pair[0] for pair in pairs if pair[1:] and pair[0] != span.last), default=None)
+
+
+def parts(span: Span) -> Iterator[Span]:
+    """Yield a range as it is, and the whole drive in parts that fit into memory."""
+    is_whole = span == ALL
+    while is_whole and (last := cut(span, ROWS_AT_ONCE)):
+        yield Span(span.after, last)
+        span = Span(last, span.last)
+    yield span
 
 
 def spans_with(holders: str, max_bytes: int, first: str = "") -> Iterator[Span]:
@@ -166,6 +186,12 @@ def _ranges_with() -> Any:
     )
 
 
+def _rows_after(column: Any) -> Prepared:
+    query = column.model.select(column).where(within(column)).order_by(column)
+    return Prepared(lambda: query.limit(2).offset(blank("skipped")))
+
+
+_ROWS_AFTER = [_rows_after(column) for column in (Chunk.chunk_id, Extent.chunk, Entry.entry_id)]
 _TOTALS = Prepared(TotalTally.select)
 _CHUNKS_IN = Prepared(_chunks_in)
 _NEWEST_IN = Prepared(_newest_in)
