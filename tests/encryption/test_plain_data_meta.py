@@ -333,7 +333,9 @@ def test_a_chunk_is_not_replaced_by_fewer_copies_than_are_needed_or_can_be_read(
     fewer = send(database, one, on=("node1",))
     assert not database.run(plain_data.swap, one, fewer, Copies(2, 1), HOUR), "two can be read of the old one"
     database.set_offline("node2")
-    assert database.run(plain_data.swap, one, send(database, one, on=("node1",)), Copies(2, 1), HOUR)
+    fewer = send(database, one, on=("node1",))
+    assert database.run(plain_data.swap, one, fewer, Copies(2, 1), HOUR)
+    assert (fewer.chunk_id,) in database.rows("SELECT chunk_id FROM audit_note"), "repair must hear of it"
 
 
 def test_a_copy_on_a_node_that_was_removed_does_not_count(database: Meta, one: Plain) -> None:

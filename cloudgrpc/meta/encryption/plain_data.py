@@ -25,6 +25,7 @@ from cloudgrpc.meta.events import events
 from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.models import Account, Chunk, Cluster, Copy, Entry, Extent, Node, Stray, Thumbnail, Upload, Version
 from cloudgrpc.meta.prepared import Prepared, blank, prepared, some, spread
+from cloudgrpc.meta.replication import audit
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
@@ -245,6 +246,8 @@ def swap(plain: Plain, sealed: Sealed, copies: Copies, grace_us: int) -> bool:
     _RENAME.run(old_id=plain.chunk_id, new_id=sealed.chunk_id)
     _NEEDED.run(chunk_id=sealed.chunk_id)
     _UNNEEDED.run(chunk_id=plain.chunk_id, now=now())
+    if stored < copies.wanted:
+        audit.note([plain.chunk_id, sealed.chunk_id])
     return True
 
 
