@@ -93,6 +93,22 @@ def test_the_copies_of_a_replaced_disk_turn_bad_in_batches(site: Site, database:
     assert database.events("copy.bad") == CHUNKS // BATCH
 
 
+def test_an_inventory_of_the_old_disk_does_not_count_for_the_new_one(
+    site: Site, database: Meta, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    site.round()
+    site.round()
+    site.node.chunks.clear()
+    database.set_offline("node1")
+    database.add_node("node1", instance_id="new disk")  # at another gateway, so this one's view is old
+    with monkeypatch.context() as patched:
+        patched.setattr("cloudgrpc.actions.nodes.nodes.VIEW_S", 1e12)
+        asyncio.run(site.collector.take_inventories())
+    assert database.rows("SELECT inventory_at FROM node WHERE node_id = 'node1'") == [(None,)]
+    site.round()
+    assert site.bad() == site.ids
+
+
 def test_the_removal_of_a_lost_node_reports_the_copies_of_all_batches(site: Site, database: Meta) -> None:
     database.sql(f"DELETE FROM copy WHERE chunk_id = '{site.ids[0]}' AND node_id = 'node2'")
     database.set_offline("node1")

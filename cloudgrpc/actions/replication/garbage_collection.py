@@ -143,6 +143,7 @@ class GarbageCollector:
             files=files,
             unknown=unknown,
             began_at=inventory.began_at,
+            instance_id=node.instance_id,
         )
         self._nodes.forget_view()
 

@@ -224,17 +224,22 @@ def due_for_inventory(age_us: int) -> list[str]:
     return due.column(before=now() - age_us)
 
 
-def note_inventory(node_id: str, *, is_collecting: bool, files: int, unknown: int, began_at: int | None = None) -> None:
+def note_inventory(
+    node_id: str, *, is_collecting: bool, files: int, unknown: int, began_at: int | None = None, instance_id: str = ""
+) -> None:
     """Record a complete inventory, and whether garbage collection on the node continues.
 
-    `began_at`: it has seen every file that is older than this; None for now.
+    `began_at`: it has seen every file that is older than this; None for now. `instance_id`: the data folder with which
+    it began. If the node has another one now, nothing is recorded, so that the new folder is compared at once.
     Raises: NodeUnknown if the node was removed meanwhile.
     """
-    before = prepared(lambda: locked(Node.select(Node.is_collecting).where(Node.node_id == blank("id")))).one(
-        id=node_id
-    )
+    before = prepared(
+        lambda: locked(Node.select(Node.is_collecting, Node.instance_id).where(Node.node_id == blank("id")))
+    ).one(id=node_id)
     if before is None:
         raise NodeUnknown(node_id=node_id)
+    if instance_id and instance_id != before[1]:
+        return
     prepared(
         lambda: Node.update(inventory_at=blank("now"), is_collecting=blank("flag")).where(Node.node_id == blank("id"))
     ).run(id=node_id, now=began_at or now(), flag=is_collecting)
