@@ -116,6 +116,12 @@ def _server(seen: PostgresLook) -> Iterator[Finding]:
             f"its encoding is {seen.encoding}, which cannot store all file names",
             "CREATE DATABASE … ENCODING 'UTF8'",
         )
+    if not seen.sorts_ids:
+        yield wrong(
+            CHECK,
+            "its language sorts IDs in another order than the nodes do, so repair overlooks some chunks",
+            "Move the data with pg_dump into a database made by: createdb -E UTF8 -l C -T template0",
+        )
     if not seen.is_durable:
         yield wrong(
             CHECK,

@@ -225,6 +225,16 @@ def test_postgres_is_asked_for_what_a_gateway_needs(
     assert "DB_HOST" in told.of("database", "wrong")
 
 
+def test_a_language_that_sorts_ids_in_its_own_way_is_wrong(
+    postgres_database: Database, ask: Doctor, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    assert "sorts IDs" not in ask(**postgres_database.environment).of("database", "wrong")
+    # The server may have no Danish, so the query sorts that way itself.
+    as_in_danish = inspection.SORTS_IDS.replace("ORDER BY id)", "ORDER BY id = 'aa', id)")
+    monkeypatch.setattr(inspection, "SORTS_IDS", as_in_danish)
+    assert "sorts IDs" in ask(**postgres_database.environment).of("database", "wrong")
+
+
 def test_mail_is_tried_without_sending_any(ask: Doctor, tmp_path: Path) -> None:
     with MailServer(Certificate.make(tmp_path)) as server:
         told = ask(**server.variables())

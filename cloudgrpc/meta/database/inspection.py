@@ -47,6 +47,11 @@ SELECT (SELECT count(*)::int FROM pg_stat_replication WHERE application_name <> 
        current_setting('synchronous_standby_names') <> ''
            AND current_setting('synchronous_commit') NOT IN ('off', 'local')
 """
+# In Danish and Norwegian, "aa" comes after "z". Inventories and the audit need IDs in the order of their digits.
+SORTS_IDS = """
+SELECT array_agg(id ORDER BY id) = array_agg(id ORDER BY id COLLATE "C")
+  FROM (SELECT to_hex(n) AS id FROM generate_series(16, 255) n) ids
+"""
 UNUSABLE = """
 SELECT c.relname FROM pg_class c WHERE c.relnamespace = current_schema()::regnamespace AND c.relkind = 'r'
    AND NOT (has_table_privilege(c.oid, 'SELECT') AND has_table_privilege(c.oid, 'INSERT')
@@ -86,6 +91,7 @@ class PostgresLook:
     is_durable: bool
     is_standby: bool
     unusable: list[str]
+    sorts_ids: bool
 
 
 def engine_versions() -> dict[str, str]:
@@ -162,6 +168,7 @@ def look_at_postgres(settings: config.Database) -> PostgresLook:
             durable,
             standby,
             _all(cursor, UNUSABLE) if has_steps else [],
+            _one(cursor, SORTS_IDS)[0],
         )
 
 
