@@ -276,5 +276,6 @@ def test_the_owner_changes_settings_and_a_viewer_sees_them_without_buttons(shop,
     tab.sees("invited people · example.")
     expect(tab.page.locator("main button")).to_have_count(0)
     tab.press("Upkeep", "link")
+    tab.sees("Oldest count of chunks")
     tab.press("Check")
     tab.sees("No problems found")

@@ -60,6 +60,7 @@ export function UpkeepPage(): JSX.Element {
           [t("Started"), dated(status.startedAt)],
           [t("Database"), status.database],
           [t("Chunks"), count(status.totalChunks)],
+          [t("Oldest count of chunks"), dated(status.chunks?.countedAt)],
           [t("Not encrypted"), size(status.chunks?.bytesUnsealed)],
           [t("Sessions"), count(status.sessions)],
           [t("Unfinished uploads"), count(status.uploads)],

@@ -21,6 +21,7 @@ export const t = translator(outer, {
   "Version": "Version",
   "Started": "Démarrage",
   "Database": "Base de données",
+  "Oldest count of chunks": "Plus ancien décompte des blocs",
   "Not encrypted": "Non chiffré",
   "Sessions": "Sessions",
   "Time of the cluster: {time}": "Heure du cluster : {time}",
