@@ -63,6 +63,10 @@ def with_loss(after: str) -> Span | None:
 
     Such a range is counted out of turn, so that the alarm ends soon after the damaged files were deleted.
     """
+    # Ask the total first, because PostgreSQL may read a row of each range to find that none has a loss.
+    lost = prepared(lambda: TotalTally.select(TotalTally.chunks).where(TotalTally.holders == NOBODY)).column()
+    if not any(lost):
+        return None
     spans = (span for first in (after, "") for span in tallies.spans_with(NOBODY, ANY, first))
     return next((span for span in spans if span != ALL), None)
 
