@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import subprocess
 import unicodedata
 from typing import TYPE_CHECKING
@@ -37,7 +38,7 @@ def stick(tmp_path: Path) -> Iterator[Path]:
     mount, losetup = installed("mount.exfat-fuse"), installed("losetup")
     device = run_to_end([losetup, "--find", "--show", str(image)], text=True).stdout.strip()
     if not device:
-        pytest.skip("needs root and a loop device")
+        (pytest.fail if os.environ.get("CI") else pytest.skip)("needs root and a loop device")
     try:
         subprocess.run([mount, device, folder], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, check=True)
     finally:
@@ -102,6 +103,30 @@ def test_the_name_that_is_on_the_stick_already_wins(fs: DriveFileSystem, stick: 
     fs.drive.download("/d/été.txt", stick)
     fs.drive.download_folder("/d", stick, delete=True)
     assert names_in(stick) == {"Docs/x", "été.txt", "a"}
+
+
+def test_a_name_that_gave_way_to_a_local_one_is_not_taken_for_deleted(fs: DriveFileSystem, stick: Path) -> None:
+    theirs = {"/t/Report": b"a report", "/t/Photos/a": b"a photo"}
+    fs.pipe(theirs)
+    (stick / "photos").mkdir()
+    for name in ("report", "photos/b"):
+        (stick / name).write_text(name)
+    assert len(fs.drive.download_folder("/t", stick).skipped) == len(theirs)
+    kept = fs.drive.upload_folder(stick, "/t", delete=True).skipped
+    assert "/t/Report is kept, because this disk cannot tell its name from report" in kept
+    assert fs.cat("/t", recursive=True, on_error="omit") == theirs | {
+        "/t/report": b"report",
+        "/t/photos/b": b"photos/b",
+    }
+
+
+def test_a_change_of_case_on_the_stick_renames_in_the_drive(fs: DriveFileSystem, stick: Path) -> None:
+    fs.pipe({"/t/Report": b"a report", "/t/Photos/a": b"a photo", "/t/Photos/empty": b""})
+    fs.drive.download_folder("/t", stick)
+    for name in ("Report", "Photos"):
+        (stick / name).rename(stick / "aside").rename(stick / name.lower())
+    assert fs.drive.upload_folder(stick, "/t", delete=True).skipped == ()
+    assert fs.find("/t") == ["/t/photos/a", "/t/photos/empty", "/t/report"]
 
 
 def test_names_that_a_mac_takes_for_equal_have_one_form() -> None:

@@ -71,7 +71,7 @@ class DiskFolder:
             if name not in faults and name_key(name) not in here:
                 holder = holders.setdefault(folded(name), name)
                 if holder != name and self.ignores_case:
-                    faults[name] = _twin_words(holder)
+                    faults[name] = twin_words(holder)
         return faults
 
     def excuses(self, names: Collection[str], missing: Iterable[str]) -> dict[str, str]:
@@ -81,7 +81,7 @@ class DiskFolder:
             if fault := self.fault(name):
                 excuses[name] = fault
             elif counts[key := folded(name)] > 1 and self.ignores_case:
-                excuses[name] = _twin_words(next(each for each in names if each != name and folded(each) == key))
+                excuses[name] = twin_words(next(each for each in names if each != name and folded(each) == key))
         return excuses
 
     def fault_beside_present(self, name: str) -> str:
@@ -124,5 +124,5 @@ class DiskFolder:
         return files.spare_length(self._path)
 
 
-def _twin_words(other: str) -> str:
+def twin_words(other: str) -> str:
     return f"this disk cannot tell its name from {other}"

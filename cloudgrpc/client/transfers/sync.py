@@ -189,6 +189,7 @@ def compared(way: Up | Down, meter: Meter, doubts: Sequence[Item], *, is_deletin
             min_copy_bytes=SMALL_FILE_BYTES,  # a batch of small files is faster than a call for each
             may_move=not way.local.failures,  # a file in a folder that cannot be read only seems to be gone
         )
+        found.steps = sync_names.sparing_twins(found.steps, way.drive.items, way.local)
     else:
         found.steps = sync_names.fitting(found.steps, way.local)
     return found

@@ -6,7 +6,7 @@ from collections import defaultdict
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from cloudgrpc.client.transfers.disk_names import NO_LINKS, DiskFolder, folded
+from cloudgrpc.client.transfers.disk_names import NO_LINKS, DiskFolder, folded, twin_words
 from cloudgrpc.core.files.sync import Action, Kind, Step, in_order, is_within
 from cloudgrpc.system import files
 
@@ -57,6 +57,29 @@ def excused(drive: Sequence[Item], local: LocalSide) -> dict[Key, Step]:
             if reason := NO_LINKS if is_lost_link else excuses.get(item.names[-1]):
                 steps[item.key] = Step(Action.LEAVE, item, reason=reason)
     return steps
+
+
+def sparing_twins(steps: Sequence[Step], drive: Sequence[Item], local: LocalSide) -> list[Step]:
+    """Return the steps of an upload, without deleting what has a local name in another case.
+
+    A download has skipped that, unless somebody has changed the case here. Then the steps move all of its content.
+    """
+    going = [step.item for step in steps if step.action is Action.DELETE and step.item.key]
+    here = {item.key for item in local.items}
+    twins = {(key[:-1], folded(key[-1])): key[-1] for key in here if key} if going else {}
+    reasons: dict[Key, str] = {}
+    for item in going:
+        shared = next(end for end in range(len(item.key)) if item.key[: end + 1] not in here)
+        twin = twins.get((item.key[:shared], folded(item.key[shared])))
+        if twin and DiskFolder(local.path_of(item.names[:shared])).ignores_case:
+            reasons[item.key] = twin_words(twin)
+    moved = {step.origin.key for step in steps if step.action is Action.MOVE and step.origin}
+    unmoved = [item.key for item in drive if item.size and item.key not in moved] if reasons else []
+    kept = {key[:end] for key in unmoved for end in range(len(key) + 1)} & reasons.keys()
+    return in_order(
+        Step(Action.LEAVE, step.item, reason=reasons[step.item.key]) if step.item.key in kept else step
+        for step in steps
+    )
 
 
 def _by_folder(items: Iterable[Item]) -> dict[Key, list[Item]]:
