@@ -129,6 +129,14 @@ def test_a_change_of_case_on_the_stick_renames_in_the_drive(fs: DriveFileSystem,
     assert fs.find("/t") == ["/t/photos/a", "/t/photos/empty", "/t/report"]
 
 
+def test_a_letter_without_a_capital_hides_no_twin(fs: DriveFileSystem, stick: Path) -> None:
+    fs.pipe("/straße", b"theirs")
+    (stick / "Straße").write_bytes(b"my own")
+    with pytest.raises(NameUnfit):
+        fs.drive.download("/straße", stick)
+    assert (stick / "Straße").read_bytes() == b"my own"
+
+
 def test_names_that_a_mac_takes_for_equal_have_one_form() -> None:
     assert len({folded(name) for name in ("Été", "éTÉ", unicodedata.normalize("NFD", "ÉTÉ"), "é\u200dté")}) == 1
     assert folded("été") != folded("ete")

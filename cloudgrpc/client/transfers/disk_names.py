@@ -86,7 +86,8 @@ class DiskFolder:
 
     def fault_beside_present(self, name: str) -> str:
         """Do as `faults` for one name, but list the folder only if it has the name in several spellings."""
-        is_doubtful = not windows_fault(name) and os.path.lexists(self._path / name.swapcase())
+        swapped = name.encode().swapcase().decode()  # only ASCII, because few disks take "ß" for "SS"
+        is_doubtful = not windows_fault(name) and os.path.lexists(self._path / swapped)
         return self.faults([name], names_in(self._path) if is_doubtful else ()).get(name, "")
 
     def fault(self, name: str) -> str:
