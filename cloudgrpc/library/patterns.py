@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import glob
 import posixpath
+import sys
 from collections import defaultdict
+from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
@@ -14,7 +16,7 @@ from fsspec.utils import check_contained, other_paths, stringify_path
 from cloudgrpc.client.address import is_pattern
 from cloudgrpc.client.transfers.disk_names import DiskFolder, names_in
 from cloudgrpc.errors import CloudError, NameUnfit
-from cloudgrpc.system.files import SEPARATORS
+from cloudgrpc.system.files import SEPARATORS, SHORT_NAME, is_short_name
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -107,11 +109,17 @@ def _fitting(top: str, pairs: list[Pair], unfit: list[CloudError]) -> list[Pair]
         for end, name in enumerate(names):
             folders[names[:end]].add(name)
     faults: dict[tuple[str, ...], str] = {}
+    has_short_names = sys.platform == "win32" and any("~" in name for names in paths for name in names)
     for names, inner in folders.items():
+        folder = Path(top, *names)
+        if has_short_names and names and names not in faults:
+            with suppress(OSError):  # a folder gets its short name when it is created
+                folder.mkdir(parents=True)
+            if is_short_name(folder):
+                faults[names] = f"its folder {SHORT_NAME}"
         if names in faults:
             faults |= {(*names, name): faults[names] for name in inner}
         else:
-            folder = Path(top, *names)
             faults |= {(*names, name): why for name, why in DiskFolder(folder).faults(inner, names_in(folder)).items()}
     both = list(zip(pairs, paths, strict=True))
     unfit += [NameUnfit(path=pair.source, reason=faults[names]) for pair, names in both if names in faults]

@@ -211,6 +211,23 @@ def test_a_short_name_replaces_no_other_file(anna: WindowsUser) -> None:
     assert files_in(anna.folder) == {"d/a long name.text": b"long"}
 
 
+def test_fsspec_mixes_no_folder_with_the_one_whose_short_name_it_has(anna: WindowsUser) -> None:
+    anna.program("""
+        import contextlib, ctypes, os
+        from cloudgrpc.library.filesystem import DriveFileSystem
+
+        os.mkdir("A long name")
+        short = ctypes.create_unicode_buffer(260)
+        ctypes.windll.kernel32.GetShortPathNameW("A long name", short, len(short))
+        fs = DriveFileSystem()
+        for top in "0123456789":
+            fs.pipe({f"/d/{top}/A long name/a": b"long", f"/d/{top}/{short.value}/b": b"short"})
+        with contextlib.suppress(OSError):
+            fs.get("/d", "d", recursive=True)
+    """)
+    assert files_in(anna.folder) == {f"d/{top}/A long name/a": b"long" for top in range(10)}
+
+
 def test_programs_read_and_write_with_asyncio_and_fsspec(anna: WindowsUser) -> None:
     anna.write("in/deep/a", b"a\n")
     anna.write("in/b", b"b")
