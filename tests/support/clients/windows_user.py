@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 PYTHON = ROOT / "build" / "windows" / "python.exe"
 PACKAGES = PYTHON.with_name("packages")
-TIMEOUT_S = 240
+TIMEOUT_S = 480  # creating .venv takes two minutes on a busy machine
 
 
 def windows_path(path: Path) -> str:
