@@ -89,8 +89,18 @@ def test_every_member_sees_who_changed_what_in_the_folder_and_nothing_around_it(
 def test_a_folder_that_is_moved_in_brings_no_history(anna, ben, folder):
     other = anna.mkdir("other")
     anna.delete(anna.upload("secret", b"1", folder=other).file_id)
+    anna.move(anna.upload("dismiss ben", b"1", folder=other).file_id, other, "plan")
+    anna.move(anna.upload("notes", b"1", folder=folder).file_id, other, "evidence")
+    anna.delete(anna.resolve("/other/evidence").file.file_id)
     anna.move(other, folder)
-    assert changes(ben, folder) == [("moved_in", "other", anna.email)]
+    assert [one[:2] for one in changes(ben, folder)] == [
+        ("added", "notes"),
+        ("moved_out", "notes"),
+        ("moved_in", "other"),
+    ]
+    ben.mkdir("week", other)
+    assert changes(ben, other) == [("added", "plan", anna.email), ("added", "week", ben.email)]
+    assert len(changes(anna, other)) == 7
 
 
 def test_of_the_time_before_their_share_members_see_only_what_is_still_there(anna, folder):

@@ -75,6 +75,12 @@ def seen_from(folder_id: str, stored: str) -> Seen | None:
     return Seen("moved_in" if earlier else action, path) if path else None
 
 
+def was_within(outer_id: str, folder_id: str, stored: str) -> bool:
+    """Return whether the folder was `outer_id`, or below it, at the time of a stored change in the folder."""
+    way = next((f"/{way}" for way in stored.split("//")[1:] if mark(folder_id) in f"/{way}"), "")
+    return outer_id == folder_id or mark(outer_id) in way.partition(mark(folder_id))[0]
+
+
 def _below(folder_id: str, way: str) -> str:
     steps = way.split("/")
     if folder_id:

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from peewee import JOIN, fn
 
-from cloudgrpc.core.files.folder_history import Seen, mark, seen_from
+from cloudgrpc.core.files.folder_history import Seen, mark, seen_from, was_within
 from cloudgrpc.core.paging import how_many_fit
 from cloudgrpc.meta.db import rows
 from cloudgrpc.meta.events.history import Happening
@@ -43,18 +43,23 @@ class _Row:
 def happenings(person: Person, folder_id: str, before: int, limit: int) -> tuple[list[Happening], int | None]:
     """Return a page as `history.happenings` does. It may be short or empty although more follow. Raises: Missing.
 
-    Of the time before their share, members learn only who added and changed what is still there. The owner may have
-    renamed or removed the rest so that they do not see it.
+    Of the time before their share, or while the folder lay outside it, members learn only who added and changed what is
+    still there. The owner may have renamed or removed the rest so that they do not see it.
     """
     folder = tree.reach_folder(person, folder_id)
     top_id = folder.entry_id if folder.way else ""
-    joined_at = Share.get_by_id(folder.share_id).created_at if folder.share_id else 0
+    share = Share.get_by_id(folder.share_id) if folder.share_id else None
     found, last = _search(folder.owner_id, top_id, before, limit)
-    present = _present_paths(folder, [row.entry_id for row in found if row.at < joined_at])
+    unshared = {
+        row.event_id: row.entry_id
+        for row in found
+        if share and (row.at < share.created_at or not was_within(share.entry_id, top_id, row.change))
+    }
+    present = _present_paths(folder, list(unshared.values()))
     shown = []
     for row in found:
         seen = seen_from(top_id, row.change)
-        if seen and row.at < joined_at:
+        if seen and row.event_id in unshared:
             path = present.get(row.entry_id) if seen.action in {"added", "changed"} else None
             seen = Seen(seen.action, path) if path else None
         if seen:
