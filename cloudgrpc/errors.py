@@ -410,6 +410,18 @@ class NodeIdTaken(Exists):
 class Limit(CloudError):
     status = Status.RESOURCE_EXHAUSTED
     exit_code = Exit.LIMIT
+    SHARED = "What is shared with you uses the storage of its owner,"
+
+    def __init__(self, **facts: object) -> None:
+        """Whoever meets a limit of somebody else's drive gets the fact `owner`."""
+        super().__init__(**facts)
+        if "owner" in facts:
+            self.args = (f"{self} {self.SHARED} {facts['owner']}, not yours.",)
+
+    @property
+    def advice(self) -> str:
+        """Advise by the message, which is all that a client gets."""
+        return "Ask the owner to free or buy storage." if self.SHARED in str(self) else super().advice
 
 
 class QuotaExceeded(Limit):
@@ -419,24 +431,16 @@ class QuotaExceeded(Limit):
         "Free some with trash empty, versions rm / --older, uploads drop or rm --permanent (cloudgrpc shell storage"
         " shows what uses it), or buy more with: cloudgrpc pay buy"
     )
-    SHARED = "What is shared with you uses the storage of its owner,"
 
     def __init__(self, **facts: object) -> None:
-        """Only the drive's owner gets the facts `ended`, `trash`, `versions` and `uploads`. Others get `owner`."""
+        """Only the drive's owner gets the facts `ended`, `trash`, `versions` and `uploads`, and only if they apply."""
         super().__init__(**facts)
-        if "owner" in facts:
-            self.args = (f"{self} {self.SHARED} {facts['owner']}, not yours.",)
         if "ended" in facts:
             self.args = (f"{self} Your paid storage ran out on {facts['ended']}. Renew it to add files again.",)
         if "trash" in facts:
             self.args = (f"{self} The trash holds {facts['trash']}, and older versions hold {facts['versions']}.",)
         if "uploads" in facts:
             self.args = (f"{self} Unfinished uploads hold {facts['uploads']}.",)
-
-    @property
-    def advice(self) -> str:
-        """Advise by the message, which is all that a client gets."""
-        return "Ask the owner to free or buy storage." if self.SHARED in str(self) else super().advice
 
 
 class TooManyItems(Limit):

@@ -15,6 +15,8 @@ from support.clients.dav_client import Dav
 from support.clients.file_transfers import someone
 from support.clients.grpc_user import CALL_S, refused
 
+MANY = 100_000_000
+
 
 @pytest.fixture
 def folder(anna):
@@ -46,6 +48,10 @@ def trash(user, size=0):
 def restore(user, entry_id, **options):
     request = pb.RestoreFileRequest(session_token=user.token, file_id=entry_id, **options)
     return user.cluster.history.RestoreFile(request).path
+
+
+def copy(user, **fields):
+    return user.cluster.files.CopyFile(pb.CopyFileRequest(session_token=user.token, **fields))
 
 
 def authors(user, file_id):
@@ -201,6 +207,29 @@ def test_a_full_quota_is_named_as_the_owners(anna, ben, folder):
     with refused("RESOURCE_EXHAUSTED", "quota_exceeded") as errors:
         anna.begin("film", anna.quota() + 1, folder)
     assert "owner" not in f"{errors[0]} {errors[0].advice}"
+
+
+def test_so_is_a_limit_on_the_number_of_things(anna, ben, folder):
+    notes = anna.upload("notes", b"1", folder=folder).file_id
+    counters = f"UPDATE account SET {{}} WHERE account_id = '{anna.user_id}'"
+    anna.cluster.change(
+        counters.format(f"entry_count = entry_count + {MANY}, version_count = version_count + {2 * MANY}")
+    )
+    for code, attempt in [
+        ("too_many_entries", lambda user: user.mkdir("week", folder)),
+        ("too_many_entries", lambda user: user.upload("plan", b"1", folder=folder)),
+        ("too_many_entries", lambda user: copy(user, file_id=notes, target_folder_id=folder, new_name="plan")),
+        ("too_many_versions", lambda user: user.upload("notes", b"2", folder=folder)),
+    ]:
+        for user in (ben, anna):
+            with refused("RESOURCE_EXHAUSTED", code) as errors:
+                attempt(user)
+            assert (f"its owner, {anna.email}," in str(errors[0])) == ("owner" in errors[0].advice) == (user is ben)
+    answer = requests.post(anna.link(folder, access="drop").url, files={"files": ("bill", b"1")}, timeout=CALL_S)
+    assert (answer.ok, anna.email in answer.text) == (False, False)
+    anna.cluster.change(
+        counters.format(f"entry_count = entry_count - {MANY}, version_count = version_count - {2 * MANY}")
+    )
 
 
 def test_the_stamp_of_the_root_folder_follows_received_shares_but_not_their_contents(anna, folder):

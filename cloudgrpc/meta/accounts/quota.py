@@ -54,6 +54,7 @@ class Addition:
     owner_id: str
     items: Items
     pushes_out: bool = False
+    actor_id: str = ""  # who makes the change, if that is known
 
 
 def balance_of(owner_id: str) -> Balance:
@@ -153,16 +154,16 @@ def admit(additions: Sequence[Addition]) -> list[CloudError | None]:
     for one in additions:
         quota_bytes, held = drives[one.owner_id]
         if excess := items.exceeded(held, one.items, quota_bytes, pushes_out=one.pushes_out):
-            refusals.append(_too_many(*excess))
+            refusals.append(_too_many(*excess, whose(one.owner_id, one.actor_id)))
         else:
             drives[one.owner_id] = quota_bytes, held + one.items
             refusals.append(None)
     return refusals
 
 
-def add(owner_id: str, added: Items, *, pushes_out: bool = False) -> None:
+def add(owner_id: str, added: Items, *, pushes_out: bool = False, actor_id: str = "") -> None:
     """Admit and count the items of one change. Raises: TooManyEntries, TooManyVersions, PropertiesFull."""
-    (refusal,) = admit([Addition(owner_id, added, pushes_out)])
+    (refusal,) = admit([Addition(owner_id, added, pushes_out, actor_id)])
     if refusal:
         raise refusal
     count(owner_id, added)
@@ -187,6 +188,11 @@ def limit_of(owner_id: str, limit: ItemLimit) -> int:
     return limit.of(_held(owner_id)[0])
 
 
+def whose(owner_id: str, actor_id: str) -> dict[str, str]:
+    """Return the fact by which a refusal tells a member whose limit it is."""
+    return {} if actor_id in {"", owner_id} else {"owner": Account.get_by_id(owner_id).email}
+
+
 def _held(owner_id: str) -> tuple[int, Items]:
     """Return the account's quota, and the items of its drive. Raises: Missing."""
     row = _HELD.named(owner_id=owner_id)
@@ -195,10 +201,11 @@ def _held(owner_id: str) -> tuple[int, Items]:
     return row.pop("quota_bytes"), Items(**row)
 
 
-def _too_many(field: str, limit: int) -> CloudError:
+def _too_many(field: str, limit: int, facts: dict[str, str]) -> CloudError:
     if field == "property_bytes":
-        return PropertiesFull(most=format_size(limit))
-    return {"entries": TooManyEntries, "versions": TooManyVersions, "uploads": TooManyUploads}[field](most=limit)
+        return PropertiesFull(most=format_size(limit), **facts)
+    error = {"entries": TooManyEntries, "versions": TooManyVersions, "uploads": TooManyUploads}[field]
+    return error(most=limit, **facts)
 
 
 def _may_overdraw(balance: Balance, claim: Claim, size_bytes: int) -> bool:

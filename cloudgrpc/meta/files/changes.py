@@ -58,7 +58,7 @@ def make_folder(
         raise Missing(what=f"Folder {parent_id}")
     tree.check_free(parent, name)
     tree.check_place(parent, name, limits)
-    quota.add(parent.owner_id, items.NEW_FOLDER)
+    quota.add(parent.owner_id, items.NEW_FOLDER, actor_id=person.account_id)
     moment = now()
     entry = Entry.create(
         entry_id=new_id(),

@@ -178,7 +178,7 @@ def _add_version(person: Person, source: Reached, file: Child | Reached, target:
     """Give a file another's content, and return the version's number and size. `target`: the file or its folder."""
     version, owner_id = Version.get_by_id(source.version_id), target.owner_id
     freed = versions.freed_by_next(owner_id, file.entry_id, person, keep)
-    quota.add(owner_id, items.NEW_VERSION, pushes_out=freed > 0)
+    quota.add(owner_id, items.NEW_VERSION, pushes_out=freed > 0, actor_id=person.account_id)
     quota.charge(person, owner_id, file.name, version.size_bytes, freed)
     wrapped_key = _Rewrapping(source.owner_id, owner_id).key(version.wrapped_key)
     number = versions.add(
@@ -203,7 +203,7 @@ def _keep_mode(earlier: Version, number: int) -> None:
 
 def _copy_file(person: Person, source: Reached, target: Reached, name: str) -> Copied:
     version = Version.get_by_id(source.version_id)
-    quota.add(target.owner_id, items.NEW_FILE)
+    quota.add(target.owner_id, items.NEW_FILE, actor_id=person.account_id)
     quota.charge(person, target.owner_id, name, version.size_bytes)
     entry_id = _make_top(source, target, name)
     wrapped_key = _Rewrapping(source.owner_id, target.owner_id).key(version.wrapped_key)
@@ -215,7 +215,7 @@ def _copy_folder(person: Person, source: Reached, target: Reached, name: str) ->
     descendants = _descendants(source)
     size = sum(one.size_bytes for one in descendants)
     files = sum(one.version_id is not None for one in descendants)
-    quota.add(target.owner_id, items.Items(entries=len(descendants) + 1, versions=files))
+    quota.add(target.owner_id, items.Items(entries=len(descendants) + 1, versions=files), actor_id=person.account_id)
     quota.charge(person, target.owner_id, name, size)
     purging.sweep_for_copy(target.owner_id, 2 * (len(descendants) + 1))  # a folder is handled twice
     top_id = _make_top(source, target, name)

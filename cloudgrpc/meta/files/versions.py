@@ -127,7 +127,7 @@ def restore(person: Person, file_id: str, number: int, expected_version: int | N
     if _has_same_content(newest, wanted, sealing.wrapped_of(file.owner_id), person):
         return int(newest.number)
     freed = freed_by_next(file.owner_id, file.entry_id, person, keep)
-    quota.add(file.owner_id, items.NEW_VERSION, pushes_out=freed > 0)
+    quota.add(file.owner_id, items.NEW_VERSION, pushes_out=freed > 0, actor_id=person.account_id)
     quota.charge(person, file.owner_id, file.name, wanted.size_bytes, freed)
     added = add(file.entry_id, wanted.version_id, person.email, wanted.wrapped_key)
     record(

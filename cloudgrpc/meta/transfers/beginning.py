@@ -148,7 +148,12 @@ def _begin_round(
         else:
             outcomes[one.upload_id] = outcome
     additions = [
-        quota.Addition(one.claim.owner_id, one.target.items + NEW_UPLOAD, one.claim.credit_bytes > 0)
+        quota.Addition(
+            one.claim.owner_id,
+            one.target.items + NEW_UPLOAD,
+            one.claim.credit_bytes > 0,
+            one.upload.request.person.account_id,
+        )
         for one in admitted
     ]
     refused = {

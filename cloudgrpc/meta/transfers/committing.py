@@ -256,7 +256,10 @@ def _check(upload: OpenUpload, sent: Sent, chunks: Sequence[Stored] | None, targ
 
 def _count(checked: Sequence[_Checked]) -> dict[str, CloudError]:
     """Count the new files and versions that fit, and return the errors of the other uploads by their IDs."""
-    additions = [quota.Addition(one.upload.owner_id, one.target.items, bool(one.upload.credited_id)) for one in checked]
+    additions = [
+        quota.Addition(one.upload.owner_id, one.target.items, bool(one.upload.credited_id), one.upload.account_id)
+        for one in checked
+    ]
     added, refused = dict.fromkeys((one.owner_id for one in additions), NO_ITEMS), {}
     for one, addition, refusal in zip(checked, additions, quota.admit(additions), strict=True):
         if refusal:

@@ -108,7 +108,7 @@ def begin_part(
     _drop(row.upload_id, running)
     others = [part for part in parts if part not in running]
     if _PARTS_OF_DRIVE.column(owner_id=row.account_id)[0] >= (limit := quota.limit_of(row.account_id, items.PARTS)):
-        raise TooManyParts(most=limit)
+        raise TooManyParts(most=limit, **quota.whose(row.account_id, row.actor_id))
     start_bytes = rules.guess_start(number, size_bytes, others)
     slot = rules.lead_slot(start_bytes, size_bytes, others)
     lead = None if slot is None else _pieces(upload, range(slot, slot + 1)).get(slot)
