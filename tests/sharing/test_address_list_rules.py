@@ -32,6 +32,12 @@ BOTH = ["a@x.org", "b@y.cm"]
         "a@x.org<mailto:a@x.org>; [b@y.cm](MAILTO:b@y.cm)",
         "- Aïcha: \u202aa@x.org\u202c.\n- B (b@y.cm)",
         "\ufeff'a@x.org'\u00a0|\u00a0«b@y.cm»",
+        "[26/12/2026, 09:01] Aïcha: a@x.org👍🏾\n26/12/2026 09:02 - Eto: ✉\ufe0fb@y.cm!",
+        "*a@x.org*\n_b@y.cm_",
+        "•a@x.org\n-b@y.cm…",
+        "a@x.org\uff0cb\uff20y.cm",
+        "Aïcha &lt;a@x.org&gt;; 'Eto' <'b@y.cm'>",
+        "Ndi\ta@x.org\tb@y.cm\t12,5",
     ],
 )
 def test_every_usual_form_is_understood(text):
@@ -47,6 +53,9 @@ def test_every_usual_form_is_understood(text):
         ("Name\tMail\nAïcha\ta@x.org\nCarl\t\nB\tb@y.cm", ["Name Mail", "Carl"]),
         ("a@x.org\nCarl <carl ewane@z.org>\nb@y.cm", ["carl ewane@z.org"]),
         ("a@x.org\nc@z.org/d@z.org\nb@y.cm", ["c@z.org/d@z.org"]),
+        ("a@x.org\ncarl. ewane@z.org\nB. b@y.cm", ["carl. ewane@z.org"]),
+        ("a@x.org\nCarl→c@z.org\nMail=d@z.org\nb@y.cm", ["Carl→c@z.org", "Mail=d@z.org"]),
+        ("1. a@x.org\n2) b@y.cm\n3.carl@z.org\n4-dora@z.org", ["3.carl@z.org", "4-dora@z.org"]),
     ],
 )
 def test_what_has_no_address_is_reported_and_never_guessed(text, unclear):
@@ -55,6 +64,16 @@ def test_what_has_no_address_is_reported_and_never_guessed(text, unclear):
 
 def test_an_apostrophe_inside_an_address_stays():
     assert parse("'n'dongo+class@x.org'", "list").emails == ["n'dongo+class@x.org"]
+    assert parse("n\u2019dongo@x.org", "list").emails == ["n'dongo@x.org"]
+
+
+@pytest.mark.parametrize("email", ["_a@x.org", "+237@x.org", "1.a@x.org", "aïcha@x.org", "अनिल@x.org"])
+def test_a_rare_address_stays_as_it_is(email):
+    assert parse(email, "list") == AddressList([email], [])
+
+
+def test_what_stands_in_brackets_is_never_doubted():
+    assert parse("<-a=b@x.org>", "list") == AddressList(["-a=b@x.org"], [])
 
 
 @pytest.mark.parametrize(

@@ -18,7 +18,10 @@ _QUOTED = re.compile(r'"([^"]*)"(\s*<)?')
 _BRACKETED = re.compile(r"<([^<>]*)>")
 _WORD = re.compile(r"[^\s,;:|()\[\]<>]+")
 _DOMAIN = re.compile(r"\w\.[a-z]{2,}\Z")  # in a word without @, it hints at a mistyped address
-_AROUND = "'.\u2018\u2019\u201c\u201d\u00ab\u00bb"  # quotation marks, and the end of a sentence
+_INNER = re.compile(r"[^\w+@]*+([^@]*+@.*[^\W_])")  # without quotes, bullets, emoji and marks for bold
+_NUMBERED = re.compile(r"^ *\d{1,3}[.-][^\s@]+@", re.MULTILINE)  # "1.name@": the number may belong to the address
+_BROKEN = re.compile(r"(?<!\S)[a-z]{2,}\. [^\s,;<]+@[^\s,;]+")  # phones put a space after each dot
+_PLAIN = {"\u2019": "'", "\uff0c": ",", "\uff1b": ";", "\uff20": "@", "&lt;": "<", "&gt;": ">"}
 
 
 @dataclass(frozen=True)
@@ -34,9 +37,20 @@ def parse(text: str, field: str) -> AddressList:
     if len(text) > MAX_LETTERS:
         raise InvalidField(field=field, reason=f"must not have more than {MAX_LETTERS:,} characters")
     visible = "".join(letter for letter in text if unicodedata.category(letter) != "Cf")  # phones add direction marks
+    for typed, plain in _PLAIN.items():
+        visible = visible.replace(typed, plain)
     emails, unclear = dict[str, None](), dict[str, None]()
+    is_numbered = len(_NUMBERED.findall(visible)) > 1
     for line in visible.splitlines():
-        for candidate in _candidates(line):
+        if is_numbered and _NUMBERED.match(line):
+            unclear[" ".join(line.split())] = None
+            continue
+        unclear |= dict.fromkeys(_BROKEN.findall(line))
+        bracketed = set(_BRACKETED.findall(line))
+        for candidate in _candidates(_BROKEN.sub(" ", line)):
+            if _is_glued(candidate) and candidate not in bracketed:
+                unclear[" ".join(candidate.split())] = None
+                continue
             try:
                 emails[check_email(candidate)] = None
             except InvalidField:
@@ -49,10 +63,10 @@ def parse(text: str, field: str) -> AddressList:
 
 
 def _candidates(line: str) -> list[str]:
-    """Return what should be an address. A line with one at most is one person, whose name may contain commas."""
+    """Return what should be an address. A line with one at most, or with tabs, is one person with any name."""
     line = _MAILTO.sub(lambda found: unquote(found[1]), line)
     line = _QUOTED.sub(_unquoted, line)
-    people = [line] if line.count("@") < 2 else line.split(";" if ";" in line else ",")
+    people = [line] if line.count("@") < 2 or "\t" in line else line.split(";" if ";" in line else ",")
     return [candidate for person in people for candidate in _of_person(person)]
 
 
@@ -66,11 +80,22 @@ def _of_person(text: str) -> list[str]:
     found = []
     for at, part in enumerate(parts):
         if at % 2:
-            found.append(part.strip())
+            found.append(part.strip().strip("'"))
         else:
-            words = (word.strip(_AROUND) for word in _WORD.findall(part))
+            words = map(_bare, _WORD.findall(part))
             is_name = at + 1 < len(parts)  # a bracket follows
             found += [word for word in words if "@" in word or (_DOMAIN.search(word) and not is_name)]
     if any("@" in one for one in found):
         return list(filter(None, found))
     return [text.strip(" \t,;")] if _WORD.search(text) else []
+
+
+def _bare(word: str) -> str:
+    if not (inner := _INNER.match(word)):
+        return word.strip("'.")
+    return inner[1].lstrip("_") if "_" in word[inner.end() :] else inner[1]  # _italic_ in a chat
+
+
+def _is_glued(candidate: str) -> bool:
+    """Return whether a sign that no usual address has joins a name to it, as in Carl=c@example.org."""
+    return any(sign in "=/" or (not sign.isascii() and unicodedata.category(sign)[0] in "PS") for sign in candidate)
