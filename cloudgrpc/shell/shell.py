@@ -303,7 +303,7 @@ class Shell:
     def _sharing_commands(self) -> list[Command]:
         from cloudgrpc.shell.commands.sharing import SharingCommands
 
-        return SharingCommands(self._session, self.places).commands()
+        return SharingCommands(self._session, self.places, lambda: bool(self._line)).commands()
 
     def _link_commands(self) -> list[Command]:
         from cloudgrpc.shell.commands.links import LinkCommands

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import io
 import json
 import re
 from typing import TYPE_CHECKING
@@ -251,6 +252,23 @@ def test_a_list_is_shared_with_and_what_is_unclear_fails_the_command(alice: Pers
     said = alice.shell("share", "-", "class", said="Eto\tc@example.org\ncarl@gmail\n", exit_code=Exit.BAD_INPUT)
     assert "No address was found in: carl@gmail" in said
     assert sorted(one.shared_with_email for one in hers.shares()) == [f"{name}@example.org" for name in "abc"]
+
+
+@pytest.mark.parametrize("encoding", ["utf-16", "cp1252"])
+def test_a_list_is_read_as_excel_saved_it(alice: Person, hers: User, encoding: str) -> None:
+    hers.mkdir("class")
+    with alice.start("share", "-", "class") as process:
+        assert isinstance(process.stdin, io.TextIOWrapper)
+        process.stdin.buffer.write("Aïcha\taïcha@example.org\r\n".encode(encoding))
+        process.communicate(timeout=60)
+    assert [one.shared_with_email for one in hers.shares()] == ["aïcha@example.org"]
+
+
+def test_the_rest_of_a_script_is_not_taken_for_a_list(alice: Person, hers: User) -> None:
+    hers.mkdir("class")
+    said = alice.shell(said="share - class\nunshare eve@example.org other\n", exit_code=Exit.USAGE)
+    assert "< list.txt" in said
+    assert not hers.shares()
 
 
 def test_a_member_joins_by_a_link_restores_a_deletion_and_reads_the_history(

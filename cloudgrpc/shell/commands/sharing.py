@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from cloudgrpc.errors import UsageWrong
 from cloudgrpc.shell.files.sharing import Sharing
 from cloudgrpc.terminal import dates
 from cloudgrpc.terminal.completion_hints import REMOTE
@@ -83,8 +84,11 @@ def _shares_parser() -> Parser:
 
 
 class SharingCommands:
-    def __init__(self, session: Callable[[], Session], places: Callable[[], Places]) -> None:
-        """Both functions look up the signed-in user at each call, and raise SessionEnded if nobody is signed in."""
+    def __init__(
+        self, session: Callable[[], Session], places: Callable[[], Places], is_in_script: Callable[[], bool]
+    ) -> None:
+        """`session` and `places` look up the signed-in user at each call, and raise SessionEnded if there is none."""
+        self._is_in_script = is_in_script
         self._session = session
         self._places = places
 
@@ -126,6 +130,8 @@ class SharingCommands:
         return parser
 
     def _share(self, args: argparse.Namespace) -> None:
+        if args.who == "-" and self._is_in_script():  # the rest of the script would be read as the list
+            raise UsageWrong(reason="- does not work in a script; run: cloudgrpc shell share - PATH < list.txt")
         until = "" if args.until is None else dates.end(args.until, self._session().now())
         self._sharing().share(args.who, args.path, "write" if args.write else "read", until, notify=args.notify)
 

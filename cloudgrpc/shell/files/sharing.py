@@ -14,6 +14,7 @@ from cloudgrpc.core.units import format_size
 from cloudgrpc.errors import InvalidField, ShareUnknown, UsageWrong
 from cloudgrpc.shell.files.changes import words_of
 from cloudgrpc.terminal import render, terminal
+from cloudgrpc.text import text_files
 from cloudgrpc.text.collation import path_key, sort_key
 
 if TYPE_CHECKING:
@@ -56,7 +57,7 @@ class Sharing:
 
     def _share_with_list(self, who: str, word: str, permission: str, until: str, *, notify: bool) -> None:
         place = self._places.find(word)
-        text = (sys.stdin.read() if who == "-" else who).encode(errors="replace").decode()
+        text = _piped_list() if who == "-" else who.encode(errors="replace").decode()
         report = sharing.share_with_list(self._session, place, text, permission, until, notify=notify)
         for email in report.shared_with:
             print(f"Shared {words_of(place)} with {render.printable(email)} {PERMISSIONS[permission]}{_ending(until)}")
@@ -138,6 +139,13 @@ class Sharing:
         for owner, shares in sorted(shared_with_me(self._session).items(), key=lambda pair: sort_key(pair[0])):
             for share in sorted(shares.values(), key=lambda share: (not share.entry.is_folder, sort_key(share.name))):
                 yield f"{SHARED}{owner}/{share.name}", share.entry
+
+
+def _piped_list() -> str:
+    try:
+        return text_files.decode(sys.stdin.buffer.read())
+    except ValueError as error:
+        raise InvalidField(field="list", reason=str(error)) from error
 
 
 def _check_email(who: str) -> None:
