@@ -97,6 +97,23 @@ def test_a_class_is_invited_by_a_list_and_a_link_and_shares_a_folder(visit, user
     teacher.is_accessible()
 
 
+def test_a_copy_replaces_only_the_version_that_the_question_showed(visit, user):
+    folder = user.mkdir("Office")
+    notes = user.upload("Notes.csv", b"first", folder=folder).file_id
+    user.upload("Notes.csv", b"copy")
+    tab = visit(user, "/")
+    for meanwhile in (b"second", None):
+        tab.menu("Notes.csv", "Copy")
+        tab.press("Office")
+        tab.press("Copy here")
+        tab.page.get_by_role("radio", name="New version").check()
+        if meanwhile:
+            user.upload("Notes.csv", meanwhile, folder=folder)
+        with tab.page.expect_response(lambda answer: '"replace":true' in (answer.request.post_data or "")):
+            tab.press("Copy")
+        assert user.download(notes) == (meanwhile or b"copy")
+
+
 @pytest.mark.parametrize("how", HOW)
 def test_in_an_office_nobody_replaces_a_colleagues_work_unnoticed(visit, user, calm, tmp_path, how):
     folder, anna, ben = user.mkdir("Office"), someone(calm), someone(calm)
