@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import io
+import tracemalloc
 import zipfile
 from typing import TYPE_CHECKING
 
@@ -33,6 +34,19 @@ def test_a_file_may_come_in_any_pieces(size: int, cuts: list[int]) -> None:
     written += writer.end() + writer.whole(entry("b"), b"after") + b"".join(writer.finish(7))
     with zipfile.ZipFile(io.BytesIO(written)) as archive:
         assert (archive.read("a"), archive.read("b")) == (data, b"after")
+
+
+def test_long_paths_do_not_fill_the_memory() -> None:
+    folder, writer = content(2000).hex(), ZipWriter(0)
+    tracemalloc.start()
+    try:
+        for number in range(2000):
+            writer.whole(entry(f"{folder}/{number}"), b"")
+        listed_bytes = sum(map(len, writer.finish(BLOCK_BYTES)))
+        _, peak_bytes = tracemalloc.get_traced_memory()
+    finally:
+        tracemalloc.stop()
+    assert peak_bytes < listed_bytes / 8
 
 
 @pytest.mark.slow

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
     Content = bytes | Opened | None  # None: the link hides positions, and that of this file cannot be removed
 
-MAX_ENTRIES = 100_000  # an archive's list of contents stays in memory to its end, with 55 bytes and the path of each
+MAX_ENTRIES = 100_000  # an archive's list of contents stays in memory to its end, compressed
 SELECTED_AT_ONCE = 100
 PAGE = 250
 

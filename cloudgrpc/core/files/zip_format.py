@@ -64,8 +64,10 @@ class ZipWriter:
 
     def __init__(self, utc_offset_s: int) -> None:
         self._utc_offset_s = utc_offset_s
-        self._offset = self._count = self._added_bytes = 0
-        self._directory = bytearray()
+        self._offset = self._count = self._added_bytes = self._listed_bytes = 0
+        # The list of contents waits compressed, because each entry repeats its folder's path of up to 4 KiB.
+        self._packer = zlib.compressobj(memLevel=4)
+        self._directory: list[bytes] = []
         self._streamed: _Record
 
     def whole(self, entry: ZipEntry, content: bytes) -> bytes:
@@ -102,17 +104,19 @@ class ZipWriter:
 
     def finish(self, piece_bytes: int) -> Iterator[bytes]:
         """Yield the list of contents, with which the archive ends."""
-        count, length, start = self._count, len(self._directory), self._offset
+        unpacker = zlib.decompressobj()
+        self._directory.append(self._packer.flush())
+        for packed in self._directory:
+            while piece := unpacker.decompress(packed, piece_bytes):
+                yield piece
+                packed = unpacker.unconsumed_tail  # noqa: PLW2901 - the rest of it
+        count, length, start = self._count, self._listed_bytes, self._offset
         if count >= _MAX_16 or max(length, start) >= _MAX_32:
             rest = _END_64.size - 12
-            self._directory += _END_64.pack(
-                b"PK\x06\x06", rest, _VERSION_64, _VERSION_64, 0, 0, count, count, length, start
-            )
-            self._directory += _END_64_LOCATOR.pack(b"PK\x06\x07", 0, start + length, 1)
+            yield _END_64.pack(b"PK\x06\x06", rest, _VERSION_64, _VERSION_64, 0, 0, count, count, length, start)
+            yield _END_64_LOCATOR.pack(b"PK\x06\x07", 0, start + length, 1)
         count = min(count, _MAX_16)
-        self._directory += _END.pack(b"PK\x05\x06", 0, 0, count, count, min(length, _MAX_32), min(start, _MAX_32), 0)
-        for offset in range(0, len(self._directory), piece_bytes):
-            yield bytes(self._directory[offset : offset + piece_bytes])
+        yield _END.pack(b"PK\x05\x06", 0, 0, count, count, min(length, _MAX_32), min(start, _MAX_32), 0)
 
     def _joined(self, *parts: bytes | memoryview) -> bytes:
         data = b"".join(parts)
@@ -131,7 +135,10 @@ class ZipWriter:
             lengths, wide = (_MAX_32, _MAX_32), [record.size_bytes, record.stored_bytes, record.offset]
         facts, names = self._described(record, *lengths, wide)
         place = _PLACE.pack(0, 0, 0, record.entry.attributes, _MAX_32 if wide else record.offset)
-        self._directory += b"PK\x01\x02" + bytes([_VERSION_64, record.entry.system]) + facts + place + names
+        listed = b"PK\x01\x02" + bytes([_VERSION_64, record.entry.system]) + facts + place + names
+        if packed := self._packer.compress(listed):
+            self._directory.append(packed)
+        self._listed_bytes += len(listed)
         self._count += 1
 
     def _described(self, record: _Record, stored_bytes: int, size_bytes: int, wide: list[int]) -> tuple[bytes, bytes]:
