@@ -7,21 +7,25 @@ import os
 import select
 import socket
 import time
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing, suppress
 from dataclasses import replace
 from pathlib import Path
+from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any
 
 import pytest
 
 from cloudgrpc.chunks.base import checksum_of
 from cloudgrpc.chunks.disk import DiskStore
+from cloudgrpc.client.transfers.direct import connections
 from cloudgrpc.config import Node
 from cloudgrpc.core.transfers.tickets import KEY_MS, READ, WRITE, DirectAccess, Hop, keys_at
 from cloudgrpc.network.chunk_http import tune
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from cloudgrpc.servers.node.direct_requests import DirectLimits
 from cloudgrpc.servers.node.direct_server import DirectServer
+from cloudgrpc.servers.node.onward import Onward
 from cloudgrpc.system.meters import Meters
 from support.clients.direct_client import ask, write
 from support.program import HOST, PATIENCE_S
@@ -191,6 +195,43 @@ def test_a_silent_next_node_costs_the_client_no_receipt_and_is_not_tried_again(t
             assert not select.select([silent], [], [], 0)[0]
 
     assert serve_three(tmp_path, client, onward_s=0.2) == [1, 0, 0]
+
+
+def send(port: int, ticket: str, **options: Any) -> list[str]:
+    """Send a chunk as a client does, and return the nodes that confirm it."""
+    sender = connections.NodeConnections(Onward(None, PATIENCE_S))
+    named = pb.NodeTicket(node=pb.DirectNode(node_id="a", host=HOST, port=port), ticket=ticket)
+    try:
+        return list(sender.send(named, ID, memoryview(CHUNK), checksum_of(CHUNK), **options))
+    finally:
+        sender.cancel()
+
+
+def test_a_slow_line_has_ten_minutes_for_a_chunk(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    def send_in(seconds: float, access: DirectAccess) -> list[str]:
+        def let_time_pass(sent_bytes: int) -> None:
+            clock.monotonic = lambda: seconds * sent_bytes / len(CHUNK)
+
+        let_time_pass(0)
+        return send(access.port, hop_to(access, "a").ticket, on_sent=let_time_pass)
+
+    def client(access: DirectAccess) -> None:
+        assert send_in(500, access) == ["a"]
+        with pytest.raises(TimeoutError):
+            send_in(601, access)
+        assert read_status(access) == 404  # so the node has accepted all connections before it stops
+
+    monkeypatch.setattr(connections, "time", clock := SimpleNamespace())
+    with closing(DiskStore.open(tmp_path, "a", capacity_bytes=1 << 20)) as own:
+        serve(own, client)
+
+
+def test_a_client_gives_up_on_a_silent_node_long_before_that(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(connections, "SEND_SILENCE_S", 0.1)
+    monkeypatch.setattr(connections, "ONWARD_S", 0)
+    with ThreadPoolExecutor(1) as threads, socket.create_server((HOST, 0)) as silent:
+        sending = threads.submit(send, silent.getsockname()[1], "ticket")
+        assert isinstance(sending.exception(PATIENCE_S), TimeoutError)
 
 
 def test_only_a_disk_is_offered_and_only_if_the_operator_wants(store: DiskStore) -> None:
