@@ -32,7 +32,8 @@ SERVER_KEEPALIVES = (
 # of faults that waiting does not mend.
 WRONG_SETTINGS = re.compile("no password|certificate|SSL was required|authentication failed|no such (database|user)")
 SERVER_TEXT = re.compile(r"\S ?:  (.*)")  # libpq puts two spaces behind the severity of a server's error
-CONNECTION_LIMIT = "too many connections"  # names the user, yet passes; in other languages it ends a start
+# These quote a name, too, but pass. In other languages they end a start, with the words of the server.
+PASSING = re.compile("too many connections|not currently accepting")
 
 
 class Connection(psycopg2.extensions.connection):
@@ -79,7 +80,7 @@ def is_misconfigured(reason: str, settings: config.Database) -> bool:
     """
     said = SERVER_TEXT.search(reason)
     quoted = rf"[^\w\s]\s?({re.escape(settings.user)}|{re.escape(settings.name)})\s?[^\w\s]"
-    is_refused = said and re.search(quoted, said[1]) and CONNECTION_LIMIT not in said[1]
+    is_refused = said and re.search(quoted, said[1]) and not PASSING.search(said[1])
     return bool(is_refused or WRONG_SETTINGS.search(reason))
 
 
