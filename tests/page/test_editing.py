@@ -166,3 +166,14 @@ def test_signing_out_asks_before_it_deletes_an_unsaved_text(visit, user):
     tab.page.get_by_role("dialog").get_by_role("button", name="Sign out").click()
     tab.field("E-mail address").wait_for()
     assert tab.page.evaluate(KEPT_TEXTS) == []
+
+
+def test_signing_out_after_an_ended_session_asks_too(visit, user):
+    tab = visit(user, f"/edit/{user.upload('a.txt', b'first').file_id}")
+    write(tab, "second")
+    tab.page.context.clear_cookies()
+    tab.press("Save")
+    tab.sees("Sign in again to continue")
+    tab.page.get_by_role("dialog").get_by_role("button", name="Sign out").click()
+    tab.sees("Signing out deletes your unsaved changes to: a.txt")
+    assert tab.page.evaluate(KEPT_TEXTS) == ["second"]

@@ -5,7 +5,7 @@ import { ApiError, call, isError } from "../../lib/api.ts";
 import { size } from "../../lib/format.ts";
 import { STAYS } from "../../lib/offline.ts";
 import { address, go } from "../../lib/router.ts";
-import { account, isSignedIn, signOut, start } from "../../lib/session.ts";
+import { account, isSignedIn, start } from "../../lib/session.ts";
 import { Brand, Contact, Terms } from "../../ui/brand.tsx";
 import { openDialog } from "../../ui/dialogs.tsx";
 import { submitted, useWork } from "../../ui/forms.ts";
@@ -17,6 +17,7 @@ import { CAVEATS, CodeField, CodeQuestion, NewCode } from "./code_form.tsx";
 import { endStep, keepStep, prove, sendCode, type Step, stepOf, withProofs } from "./code_step.ts";
 import { PublicPrices } from "./public_prices.tsx";
 import { here, linkIn, type SignInLink } from "./sign_in_link.ts";
+import { askAndSignOut } from "./signing_out.ts";
 import { type Sentence, t } from "./words.ts";
 
 const WHO_JOINS: Record<string, Sentence> = {
@@ -258,7 +259,7 @@ function AgainDialog({ email, close }: { email: string; close: (isDone: boolean)
         <Contact />
       </div>
       <footer>
-        <button type="button" class="button" onClick={signOut}>{t("Sign out")}</button>
+        <button type="button" class="button" onClick={askAndSignOut}>{t("Sign out")}</button>
         <button type="submit" class="button main" aria-disabled={work.isBusy}>{t("Continue")}</button>
       </footer>
     </form>

@@ -6,6 +6,9 @@ export const t = translator(outer, {
   "Your files, on every phone and computer": "Vos fichiers, sur tous vos téléphones et ordinateurs",
   "Sign in or create an account to join the shared folder.":
     "Connectez-vous ou créez un compte pour rejoindre le dossier partagé.",
+  "Sign out without saving?": "Se déconnecter sans enregistrer ?",
+  "Signing out deletes your unsaved changes to: {names}":
+    "La déconnexion efface vos modifications non enregistrées de : {names}",
   "Send me a code": "Recevoir un code",
   "No password. New here? The same code opens your account, with {free} free.":
     "Pas de mot de passe. Nouveau ? Le même code ouvre votre compte, avec {free} gratuit.",

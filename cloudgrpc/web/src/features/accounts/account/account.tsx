@@ -2,17 +2,16 @@
 import type { JSX } from "preact";
 import { useEffect } from "preact/hooks";
 import { type Answers, call } from "../../../lib/api.ts";
-import { inDrafts } from "../../../lib/database.ts";
 import { errorText } from "../../../lib/errors.ts";
 import { day, when } from "../../../lib/format.ts";
 import { choose, type Language, language } from "../../../lib/language.ts";
 import { useLoaded } from "../../../lib/loading.ts";
 import { withoutMarks } from "../../../lib/marks.ts";
 import type { AccessKeyInfo } from "../../../lib/rpc_types.ts";
-import { account, refreshAccount, signOut, start } from "../../../lib/session.ts";
+import { account, refreshAccount, start } from "../../../lib/session.ts";
 import { Shown } from "../../../ui/answers.tsx";
 import { Contact, Terms } from "../../../ui/brand.tsx";
-import { ask, openDialog, toast } from "../../../ui/dialogs.tsx";
+import { openDialog, toast } from "../../../ui/dialogs.tsx";
 import { submitted, useWork } from "../../../ui/forms.ts";
 import { Link } from "../../../ui/link.tsx";
 import { Icon } from "../../../ui/parts.tsx";
@@ -24,6 +23,7 @@ import { AccessKeys } from "../keys/keys.tsx";
 import { deviceName, isPhone } from "./devices.ts";
 import { EmailDialog } from "./email_dialog.tsx";
 import { History } from "./history.tsx";
+import { askAndSignOut } from "../signing_out.ts";
 import { t } from "./words.ts";
 
 export function AccountPage(): JSX.Element {
@@ -200,13 +200,6 @@ function Devices(): JSX.Element {
       )}
     </Shown>
   );
-}
-
-async function askAndSignOut(): Promise<void> {
-  const drafts = await inDrafts<{ name: string }[]>("readonly", (store) => store.getAll()) ?? [];
-  const names = drafts.map(({ name }) => withoutMarks(name)).join(", ");
-  const text = t("Signing out deletes your unsaved changes to: {names}", { names });
-  if (!names || await ask({ title: t("Sign out without saving?"), text, button: t("Sign out") })) await signOut();
 }
 
 /** This device first, then by last use. */

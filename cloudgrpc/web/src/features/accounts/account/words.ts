@@ -4,9 +4,6 @@ import { t as outer } from "../words.ts";
 
 export const t = translator(outer, {
   "Open the guide": "Ouvrir le guide",
-  "Sign out without saving?": "Se déconnecter sans enregistrer ?",
-  "Signing out deletes your unsaved changes to: {names}":
-    "La déconnexion efface vos modifications non enregistrées de : {names}",
   "This device": "Cet appareil",
   "Last used {when}": "Dernière utilisation : {when}",
   "Language": "Langue",
