@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import asyncio
 import email.utils
+import io
 import sys
 import time
+import zipfile
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 from urllib.parse import quote, unquote
@@ -189,7 +191,8 @@ def test_a_reader_that_needs_long_for_one_piece_is_not_a_silent_one(make_cluster
         time.sleep(0.1)
         for line in received:
             received[line] += line.recv(2000)
-    assert all(data in start + rest(line) for line, start in received.items())
+    plain, archive = ((start + rest(line)).partition(b"\r\n\r\n")[2] for line, start in received.items())
+    assert plain == zipfile.ZipFile(io.BytesIO(archive)).read("film.mp4") == data
 
 
 def test_a_response_stops_when_its_reader_leaves() -> None:

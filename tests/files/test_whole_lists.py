@@ -38,7 +38,7 @@ class Meddler(Excludes):
     """Excludes nothing, but changes the drive each time that the walk meets `name`."""
 
     def __init__(self, name: str, change: Callable[[], object]) -> None:
-        super().__init__([])
+        super().__init__(["nothing"])  # without any pattern, the walk would not ask
         self._name, self._change = name, change
 
     def matches(self, path: Path, top: Path, *, is_folder: bool) -> bool:
