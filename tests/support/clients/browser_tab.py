@@ -99,9 +99,12 @@ class Tab:
         self.context.add_cookies([{"name": name, "value": user.token, "url": self.address, "httpOnly": True}])
 
     def enrol(self, email: str) -> None:
+        def ask() -> None:
+            self.press("Send me a code")
+            self.page.get_by_text(re.compile("sends no mail|envoie pas d.e-mail")).wait_for()
+
         self.field("E-mail address").fill(email)
-        self.enter_code(email, lambda: self.press("Send me a code"))
-        self.page.get_by_text(re.compile("sends no mail|envoie pas d.e-mail")).wait_for()
+        self.enter_code(email, ask)
         self.field("Your name").fill("Aïcha Ndi")
         self.press("Open my files")
         self.sees("This folder is empty")
