@@ -58,12 +58,13 @@ def started(folder: Path, nodes: int, capacity_mb: int) -> Iterator[Cluster]:
         cluster.close()
 
 
-@pytest.fixture(scope="module")
+# Not shared: a gateway without upkeep trusts its clock for a minute, and deletes nothing by age after that.
+@pytest.fixture
 def large(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
     yield from started(tmp_path_factory.mktemp("large"), 3, 1024)
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture
 def small(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
     """Start two nodes that FILM nearly fills."""
     yield from started(tmp_path_factory.mktemp("small"), 2, 14)
