@@ -42,10 +42,14 @@ class Asked:
 
 
 class NothingToTend:
+    @property
+    def audit(self) -> NothingToTend:
+        return self
+
     async def note_drained(self) -> None:
         pass
 
-    async def round(self, _is_wanted: bool) -> bool:
+    async def round(self, _is_wanted: bool = False) -> bool:
         return False
 
 
