@@ -13,6 +13,7 @@ import pytest
 
 from apps.test_chunking import Parts
 from backups.test_lost_gateway import lose_the_gateway
+from cloudgrpc.actions.upkeep import lease_us
 from cloudgrpc.chunks.disk import HEADER
 from cloudgrpc.core.encryption.sealing import TAG_BYTES
 from cloudgrpc.core.units import format_size
@@ -192,10 +193,15 @@ def test_nothing_is_compressed_while_an_older_gateway_runs(
         ada.upload("note", NOTE)
         return on_disk(ada, "note") < len(NOTE)
 
+    def is_plain_after_a_renewal() -> bool:
+        # A longer lease than a gateway takes would be ended as the work of a wrong clock.
+        until_at = time.time_ns() // 1000 + lease_us(0)
+        cluster.change(f"UPDATE lease SET until_at = {until_at} WHERE holder = 'old:1'")
+        return not is_compressed()
+
     cluster.wait(is_compressed)
-    until_at = int((time.time() + 3600) * 1e6)
-    cluster.change(f"INSERT INTO lease (name, holder, until_at) VALUES ('gateway at old:1', 'old:1', {until_at})")
-    cluster.wait(lambda: not is_compressed())
+    cluster.change("INSERT INTO lease (name, holder, until_at) VALUES ('gateway at old:1', 'old:1', 0)")
+    cluster.wait(is_plain_after_a_renewal)
     cluster.change("DELETE FROM lease WHERE holder = 'old:1'")
     cluster.wait(is_compressed)
 
