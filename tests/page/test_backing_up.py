@@ -210,6 +210,8 @@ def test_the_page_starts_offline_takes_shared_photos_and_sends_them_when_the_lin
 
 def test_the_photos_that_were_seen_show_without_a_connection(phone, user, line):
     user.upload("IMG.jpg", jpeg())
+    is_dated = f"SELECT 1 FROM media WHERE account_id = '{user.user_id}' AND is_dated"
+    user.cluster.wait(lambda: user.cluster.rows(is_dated))  # or the line may drop while it moves to its month
     is_drawn = "() => document.querySelector('[data-id] img')?.naturalWidth"
     phone.page.goto("/photos")
     phone.cluster.wait(lambda: phone.page.evaluate(is_drawn), what="the thumbnail")

@@ -7,6 +7,7 @@ import re
 import pytest
 from playwright.sync_api import expect
 
+from cloudgrpc.core.clock import DAY_US
 from support import media_files
 from support.clients.file_transfers import someone
 from support.clients.grpc_user import small_file
@@ -210,3 +211,19 @@ def test_favourites_and_recent_files_are_listed_and_new_photos_appear(visit, use
     tab.is_accessible()
     tab.menu(newest, "Remove from favourites")
     tab.lists("a.txt")
+
+
+def test_a_photo_that_gets_its_date_while_the_page_opens_is_shown(visit, user):
+    (name,) = add(user, "20240315")
+    its = f"account_id = '{user.user_id}'"
+    user.cluster.wait(lambda: user.cluster.rows(f"SELECT 1 FROM media WHERE {its} AND state = 'ready'"))
+
+    def after_the_months_were_counted(route):
+        user.cluster.change(f"UPDATE media SET taken_at = taken_at - {365 * DAY_US} WHERE {its}")
+        route.continue_()
+
+    tab = visit(user, "/", "phone", "fr", service_workers="block")
+    tab.page.route("**/ListPhotos", after_the_months_were_counted, times=1)
+    tab.press("Photos", "link")
+    expect(tab.link(name)).to_be_visible()
+    expect(tab.page.get_by_role("heading", name="mars 2023")).to_be_visible()

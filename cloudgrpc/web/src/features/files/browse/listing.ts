@@ -25,6 +25,8 @@ export interface Listing extends Parent {
   entries: Entry[];
   /** Only for the photos, of which `entries` has just those that were needed. */
   months?: Month[];
+  /** Whether the photos that were read differ in number from those that were counted. */
+  isMiscounted?: boolean;
   isComplete: boolean;
   error?: unknown;
 }
@@ -111,7 +113,7 @@ export async function refresh(): Promise<void> {
   const { path, isComplete } = listing.value;
   isReading = !!path;
   if (!path) return;
-  let fresh: Partial<Listing> & Pick<Listing, "entries"> = { entries: [], error: undefined };
+  let fresh: Partial<Listing> & Pick<Listing, "entries"> = { entries: [], error: undefined, isMiscounted: false };
   try {
     for await (const part of readList(parse(path))) {
       if (read !== reads.peek()) return;
@@ -187,15 +189,14 @@ async function fail(error: unknown): Promise<void> {
 }
 
 async function look(): Promise<void> {
-  const { id, path, stamp, error, months } = listing.value;
+  const { id, path, stamp, error, months, isMiscounted } = listing.value;
   if (document.hidden || isReading || changing || !isOnline.value) return;
   if (error instanceof ApiError && error.isOffline) return refresh();
   if (!path) looks.value++;
   if (!stamp) return;
-  // A photo gets its date when the server reads it, which changes no stamp.
-  if (months?.some(({ entries, fresh }) => entries.slice(0, fresh).some(({ media }) => media?.isUnread))) {
-    return refresh();
-  }
+  // A photo gets its date when the server reads it, which changes no stamp. It may have left the months that were read.
+  const hasUnread = months?.some(({ entries, fresh }) => entries.slice(0, fresh).some(({ media }) => media?.isUnread));
+  if (hasUnread || isMiscounted) return refresh();
   try {
     const now = await call("FileService/ListFiles", { folderId: id, pageSize: 1, knownStamp: stamp });
     if (now.stamp === stamp) confirmed.set(path, new Date());

@@ -55,6 +55,10 @@ export function ofMonths(months: Month[]): { months: Month[]; entries: Entry[] }
   return { months, entries: months.flatMap(({ entries }) => entries) };
 }
 
+export function countOf(months: Month[]): number {
+  return startOf(months, "");
+}
+
 /** Return how many photos are newer than a month. */
 export function startOf(months: Month[], key: string): number {
   return months.reduce((sum, month) => sum + (month.key > key ? month.count : 0), 0);

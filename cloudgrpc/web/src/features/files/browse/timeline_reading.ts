@@ -5,7 +5,7 @@ import { toast } from "../../../ui/dialogs.tsx";
 import { type Entry, foundEntry } from "../entries.ts";
 import { listing, reads, show, shown, shownIds } from "./listing.ts";
 import { all, extended, selection, withAll } from "./selection.ts";
-import { dayOf, monthOf, nextRead, ofMonths, placeOf, type Range, spanOf, withPage } from "./timeline.ts";
+import { countOf, dayOf, monthOf, nextRead, ofMonths, placeOf, type Range, spanOf, withPage } from "./timeline.ts";
 
 let last: Promise<unknown> = Promise.resolve();
 let inView: Range | undefined;
@@ -76,7 +76,8 @@ function load(needed: () => Range | false): Promise<void> {
       });
       // After a change, the answer may be older than what is shown.
       if (counted !== reads.value || months !== listing.value.months) continue;
-      show(ofMonths(withPage(months, read, found.map(foundEntry), nextPageToken)));
+      const corrected = withPage(months, read, found.map(foundEntry), nextPageToken);
+      show({ ...ofMonths(corrected), ...countOf(corrected) !== countOf(months) && { isMiscounted: true } });
     }
   });
   last = loading.catch(() => {});
