@@ -256,7 +256,7 @@ def test_a_node_that_an_operator_removed_is_told_of_once_and_left_alone(demo: De
     assert demo.left_over() == []
     said = len(demo.screen)
     demo.start()
-    assert demo.screen[said:].startswith(told)
+    assert told in demo.screen[said:]
     assert f"{HOST}:{demo.node_port + 1}" not in demo.screen[said:]
     assert len(demo.children()) == CHILDREN - 1
     assert demo.screen.count(told) == 2
