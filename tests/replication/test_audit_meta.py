@@ -16,7 +16,7 @@ from cloudgrpc.core.replication.repair import CopyOrder
 from cloudgrpc.errors import NodeNotOffline
 from cloudgrpc.meta.database import backup
 from cloudgrpc.meta.db import now
-from cloudgrpc.meta.files import changes
+from cloudgrpc.meta.files import changes, versions
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.monitoring import census, overview
 from cloudgrpc.meta.nodes import node_admin, nodes
@@ -328,6 +328,7 @@ def test_upkeep_reads_no_more_in_a_drive_ten_times_as_large(database: Meta, alic
         "idle": idle_round,
         "audit": lambda: audit.recount(tallies.ALL),  # of the first range
         "inventory": inventory_page,
+        "version limit": lambda: versions.overfull("", 10, RANGE_ROWS),
     }
 
     def measure() -> dict[str, int]:

@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import asyncio
 import json
 from functools import partial
 from typing import TYPE_CHECKING
 
 import pytest
 
+from cloudgrpc import config
+from cloudgrpc.actions.files.versions import Versions
 from cloudgrpc.errors import Missing, OwnerOnly, QuotaExceeded, ReadOnlyShare, VersionMoved, VersionNewest
 from cloudgrpc.meta.files import changes, copying, files, sharing, versions
 from cloudgrpc.meta.files.changes import Move
@@ -205,7 +208,7 @@ def test_whatever_others_write_the_newest_that_the_owner_made_stays(database: Me
     database.run(sharing.share, alice, folder, bob.email, Terms("write", None))
     database.run(copying.copy, bob, source, CopyTo(folder, "file", replace=True), LIMITS, 2)
     assert sizes(database, alice, file_id) == {2: 2, 6: 4, 7: 7}
-    found = database.read(versions.overfull, "", 2, 10)
+    found, _ = database.read(versions.overfull, "", 2, 100)
     assert database.run(versions.prune_overfull, found, 2) == 0
     assert sizes(database, alice, file_id) == {2: 2, 6: 4, 7: 7}
     assert put(database, alice, "file", 8, parent_id=file_id, keep=2) == file_id
@@ -238,13 +241,8 @@ def test_when_fewer_versions_are_kept_than_before_the_older_ones_end(
     folder = database.mkdir(bob, "folder")
     database.run(changes.trash, bob, trashed)
     database.run(changes.move, bob, purged, Move(folder), LIMITS)
-    found = database.read(versions.overfull, "", 2, 10)
+    found, _ = database.read(versions.overfull, "", 2, 100)
     assert {one for one, _ in found} == {many, trashed, purged}
-    assert found == [
-        row
-        for after in ["", *sorted(one for one, _ in found)[:-1]]
-        for row in database.read(versions.overfull, after, 2, 1)
-    ]
     database.run(changes.purge, bob, folder)  # between the search and the pruning
     assert database.run(versions.prune_overfull, found, 2) == 4
     assert sizes(database, alice, many) == {3: 3, 4: 4}
@@ -253,4 +251,19 @@ def test_when_fewer_versions_are_kept_than_before_the_older_ones_end(
     assert (database.used(alice.account_id), database.used(bob.account_id)) == ((10, 0), (7, 0))
     assert database.events("versions.ended") == 2
     database.check_books(alice, bob)
-    assert database.read(versions.overfull, "", 2, 10) == []
+    assert database.read(versions.overfull, "", 2, 100) == ([], "")
+
+
+@pytest.mark.parametrize("at_once", [1, 3, 4])
+def test_a_lower_limit_reaches_all_files_in_several_rounds(
+    database: Meta, alice: Caller, monkeypatch: pytest.MonkeyPatch, at_once: int
+) -> None:
+    monkeypatch.setattr("cloudgrpc.actions.files.versions.EXAMINED_AT_ONCE", at_once)
+    file_ids = sorted(put(database, alice, name, 1, 2, 3, 4) for name in "abc")
+    upkeep = Versions(database.database, config.Drive(keep_versions=2))
+    asyncio.run(upkeep.end_old())
+    assert [len(sizes(database, alice, one)) for one in file_ids] == [2, 4, 4]
+    for _ in range(5):  # the deleted versions of each file may take a round, too
+        asyncio.run(upkeep.end_old())
+    assert [len(sizes(database, alice, one)) for one in file_ids] == [2, 2, 2]
+    database.check_books(alice)

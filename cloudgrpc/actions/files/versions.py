@@ -20,6 +20,7 @@ log = logging.getLogger(__name__)
 
 MAX_PAGE_SIZE = 1000
 PRUNED_AT_ONCE = 100  # files in one transaction
+EXAMINED_AT_ONCE = 5000  # versions in one round
 CHECK_EVERY_S = 3600.0  # pause between two checks of all files; see `end_old`
 
 
@@ -27,7 +28,8 @@ class Versions:
     def __init__(self, database: Database, settings: Drive) -> None:
         self._db = database
         self._keep = settings.keep_versions
-        self._checked_at: float | None = None
+        self._examined_id = ""  # the file after which the check continues
+        self._rest_until = 0.0
 
     async def list(self, person: Person, file_id: str, page_size: int, page_token: str) -> tuple[list[Content], str]:
         """Return a page, newest first, and the next page's token ("" after the last). Raises: Missing, InvalidField."""
@@ -63,14 +65,16 @@ class Versions:
         """Delete versions beyond the number that is kept. Upkeep calls this every round.
 
         Each upload already deletes the surplus versions of its file. Others exist only after the setting was lowered,
-        so all files are checked only once an hour.
+        so a round examines only some files, and the check rests for an hour after the last one.
         """
-        if self._checked_at is not None and time.monotonic() - self._checked_at < CHECK_EVERY_S:
+        if time.monotonic() < self._rest_until:
             return
-        after, ended = "", 0
-        while found := await self._db.read(versions.overfull, after, self._keep, PRUNED_AT_ONCE):
-            ended += await self._db.run(versions.prune_overfull, found, self._keep)
-            after = found[-1][0]
-        self._checked_at = time.monotonic()
+        found, last = await self._db.read(versions.overfull, self._examined_id, self._keep, EXAMINED_AT_ONCE)
+        ended = 0
+        for start in range(0, len(found), PRUNED_AT_ONCE):
+            ended += await self._db.run(versions.prune_overfull, found[start : start + PRUNED_AT_ONCE], self._keep)
+        self._examined_id = last
+        if not last:
+            self._rest_until = time.monotonic() + CHECK_EVERY_S
         if ended:
             log.info("deleted %d versions beyond the newest %d", ended, self._keep)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from peewee import JOIN, fn
 
@@ -273,21 +273,17 @@ def _newest_first(owner_id: str, file_id: str) -> list[StoredVersion]:
     ]
 
 
-def overfull(after: str, keep: int, limit: int) -> list[tuple[str, str]]:
-    """Return files with more than `keep` versions, each with its owner's ID.
+def overfull(after: str, keep: int, limit: int) -> tuple[list[tuple[str, str]], str]:
+    """Examine the files after an ID that have the next `limit` versions.
 
-    The files are in the order of their IDs and begin after `after`, so that repeated calls read the table in small
-    steps. The result may include files from which `prune` deletes nothing, because it keeps the owner's newest version.
+    Return those with more than `keep` versions, each with its owner's ID, and where to go on ("" at the end). `prune`
+    may delete nothing from some of them, because it keeps extra versions and the owner's newest one.
     """
-    query = (
-        Version.select(Version.entry, Entry.account)
-        .join(Entry)
-        .where((Version.entry > after) & Entry.purged_at.is_null())
-        .group_by(Version.entry, Entry.account)
-        .having(fn.COUNT(Version.version_id) > keep)
-        .order_by(Version.entry)
-    )
-    return [(file_id, owner_id) for file_id, owner_id in rows(query.limit(limit))]
+    ids = _NEXT_FILES.column(after=after, limit=limit)
+    if not ids:
+        return [], ""
+    found = _OVERFULL.all(after=after, last=ids[-1], keep=keep)
+    return [(file_id, owner_id) for file_id, owner_id in found if owner_id], ids[-1] if len(ids) == limit else ""
 
 
 def prune_overfull(found: Sequence[tuple[str, str]], keep: int) -> int:
@@ -363,6 +359,27 @@ def _version(file: Reached, number: int) -> Version:
     return version
 
 
+def _overfull() -> Any:
+    # With a join, PostgreSQL may read all entries.
+    owner = Entry.select(Entry.account).where(Entry.entry_id == Version.entry, Entry.purged_at.is_null())
+    return (
+        Version.select(Version.entry, owner)
+        .where(Version.entry > blank("after"), Version.entry <= blank("last"))
+        .group_by(Version.entry)
+        .having(fn.COUNT(Version.number) > blank("keep"))
+        .order_by(Version.entry)
+    )
+
+
+_OVERFULL = Prepared(_overfull)
+_NEXT_FILES = Prepared(
+    lambda: (
+        Version.select(Version.entry)
+        .where(Version.entry > blank("after"))
+        .order_by(Version.entry)
+        .limit(blank("limit"))
+    )
+)
 _SHORT = Prepared(
     lambda: (
         Version.select(Account.account_id)
