@@ -10,7 +10,7 @@ import os
 import statistics
 import sys
 import time
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import ExitStack, closing, suppress
 from dataclasses import dataclass, replace
 from functools import partial
@@ -51,6 +51,7 @@ Figures = dict[str, float]
 MIB = 1 << 20
 NODES, COPIES, USERS, TRANSFER_MIB = 3, 2, 8, 8
 REPEATS, CALLS = 9, 100
+LOOK_S = 10  # a connection to PostgreSQL may end during long work, and take its CPU time with it
 SERVING = "SELECT pid FROM pg_stat_activity WHERE datname = current_database() AND backend_type = 'client backend'"
 SETTINGS: dict[str, Any] = {
     **CALM,
@@ -255,9 +256,13 @@ def _cpu_s(pids: Callable[[], list[int]], work: Callable[[], object]) -> float:
                 found[pid] = sum(psutil.Process(pid).cpu_times()[:2])
         return found
 
-    before = used()
-    work()
-    return sum(cpu_s - before.get(pid, 0) for pid, cpu_s in used().items())
+    before, last = used(), dict[int, float]()
+    with ThreadPoolExecutor(1) as pool:
+        working = pool.submit(work)
+        while wait([working], LOOK_S).not_done:
+            last |= used()
+        working.result()
+    return sum(cpu_s - before.get(pid, 0) for pid, cpu_s in (last | used()).items())
 
 
 def _seconds(work: Callable[[], object]) -> float:
