@@ -9,6 +9,7 @@ import pytest
 from PIL import ExifTags, Image
 from playwright.sync_api import expect
 
+from support.clients.cookie_client import Browser
 from support.media_files import DOUALA, jpeg
 
 pytestmark = pytest.mark.slow
@@ -26,8 +27,10 @@ def pick(tab, *names):
 
 
 def test_photos_reach_a_relative_as_a_gallery_and_stay_as_an_album(visit, user, calm):
-    for day in range(1, 6):
-        user.upload(f"{day}.jpg", jpeg(f"2024:03:0{day} 12:00:00", seed=day, position=DOUALA))
+    with Browser(user) as browser:
+        for day in range(1, 6):
+            photo = user.upload(f"{day}.jpg", jpeg(f"2024:03:0{day} 12:00:00", seed=day, position=DOUALA))
+            browser.get(f"/thumbnails/{photo.file_id}").raise_for_status()  # with it, the photo has its date
     her = visit(user, "/photos", "phone", "fr")
     her.page.evaluate(f"() => {{ {OTHER_APPS} }}")
     pick(her, "1.jpg", "2.jpg", "3.jpg")
