@@ -64,7 +64,8 @@ def test_her_photos_are_backed_up_found_and_given_and_show_without_a_connection(
         for name in MARCH:
             is_drawn(her.link(name).locator("img"))
         her.link(PHOTO).tap()
-        her.press("Favourite")
+        with page.expect_response("**/SetFavourite"):  # or the deletion may overtake it
+            her.press("Favourite")
         her.press("Delete")
         expect(page.get_by_alt_text(OLDER)).to_be_visible()
         her.press("Undo")
