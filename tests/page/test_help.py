@@ -52,7 +52,7 @@ def test_a_stranger_reads_the_guide_and_loads_only_what_she_opens(visit, drive, 
     shows_contact(tab)
     tab.is_accessible()
     tab.press("Sign in", "link")
-    assert tab.page.url == f"{tab.address}/trash#secret"
+    expect(tab.page).to_have_url(f"{tab.address}/trash#secret")
 
 
 def test_the_account_has_the_contact_and_the_guide(visit, drive):
