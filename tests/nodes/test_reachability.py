@@ -16,6 +16,7 @@ from cloudgrpc.config import Cluster as Settings
 from cloudgrpc.errors import NodeIdTaken
 from cloudgrpc.meta.accounts import overcommit
 from cloudgrpc.meta.nodes import nodes
+from support.cluster import PATIENT
 from support.faults.backdating import execute
 from support.metadata.meta_database import GB, introduction
 from support.program import HOST, free_port
@@ -87,7 +88,7 @@ class Secret:
 def test_a_node_that_sends_heartbeats_but_cannot_be_read_is_reported_and_repaired(
     make_cluster: Callable[..., Cluster],
 ) -> None:
-    cluster = make_cluster(nodes=3, cluster_offline_after_s=3, upkeep_repair_delay_s=600)
+    cluster = make_cluster(nodes=3, upkeep_repair_delay_s=600, **PATIENT)
     user = cluster.enroll("anna@example.org")
     while not cluster.chunk_files("node1"):
         user.upload(os.urandom(4).hex(), os.urandom(1000))
@@ -109,7 +110,9 @@ def test_a_node_that_sends_heartbeats_but_cannot_be_read_is_reported_and_repaire
     assert any("node1 sends heartbeats, but no gateway can read" in line for line in status["warnings"])
 
     execute(cluster, f"UPDATE node SET offline_since_at = offline_since_at - {HOUR} WHERE node_id = 'node1'")
-    cluster.wait(lambda: all(len(cluster.holders(one)) == 3 for one in held), what="repair, which deletes nothing")
+    cluster.wait(lambda: all({"node2", "node3"} <= set(cluster.holders(one)) for one in held), what="repair")
+    kept = {path.name for path in probed.with_name("away").iterdir()}  # a chunk's ID may begin with ff
+    assert all(one in kept or "node1" in cluster.holders(one) for one in held), "repair deletes nothing"
     probed.unlink()
     probed.with_name("away").rename(probed)
     cluster.wait(lambda: len(cluster.online()) == 3, what="node1 counting again")
