@@ -106,8 +106,14 @@ def test_drain_repair_scrub_and_check_work_through_tunnels(homes: TlsCluster) ->
 
 
 def test_clients_are_not_sent_to_nodes_behind_tunnels(homes: TlsCluster) -> None:
-    listed = direct_client.call(homes.enroll("ben@example.org"), "ListDirectNodes")
-    assert [node.node_id for node in listed.nodes] == ["node1"]
+    ben = homes.enroll("ben@example.org")
+
+    def listed() -> list[str]:
+        node_ids = [node.node_id for node in direct_client.call(ben, "ListDirectNodes").nodes]
+        assert node_ids in ([], ["node1"])
+        return node_ids
+
+    homes.wait(listed, what="node1 being offered")  # the gateway waits only a second for a node's answer
 
 
 def refusal_of_tunnel(homes: TlsCluster, certificate_of: str, node_id: str, secret: str = "") -> type[Exception]:
@@ -281,10 +287,14 @@ def test_a_slow_call_is_repeated_when_its_connection_ends(tmp_path: Path) -> Non
         async with serving(disk) as port, serving(other_disk) as other_port:
             with Line(port) as line, Line(other_port) as to_source:
                 to_source.down.hold_after(0)
-                asyncio.get_running_loop().call_later(3.5, line.cut)
-                asyncio.get_running_loop().call_later(3.6, to_source.down.release)
-                store = RemoteStore("node1", *rpc.places(line.address)[0], KNOWN, 3)
-                await store.copy_from(chunk.chunk_id, chunk.checksum, *rpc.places(to_source.address)[0])
+                timeout_s = 8  # a ping renews it when two thirds are left, so it bears a pause of 5 s
+                store = RemoteStore("node1", *rpc.places(line.address)[0], KNOWN, timeout_s)
+                source = rpc.places(to_source.address)[0]
+                copying = asyncio.create_task(store.copy_from(chunk.chunk_id, chunk.checksum, *source))
+                await asyncio.to_thread(to_source.down.wait_held)
+                asyncio.get_running_loop().call_later(timeout_s + 0.1, line.cut)
+                asyncio.get_running_loop().call_later(timeout_s + 0.2, to_source.down.release)
+                await copying
                 assert await store.get(chunk.chunk_id) == chunk
                 await store.close()
 
