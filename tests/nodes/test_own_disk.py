@@ -66,7 +66,8 @@ def test_a_node_waits_for_its_disk_or_a_new_one_or_the_operators_word(machine: M
     def start_without_disk() -> Path:
         machine.silence("node1")
         machine.sh(f"umount {place}")
-        node, before = machine.start_node("node1", ready=False, **how), machine.node("node1").err.stat().st_size
+        before = len(machine.node("node1").err.read_text())
+        node = machine.start_node("node1", ready=False, **how)
         machine.wait(lambda: WAITS in node.err.read_text()[before:], what="the node saying why it waits")
         assert JOINED not in node.said
         assert not list(place.iterdir())
