@@ -48,6 +48,11 @@ def nodes(cluster: HomeCluster) -> dict[str, pb.NodeInfo]:
     return {node.node_id: node for node in listed.nodes}
 
 
+def wait_called(cluster: HomeCluster, node_id: str) -> None:
+    """Wait until the gateway calls the node. One that answers late when it registers begins with a tunnel."""
+    cluster.wait(lambda: nodes(cluster)[node_id].way == "inbound", what=f"{node_id} being called")
+
+
 class Verdict(NamedTuple):
     nodes_away: int
     are_copies_missing: bool
@@ -140,7 +145,8 @@ def test_every_acknowledged_file_comes_back_and_the_health_is_true(
             cluster.add_node(node_id, host, ready=False)
         for node_id in lines:
             cluster.wait_joined(node_id)
-        assert (nodes(cluster)["natted"].way, nodes(cluster)["moving"].way) == ("tunnel", "inbound")
+        wait_called(cluster, "moving")
+        assert nodes(cluster)["natted"].way == "tunnel"
         truth = Truth(cluster.enroll("anna@example.org"))
         while not all(map(cluster.chunk_files, lines)):
             truth.upload(f"first{len(truth.files)}.bin", rng.randbytes(20_000))
@@ -196,4 +202,5 @@ def test_a_node_that_starts_before_its_line_is_up_announces_its_address(tmp_path
         cluster.wait(lambda: "waiting for the gateway" in node.err.read_text(), what="the node waiting")
         host.change_address()
         cluster.wait_joined("early")
-        assert (nodes(cluster)["early"].host, nodes(cluster)["early"].way) == (host.address, "inbound")
+        assert nodes(cluster)["early"].host == host.address
+        wait_called(cluster, "early")
