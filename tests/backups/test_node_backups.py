@@ -110,7 +110,8 @@ def test_the_end_of_a_key_causes_a_backup_before_the_hour_is_over(make_cluster):
     admin(cluster, "backups", "--now")
     cluster.change("UPDATE node_backup SET began_at = began_at - 6 * 60 * 1000000")
     alice.end_key("stolen")
-    cluster.wait(lambda: cluster.rows("SELECT 1 FROM node_backup WHERE number = 1"), what="a second backup")
+    # The gateway first rests five times as long as the last backup took.
+    cluster.wait(lambda: cluster.rows("SELECT 1 FROM node_backup WHERE number = 1"), 80, "a second backup")
 
 
 def test_a_damaged_copy_of_a_backup_is_passed_over(make_cluster):
