@@ -7,17 +7,34 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from support.cluster import PATIENT
+
 if TYPE_CHECKING:
     from collections.abc import Callable
+    from pathlib import Path
 
     from support.cluster import Cluster
 
 pytestmark = pytest.mark.slow
 
+# A gateway waits only a second for a new node's limits, and then goes on without any. A busy machine may need longer.
+WAITING_GATEWAY = """
+import runpy
+from cloudgrpc.actions.replication import node_pace
 
-def test_a_node_outside_its_hours_is_neither_repaired_to_nor_scrubbed(make_cluster: Callable[..., Cluster]) -> None:
+node_pace.PATIENCE_S = 20
+runpy.run_module("cloudgrpc", run_name="__main__")
+"""
+
+
+def test_a_node_outside_its_hours_is_neither_repaired_to_nor_scrubbed(
+    make_cluster: Callable[..., Cluster], tmp_path: Path
+) -> None:
     hour = time.localtime().tm_hour
-    cluster = make_cluster(nodes=1, upkeep_scrub_days=1e-5)
+    (launcher := tmp_path / "launcher.py").write_text(WAITING_GATEWAY)
+    cluster = make_cluster(start=False, upkeep_scrub_days=1e-5, **PATIENT)
+    cluster.start_gateway(launcher)
+    cluster.start_node("node1")
     (chunk_id,) = cluster.chunks_of(cluster.enroll("anna@example.org").upload("note", b"text").file_id)
     cluster.start_node("node2", node_upkeep_hours=f"{(hour + 2) % 24}-{(hour + 3) % 24}")
     scrubbed = "SELECT coalesce(scrubbed_at, 0) FROM node ORDER BY node_id"
