@@ -155,6 +155,8 @@ def test_the_media_tab_pages_by_the_times_that_it_is_told(either: App) -> None:
         "/a.txt": 2500,
     }.items():
         either("PUT", path, 201, path.encode(), X_OC_Mtime=str(1700000000 + time_s))
+    # None is a real picture, and the background would find that out between two lists that must agree.
+    either.user.cluster.wait(lambda: either.details("/IMG_20240101_120000.jpg")["nc:has-preview"] == "false")
     newest, middle, oldest = list(found := search(either, MEDIA))
     assert [one[-3:] for one in found] == ["png", "mp4", "jpg"]
     assert found[oldest] == either.browse("/")[oldest]
