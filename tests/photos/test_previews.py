@@ -51,7 +51,9 @@ def test_a_camera_photo_gets_small_upright_sealed_previews_unasked_and_for_no_qu
         assert b"TECNO" not in picture
     stored = [cluster.chunk_files("node1")[chunk_id].read_bytes() for chunk_id in cluster.chunks_of(file_id)]
     assert len(stored) == 3
-    assert not any(b"JFIF" in chunk for chunk in stored)
+    header = b"\xff\xe0\0\x10JFIF\0"  # four bytes alone would occur by chance in megabytes of ciphertext
+    assert all(header in picture for picture in (photo, thumbnail, preview))
+    assert not any(header in chunk for chunk in stored)
     assert cluster.used_bytes(anna.email) == (len(photo), 0)
     assert anna.download(file_id) == photo
     assert next(anna.pieces(file_id)).file_info.total_chunks == 1
