@@ -18,7 +18,7 @@ from cloudgrpc.decoder import confinement
 from support.clients.cookie_client import Browser
 from support.clients.file_transfers import someone
 from support.clients.grpc_user import small_file
-from support.cluster import CALM
+from support.cluster import CALM, PATIENT
 from support.installed import installed
 from support.media_files import encoded, is_upright, jpeg, video
 from support.program import free_port
@@ -140,7 +140,7 @@ def test_the_worker_has_none_of_the_gateways_settings_or_files_and_ends_with_it(
 
 
 def test_previews_of_a_plain_drive_are_encrypted_with_it(make_cluster):
-    cluster = make_cluster(nodes=2, web_port=free_port(), encryption_at_rest=False)
+    cluster = make_cluster(nodes=2, web_port=free_port(), encryption_at_rest=False, **PATIENT)
     user = someone(cluster)
     file_id = user.upload("a.jpg", jpeg()).file_id
     before = preview(user, file_id).content
