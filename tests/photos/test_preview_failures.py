@@ -12,7 +12,6 @@ from pathlib import Path
 
 import psutil
 import pytest
-from PIL import Image
 
 from cloudgrpc.decoder import confinement
 from support.clients.cookie_client import Browser
@@ -20,7 +19,7 @@ from support.clients.file_transfers import someone
 from support.clients.grpc_user import small_file
 from support.cluster import CALM, PATIENT
 from support.installed import installed
-from support.media_files import encoded, is_upright, jpeg, video
+from support.media_files import is_upright, jpeg, video
 from support.program import free_port
 
 pytestmark = pytest.mark.slow
@@ -58,7 +57,13 @@ def preview(user, file_id):
 
 
 def workers(cluster):
-    return [one for one in psutil.Process(cluster.gateway.pid).children() if one.status() != psutil.STATUS_ZOMBIE]
+    return [one for one in psutil.Process(cluster.gateway.pid).children() if is_alive(one)]
+
+
+def is_alive(process):
+    with suppress(psutil.NoSuchProcess):
+        return process.is_running() and process.status() != psutil.STATUS_ZOMBIE
+    return False
 
 
 def test_a_video_gets_its_preview_once_ffmpeg_is_installed(cluster, tools):
@@ -83,28 +88,30 @@ def test_a_lost_preview_is_made_again_when_it_is_asked_for(cluster):
     assert lost not in cluster.chunks_of(file_id)
 
 
-def test_a_file_that_ends_its_decoder_each_time_is_given_up_and_stalls_nothing(cluster):
+def test_a_file_that_ends_its_decoder_each_time_is_given_up_and_stalls_nothing(cluster, tools):
+    (tools / "heif-dec").write_text(f"#!/bin/sh\nexec {installed('sleep')} 60\n")  # so no decoder ends by itself
+    (tools / "heif-dec").chmod(0o755)
     user = someone(cluster)
-    file_id = user.upload("slow.png", encoded(Image.new("1", (7900, 7900)), "PNG")).file_id
+    file_id = user.upload("slow.heic", b"\0\0\0\x18ftypheic").file_id
     killed = set()
-    with ThreadPoolExecutor(1) as pool:
-        asked = pool.submit(preview, user, file_id)
-        while not asked.done():
-            for child in (child for worker in workers(cluster) for child in worker.children()):
-                with suppress(OSError, psutil.Error):
-                    if has_received_all(child):
+
+    def has_answered():
+        for worker in workers(cluster):
+            with suppress(psutil.NoSuchProcess):
+                for child in worker.children():
+                    if child.children():  # it has the whole file, and waits for the program
                         child.kill()
                         killed.add(child.pid)
+        return asked.done()
+
+    with ThreadPoolExecutor(1) as pool:
+        asked = pool.submit(preview, user, file_id)
+        cluster.wait(has_answered, 60)
     assert (asked.result().status_code, state(user, file_id), len(killed)) == (404, "failed", 3)
     for worker in workers(cluster):
         worker.kill()
     cluster.wait(lambda: not workers(cluster))
     assert is_upright(preview(user, user.upload("b.jpg", jpeg()).file_id).content)
-
-
-def has_received_all(child):
-    contents = [one.stat() for one in Path(f"/proc/{child.pid}/fd").iterdir() if "memfd" in str(one.readlink())]
-    return any(0 < one.st_size <= one.st_blocks * 512 for one in contents)
 
 
 def test_many_photos_of_one_customer_delay_neither_another_nor_what_is_asked_for(cluster):
@@ -135,7 +142,7 @@ def test_the_worker_has_none_of_the_gateways_settings_or_files_and_ends_with_it(
         assert not [file for file in worker.open_files() if file.fd > 2]
         assert not worker.net_connections("inet")
     cluster.kill_gateway()
-    cluster.wait(lambda: not any(one.is_running() and one.status() != psutil.STATUS_ZOMBIE for one in found))
+    cluster.wait(lambda: not any(map(is_alive, found)))
     start_again(cluster)
 
 
