@@ -6,6 +6,7 @@ import html
 import io
 import re
 import zipfile
+from datetime import UTC, datetime
 from urllib.parse import unquote, urljoin
 
 import requests
@@ -14,12 +15,16 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin
 from support.clients.cookie_client import Browser
 from support.clients.file_transfers import nothing_kept, someone
-from support.clients.grpc_user import refused
+from support.clients.grpc_user import refused, small_file
 from support.media_files import is_upright, jpeg
 
 
 def photo(user, name, day=1, folder=""):
-    return user.upload(name, jpeg(f"2024:03:{day:02} 12:00:00", size=(160, 120), seed=day), folder=folder).file_id
+    """Upload a photo whose date is the same before and after the gateway has read its content."""
+    taken = datetime(2024, 3, day, 12, tzinfo=UTC)
+    picture = jpeg(f"{taken:%Y:%m:%d %H:%M:%S}", size=(160, 120), seed=day)
+    changed = pb.FileAttributes(modified_ns=int(taken.timestamp()) * 10**9)
+    return user.upload_small(small_file(name, picture, folder=folder, attributes=changed))[0].file_id
 
 
 def page(url, status=200):
