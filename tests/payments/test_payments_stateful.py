@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 from hypothesis import settings
 from hypothesis import strategies as st
-from hypothesis.stateful import RuleBasedStateMachine, invariant, precondition, rule, run_state_machine_as_test
+from hypothesis.stateful import RuleBasedStateMachine, invariant, rule, run_state_machine_as_test
 
 from cloudgrpc.core.clock import DAY_US, MINUTE_US, ClockState
 from cloudgrpc.core.payments.payment_states import State
@@ -228,9 +228,11 @@ class Shopping(RuleBasedStateMachine):
         self.database.run(MOMENTS.limit, self.database.run(now), is_confirmed=True)
         self.shop.run(self.shop.actions.round())
 
-    @precondition(lambda self: self.ledger.paid_on and not self.was_restored)
     @rule(tier=TIMED_TIERS, days=DAYS)
     def a_renewal_arrives_in_a_restored_backup(self, tier: str, days: float) -> None:
+        # This is no precondition, because races decide what was paid, and hypothesis fails if its choices depend on it.
+        if self.was_restored or not self.ledger.paid_on:
+            return
         self.was_restored = True
         self.paid_at_campay(tier, 1)
         data, kept = back_up(self.database), (self.database, self.shop, copy.deepcopy(self.ledger))
