@@ -38,6 +38,7 @@ BOTH = ["a@x.org", "b@y.cm"]
         "a@x.org\uff0cb\uff20y.cm",
         "Aïcha &lt;a@x.org&gt;; 'Eto' <'b@y.cm'>",
         "Ndi\ta@x.org\tb@y.cm\t12,5",
+        "<' '> a@x.org\nb@y.cm",
     ],
 )
 def test_every_usual_form_is_understood(text):

@@ -80,7 +80,7 @@ def _of_person(text: str) -> list[str]:
     found = []
     for at, part in enumerate(parts):
         if at % 2:
-            found.append(part.strip().strip("'"))
+            found.append(part.strip().strip("'").strip())
         else:
             words = map(_bare, _WORD.findall(part))
             is_name = at + 1 < len(parts)  # a bracket follows
