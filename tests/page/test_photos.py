@@ -9,6 +9,7 @@ from playwright.sync_api import expect
 
 from cloudgrpc.core.clock import DAY_US
 from support import media_files
+from support.clients.cookie_client import Browser
 from support.clients.file_transfers import someone
 from support.clients.grpc_user import small_file
 
@@ -213,17 +214,44 @@ def test_favourites_and_recent_files_are_listed_and_new_photos_appear(visit, use
     tab.lists("a.txt")
 
 
-def test_a_photo_that_gets_its_date_while_the_page_opens_is_shown(visit, user):
-    (name,) = add(user, "20240315")
+def open_while_the_date_changes(visit, user, then=lambda: None):
+    """Open the photos, and move the only one back by a year between their count and their list."""
     its = f"account_id = '{user.user_id}'"
-    user.cluster.wait(lambda: user.cluster.rows(f"SELECT 1 FROM media WHERE {its} AND state = 'ready'"))
+    (photo,) = user.upload_small(small_file("IMG_20240315_120000.jpg", TINY, mime_type="image/jpeg"))
+    with Browser(user) as browser:
+        browser.get(f"/thumbnails/{photo.file_id}").raise_for_status()
 
-    def after_the_months_were_counted(route):
+    def list_late(route):
         user.cluster.change(f"UPDATE media SET taken_at = taken_at - {365 * DAY_US} WHERE {its}")
-        route.continue_()
+        answer = route.fetch()
+        then()
+        route.fulfill(response=answer)
 
     tab = visit(user, "/", "phone", "fr", service_workers="block")
-    tab.page.route("**/ListPhotos", after_the_months_were_counted, times=1)
+    tab.page.route("**/ListPhotos", list_late, times=1)
     tab.press("Photos", "link")
-    expect(tab.link(name)).to_be_visible()
+    return tab
+
+
+def test_a_photo_that_gets_its_date_while_the_page_opens_is_shown(visit, user):
+    tab = open_while_the_date_changes(visit, user)
+    expect(tab.link("IMG_20240315_120000.jpg")).to_be_visible()
     expect(tab.page.get_by_role("heading", name="mars 2023")).to_be_visible()
+
+
+def test_the_photos_are_not_counted_again_after_she_declined_to_sign_in(visit, user):
+    def end_sessions():
+        with user.cluster.transaction("rw") as cursor:
+            cursor.execute(f"DELETE FROM session WHERE account_id = '{user.user_id}'")
+
+    tab = open_while_the_date_changes(visit, user, end_sessions)
+    dialog = tab.page.get_by_role("dialog")
+    expect(dialog).to_be_visible()
+    tab.page.keyboard.press("Escape")
+    expect(dialog).to_be_hidden()
+    asked = []
+    tab.page.on("request", lambda request: asked.append(request.url))
+    tab.page.evaluate("document.dispatchEvent(new Event('visibilitychange'))")
+    with tab.page.expect_response("**/manifest.webmanifest"):  # the page's own request would come first
+        tab.page.evaluate("void fetch('/manifest.webmanifest')")
+    assert not [url for url in asked if url.endswith("/ListPhotoMonths")]

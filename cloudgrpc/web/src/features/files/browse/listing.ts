@@ -179,7 +179,7 @@ export function show(fresh: Partial<Listing> & Pick<Listing, "entries">): void {
 async function fail(error: unknown): Promise<void> {
   const { id, path, isComplete, permission } = listing.value;
   const isGone = isError(error, "not_found");
-  if (isComplete && !isGone) return;
+  if (isComplete && !isGone) return stopIfSignedOut(error);
   // Another device may have renamed or moved the folder.
   const moved = isGone && id && permission === "own" &&
     await call("FileService/ResolvePath", { folderId: id }).catch(() => undefined);
@@ -203,7 +203,11 @@ async function look(): Promise<void> {
     else await Promise.all([refresh(), refreshStorage()]);
   } catch (error) {
     if (isError(error, "not_found")) await refresh();
-    // The person declined to sign in again. Asking at each look would send a mail each time.
-    if (isError(error, "session_ended")) listing.value = { ...listing.value, stamp: undefined };
+    stopIfSignedOut(error);
   }
+}
+
+/** Stop looking if the person declined to sign in again. Asking at each look would send a mail each time. */
+function stopIfSignedOut(error: unknown): void {
+  if (isError(error, "session_ended")) listing.value = { ...listing.value, stamp: undefined };
 }
