@@ -3,10 +3,14 @@
 from __future__ import annotations
 
 import os
+from datetime import datetime
 from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+from support.clients.admin_cli import admin_key
+from support.clients.grpc_user import CALL_S
 from support.cluster import PATIENT, Cluster
 from support.faults.backdating import end_leases, execute, wait_offline
 from support.faults.failing_nodes import CHUNK, SMALL, copies_made_at, told
@@ -63,7 +67,9 @@ def test_after_the_death_of_everything_at_once_the_files_are_there_and_no_node_i
     assert len(repairing.online()) == 3
 
     repairing.start_gateway(cluster_offline_after_s=OFFLINE_AFTER_S)
-    began_at = repairing.gateway.out.stat().st_mtime_ns // 1000  # the time of its first output, just after its start
+    request = pb.SystemStatusRequest(admin_key=admin_key(repairing))
+    status = repairing.admin.GetSystemStatus(request, timeout=CALL_S, wait_for_ready=True)
+    began_at = datetime.fromisoformat(status.started_at).timestamp() * 1_000_000
     repairing.wait(lambda: not repairing.online(), what="the dead nodes going offline")
     went = [since for (since,) in repairing.rows("SELECT offline_since_at FROM node")]
     assert min(went) >= began_at + OFFLINE_AFTER_S * 1_000_000 / 2
