@@ -120,6 +120,7 @@ def wait_rest(cluster: Cluster) -> None:
 
 
 def test_a_drained_node_empties_is_removed_and_never_joins_again(cluster: Cluster, alice: User) -> None:
+    wait_rest(cluster)  # a chunk that is deleted while it moves leaves a file without a row
     gone = alice.upload("gone", b"x" * 100_000).file_id
     (unneeded,) = cluster.chunks_of(gone)
     alice.delete(gone, permanent=True)  # its chunk is kept for the grace period, but must not block the drain
@@ -155,14 +156,16 @@ def test_scrubbing_finds_what_went_bad_though_nobody_read_it(cluster: Cluster, a
     wait_rest(cluster)
     one, two, *_ = cluster.online()
     mine = set(good_copies(cluster))
-    flipped, unreadable = sorted(mine & cluster.chunk_files(one).keys())[:2]
-    gone = min((mine & cluster.chunk_files(two).keys()) - {flipped, unreadable})
+    flipped = min(mine & cluster.chunk_files(one).keys())
+    gone = min((mine & cluster.chunk_files(two).keys()) - {flipped})
     flip(cluster.chunk_files(one)[flipped])
     cluster.chunk_files(two)[gone].unlink()
     reply = ask(cluster, "StartScrub", pb.StartScrubRequest())
     assert sorted(reply.node_ids) == cluster.online()
     cluster.wait(lambda: len(events(cluster, "scrub.done")) == len(cluster.online()), what="the scrub's end")
     assert len(events(cluster, "copy.bad")) == 2
+    wait_rest(cluster)  # the repairs may start a rebalancing, which would move the next victim away
+    unreadable = min(chunk_id for chunk_id, nodes in good_copies(cluster).items() if one in nodes)
     # Replace the file by a folder. Reading it then fails with an error of the disk, as with a bad sector.
     path = cluster.chunk_files(one)[unreadable]
     path.unlink()
