@@ -87,9 +87,12 @@ def test_what_no_file_needs_is_not_counted(database: Meta, alice: Caller) -> Non
 def test_chunks_are_counted_as_one_by_one(database: Meta, alice: Caller) -> None:
     """Compare the counts with a simple calculation, for random copies in random states."""
     draw = random.Random(5)
+    placed: list[tuple[str, str]] = []  # the database would sort them by their IDs, which the seed does not decide
     for name in range(40):
-        database.put(alice, f"f{name}", draw.randint(1, 9), on=draw.sample(NODES, draw.randint(1, 3)))
-    for chunk_id, node_id in database.rows("SELECT chunk_id, node_id FROM copy"):
+        length, holders = draw.randint(1, 9), draw.sample(NODES, draw.randint(1, 3))
+        (chunk_id,) = database.chunks_of(database.put(alice, f"f{name}", length, on=holders))
+        placed += [(chunk_id, node_id) for node_id in holders]
+    for chunk_id, node_id in placed:
         state = draw.choice(["good", "good", "bad", "doomed"])
         database.sql(f"UPDATE copy SET state = '{state}' WHERE chunk_id = '{chunk_id}' AND node_id = '{node_id}'")
     database.set_offline("node2")
