@@ -111,8 +111,8 @@ def test_many_unknown_files_stop_collecting_on_their_node_until_they_are_gone(cl
 
 def test_an_older_database_deletes_none_of_the_files_that_it_does_not_know(cluster: Cluster, alice: User) -> None:
     older, newer = cluster.folder / "older.sqlite3", cluster.folder / "newer.sqlite3"
+    began_with = last_event(cluster)  # first, because the older database gives later events' IDs to new ones
     back_up(cluster, older)
-    began_with = last_event(cluster)
     newest = {name: small_file(alice, name)[1] for name in ("new1.txt", "new2.txt", "new3.txt")}
     cluster.stop_gateway()
     back_up(cluster, newer)
