@@ -12,9 +12,11 @@ import pytest
 
 from cloudgrpc.chunks.base import checksum_of
 from cloudgrpc.chunks.disk import HEADER
+from cloudgrpc.chunks.lanes import LAGGED_S
 from cloudgrpc.network import rpc
 from support.cluster import PATIENT, Cluster
 from support.faults.backdating import wait_offline
+from support.program import PATIENCE_S
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -27,6 +29,7 @@ pytestmark = pytest.mark.slow
 
 CHUNK = 4 << 20
 SMALL = 50_000  # bytes; such a file has one chunk
+NOTICED_S = LAGGED_S + PATIENCE_S  # after one slow read, the gateway avoids a node for a while
 
 
 def flip(path: Path) -> None:
@@ -80,7 +83,7 @@ def test_one_bad_copy_never_reaches_a_reader_and_is_made_again(
         assert alice.download(file_id) == data
         return is_called_bad(cluster, chunk_id)
 
-    cluster.wait(noticed, what="the bad copy being noticed")
+    cluster.wait(noticed, NOTICED_S, "the bad copy being noticed")
     cluster.wait(lambda: whole_copies(cluster, chunk_id) == 2, what="two whole copies again")
     assert [bad.read_bytes() for bad in quarantined(cluster, victim, chunk_id)] == ([] if harmed is None else [harmed])
     assert alice.download(file_id) == data
@@ -119,7 +122,7 @@ def test_chunk_files_that_changed_places_on_one_node_are_not_taken_for_each_othe
         assert [alice.download(file_id) for file_id, _ in (first, second)] == data
         return all(is_called_bad(cluster, chunk_id) for _, chunk_id in (first, second))
 
-    cluster.wait(noticed, what="both swapped copies being noticed")
+    cluster.wait(noticed, NOTICED_S, "both swapped copies being noticed")
     chunks = [chunk_id for _, chunk_id in (first, second)]
     cluster.wait(lambda: [good_copies(cluster, one) for one in chunks] == [2, 2], what="two good copies again")
     assert [alice.download(file_id) for file_id, _ in (first, second)] == data
