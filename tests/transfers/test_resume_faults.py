@@ -8,8 +8,10 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import secrets
 import shutil
+import signal
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -211,11 +213,20 @@ def test_the_death_of_a_node_stops_neither_way(alice: Traveller, tmp_path: Path)
 
 
 def test_an_upload_waits_for_nodes_that_come_back(alice: Traveller) -> None:
+    def refusals() -> int:
+        return len(re.findall("PutChunks: (quorum_missed|nodes_too_few)", alice.cluster.gateway.err.read_text()))
+
     process = held_upload(alice, "film.mkv")
+    before = refusals()
     alice.cluster.kill("node1", "node2")
     alice.line.up.release()
-    wait_offline(alice.cluster, "node1", "node2")
-    alice.cluster.start_nodes("node1", "node2")
+    alice.cluster.wait(lambda: refusals() >= before + 2, what="a second attempt without the nodes")
+    process.send_signal(signal.SIGSTOP)  # on a busy machine the nodes' start outlasts the client's patience
+    try:
+        wait_offline(alice.cluster, "node1", "node2")
+        alice.cluster.start_nodes("node1", "node2")
+    finally:
+        process.send_signal(signal.SIGCONT)
     finished(process)
     check_film(alice)
 
