@@ -17,8 +17,9 @@ from cloudgrpc import config
 from cloudgrpc.actions.accounts.own_account import OwnAccount
 from cloudgrpc.actions.nodes.node_watch import NodeWatch
 from cloudgrpc.actions.nodes.nodes import Nodes
+from cloudgrpc.actions.transfers import intake
 from cloudgrpc.actions.transfers.budget import CHUNKS_IN_FLIGHT, CHUNKS_OF_ONE, CHUNKS_OF_UPLOADS, SLOW_OF_ONE
-from cloudgrpc.actions.transfers.intake import IDS_AHEAD, RECEIPTS_EVERY_S
+from cloudgrpc.actions.transfers.intake import IDS_AHEAD
 from cloudgrpc.actions.transfers.recheck import RECHECK_BYTES
 from cloudgrpc.actions.transfers.small_uploads import SmallFile
 from cloudgrpc.core.encryption.sealing import TAG_BYTES
@@ -444,9 +445,11 @@ class AnswersLate:
 
 
 def test_the_receipts_of_a_long_stream_are_written_many_at_a_time(
-    database: Meta, stores: dict[str, FakeNode], alice: Caller
+    database: Meta, stores: dict[str, FakeNode], alice: Caller, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The stream has more chunks than get their ids at its beginning."""
+    # On a busy machine a single chunk may take as long as the usual interval.
+    monkeypatch.setattr(intake, "RECEIPTS_EVERY_S", 10 * intake.RECEIPTS_EVERY_S)
     chunks = IDS_AHEAD + 4
     counted = Counting(database.database)
     gateway = Gateway(database, stores, counted)  # type: ignore[arg-type]
@@ -456,7 +459,7 @@ def test_the_receipts_of_a_long_stream_are_written_many_at_a_time(
         began = time.monotonic()
         pieces = itertools.repeat(memoryview(bytes(CHUNK_BYTES)), chunks)
         await gateway.sessions.put(alice, session.upload_id, 0, chunks, reader(pieces))
-        assert counted.receipts <= 4 + (time.monotonic() - began) / RECEIPTS_EVERY_S < chunks
+        assert counted.receipts <= 4 + (time.monotonic() - began) / intake.RECEIPTS_EVERY_S < chunks
         assert (await gateway.sessions.find(alice, session.upload_id)).stored == (Span(0, chunks),)
 
     asyncio.run(work())
