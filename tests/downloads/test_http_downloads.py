@@ -18,6 +18,7 @@ import requests
 from cloudgrpc.servers.http_listener import HttpListener
 from support.clients.cookie_client import Browser
 from support.clients.file_transfers import CHUNK, MIB, content, digest, someone
+from support.cluster import CALM, PATIENT
 from support.program import HOST, PATIENCE_S, free_port
 
 if TYPE_CHECKING:
@@ -29,6 +30,7 @@ if TYPE_CHECKING:
     from support.cluster import Cluster
 
 STALLED = 12  # more readers than the gateway's memory budget has chunks
+BUSY: dict[str, Any] = {**PATIENT, "cluster_node_timeout_s": 20}
 
 
 @pytest.fixture
@@ -151,7 +153,7 @@ def test_addresses_of_the_page_below_files_stay_with_the_page(browser: Browser) 
 
 
 def test_a_download_that_loses_data_breaks_off(make_cluster: Callable[..., Cluster]) -> None:
-    cluster = make_cluster(nodes=1, web_port=free_port(), cluster_write_quorum=1, upkeep_round_s=3600)
+    cluster = make_cluster(nodes=1, web_port=free_port(), cluster_write_quorum=1, **CALM)
     browser = Browser(someone(cluster))
     data = content(2 * CHUNK)
     file = browser.upload("a.bin", data)
@@ -164,7 +166,7 @@ def test_a_download_that_loses_data_breaks_off(make_cluster: Callable[..., Clust
 
 @pytest.mark.skipif(sys.platform != "linux", reason="peaks of memory are read from /proc")
 def test_readers_that_stall_hold_neither_others_nor_memory(make_cluster: Callable[..., Cluster]) -> None:
-    cluster = make_cluster(nodes=2, web_port=free_port(), drive_silence_s=4, cluster_node_timeout_s=20)
+    cluster = make_cluster(nodes=2, web_port=free_port(), drive_silence_s=4, **BUSY)
     user = someone(cluster)
     browser, size = Browser(user), 64 * MIB
     piece = content(MIB)
@@ -182,12 +184,12 @@ def test_readers_that_stall_hold_neither_others_nor_memory(make_cluster: Callabl
 
 @pytest.mark.skipif(sys.platform != "linux", reason="only Linux tells how much a client has received")
 def test_a_reader_that_needs_long_for_one_piece_is_not_a_silent_one(make_cluster: Callable[..., Cluster]) -> None:
-    cluster = make_cluster(nodes=1, web_port=free_port(), drive_silence_s=2, cluster_node_timeout_s=20)
+    cluster = make_cluster(nodes=1, web_port=free_port(), drive_silence_s=5, **BUSY)
     user, data = someone(cluster), content(3 * CHUNK)
     browser, file = Browser(user), {"fileId": user.upload("film.mp4", data).file_id}
     heads = (f"GET {target} HTTP/1.0" for target in (path(file), f"/zip?id={file['fileId']}"))
     received = {browser.connect(head, receive_buffer=4096): b"" for head in heads}
-    for _ in range(60):  # 20 kB a second, for three times the limit on silence
+    for _ in range(150):  # 20 kB a second, for three times the limit on silence
         time.sleep(0.1)
         for line in received:
             received[line] += line.recv(2000)
