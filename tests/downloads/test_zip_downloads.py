@@ -51,6 +51,7 @@ def test_a_folder_arrives_with_all_that_is_in_it(user: User, browser: Browser, t
     user.mkdir("empty", inner)
     long = content(CHUNK + 5)
     browser.upload("日本.bin", long, parent=inner)
+    began = time.time()
     for number in range(300):  # more than one page of the folder's list
         browser.upload(f"{number}.txt", str(number).encode(), parent=top)
     answer = browser.get("/zip", params={"id": top})
@@ -64,7 +65,7 @@ def test_a_folder_arrives_with_all_that_is_in_it(user: User, browser: Browser, t
         ["unzip", "-q", "a.zip"], cwd=tmp_path, check=True, env={"LC_ALL": "C.UTF-8", "PATH": "/usr/bin:/bin"}
     )
     assert (tmp_path / "Été 2026" / "inner" / "日本.bin").read_bytes() == long
-    assert abs((tmp_path / "Été 2026" / "0.txt").stat().st_mtime - time.time()) < 60
+    assert abs((tmp_path / "Été 2026" / "0.txt").stat().st_mtime - began) < 60
 
 
 def test_the_own_drive_arrives_without_a_folder_around_it(browser: Browser) -> None:
