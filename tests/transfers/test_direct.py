@@ -51,6 +51,7 @@ def states(user: User, file_id: str) -> list[str]:
 
 def test_a_large_file_passes_the_gateway_by_and_keeps_its_attributes(calm_on_either: Cluster, film: Path) -> None:
     user, progress = calm_on_either.enroll(f"{uuid.uuid4().hex}@example.org"), Progress()
+    user.cluster.wait(lambda: call(user, "ListDirectNodes").nodes[1:], what="every node's first answer to the gateway")
     film.chmod(0o640)
     os.utime(film, (1000, 1000))
     with connected(replace(user, token=user.add_key(folder="/backup").key)) as (transfers, line):
