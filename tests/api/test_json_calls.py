@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 import requests
 
+from cloudgrpc.actions.accounts.rate_limiter import BURST_S
 from cloudgrpc.api.calls import REFUSED
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.json_client import CALL_S, WebClient
@@ -187,8 +188,9 @@ def test_an_address_that_calls_too_often_waits_whatever_it_speaks(tmp_path_facto
         assert refused.status_code == 429
         assert refused.json()["error"] == "too_many_calls"
         assert int(refused.headers["Retry-After"]) == refused.json()["facts"]["seconds"] > 0
+        # Each second allows one more call. A separate limit for gRPC would allow all of these.
         with pytest.raises(Exception, match="Too many requests"):
-            cluster.payments.GetStorageTiers(pb.GetStorageTiersRequest())
+            [cluster.payments.GetStorageTiers(pb.GetStorageTiersRequest()) for _ in range(BURST_S)]
     finally:
         cluster.close()
 
