@@ -297,7 +297,7 @@ def test_when_its_time_is_over_a_closed_account_goes_with_its_files(make_cluster
 
 
 def test_who_did_what_from_where_is_in_the_record_and_no_secret_is(make_cluster: Callable[..., Cluster]) -> None:
-    cluster = make_cluster(nodes=1, logging_level="debug")
+    cluster = make_cluster(nodes=1, logging_level="debug", **PATIENT)
     told = ((rpc.CLIENT_KEY, "a test"),)
     alice = cluster.enroll("alice@example.org")
     code = cluster.send_code(alice.email)

@@ -24,6 +24,7 @@ from cloudgrpc.integrations.mail import Mailer, compose
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin
 from support.clients.grpc_user import CALL_S, User, refused
+from support.cluster import PATIENT
 from support.program import HOST, PATIENCE_S, free_port
 from support.servers.smtp import PASSWORD, USER, Certificate, MailServer
 
@@ -442,7 +443,7 @@ def test_every_other_address_stands_in_one_header_as_it_is(local: str) -> None:
 
 
 def test_a_person_enrolls_by_the_code_in_the_mail(make_cluster: Callable[..., Cluster], server: MailServer) -> None:
-    mailing = make_cluster(nodes=1, limits_codes_per_day=2, **server.variables())
+    mailing = make_cluster(nodes=1, limits_codes_per_day=2, **PATIENT, **server.variables())
     assert not mailing.auth.SendOTP(pb.SendOTPRequest(email=ALICE), timeout=CALL_S).is_printed
     code = server.mail_to(ALICE).code
     proof = mailing.auth.VerifyOTP(pb.VerifyOTPRequest(email=ALICE, otp=code), timeout=CALL_S).verification_token
