@@ -71,6 +71,9 @@ def test_a_person_with_a_full_drive_learns_what_fills_it_and_makes_room(visit, u
     tab.press("Delete permanently")
     user.cluster.wait(lambda: versions_of(user, "plan.txt") == 1)
     assert trash(user) == ["/old.txt"]
+    # The page reads two new figures. Each would move the checkbox or clear it during the click.
+    expect(tab.page.locator(".figure b")).to_contain_text("800")
+    expect(tab.page.get_by_role("button", name=tab.say("Delete older versions"))).to_have_count(0)
     tab.field("Make room automatically").check()
     user.cluster.wait(lambda: "new.txt" in user.names())  # the waiting upload continues
     assert trash(user) == []
