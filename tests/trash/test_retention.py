@@ -29,10 +29,11 @@ from support.clients.file_transfers import (
 )
 from support.clients.grpc_user import CALL_S, refused, small_file
 from support.clients.shell_user import Person
+from support.cluster import PATIENT
 from uploads.test_http_uploads import Upload
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterator
     from pathlib import Path
 
     from support.clients.grpc_user import User
@@ -107,7 +108,8 @@ def test_deleting_a_file_with_extra_versions_frees_what_it_used(ada: User, in_fo
     assert ada.storage().used_bytes == 0
 
 
-def test_the_oldest_extra_versions_yield_to_an_upload(cluster: Cluster) -> None:
+def test_the_oldest_extra_versions_yield_to_an_upload(make_cluster: Callable[..., Cluster]) -> None:
+    cluster = make_cluster(**PATIENT)
     ada = someone(cluster)
     limit_quota(ada, 1000)
     for _ in range(3):
