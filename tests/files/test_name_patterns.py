@@ -7,7 +7,7 @@ import re
 import unicodedata
 
 import pytest
-from hypothesis import given
+from hypothesis import example, given
 from hypothesis import strategies as st
 
 from cloudgrpc.core.files.name_patterns import WILD, NamePattern
@@ -25,6 +25,7 @@ def matches(pattern: str, name: str) -> bool:
 
 
 @given(LETTERS, LETTERS)
+@example("???", "ß\u0301")  # in upper case, the accent joins the second S
 def test_case_and_the_way_accents_are_typed_make_no_difference(pattern: str, name: str) -> None:
     wanted = matches(pattern, name)
     for other in (str.upper, str.lower, lambda text: unicodedata.normalize("NFD", text)):

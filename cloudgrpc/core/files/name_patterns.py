@@ -36,4 +36,4 @@ class NamePattern:
             return self._text in folded
         if folded == self._text or fnmatchcase(folded, self._wild):  # brackets are usual, as in "Photos [2024]"
             return True
-        return "?" in self._wild and fnmatchcase(loose_key(name).casefold(), self._wild)  # "c?ur" finds "cœur"
+        return "?" in self._wild and fnmatchcase(loose_key(name.casefold()), self._wild)  # "c?ur" finds "cœur"
