@@ -44,14 +44,8 @@ def page(cluster: Cluster) -> WebClient:
     return WebClient(cluster)
 
 
-def announcement(cluster: Cluster) -> str:
-    """Return what the gateway prints at its start. It answers calls a moment before that."""
-    cluster.wait(lambda: "  listens on  " in cluster.gateway.said, what="the gateway's first lines")
-    return cluster.gateway.said
-
-
 def test_the_gateway_prints_the_address_to_open(cluster: Cluster, page: WebClient) -> None:
-    assert f"  web         {page.address}\n" in announcement(cluster)
+    assert f"  web         {page.address}\n" in cluster.gateway.out.read_text()
 
 
 @pytest.mark.parametrize("address", ["/", "/files/Boutique/Notes%202026", "/preview/x?in=/files/a", "/trash"])
@@ -128,7 +122,7 @@ def test_the_default_port_may_be_taken_and_any_other_may_not(tmp_path: Path) -> 
             with suppress(OSError):  # another program may have the port already
                 taken.enter_context(closing(socket.create_server((HOST, Web().port))))
             gateway = cluster.start_gateway(web_port=Web().port)
-            assert f"  web         not served, because port {Web().port} is in use" in announcement(cluster)
+            assert f"  web         not served, because port {Web().port} is in use" in gateway.out.read_text()
             gateway.stop()
         other = free_port()
         with closing(socket.create_server((HOST, other))):
@@ -156,7 +150,7 @@ def test_other_machines_get_tls_and_a_renewed_certificate_without_a_restart(tmp_
     address = f"https://{HOST}:{port}"
     try:
         cluster.start()
-        assert re.search(rf"^  web +https://\S+:{port}$", announcement(cluster), re.MULTILINE)
+        assert re.search(rf"^  web +https://\S+:{port}$", cluster.gateway.out.read_text(), re.MULTILINE)
         response = requests.get(address, verify=str(cluster.ca), timeout=CALL_S)
         assert response.ok
         assert response.headers["Strict-Transport-Security"]
@@ -221,7 +215,7 @@ def test_behind_a_proxy_with_tls_cookies_are_secure_and_its_address_counts(tmp_p
     cluster = Cluster(tmp_path, nodes=0, **{**CALM, **settings})
     try:
         cluster.start()
-        assert f"  web         {public}\n" in announcement(cluster)
+        assert f"  web         {public}\n" in cluster.gateway.out.read_text()
         page = WebClient(cluster)
         page.session.headers.update({"Origin": public, "X-Forwarded-For": "1.2.3.4, 203.0.113.9"})
         response = page.post("AuthService/SendOTP", json={"email": "b@example.org"})

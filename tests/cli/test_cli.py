@@ -297,7 +297,6 @@ def test_a_gateway_says_at_its_start_what_it_is_and_is_ready_in_two_seconds(idle
     program = idle.start_gateway()
     used = psutil.Process(program.pid).cpu_times()
     assert used.user + used.system < READY_S
-    idle.wait(lambda: "admin key" in program.said, what="its first lines")  # the port answers before they are printed
     told = program.out.read_text().splitlines()
     assert told[0] == f"CloudGrpc {__version__} gateway"
     lines = {line[2:13].strip(): line[14:] for line in told[1:]}

@@ -150,6 +150,8 @@ class Cluster:
         gateway.start()
         if ready:
             self.wait_ready(gateway, self.port)
+            # The port answers a moment before these are printed.
+            self.wait(lambda: "  listens on  " in gateway.said or not gateway.is_running, what="its first lines")
         return gateway
 
     def kill_gateway(self) -> None:
