@@ -20,7 +20,7 @@ from quota.test_item_limits import SERIES
 from support.clients.admin_cli import admin
 from support.clients.cookie_client import Browser
 from support.clients.dav_client import Dav
-from support.clients.direct_client import ask, call, connected, deliver
+from support.clients.direct_client import ask, call, connected, deliver, wait_for_direct_nodes
 from support.clients.grpc_user import CALL_S, refused, small_file
 from support.cluster import CALM, Cluster
 from support.program import free_port
@@ -71,7 +71,9 @@ def small(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
 
 
 def someone(cluster: Cluster) -> User:
-    return cluster.enroll(f"{uuid.uuid4().hex}@example.org")
+    user = cluster.enroll(f"{uuid.uuid4().hex}@example.org")
+    wait_for_direct_nodes(user)
+    return user
 
 
 def on_nodes(cluster: Cluster) -> int:

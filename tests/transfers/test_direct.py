@@ -19,7 +19,17 @@ from cloudgrpc.core.transfers.content import ids_digest
 from cloudgrpc.core.transfers.tickets import reading_order
 from cloudgrpc.errors import DataLost, UploadDiffers
 from cloudgrpc.pb import cloud_storage_pb2 as pb
-from support.clients.direct_client import CALLS_BYTES, DATA, Midway, ask, call, connected, deliver, read
+from support.clients.direct_client import (
+    CALLS_BYTES,
+    DATA,
+    Midway,
+    ask,
+    call,
+    connected,
+    deliver,
+    read,
+    wait_for_direct_nodes,
+)
 from support.clients.grpc_user import CALL_S, refused
 from support.servers.fake_gateway import Progress, checksum_of
 from support.servers.tcp_proxy import Line
@@ -51,7 +61,7 @@ def states(user: User, file_id: str) -> list[str]:
 
 def test_a_large_file_passes_the_gateway_by_and_keeps_its_attributes(calm_on_either: Cluster, film: Path) -> None:
     user, progress = calm_on_either.enroll(f"{uuid.uuid4().hex}@example.org"), Progress()
-    user.cluster.wait(lambda: call(user, "ListDirectNodes").nodes[1:], what="every node's first answer to the gateway")
+    wait_for_direct_nodes(user)
     film.chmod(0o640)
     os.utime(film, (1000, 1000))
     with connected(replace(user, token=user.add_key(folder="/backup").key)) as (transfers, line):

@@ -24,7 +24,16 @@ from cloudgrpc.client.transfers.transfer import Transfers
 from cloudgrpc.core.transfers.chunking import CHUNK_BYTES
 from cloudgrpc.core.transfers.tickets import reading_order
 from cloudgrpc.errors import Unavailable
-from support.clients.direct_client import CALLS_BYTES, DATA, Midway, call, connected, deliver, read
+from support.clients.direct_client import (
+    CALLS_BYTES,
+    DATA,
+    Midway,
+    call,
+    connected,
+    deliver,
+    read,
+    wait_for_direct_nodes,
+)
 from support.clients.shell_user import Person
 from support.cluster import CALM, Cluster
 from support.faults.failing_nodes import NOTHING_MOVES
@@ -171,7 +180,7 @@ def test_a_node_that_fails_midway_costs_seconds_and_no_byte(
 def test_tls_proves_each_node_and_a_node_out_of_reach_is_served_by_the_gateway(tmp_path: Path, film: Path) -> None:
     with closing(TlsCluster(tmp_path / "tls", nodes=1, **CALM)) as cluster:
         user = cluster.start().enroll("alice@example.org")
-        cluster.wait(lambda: call(user, "ListDirectNodes").nodes, what="the node's first answer to the gateway")
+        wait_for_direct_nodes(user)
         with Gateway(cluster.address, cluster.people) as gateway:
             gateway.node_reach.explore(user.token, wait=True)
             (node,) = call(user, "ListDirectNodes").nodes

@@ -62,6 +62,12 @@ def call(user: User, method: str, **fields: Any) -> Any:
     return getattr(DirectServiceStub(user.cluster.channel), method)(request, timeout=CALL_S)
 
 
+def wait_for_direct_nodes(user: User) -> None:
+    """Wait until all online nodes are offered. A gateway waits only a second for a node's first answer."""
+    cluster = user.cluster
+    cluster.wait(lambda: len(call(user, "ListDirectNodes").nodes) >= len(cluster.online()), what="the direct nodes")
+
+
 def ask(ticket: pb.NodeTicket, chunk_id: str, data: bytes | None = None) -> tuple[int, bytes]:
     """Read a chunk, or write `data`. Return the status, and the chunk or the receipt."""
     headers = {"Ticket": ticket.ticket, "Checksum": checksum_of(data or b"")}
@@ -91,6 +97,7 @@ def deliver(chunk: pb.ChunkTickets, data: bytes) -> pb.ChunkReceipts:
 
 def upload_claiming(user: User, name: str, data: bytes, checksum: str, folder: str = "") -> str:
     """Store a large file by the direct way, report any checksum for it, and return its ID."""
+    wait_for_direct_nodes(user)
     upload_id = user.begin(name, len(data), folder)
     tickets = call(user, "GetUploadTickets", upload_id=upload_id, count=chunk_count(len(data)))
     receipts = []
