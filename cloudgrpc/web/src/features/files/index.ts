@@ -12,7 +12,7 @@ export { confirmedAt, listing, looks, refresh, watchListing } from "./browse/lis
 export { watchSharedAddresses } from "./browse/members.ts";
 export { pointing } from "./browse/pointing.ts";
 export { selection } from "./browse/selection.ts";
-export { dayOf, type Month } from "./browse/timeline.ts";
+export { countOf, dayOf, type Month } from "./browse/timeline.ts";
 export { selectDays, selectMonth, want } from "./browse/timeline_reading.ts";
 export { currentDestination } from "./destination.ts";
 export { askForName } from "./dialogs/name.tsx";

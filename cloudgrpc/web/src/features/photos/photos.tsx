@@ -4,14 +4,14 @@ import { go } from "../../lib/router.ts";
 import { Empty, Failed, Waiting } from "../../ui/answers.tsx";
 import { Link } from "../../ui/link.tsx";
 import { Icon } from "../../ui/parts.tsx";
-import { listing, refresh, selection, SelectionBar } from "../files/index.ts";
+import { countOf, listing, refresh, selection, SelectionBar } from "../files/index.ts";
 import { Timeline } from "./timeline.tsx";
 import { t } from "./words.ts";
 
 export function PhotosPage(): JSX.Element {
   const { path, months, error } = listing.value;
   const onlyFavourites = path === "/photos/favourites";
-  const count = months?.reduce((sum, month) => sum + month.count, 0);
+  const count = months && countOf(months);
   return (
     <>
       <div class="head photos-head">
