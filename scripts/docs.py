@@ -27,6 +27,7 @@ if TYPE_CHECKING:
 
 DOCS = ROOT / "docs"
 CONFIG_TOML = ROOT / "config.toml"
+ADVANCED = "### Advanced"  # in a section of config.toml, the line above the settings that are rarely changed
 PROTO = ROOT / "proto" / "cloudgrpc" / "pb" / "cloud_storage.proto"
 BEGIN, END = "<!-- {name}: made by scripts/docs.py -->", "<!-- end of {name} -->"
 YEAR_S, CENTURY = 365 * 86400, 100
@@ -46,24 +47,27 @@ UNITS = {
 
 
 def settings() -> str:
-    from cloudgrpc.config import Config, sections
+    """Return the settings in the order of config.toml: first the common ones, then the advanced ones by section."""
+    from cloudgrpc.config import FAMILIAR, Config, sections
 
-    meanings, defaults = _meanings(CONFIG_TOML.read_text(encoding="utf-8")), Config()
-    parts = []
-    for section, kind in sections().items():
-        rows = [
-            (
-                f"`{key}`",
-                _default(getattr(getattr(defaults, section), key)),
-                _takes(key, hint),
-                " ".join(f"`{name}`" for name in _environment_names(section, key)),
-                meanings[section, key],
-            )
-            for key, hint in _hints(kind).items()
-        ]
-        table = _table(("key", "default", "takes", "in the environment", "meaning"), rows)
-        parts.append(f"**`[{section}]`** {_summary(kind)}\n\n{table}")
-    return "\n\n".join(parts)
+    titles, defaults = ("key", "default", "takes", "meaning"), Config()
+    common: list[tuple[str, ...]] = []
+    advanced = []
+    for section, text in re.findall(r"(?ms)^\[(\w+)\]$(.*?)(?=^\[|\Z)", CONFIG_TOML.read_text(encoding="utf-8")):
+        kind, values = sections()[section], getattr(defaults, section)
+        first, rest = (
+            [
+                (f"`[{section}] {key}`", _default(getattr(values, key)), _takes(key, _hints(kind)[key]), meaning)
+                for key, meaning in _meanings(part).items()
+            ]
+            for part in text.partition(ADVANCED)[::2]
+        )
+        common += first
+        if rest:
+            advanced.append(f"**`[{section}]`** {_summary(kind)}\n\n{_table(titles, rest)}")
+    short = _table(("variable", "key"), [(f"`{name}`", f"`[{key[0]}] {key[1]}`") for name, key in FAMILIAR.items()])
+    parts = ["## Common settings", _table(titles, common), "## Advanced", *advanced]
+    return "\n\n".join([*parts, "## Short names in the environment", short])
 
 
 def _hints(kind: type) -> dict[str, object]:
@@ -76,20 +80,10 @@ def _summary(kind: type) -> str:
     return (kind.__doc__ or "").partition("\n")[0]
 
 
-def _meanings(text: str) -> dict[tuple[str, str], str]:
-    """Return the explanation of each setting in config.toml, which is the comment above it, as one line."""
-    found: dict[tuple[str, str], str] = {}
-    section, words = "", list[str]()
-    for line in text.splitlines():
-        if header := re.fullmatch(r"\[(\w+)\]", line):
-            section = header[1]
-        elif key := re.match(r"# (\w+) = ", line):
-            found[section, key[1]] = " ".join(words)
-        elif line.startswith("# "):
-            words.append(line[2:])
-        if not line.startswith("# "):
-            words = []
-    return found
+def _meanings(text: str) -> dict[str, str]:
+    """Return the explanation of each key in a part of config.toml, which is the comment above it."""
+    explained = re.findall(r"(?m)((?:^# (?!\w+ = ).*\n)+)# (\w+) = ", text)
+    return {key: re.sub(r"(?m)^# ", "", comment) for comment, key in explained}
 
 
 def _default(value: object) -> str:
@@ -127,13 +121,6 @@ def _range(meta: object) -> str:
     start = f"more than {above}" if above is not None else f"{minimum:,}"
     end = "100 years" if maximum in (CENTURY * YEAR_S, CENTURY * 365) else f"{maximum:,}"
     return f"{start}, at most {end}" if above is not None else f"{start} to {end}"
-
-
-def _environment_names(section: str, key: str) -> list[str]:
-    from cloudgrpc.config import FAMILIAR, PREFIX
-
-    own = f"{PREFIX}{section}_{key}".upper()
-    return [own, *(name for name, meant in FAMILIAR.items() if meant == (section, key))]
 
 
 def exit_codes() -> str:

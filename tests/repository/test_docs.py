@@ -36,10 +36,8 @@ def test_the_reference_names_every_role_and_its_flags(role: str) -> None:
 
 @pytest.mark.parametrize("section", config.sections())
 def test_the_configuration_names_every_setting(section: str) -> None:
-    table = CONFIGURATION[CONFIGURATION.index(f"**`[{section}]`**") :].partition("\n\n**")[0].partition("\n\n<!--")[0]
-    keys = config.sections()[section].__struct_fields__
-    assert re.findall(r"^\| `(\w+)` \|", table, flags=re.MULTILINE) == list(keys)
-    assert re.findall(r"`(CLOUDGRPC_[A-Z_]+)`", table)[0].startswith(f"CLOUDGRPC_{section.upper()}_")
+    named = re.findall(rf"^\| `\[{section}\] (\w+)` \|", CONFIGURATION, flags=re.MULTILINE)
+    assert sorted(named) == sorted(config.sections()[section].__struct_fields__)
 
 
 def test_the_tables_are_those_of_the_program() -> None:
