@@ -13,7 +13,7 @@ x-confined: &confined
 
 x-program: &program
   <<: *confined
-  image: cloudgrpc:0.3.0
+  image: cloudgrpc:0.4.0
   pull_policy: never
   init: true
 
