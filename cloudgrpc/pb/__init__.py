@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: c7ca81704245bfe7a7c39864cf9e433d9affcdd8b0876ee396f497d1e73fd399
+# sha256 of the proto: 75484b69684d43528c5602790ea4185df46b6255fd0fba318246dd589fa2df2d

@@ -308,6 +308,8 @@ Global___EnrollRequest: _TypeAlias = EnrollRequest  # noqa: Y015
 
 @_typing.final
 class EnrollResponse(_message.Message):
+    """The new account, already signed in. Later calls send its session_token."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -366,6 +368,8 @@ Global___LoginRequest: _TypeAlias = LoginRequest  # noqa: Y015
 
 @_typing.final
 class LoginResponse(_message.Message):
+    """A new session. Later calls send its session_token."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -394,6 +398,8 @@ Global___LoginResponse: _TypeAlias = LoginResponse  # noqa: Y015
 
 @_typing.final
 class BeginPasskeyRequest(_message.Message):
+    """Names no account, because the passkey that answers identifies it."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     def __init__(
@@ -466,6 +472,8 @@ Global___PasskeyInfo: _TypeAlias = PasskeyInfo  # noqa: Y015
 
 @_typing.final
 class ListPasskeysRequest(_message.Message):
+    """Also the first step of adding a passkey: the reply has the options for the browser."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SESSION_TOKEN_FIELD_NUMBER: _builtins.int
@@ -535,6 +543,8 @@ Global___AddPasskeyRequest: _TypeAlias = AddPasskeyRequest  # noqa: Y015
 
 @_typing.final
 class AddPasskeyResponse(_message.Message):
+    """The passkey can sign in from now on."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -554,6 +564,8 @@ Global___AddPasskeyResponse: _TypeAlias = AddPasskeyResponse  # noqa: Y015
 
 @_typing.final
 class RemovePasskeyRequest(_message.Message):
+    """Takes a passkey_id from ListPasskeys."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SESSION_TOKEN_FIELD_NUMBER: _builtins.int
@@ -576,6 +588,8 @@ Global___RemovePasskeyRequest: _TypeAlias = RemovePasskeyRequest  # noqa: Y015
 
 @_typing.final
 class RemovePasskeyResponse(_message.Message):
+    """The passkey signs in no more. Mailed codes still do."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -595,6 +609,8 @@ Global___RemovePasskeyResponse: _TypeAlias = RemovePasskeyResponse  # noqa: Y015
 
 @_typing.final
 class LogoutRequest(_message.Message):
+    """The token both names the session and proves the right to end it."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SESSION_TOKEN_FIELD_NUMBER: _builtins.int
@@ -614,6 +630,8 @@ Global___LogoutRequest: _TypeAlias = LogoutRequest  # noqa: Y015
 
 @_typing.final
 class LogoutResponse(_message.Message):
+    """The session has ended. The account's other sessions and access keys stay."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -636,6 +654,8 @@ Global___LogoutResponse: _TypeAlias = LogoutResponse  # noqa: Y015
 
 @_typing.final
 class WhoAmIRequest(_message.Message):
+    """Takes an access key in place of the token, too."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SESSION_TOKEN_FIELD_NUMBER: _builtins.int
@@ -884,6 +904,8 @@ Global___MissingFile: _TypeAlias = MissingFile  # noqa: Y015
 
 @_typing.final
 class AddAccessKeyRequest(_message.Message):
+    """Needs a session, so that a key cannot create another."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SESSION_TOKEN_FIELD_NUMBER: _builtins.int
@@ -934,6 +956,8 @@ Global___AddAccessKeyResponse: _TypeAlias = AddAccessKeyResponse  # noqa: Y015
 
 @_typing.final
 class ListAccessKeysRequest(_message.Message):
+    """Takes no page: an account has at most 100 keys."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SESSION_TOKEN_FIELD_NUMBER: _builtins.int
@@ -953,6 +977,8 @@ Global___ListAccessKeysRequest: _TypeAlias = ListAccessKeysRequest  # noqa: Y015
 
 @_typing.final
 class ListAccessKeysResponse(_message.Message):
+    """Includes the keys of sync apps, and never a key's secret."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -1003,6 +1029,8 @@ Global___EndAccessKeyRequest: _TypeAlias = EndAccessKeyRequest  # noqa: Y015
 
 @_typing.final
 class EndAccessKeyResponse(_message.Message):
+    """The key has ended on all gateways, and its unfinished uploads are dropped."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -1022,6 +1050,8 @@ Global___EndAccessKeyResponse: _TypeAlias = EndAccessKeyResponse  # noqa: Y015
 
 @_typing.final
 class AllowDeviceRequest(_message.Message):
+    """Takes the same token as GetDeviceRequestRequest. Show that reply to the person first."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SESSION_TOKEN_FIELD_NUMBER: _builtins.int
@@ -1101,6 +1131,8 @@ Global___GetDeviceRequestResponse: _TypeAlias = GetDeviceRequestResponse  # noqa
 
 @_typing.final
 class AllowDeviceResponse(_message.Message):
+    """Has no key: the app fetches it from the gateway."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -1120,6 +1152,8 @@ Global___AllowDeviceResponse: _TypeAlias = AllowDeviceResponse  # noqa: Y015
 
 @_typing.final
 class ListSessionsRequest(_message.Message):
+    """The session of this token is marked is_current in the reply."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SESSION_TOKEN_FIELD_NUMBER: _builtins.int
@@ -1139,6 +1173,8 @@ Global___ListSessionsRequest: _TypeAlias = ListSessionsRequest  # noqa: Y015
 
 @_typing.final
 class ListSessionsResponse(_message.Message):
+    """Sessions only. ListAccessKeys has the programs and sync apps."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -1230,6 +1266,8 @@ Global___EndSessionRequest: _TypeAlias = EndSessionRequest  # noqa: Y015
 
 @_typing.final
 class EndSessionResponse(_message.Message):
+    """`ended` is the number of sessions that this call has ended."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -1255,6 +1293,8 @@ Global___EndSessionResponse: _TypeAlias = EndSessionResponse  # noqa: Y015
 
 @_typing.final
 class ChangeNameRequest(_message.Message):
+    """The name is what other people see. ChangeEmail changes the address."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SESSION_TOKEN_FIELD_NUMBER: _builtins.int
@@ -1277,6 +1317,8 @@ Global___ChangeNameRequest: _TypeAlias = ChangeNameRequest  # noqa: Y015
 
 @_typing.final
 class ChangeNameResponse(_message.Message):
+    """Has the name as it was stored."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -1302,6 +1344,8 @@ Global___ChangeNameResponse: _TypeAlias = ChangeNameResponse  # noqa: Y015
 
 @_typing.final
 class ExportAccountRequest(_message.Message):
+    """Works for a closed account too, until its files are deleted."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SESSION_TOKEN_FIELD_NUMBER: _builtins.int
@@ -1363,6 +1407,8 @@ Global___CloseAccountRequest: _TypeAlias = CloseAccountRequest  # noqa: Y015
 
 @_typing.final
 class CloseAccountResponse(_message.Message):
+    """The files are deleted at closes_at. The account's other sessions have ended."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -1388,6 +1434,8 @@ Global___CloseAccountResponse: _TypeAlias = CloseAccountResponse  # noqa: Y015
 
 @_typing.final
 class ReopenAccountRequest(_message.Message):
+    """Needs a session of the closed account, before its closes_at."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SESSION_TOKEN_FIELD_NUMBER: _builtins.int
@@ -1407,6 +1455,8 @@ Global___ReopenAccountRequest: _TypeAlias = ReopenAccountRequest  # noqa: Y015
 
 @_typing.final
 class ReopenAccountResponse(_message.Message):
+    """The account's links and access keys work again."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -1459,6 +1509,8 @@ Global___ChangeEmailRequest: _TypeAlias = ChangeEmailRequest  # noqa: Y015
 
 @_typing.final
 class ChangeEmailResponse(_message.Message):
+    """Has the account's new address, as it was stored."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -1493,7 +1545,7 @@ class FileAttributes(_message.Message):
     LINK_TARGET_FIELD_NUMBER: _builtins.int
     IS_FOREIGN_FIELD_NUMBER: _builtins.int
     modified_ns: _builtins.int
-    """the time of change, in nanoseconds since 1970; negative before"""
+    """the time of change, in nanoseconds since 1970, for the years 1678 to 2261"""
     mode: _builtins.int
     """permission bits, 0 to 0777; an upload without them keeps those of the previous version"""
     link_target: _builtins.str
@@ -1564,6 +1616,8 @@ Global___SetAttributesRequest: _TypeAlias = SetAttributesRequest  # noqa: Y015
 
 @_typing.final
 class SetAttributesResponse(_message.Message):
+    """The file keeps its version number and its content."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -1706,6 +1760,8 @@ Global___UploadOutcome: _TypeAlias = UploadOutcome  # noqa: Y015
 
 @_typing.final
 class UploadFileRequest(_message.Message):
+    """The first message of the stream has the metadata. The others have the content, in order."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     METADATA_FIELD_NUMBER: _builtins.int
@@ -1872,6 +1928,8 @@ Global___DownloadFilesResponse: _TypeAlias = DownloadFilesResponse  # noqa: Y015
 
 @_typing.final
 class DownloadedFile(_message.Message):
+    """One small file with its complete content. Verify the content with info.checksum."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     FILE_ID_FIELD_NUMBER: _builtins.int
@@ -1938,6 +1996,8 @@ Global___DownloadFileRequest: _TypeAlias = DownloadFileRequest  # noqa: Y015
 
 @_typing.final
 class DownloadFileResponse(_message.Message):
+    """The first message of the stream has file_info. The others have the content, in order."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     FILE_INFO_FIELD_NUMBER: _builtins.int
@@ -2382,6 +2442,8 @@ Global___DeleteFileResponse: _TypeAlias = DeleteFileResponse  # noqa: Y015
 
 @_typing.final
 class FileMetadataRequest(_message.Message):
+    """Names a file by its ID. ResolvePath finds the ID of a path."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SESSION_TOKEN_FIELD_NUMBER: _builtins.int
@@ -2404,6 +2466,8 @@ Global___FileMetadataRequest: _TypeAlias = FileMetadataRequest  # noqa: Y015
 
 @_typing.final
 class FileMetadataResponse(_message.Message):
+    """chunk_count and checksum are those of the newest version."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -2464,6 +2528,8 @@ Global___CreateFolderRequest: _TypeAlias = CreateFolderRequest  # noqa: Y015
 
 @_typing.final
 class CreateFolderResponse(_message.Message):
+    """folder_id stays the same when the folder is moved or renamed."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -2585,6 +2651,8 @@ Global___GetSharedFilesRequest: _TypeAlias = GetSharedFilesRequest  # noqa: Y015
 
 @_typing.final
 class GetSharedFilesResponse(_message.Message):
+    """The shared files and folders themselves. ListFiles opens a shared folder by its ID."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -2799,6 +2867,8 @@ Global___MoveFileRequest: _TypeAlias = MoveFileRequest  # noqa: Y015
 
 @_typing.final
 class MoveFileResponse(_message.Message):
+    """The ID stays the same, unless the move continues another file: see MoveFile."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -2852,6 +2922,8 @@ Global___RenameFileRequest: _TypeAlias = RenameFileRequest  # noqa: Y015
 
 @_typing.final
 class RenameFileResponse(_message.Message):
+    """The file keeps its ID, versions, shares and links."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -2979,6 +3051,8 @@ Global___DeleteFolderRequest: _TypeAlias = DeleteFolderRequest  # noqa: Y015
 
 @_typing.final
 class DeleteFolderResponse(_message.Message):
+    """`permanent` is as in DeleteFileResponse."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -3124,6 +3198,8 @@ Global___FoundEntry: _TypeAlias = FoundEntry  # noqa: Y015
 
 @_typing.final
 class ListRecentFilesResponse(_message.Message):
+    """Files only, each with its path."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -3150,6 +3226,8 @@ Global___ListRecentFilesResponse: _TypeAlias = ListRecentFilesResponse  # noqa: 
 
 @_typing.final
 class ListFavouritesResponse(_message.Message):
+    """Files and folders, also those in shares, each with the caller's permission."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -3357,6 +3435,8 @@ Global___SetPhotoDateRequest: _TypeAlias = SetPhotoDateRequest  # noqa: Y015
 
 @_typing.final
 class SetPhotoDateResponse(_message.Message):
+    """Nothing overwrites the corrected date, until it is taken back."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -3454,6 +3534,8 @@ Global___SetFavouriteRequest: _TypeAlias = SetFavouriteRequest  # noqa: Y015
 
 @_typing.final
 class SetFavouriteResponse(_message.Message):
+    """The mark stays through new versions, moves and the trash. A copy does not get it."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -3499,6 +3581,8 @@ Global___ListTrashRequest: _TypeAlias = ListTrashRequest  # noqa: Y015
 
 @_typing.final
 class ListTrashResponse(_message.Message):
+    """A deleted folder is one entry, together with its contents."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -3611,6 +3695,8 @@ Global___RestoreFileRequest: _TypeAlias = RestoreFileRequest  # noqa: Y015
 
 @_typing.final
 class RestoreFileResponse(_message.Message):
+    """`path` is where it is now, which make_room may have chosen."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -3866,6 +3952,8 @@ Global___RewindResponse: _TypeAlias = RewindResponse  # noqa: Y015
 
 @_typing.final
 class DismissMassChangeRequest(_message.Message):
+    """Takes the key_id of a MassDeletion from GetStorageInfo."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SESSION_TOKEN_FIELD_NUMBER: _builtins.int
@@ -3888,6 +3976,8 @@ Global___DismissMassChangeRequest: _TypeAlias = DismissMassChangeRequest  # noqa
 
 @_typing.final
 class DismissMassChangeResponse(_message.Message):
+    """The key may go on for an hour without causing another notice."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -3907,6 +3997,8 @@ Global___DismissMassChangeResponse: _TypeAlias = DismissMassChangeResponse  # no
 
 @_typing.final
 class EmptyTrashRequest(_message.Message):
+    """An access key for one folder is refused, because the trash belongs to the whole drive."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SESSION_TOKEN_FIELD_NUMBER: _builtins.int
@@ -3926,6 +4018,8 @@ Global___EmptyTrashRequest: _TypeAlias = EmptyTrashRequest  # noqa: Y015
 
 @_typing.final
 class EmptyTrashResponse(_message.Message):
+    """How many entries were deleted, and how many bytes of the quota they held."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -3983,6 +4077,8 @@ Global___ListVersionsRequest: _TypeAlias = ListVersionsRequest  # noqa: Y015
 
 @_typing.final
 class ListVersionsResponse(_message.Message):
+    """A member of a share gets only the versions that the file has had since it was shared with them."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -4086,6 +4182,8 @@ Global___RestoreVersionRequest: _TypeAlias = RestoreVersionRequest  # noqa: Y015
 
 @_typing.final
 class RestoreVersionResponse(_message.Message):
+    """`version` is the new number under which the older content is now the newest."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -4111,6 +4209,8 @@ Global___RestoreVersionResponse: _TypeAlias = RestoreVersionResponse  # noqa: Y0
 
 @_typing.final
 class DeleteVersionRequest(_message.Message):
+    """Takes a number from ListVersions, but not that of the newest version."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SESSION_TOKEN_FIELD_NUMBER: _builtins.int
@@ -4136,6 +4236,8 @@ Global___DeleteVersionRequest: _TypeAlias = DeleteVersionRequest  # noqa: Y015
 
 @_typing.final
 class DeleteVersionResponse(_message.Message):
+    """The other versions keep their numbers."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -4181,6 +4283,8 @@ Global___DeleteOlderVersionsRequest: _TypeAlias = DeleteOlderVersionsRequest  # 
 
 @_typing.final
 class DeleteOlderVersionsResponse(_message.Message):
+    """How many versions were deleted, and their total size."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -4238,6 +4342,8 @@ Global___ListHistoryRequest: _TypeAlias = ListHistoryRequest  # noqa: Y015
 
 @_typing.final
 class ListHistoryResponse(_message.Message):
+    """Events are kept for the gateway's event_days, so older ones are missing."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -4402,6 +4508,8 @@ Global___NoticeEntry: _TypeAlias = NoticeEntry  # noqa: Y015
 
 @_typing.final
 class ReadNoticesRequest(_message.Message):
+    """Takes the numbers of NoticeEntry. Send only those that a person was shown."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SESSION_TOKEN_FIELD_NUMBER: _builtins.int
@@ -4425,6 +4533,8 @@ Global___ReadNoticesRequest: _TypeAlias = ReadNoticesRequest  # noqa: Y015
 
 @_typing.final
 class ReadNoticesResponse(_message.Message):
+    """These notices no longer count as unread, on any device."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -4478,6 +4588,8 @@ Global___SetNoticeChoicesRequest: _TypeAlias = SetNoticeChoicesRequest  # noqa: 
 
 @_typing.final
 class SetNoticeChoicesResponse(_message.Message):
+    """ListNotices returns the choices that now hold."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -4497,6 +4609,8 @@ Global___SetNoticeChoicesResponse: _TypeAlias = SetNoticeChoicesResponse  # noqa
 
 @_typing.final
 class SetShareMailsRequest(_message.Message):
+    """Needs no session, so that a person without an account can stop the mails."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     MAIL_TOKEN_FIELD_NUMBER: _builtins.int
@@ -4519,6 +4633,8 @@ Global___SetShareMailsRequest: _TypeAlias = SetShareMailsRequest  # noqa: Y015
 
 @_typing.final
 class SetShareMailsResponse(_message.Message):
+    """Only the mails are affected. Shares still arrive."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -4732,6 +4848,8 @@ Global___JoinFolderRequest: _TypeAlias = JoinFolderRequest  # noqa: Y015
 
 @_typing.final
 class JoinFolderResponse(_message.Message):
+    """The shared folder, for ListFiles. Joining never lowers a permission that the caller had."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -4784,6 +4902,8 @@ Global___ListSharesRequest: _TypeAlias = ListSharesRequest  # noqa: Y015
 
 @_typing.final
 class ListSharesResponse(_message.Message):
+    """One entry for each file or folder and each person."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -4885,6 +5005,8 @@ Global___UnshareFileRequest: _TypeAlias = UnshareFileRequest  # noqa: Y015
 
 @_typing.final
 class UnshareFileResponse(_message.Message):
+    """The member's sync apps may keep their copy for a while: see ListEndedShares."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -4935,6 +5057,8 @@ Global___AnswerSharesRequest: _TypeAlias = AnswerSharesRequest  # noqa: Y015
 
 @_typing.final
 class AnswerSharesResponse(_message.Message):
+    """The owner is not told of a block."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -4954,6 +5078,8 @@ Global___AnswerSharesResponse: _TypeAlias = AnswerSharesResponse  # noqa: Y015
 
 @_typing.final
 class ListBlockedRequest(_message.Message):
+    """AnswerShares blocks and unblocks."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SESSION_TOKEN_FIELD_NUMBER: _builtins.int
@@ -4973,6 +5099,8 @@ Global___ListBlockedRequest: _TypeAlias = ListBlockedRequest  # noqa: Y015
 
 @_typing.final
 class ListBlockedResponse(_message.Message):
+    """Has the present addresses, because a block follows an account to a new one."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -4996,6 +5124,8 @@ Global___ListBlockedResponse: _TypeAlias = ListBlockedResponse  # noqa: Y015
 
 @_typing.final
 class EndedShare(_message.Message):
+    """A share that has ended. The caller's sync apps delete their copy at kept_until."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     OWNER_EMAIL_FIELD_NUMBER: _builtins.int
@@ -5024,6 +5154,8 @@ Global___EndedShare: _TypeAlias = EndedShare  # noqa: Y015
 
 @_typing.final
 class ListEndedSharesRequest(_message.Message):
+    """Needs a session: a sync app's key cannot list or remove ended shares."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SESSION_TOKEN_FIELD_NUMBER: _builtins.int
@@ -5043,6 +5175,8 @@ Global___ListEndedSharesRequest: _TypeAlias = ListEndedSharesRequest  # noqa: Y0
 
 @_typing.final
 class ListEndedSharesResponse(_message.Message):
+    """Their contents can no longer be read in the drive."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -5066,6 +5200,8 @@ Global___ListEndedSharesResponse: _TypeAlias = ListEndedSharesResponse  # noqa: 
 
 @_typing.final
 class RemoveEndedShareRequest(_message.Message):
+    """Takes owner_email and share_name from an EndedShare."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SESSION_TOKEN_FIELD_NUMBER: _builtins.int
@@ -5091,6 +5227,8 @@ Global___RemoveEndedShareRequest: _TypeAlias = RemoveEndedShareRequest  # noqa: 
 
 @_typing.final
 class RemoveEndedShareResponse(_message.Message):
+    """The apps delete their copy at their next sync, with any changes that they have not sent."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -5110,6 +5248,8 @@ Global___RemoveEndedShareResponse: _TypeAlias = RemoveEndedShareResponse  # noqa
 
 @_typing.final
 class OpenShareRequest(_message.Message):
+    """Takes the share_token of ShareFileResponse, which the owner may have passed on."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SESSION_TOKEN_FIELD_NUMBER: _builtins.int
@@ -5132,6 +5272,8 @@ Global___OpenShareRequest: _TypeAlias = OpenShareRequest  # noqa: Y015
 
 @_typing.final
 class OpenShareResponse(_message.Message):
+    """Use its file_id with FileService."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -5367,6 +5509,8 @@ Global___CreateLinkRequest: _TypeAlias = CreateLinkRequest  # noqa: Y015
 
 @_typing.final
 class CreateLinkResponse(_message.Message):
+    """link.url is the address to pass on. Whoever has it can use the link."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -5458,6 +5602,8 @@ Global___ListLinksResponse: _TypeAlias = ListLinksResponse  # noqa: Y015
 
 @_typing.final
 class ChangeLinkRequest(_message.Message):
+    """A new end revives a link that has expired."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SESSION_TOKEN_FIELD_NUMBER: _builtins.int
@@ -5484,6 +5630,8 @@ Global___ChangeLinkRequest: _TypeAlias = ChangeLinkRequest  # noqa: Y015
 
 @_typing.final
 class ChangeLinkResponse(_message.Message):
+    """The link with all its present options."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -5507,6 +5655,8 @@ Global___ChangeLinkResponse: _TypeAlias = ChangeLinkResponse  # noqa: Y015
 
 @_typing.final
 class EndLinkRequest(_message.Message):
+    """Takes the link_id of LinkInfo, not the link's address."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SESSION_TOKEN_FIELD_NUMBER: _builtins.int
@@ -5529,6 +5679,8 @@ Global___EndLinkRequest: _TypeAlias = EndLinkRequest  # noqa: Y015
 
 @_typing.final
 class EndLinkResponse(_message.Message):
+    """Running downloads and uploads through the link stop. People who joined by it stay members."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -5597,6 +5749,8 @@ Global___AlbumInfo: _TypeAlias = AlbumInfo  # noqa: Y015
 
 @_typing.final
 class CreateAlbumRequest(_message.Message):
+    """file_ids are the caller's own files and folders. They are ordered by date."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SESSION_TOKEN_FIELD_NUMBER: _builtins.int
@@ -5623,6 +5777,8 @@ Global___CreateAlbumRequest: _TypeAlias = CreateAlbumRequest  # noqa: Y015
 
 @_typing.final
 class CreateAlbumResponse(_message.Message):
+    """Give album.album_id to CreateLink to share it."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -5646,6 +5802,8 @@ Global___CreateAlbumResponse: _TypeAlias = CreateAlbumResponse  # noqa: Y015
 
 @_typing.final
 class ChangeAlbumResponse(_message.Message):
+    """The album with its new counts and cover."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -5695,6 +5853,8 @@ Global___ListAlbumsRequest: _TypeAlias = ListAlbumsRequest  # noqa: Y015
 
 @_typing.final
 class ListAlbumsResponse(_message.Message):
+    """Selections, which CreateLink makes for several files, are left out."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -5819,6 +5979,8 @@ Global___ChangeAlbumRequest: _TypeAlias = ChangeAlbumRequest  # noqa: Y015
 
 @_typing.final
 class DeleteAlbumRequest(_message.Message):
+    """Albums have no trash, so this cannot be undone."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SESSION_TOKEN_FIELD_NUMBER: _builtins.int
@@ -5841,6 +6003,8 @@ Global___DeleteAlbumRequest: _TypeAlias = DeleteAlbumRequest  # noqa: Y015
 
 @_typing.final
 class DeleteAlbumResponse(_message.Message):
+    """No storage is freed, because an album takes none."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -5886,6 +6050,8 @@ Global___BeginUploadRequest: _TypeAlias = BeginUploadRequest  # noqa: Y015
 
 @_typing.final
 class BeginUploadResponse(_message.Message):
+    """Send the chunks that upload.stored lacks with PutChunks, then call FinishUpload."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -5982,6 +6148,8 @@ Global___UploadStatus: _TypeAlias = UploadStatus  # noqa: Y015
 
 @_typing.final
 class ChunkSpan(_message.Message):
+    """`count` consecutive chunks, beginning with number `first`. A file's first chunk has the number 0."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     FIRST_FIELD_NUMBER: _builtins.int
@@ -6004,6 +6172,8 @@ Global___ChunkSpan: _TypeAlias = ChunkSpan  # noqa: Y015
 
 @_typing.final
 class PutChunksRequest(_message.Message):
+    """The first message of the stream has the header. The others have the content, in order."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     HEADER_FIELD_NUMBER: _builtins.int
@@ -6059,6 +6229,8 @@ Global___PutChunksHeader: _TypeAlias = PutChunksHeader  # noqa: Y015
 
 @_typing.final
 class PutChunksResponse(_message.Message):
+    """The chunks are on the nodes. The file appears only with FinishUpload."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -6081,6 +6253,8 @@ Global___PutChunksResponse: _TypeAlias = PutChunksResponse  # noqa: Y015
 
 @_typing.final
 class GetUploadRequest(_message.Message):
+    """Takes the upload_id from BeginUpload or ListUploads."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SESSION_TOKEN_FIELD_NUMBER: _builtins.int
@@ -6103,6 +6277,8 @@ Global___GetUploadRequest: _TypeAlias = GetUploadRequest  # noqa: Y015
 
 @_typing.final
 class GetUploadResponse(_message.Message):
+    """After a break, upload.stored tells which chunks need not be sent again."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -6156,6 +6332,8 @@ Global___ListUploadsRequest: _TypeAlias = ListUploadsRequest  # noqa: Y015
 
 @_typing.final
 class ListUploadsResponse(_message.Message):
+    """Each of them holds quota until it is finished, is cancelled or expires."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -6226,6 +6404,8 @@ Global___FinishUploadRequest: _TypeAlias = FinishUploadRequest  # noqa: Y015
 
 @_typing.final
 class FinishUploadResponse(_message.Message):
+    """The stored file, as in UploadFileResponse."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -6260,6 +6440,8 @@ Global___FinishUploadResponse: _TypeAlias = FinishUploadResponse  # noqa: Y015
 
 @_typing.final
 class CancelUploadRequest(_message.Message):
+    """Takes the upload_id from BeginUpload or ListUploads."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SESSION_TOKEN_FIELD_NUMBER: _builtins.int
@@ -6282,6 +6464,8 @@ Global___CancelUploadRequest: _TypeAlias = CancelUploadRequest  # noqa: Y015
 
 @_typing.final
 class CancelUploadResponse(_message.Message):
+    """The quota that the upload had reserved is free again."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -6311,7 +6495,7 @@ class LocalContent(_message.Message):
     CHECKSUM_FIELD_NUMBER: _builtins.int
     size: _builtins.int
     modified_ns: _builtins.int
-    """helps to find the content among many of one size"""
+    """of one size, 100 versions with this time and 100 others are compared"""
     checksum: _builtins.str
     """"blake3:<hex>"; "" asks for any content of this size"""
     def __init__(
@@ -6358,6 +6542,8 @@ Global___FindContentsRequest: _TypeAlias = FindContentsRequest  # noqa: Y015
 
 @_typing.final
 class FindContentsResponse(_message.Message):
+    """One answer for each of the contents, in the same order."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -6579,6 +6765,8 @@ Global___RecordBackupRequest: _TypeAlias = RecordBackupRequest  # noqa: Y015
 
 @_typing.final
 class RecordBackupResponse(_message.Message):
+    """CheckBackup now knows these files by their marks, without a checksum."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -6598,6 +6786,8 @@ Global___RecordBackupResponse: _TypeAlias = RecordBackupResponse  # noqa: Y015
 
 @_typing.final
 class StorageInfoRequest(_message.Message):
+    """An access key for one folder gets the quota of the whole account, too."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SESSION_TOKEN_FIELD_NUMBER: _builtins.int
@@ -6702,6 +6892,8 @@ Global___MassDeletion: _TypeAlias = MassDeletion  # noqa: Y015
 
 @_typing.final
 class SetAutoFreeRequest(_message.Message):
+    """Applies to the owner and the owner's access keys. Members and visitors get only the free storage."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SESSION_TOKEN_FIELD_NUMBER: _builtins.int
@@ -6724,6 +6916,8 @@ Global___SetAutoFreeRequest: _TypeAlias = SetAutoFreeRequest  # noqa: Y015
 
 @_typing.final
 class SetAutoFreeResponse(_message.Message):
+    """Nothing is deleted now, only when a later upload needs the storage."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -6743,6 +6937,8 @@ Global___SetAutoFreeResponse: _TypeAlias = SetAutoFreeResponse  # noqa: Y015
 
 @_typing.final
 class StorageUsageRequest(_message.Message):
+    """An access key for one folder gets the use of that folder."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SESSION_TOKEN_FIELD_NUMBER: _builtins.int
@@ -7059,6 +7255,8 @@ Global___StoragePlan: _TypeAlias = StoragePlan  # noqa: Y015
 
 @_typing.final
 class RedeemVoucherRequest(_message.Message):
+    """Takes the code as it was handed out. PreviewVoucher shows the effect first."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SESSION_TOKEN_FIELD_NUMBER: _builtins.int
@@ -7081,6 +7279,8 @@ Global___RedeemVoucherRequest: _TypeAlias = RedeemVoucherRequest  # noqa: Y015
 
 @_typing.final
 class RedeemVoucherResponse(_message.Message):
+    """A redeemed voucher is a completed payment, and appears in GetPaymentHistory."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -7107,6 +7307,8 @@ Global___RedeemVoucherResponse: _TypeAlias = RedeemVoucherResponse  # noqa: Y015
 
 @_typing.final
 class PreviewVoucherRequest(_message.Message):
+    """Does not use the code up."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SESSION_TOKEN_FIELD_NUMBER: _builtins.int
@@ -7254,6 +7456,8 @@ Global___CreateVouchersRequest: _TypeAlias = CreateVouchersRequest  # noqa: Y015
 
 @_typing.final
 class CreateVouchersResponse(_message.Message):
+    """Keep the codes: no later call returns them."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -7277,6 +7481,8 @@ Global___CreateVouchersResponse: _TypeAlias = CreateVouchersResponse  # noqa: Y0
 
 @_typing.final
 class ListVouchersRequest(_message.Message):
+    """page_token is "" for the first page, and then the next_page_token of the previous one."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     ADMIN_KEY_FIELD_NUMBER: _builtins.int
@@ -7299,6 +7505,8 @@ Global___ListVouchersRequest: _TypeAlias = ListVouchersRequest  # noqa: Y015
 
 @_typing.final
 class ListVouchersResponse(_message.Message):
+    """The vouchers have no codes here."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -7325,6 +7533,8 @@ Global___ListVouchersResponse: _TypeAlias = ListVouchersResponse  # noqa: Y015
 
 @_typing.final
 class RevokeVoucherRequest(_message.Message):
+    """Takes the ID of a voucher that was not redeemed, not its code."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     ADMIN_KEY_FIELD_NUMBER: _builtins.int
@@ -7347,6 +7557,8 @@ Global___RevokeVoucherRequest: _TypeAlias = RevokeVoucherRequest  # noqa: Y015
 
 @_typing.final
 class RevokeVoucherResponse(_message.Message):
+    """Its code is refused from now on."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -7366,6 +7578,8 @@ Global___RevokeVoucherResponse: _TypeAlias = RevokeVoucherResponse  # noqa: Y015
 
 @_typing.final
 class ShopReportRequest(_message.Message):
+    """Has no filter. GetPaymentTotals selects by account and time."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     ADMIN_KEY_FIELD_NUMBER: _builtins.int
@@ -7418,6 +7632,8 @@ Global___ShopMonth: _TypeAlias = ShopMonth  # noqa: Y015
 
 @_typing.final
 class EndingPlan(_message.Message):
+    """An account whose storage with a duration ends at `until`."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     EMAIL_FIELD_NUMBER: _builtins.int
@@ -7443,6 +7659,8 @@ Global___EndingPlan: _TypeAlias = EndingPlan  # noqa: Y015
 
 @_typing.final
 class AccountGroup(_message.Message):
+    """The number of accounts in a group, with the sums of their quotas and of their use."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     ACCOUNTS_FIELD_NUMBER: _builtins.int
@@ -7602,6 +7820,8 @@ Global___InitiatePaymentResponse: _TypeAlias = InitiatePaymentResponse  # noqa: 
 
 @_typing.final
 class CheckPaymentStatusRequest(_message.Message):
+    """Repeat it while the payment is "pending" or "processing". The storage is added without it, too."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SESSION_TOKEN_FIELD_NUMBER: _builtins.int
@@ -7877,6 +8097,8 @@ Global___PaymentRecord: _TypeAlias = PaymentRecord  # noqa: Y015
 
 @_typing.final
 class CancelPaymentRequest(_message.Message):
+    """Takes the ID of one of the caller's open payments."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SESSION_TOKEN_FIELD_NUMBER: _builtins.int
@@ -7899,6 +8121,8 @@ Global___CancelPaymentRequest: _TypeAlias = CancelPaymentRequest  # noqa: Y015
 
 @_typing.final
 class CancelPaymentResponse(_message.Message):
+    """If the money arrives after all, the storage is still added."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -8317,6 +8541,8 @@ Global___StoreChunkRequest: _TypeAlias = StoreChunkRequest  # noqa: Y015
 
 @_typing.final
 class StoreChunkResponse(_message.Message):
+    """The chunk is flushed to the node's disk or object store."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -8384,6 +8610,8 @@ Global___RetrieveChunksResponse: _TypeAlias = RetrieveChunksResponse  # noqa: Y0
 
 @_typing.final
 class RetrievedChunk(_message.Message):
+    """The data and its XXH3-128 checksum, unless the outcome has an error_code."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     OUTCOME_FIELD_NUMBER: _builtins.int
@@ -8410,6 +8638,8 @@ Global___RetrievedChunk: _TypeAlias = RetrievedChunk  # noqa: Y015
 
 @_typing.final
 class RetrieveChunkRequest(_message.Message):
+    """Sent by a gateway, or by another node that copies the chunk."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     CHUNK_ID_FIELD_NUMBER: _builtins.int
@@ -8458,6 +8688,8 @@ Global___RetrieveChunkResponse: _TypeAlias = RetrieveChunkResponse  # noqa: Y015
 
 @_typing.final
 class DeleteChunkRequest(_message.Message):
+    """Deletes only this node's copy."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     CHUNK_ID_FIELD_NUMBER: _builtins.int
@@ -8477,6 +8709,8 @@ Global___DeleteChunkRequest: _TypeAlias = DeleteChunkRequest  # noqa: Y015
 
 @_typing.final
 class DeleteChunkResponse(_message.Message):
+    """The node no longer has the chunk."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -8553,6 +8787,8 @@ Global___ListChunksResponse: _TypeAlias = ListChunksResponse  # noqa: Y015
 
 @_typing.final
 class StoreChunksRequest(_message.Message):
+    """Small chunks, which the node flushes together."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     CHUNKS_FIELD_NUMBER: _builtins.int
@@ -8621,6 +8857,8 @@ Global___StoreOutcome: _TypeAlias = StoreOutcome  # noqa: Y015
 
 @_typing.final
 class DeleteChunksRequest(_message.Message):
+    """Deletes only this node's copies."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     CHUNK_IDS_FIELD_NUMBER: _builtins.int
@@ -8699,6 +8937,8 @@ Global___CopyChunkRequest: _TypeAlias = CopyChunkRequest  # noqa: Y015
 
 @_typing.final
 class CopyChunkResponse(_message.Message):
+    """The copy matches the checksum and is stored on this node."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -8721,6 +8961,8 @@ Global___CopyChunkResponse: _TypeAlias = CopyChunkResponse  # noqa: Y015
 
 @_typing.final
 class GetUpkeepLimitsRequest(_message.Message):
+    """The limits depend on the node's hours, so a gateway asks repeatedly."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     def __init__(
@@ -8909,6 +9151,8 @@ Global___JoinResponse: _TypeAlias = JoinResponse  # noqa: Y015
 
 @_typing.final
 class ListMasterKeysRequest(_message.Message):
+    """The answer is that of the gateway that is asked: see is_here."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     ADMIN_KEY_FIELD_NUMBER: _builtins.int
@@ -9044,6 +9288,8 @@ Global___InviteNodeResponse: _TypeAlias = InviteNodeResponse  # noqa: Y015
 
 @_typing.final
 class RevokeNodeRequest(_message.Message):
+    """The node keeps its chunks, but needs a new join code to connect again."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     ADMIN_KEY_FIELD_NUMBER: _builtins.int
@@ -9098,6 +9344,8 @@ Global___RevokeNodeResponse: _TypeAlias = RevokeNodeResponse  # noqa: Y015
 
 @_typing.final
 class ListCertificatesRequest(_message.Message):
+    """The reply is about nodes' certificates, and has no private key or join code."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     ADMIN_KEY_FIELD_NUMBER: _builtins.int
@@ -9199,6 +9447,8 @@ Global___CertificateInfo: _TypeAlias = CertificateInfo  # noqa: Y015
 
 @_typing.final
 class InviteInfo(_message.Message):
+    """A join code that was not used yet, without the code itself."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     NODE_ID_FIELD_NUMBER: _builtins.int
@@ -9227,6 +9477,8 @@ Global___InviteInfo: _TypeAlias = InviteInfo  # noqa: Y015
 
 @_typing.final
 class AuthorityInfo(_message.Message):
+    """A certificate authority that the cluster trusts. The one that `signs` issues new certificates."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     AUTHORITY_ID_FIELD_NUMBER: _builtins.int
@@ -9352,6 +9604,8 @@ Global___ListAllLinksRequest: _TypeAlias = ListAllLinksRequest  # noqa: Y015
 
 @_typing.final
 class ListAllLinksResponse(_message.Message):
+    """Each url is "", so that an operator cannot open a link."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -9405,6 +9659,8 @@ Global___EndLinksRequest: _TypeAlias = EndLinksRequest  # noqa: Y015
 
 @_typing.final
 class EndLinksResponse(_message.Message):
+    """`ended` is the number of links that this call has ended."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -9427,6 +9683,8 @@ Global___EndLinksResponse: _TypeAlias = EndLinksResponse  # noqa: Y015
 
 @_typing.final
 class AddUserKeyRequest(_message.Message):
+    """`user` is an ID or an e-mail address. Refused once somebody has signed in to the account."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     ADMIN_KEY_FIELD_NUMBER: _builtins.int
@@ -9453,6 +9711,8 @@ Global___AddUserKeyRequest: _TypeAlias = AddUserKeyRequest  # noqa: Y015
 
 @_typing.final
 class ListUserKeysRequest(_message.Message):
+    """`user` is an ID or an e-mail address."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     ADMIN_KEY_FIELD_NUMBER: _builtins.int
@@ -9475,6 +9735,8 @@ Global___ListUserKeysRequest: _TypeAlias = ListUserKeysRequest  # noqa: Y015
 
 @_typing.final
 class AddUserKeyResponse(_message.Message):
+    """Only this reply has the key itself."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -9501,6 +9763,8 @@ Global___AddUserKeyResponse: _TypeAlias = AddUserKeyResponse  # noqa: Y015
 
 @_typing.final
 class ListUserKeysResponse(_message.Message):
+    """Never has a key's secret, or what a device has backed up."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -9524,6 +9788,8 @@ Global___ListUserKeysResponse: _TypeAlias = ListUserKeysResponse  # noqa: Y015
 
 @_typing.final
 class EndUserKeyResponse(_message.Message):
+    """The key has ended on all gateways, as with EndAccessKey."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -9543,6 +9809,8 @@ Global___EndUserKeyResponse: _TypeAlias = EndUserKeyResponse  # noqa: Y015
 
 @_typing.final
 class EndUserKeyRequest(_message.Message):
+    """`user` is an ID or an e-mail address. key_id is from ListUserKeys."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     ADMIN_KEY_FIELD_NUMBER: _builtins.int
@@ -9597,6 +9865,8 @@ Global___SetUserDisabledRequest: _TypeAlias = SetUserDisabledRequest  # noqa: Y0
 
 @_typing.final
 class SetUserDisabledResponse(_message.Message):
+    """user.disabled_at is "" if the account is enabled now."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -9658,6 +9928,8 @@ Global___CreateUserRequest: _TypeAlias = CreateUserRequest  # noqa: Y015
 
 @_typing.final
 class CreateUserResponse(_message.Message):
+    """The account has no session yet, so AddUserKey can make it a service account."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -9712,6 +9984,8 @@ Global___RenameUserRequest: _TypeAlias = RenameUserRequest  # noqa: Y015
 
 @_typing.final
 class RenameUserResponse(_message.Message):
+    """The account with its present name and address."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -9761,6 +10035,8 @@ Global___RemoveUserRequest: _TypeAlias = RemoveUserRequest  # noqa: Y015
 
 @_typing.final
 class RemoveUserResponse(_message.Message):
+    """The account cannot be reopened."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -9838,6 +10114,8 @@ Global___InviteUsersResponse: _TypeAlias = InviteUsersResponse  # noqa: Y015
 
 @_typing.final
 class ListInvitationsRequest(_message.Message):
+    """page_token is "" for the first page, and then the next_page_token of the previous one."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     ADMIN_KEY_FIELD_NUMBER: _builtins.int
@@ -9860,6 +10138,8 @@ Global___ListInvitationsRequest: _TypeAlias = ListInvitationsRequest  # noqa: Y0
 
 @_typing.final
 class ListInvitationsResponse(_message.Message):
+    """An invitation leaves this list when its account is created."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -9886,6 +10166,8 @@ Global___ListInvitationsResponse: _TypeAlias = ListInvitationsResponse  # noqa: 
 
 @_typing.final
 class InvitationInfo(_message.Message):
+    """An address that may create an account, and the operator who allowed it."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     EMAIL_FIELD_NUMBER: _builtins.int
@@ -9911,6 +10193,8 @@ Global___InvitationInfo: _TypeAlias = InvitationInfo  # noqa: Y015
 
 @_typing.final
 class RevokeInvitationRequest(_message.Message):
+    """Names the invitation by the invited address."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     ADMIN_KEY_FIELD_NUMBER: _builtins.int
@@ -9933,6 +10217,8 @@ Global___RevokeInvitationRequest: _TypeAlias = RevokeInvitationRequest  # noqa: 
 
 @_typing.final
 class RevokeInvitationResponse(_message.Message):
+    """The address may still join if the rule for joining admits it without an invitation."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -10061,6 +10347,8 @@ Global___TierSetting: _TypeAlias = TierSetting  # noqa: Y015
 
 @_typing.final
 class GetSiteRequest(_message.Message):
+    """The reply has the values that hold now, whether from SetSite or from the configuration."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     ADMIN_KEY_FIELD_NUMBER: _builtins.int
@@ -10148,6 +10436,8 @@ Global___SiteResponse: _TypeAlias = SiteResponse  # noqa: Y015
 
 @_typing.final
 class SetSiteResponse(_message.Message):
+    """What GetSite returns after the change."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -10171,6 +10461,8 @@ Global___SetSiteResponse: _TypeAlias = SetSiteResponse  # noqa: Y015
 
 @_typing.final
 class DrainNodeRequest(_message.Message):
+    """With `undrain`, the node takes new chunks again."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     ADMIN_KEY_FIELD_NUMBER: _builtins.int
@@ -10228,6 +10520,8 @@ Global___ChangeNodeRequest: _TypeAlias = ChangeNodeRequest  # noqa: Y015
 
 @_typing.final
 class ChangeNodeResponse(_message.Message):
+    """The node after the change, as in ListAllNodes."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -10379,6 +10673,8 @@ Global___StartRepairRequest: _TypeAlias = StartRepairRequest  # noqa: Y015
 
 @_typing.final
 class StartRepairResponse(_message.Message):
+    """The repair runs in the background. The counts are as in ChunkCounts."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -10475,6 +10771,8 @@ Global___ReclaimSpaceResponse: _TypeAlias = ReclaimSpaceResponse  # noqa: Y015
 
 @_typing.final
 class BackupLoss(_message.Message):
+    """The backup of made_at can no longer restore lost_bytes of its files."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     MADE_AT_FIELD_NUMBER: _builtins.int
@@ -10520,6 +10818,8 @@ Global___ConfirmClockRequest: _TypeAlias = ConfirmClockRequest  # noqa: Y015
 
 @_typing.final
 class ConfirmClockResponse(_message.Message):
+    """What has expired is deleted again from now on."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -10539,6 +10839,8 @@ Global___ConfirmClockResponse: _TypeAlias = ConfirmClockResponse  # noqa: Y015
 
 @_typing.final
 class RetryPreviewsRequest(_message.Message):
+    """Applies to the files of all accounts, for example after ffmpeg was installed."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     ADMIN_KEY_FIELD_NUMBER: _builtins.int
@@ -10602,6 +10904,8 @@ Global___StartScrubRequest: _TypeAlias = StartScrubRequest  # noqa: Y015
 
 @_typing.final
 class StartScrubResponse(_message.Message):
+    """The scrub runs in the background on these nodes. NodeInfo has its progress."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -10628,6 +10932,8 @@ Global___StartScrubResponse: _TypeAlias = StartScrubResponse  # noqa: Y015
 
 @_typing.final
 class CheckClusterRequest(_message.Message):
+    """The stream has progress and findings, and ends with a summary."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     ADMIN_KEY_FIELD_NUMBER: _builtins.int
@@ -10726,6 +11032,8 @@ Global___CheckSummary: _TypeAlias = CheckSummary  # noqa: Y015
 
 @_typing.final
 class BackupMetadataRequest(_message.Message):
+    """The backup has no file contents and no secrets. A restore also needs the nodes and the master key."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     ADMIN_KEY_FIELD_NUMBER: _builtins.int
@@ -10745,6 +11053,8 @@ Global___BackupMetadataRequest: _TypeAlias = BackupMetadataRequest  # noqa: Y015
 
 @_typing.final
 class BackupMetadataResponse(_message.Message):
+    """A part of the backup. Write all parts to one file, in order."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     DATA_FIELD_NUMBER: _builtins.int
@@ -10953,6 +11263,8 @@ Global___RestoreMetadataResponse: _TypeAlias = RestoreMetadataResponse  # noqa: 
 
 @_typing.final
 class AccessCounts(_message.Message):
+    """How many accounts, public links and shares are concerned."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     ACCOUNTS_FIELD_NUMBER: _builtins.int
@@ -11248,6 +11560,8 @@ Global___AddAdminKeyResponse: _TypeAlias = AddAdminKeyResponse  # noqa: Y015
 
 @_typing.final
 class ListAdminKeysRequest(_message.Message):
+    """Any admin key may list the others."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     ADMIN_KEY_FIELD_NUMBER: _builtins.int
@@ -11267,6 +11581,8 @@ Global___ListAdminKeysRequest: _TypeAlias = ListAdminKeysRequest  # noqa: Y015
 
 @_typing.final
 class ListAdminKeysResponse(_message.Message):
+    """Includes revoked keys, and never a key's secret."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -11290,6 +11606,8 @@ Global___ListAdminKeysResponse: _TypeAlias = ListAdminKeysResponse  # noqa: Y015
 
 @_typing.final
 class AdminKeyInfo(_message.Message):
+    """A key from AddAdminKey. Its role is "view" or "operate". revoked_at is "" while it works."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     NAME_FIELD_NUMBER: _builtins.int
@@ -11324,6 +11642,8 @@ Global___AdminKeyInfo: _TypeAlias = AdminKeyInfo  # noqa: Y015
 
 @_typing.final
 class RevokeAdminKeyRequest(_message.Message):
+    """Names the key by the name that AddAdminKey gave it."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     ADMIN_KEY_FIELD_NUMBER: _builtins.int
@@ -11346,6 +11666,8 @@ Global___RevokeAdminKeyRequest: _TypeAlias = RevokeAdminKeyRequest  # noqa: Y015
 
 @_typing.final
 class RevokeAdminKeyResponse(_message.Message):
+    """The key is refused from now on."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -11421,6 +11743,8 @@ Global___ListPaymentsRequest: _TypeAlias = ListPaymentsRequest  # noqa: Y015
 
 @_typing.final
 class ListPaymentsResponse(_message.Message):
+    """The records have the fields that are only for operators."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -11447,6 +11771,8 @@ Global___ListPaymentsResponse: _TypeAlias = ListPaymentsResponse  # noqa: Y015
 
 @_typing.final
 class PaymentStatsRequest(_message.Message):
+    """Has no filter. GetPaymentTotals selects by account and time."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     ADMIN_KEY_FIELD_NUMBER: _builtins.int
@@ -11532,6 +11858,8 @@ Global___GetAllPaymentsRequest: _TypeAlias = GetAllPaymentsRequest  # noqa: Y015
 
 @_typing.final
 class GetAllPaymentsResponse(_message.Message):
+    """The newest first, without further pages. ListPayments has them all."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -11701,6 +12029,8 @@ Global___RevenueDay: _TypeAlias = RevenueDay  # noqa: Y015
 
 @_typing.final
 class ReconcilePaymentRequest(_message.Message):
+    """Also works for a payment that has failed or was cancelled."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     ADMIN_KEY_FIELD_NUMBER: _builtins.int
@@ -11723,6 +12053,8 @@ Global___ReconcilePaymentRequest: _TypeAlias = ReconcilePaymentRequest  # noqa: 
 
 @_typing.final
 class ReconcilePaymentResponse(_message.Message):
+    """The payment after Campay's answer was applied."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -11749,6 +12081,8 @@ Global___ReconcilePaymentResponse: _TypeAlias = ReconcilePaymentResponse  # noqa
 
 @_typing.final
 class SetPaymentReferenceRequest(_message.Message):
+    """transaction_ref is Campay's reference, not the one in the payer's SMS."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     ADMIN_KEY_FIELD_NUMBER: _builtins.int
@@ -11774,6 +12108,8 @@ Global___SetPaymentReferenceRequest: _TypeAlias = SetPaymentReferenceRequest  # 
 
 @_typing.final
 class SetPaymentReferenceResponse(_message.Message):
+    """The payment after Campay's record of that reference was applied."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -11826,6 +12162,8 @@ Global___ClosePaymentRequest: _TypeAlias = ClosePaymentRequest  # noqa: Y015
 
 @_typing.final
 class ClosePaymentResponse(_message.Message):
+    """The closed payment, which has added no storage."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -11852,6 +12190,8 @@ Global___ClosePaymentResponse: _TypeAlias = ClosePaymentResponse  # noqa: Y015
 
 @_typing.final
 class RefundPaymentRequest(_message.Message):
+    """Moves no money: the operator pays it back at the mobile operator."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     ADMIN_KEY_FIELD_NUMBER: _builtins.int
@@ -11910,6 +12250,8 @@ Global___RefundPaymentResponse: _TypeAlias = RefundPaymentResponse  # noqa: Y015
 
 @_typing.final
 class SystemStatusRequest(_message.Message):
+    """Speeds and traffic in the reply are those of the gateway that is asked. The rest is the cluster's."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     ADMIN_KEY_FIELD_NUMBER: _builtins.int
@@ -12160,6 +12502,8 @@ Global___Concern: _TypeAlias = Concern  # noqa: Y015
 
 @_typing.final
 class TrafficSpan(_message.Message):
+    """The bytes that users sent and fetched in the half hour from began_at."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     BEGAN_AT_FIELD_NUMBER: _builtins.int
@@ -12300,6 +12644,8 @@ Global___DiskSpace: _TypeAlias = DiskSpace  # noqa: Y015
 
 @_typing.final
 class SpeedSample(_message.Message):
+    """The mean rates of users' transfers during span_s seconds."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     UP_BYTES_S_FIELD_NUMBER: _builtins.int
@@ -12445,6 +12791,8 @@ Global___ListUsersRequest: _TypeAlias = ListUsersRequest  # noqa: Y015
 
 @_typing.final
 class ListUsersResponse(_message.Message):
+    """One page of accounts. GetUserDetails has more about one of them."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -12527,6 +12875,8 @@ Global___UserInfo: _TypeAlias = UserInfo  # noqa: Y015
 
 @_typing.final
 class ListNodesRequest(_message.Message):
+    """Latency, speeds and `way` in the reply are as the gateway that is asked sees them."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     ADMIN_KEY_FIELD_NUMBER: _builtins.int
@@ -12546,6 +12896,8 @@ Global___ListNodesRequest: _TypeAlias = ListNodesRequest  # noqa: Y015
 
 @_typing.final
 class ListNodesResponse(_message.Message):
+    """All nodes in one reply, also those that are offline."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SUCCESS_FIELD_NUMBER: _builtins.int
@@ -12827,6 +13179,8 @@ Global___DirectNode: _TypeAlias = DirectNode  # noqa: Y015
 
 @_typing.final
 class ListDirectNodesRequest(_message.Message):
+    """Ask before a large transfer, to learn whether any node can be reached directly."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     SESSION_TOKEN_FIELD_NUMBER: _builtins.int
@@ -13065,6 +13419,8 @@ Global___GetUploadTicketsResponse: _TypeAlias = GetUploadTicketsResponse  # noqa
 
 @_typing.final
 class NodeReceipt(_message.Message):
+    """A node's proof that it has stored a chunk, from its answer to the PUT."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     NODE_ID_FIELD_NUMBER: _builtins.int
@@ -13173,6 +13529,8 @@ Global___RecordReceiptsResponse: _TypeAlias = RecordReceiptsResponse  # noqa: Y0
 
 @_typing.final
 class GetDirectAccessRequest(_message.Message):
+    """Only gateways may send it, because the reply has the keys that sign tickets."""
+
     DESCRIPTOR: _descriptor.Descriptor
 
     def __init__(

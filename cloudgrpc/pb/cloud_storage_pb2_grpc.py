@@ -26,7 +26,8 @@ if _version_not_supported:
 
 
 class AuthServiceStub:
-    """Missing associated documentation comment in .proto file."""
+    """Sign-in, the account, its sessions and its access keys.
+    """
 
     def __init__(self, channel):
         """Constructor.
@@ -147,34 +148,40 @@ class AuthServiceStub:
 
 
 class AuthServiceServicer:
-    """Missing associated documentation comment in .proto file."""
+    """Sign-in, the account, its sessions and its access keys.
+    """
 
     def SendOTP(self, request, context):
-        """Missing associated documentation comment in .proto file."""
+        """Mail a sign-in code to an address, whether or not it has an account.
+        """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def VerifyOTP(self, request, context):
-        """Missing associated documentation comment in .proto file."""
+        """Check a mailed code, and return the token that Enroll and Login take.
+        """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def Enroll(self, request, context):
-        """Missing associated documentation comment in .proto file."""
+        """Create an account for a verified address, and sign in to it.
+        """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def Login(self, request, context):
-        """Missing associated documentation comment in .proto file."""
+        """Open a session with a verified code or a passkey.
+        """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def Logout(self, request, context):
-        """Missing associated documentation comment in .proto file."""
+        """End the caller's session.
+        """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
@@ -420,7 +427,8 @@ def add_AuthServiceServicer_to_server(servicer, server):
 
  # This class is part of an EXPERIMENTAL API.
 class AuthService:
-    """Missing associated documentation comment in .proto file."""
+    """Sign-in, the account, its sessions and its access keys.
+    """
 
     @staticmethod
     def SendOTP(request,
@@ -1018,7 +1026,8 @@ class AuthService:
 
 
 class FileServiceStub:
-    """Missing associated documentation comment in .proto file."""
+    """Files and folders, in the caller's drive and in shares.
+    """
 
     def __init__(self, channel):
         """Constructor.
@@ -1144,52 +1153,61 @@ class FileServiceStub:
 
 
 class FileServiceServicer:
-    """Missing associated documentation comment in .proto file."""
+    """Files and folders, in the caller's drive and in shares.
+    """
 
     def UploadFile(self, request_iterator, context):
-        """Missing associated documentation comment in .proto file."""
+        """Upload a file in one stream. An existing file of that name gets a new version and keeps its ID.
+        """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def DownloadFile(self, request, context):
-        """Missing associated documentation comment in .proto file."""
+        """Download a version of a file, or a part of it.
+        """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def ListFiles(self, request, context):
-        """Missing associated documentation comment in .proto file."""
+        """List the files and folders that lie directly in a folder.
+        """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def DeleteFile(self, request, context):
-        """Missing associated documentation comment in .proto file."""
+        """Move a file or folder to the trash, or delete it permanently.
+        """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def GetFileMetadata(self, request, context):
-        """Missing associated documentation comment in .proto file."""
+        """Describe a file and its newest version.
+        """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def CreateFolder(self, request, context):
-        """Missing associated documentation comment in .proto file."""
+        """Create a folder in an existing one.
+        """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def ShareFile(self, request, context):
-        """Missing associated documentation comment in .proto file."""
+        """Let another person read or change a file or folder.
+        """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def GetSharedFiles(self, request, context):
-        """Missing associated documentation comment in .proto file."""
+        """List what others share with the caller.
+        """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
@@ -1203,6 +1221,8 @@ class FileServiceServicer:
 
     def MoveFile(self, request, context):
         """Added: move a file or folder to another folder, with the same or a new name. Its versions and shares are kept.
+        With an access key, a move, copy or upload to a name that the key has just vacated continues the old file, as editors
+        need it. The moved file's ID then ends.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -1427,7 +1447,8 @@ def add_FileServiceServicer_to_server(servicer, server):
 
  # This class is part of an EXPERIMENTAL API.
 class FileService:
-    """Missing associated documentation comment in .proto file."""
+    """Files and folders, in the caller's drive and in shares.
+    """
 
     @staticmethod
     def UploadFile(request_iterator,
@@ -2162,7 +2183,8 @@ class HistoryServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def SetNoticeChoices(self, request, context):
-        """Missing associated documentation comment in .proto file."""
+        """Choose the language and time zone of notices, and whether they also come by SMS.
+        """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
@@ -4127,7 +4149,8 @@ class UploadService:
 
 
 class StorageServiceStub:
-    """Missing associated documentation comment in .proto file."""
+    """The quota and what uses it.
+    """
 
     def __init__(self, channel):
         """Constructor.
@@ -4153,16 +4176,19 @@ class StorageServiceStub:
 
 
 class StorageServiceServicer:
-    """Missing associated documentation comment in .proto file."""
+    """The quota and what uses it.
+    """
 
     def GetStorageInfo(self, request, context):
-        """Missing associated documentation comment in .proto file."""
+        """Return the caller's quota and how much of it is used.
+        """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def GetStorageUsage(self, request, context):
-        """Missing associated documentation comment in .proto file."""
+        """Return what uses the quota: files, versions, the trash and uploads, and each type of file.
+        """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
@@ -4201,7 +4227,8 @@ def add_StorageServiceServicer_to_server(servicer, server):
 
  # This class is part of an EXPERIMENTAL API.
 class StorageService:
-    """Missing associated documentation comment in .proto file."""
+    """The quota and what uses it.
+    """
 
     @staticmethod
     def GetStorageInfo(request,
@@ -4286,7 +4313,8 @@ class StorageService:
 
 
 class PaymentServiceStub:
-    """Missing associated documentation comment in .proto file."""
+    """Buying storage by mobile money or with a voucher.
+    """
 
     def __init__(self, channel):
         """Constructor.
@@ -4332,34 +4360,40 @@ class PaymentServiceStub:
 
 
 class PaymentServiceServicer:
-    """Missing associated documentation comment in .proto file."""
+    """Buying storage by mobile money or with a voucher.
+    """
 
     def GetStorageTiers(self, request, context):
-        """Missing associated documentation comment in .proto file."""
+        """List what is for sale and, with a session, what the caller has and needs.
+        """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def InitiatePayment(self, request, context):
-        """Missing associated documentation comment in .proto file."""
+        """Ask a phone to pay for a tier. The storage is added when Campay reports that the money has arrived.
+        """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def CheckPaymentStatus(self, request, context):
-        """Missing associated documentation comment in .proto file."""
+        """Return the state of one of the caller's payments.
+        """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def GetPaymentHistory(self, request, context):
-        """Missing associated documentation comment in .proto file."""
+        """List the caller's payments.
+        """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def CancelPayment(self, request, context):
-        """Missing associated documentation comment in .proto file."""
+        """Stop waiting for a payment.
+        """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
@@ -4425,7 +4459,8 @@ def add_PaymentServiceServicer_to_server(servicer, server):
 
  # This class is part of an EXPERIMENTAL API.
 class PaymentService:
-    """Missing associated documentation comment in .proto file."""
+    """Buying storage by mobile money or with a voucher.
+    """
 
     @staticmethod
     def GetStorageTiers(request,
@@ -4618,7 +4653,8 @@ class PaymentService:
 
 
 class NodeServiceStub:
-    """Missing associated documentation comment in .proto file."""
+    """Calls between gateways and nodes. Each side serves some of them.
+    """
 
     def __init__(self, channel):
         """Constructor.
@@ -4704,17 +4740,19 @@ class NodeServiceStub:
 
 
 class NodeServiceServicer:
-    """Missing associated documentation comment in .proto file."""
+    """Calls between gateways and nodes. Each side serves some of them.
+    """
 
     def RegisterNode(self, request, context):
-        """served by the gateway
+        """Served by the gateway: let a node enter the cluster, at each of its starts.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def Heartbeat(self, request, context):
-        """Missing associated documentation comment in .proto file."""
+        """Served by the gateway: report that a node is alive, and how full it is.
+        """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
@@ -4735,26 +4773,29 @@ class NodeServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def StoreChunk(self, request, context):
-        """served by a node
+        """Served by a node: store one chunk durably.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def RetrieveChunk(self, request, context):
-        """Missing associated documentation comment in .proto file."""
+        """Served by a node: read one chunk.
+        """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def DeleteChunk(self, request, context):
-        """Missing associated documentation comment in .proto file."""
+        """Served by a node: delete one chunk.
+        """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def ListChunks(self, request, context):
-        """Missing associated documentation comment in .proto file."""
+        """Served by a node: list the IDs of its chunks.
+        """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
@@ -4895,7 +4936,8 @@ def add_NodeServiceServicer_to_server(servicer, server):
 
  # This class is part of an EXPERIMENTAL API.
 class NodeService:
-    """Missing associated documentation comment in .proto file."""
+    """Calls between gateways and nodes. Each side serves some of them.
+    """
 
     @staticmethod
     def RegisterNode(request,
@@ -5380,7 +5422,8 @@ class JoinService:
 
 
 class AdminServiceStub:
-    """Missing associated documentation comment in .proto file."""
+    """Operating the cluster. Every request has an admin key.
+    """
 
     def __init__(self, channel):
         """Constructor.
@@ -5656,34 +5699,40 @@ class AdminServiceStub:
 
 
 class AdminServiceServicer:
-    """Missing associated documentation comment in .proto file."""
+    """Operating the cluster. Every request has an admin key.
+    """
 
     def GetSystemStatus(self, request, context):
-        """Missing associated documentation comment in .proto file."""
+        """Return the cluster's capacity, health and warnings.
+        """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def StreamSystemEvents(self, request, context):
-        """Missing associated documentation comment in .proto file."""
+        """Stream events as they happen, or from an earlier one on. A stream can continue at any gateway.
+        """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def ListAllUsers(self, request, context):
-        """Missing associated documentation comment in .proto file."""
+        """List the accounts.
+        """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def ListAllNodes(self, request, context):
-        """Missing associated documentation comment in .proto file."""
+        """List the nodes with their state.
+        """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def GetUserDetails(self, request, context):
-        """Missing associated documentation comment in .proto file."""
+        """Describe one account with its newest files, sessions, payments and events.
+        """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
@@ -5752,13 +5801,15 @@ class AdminServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def ListVouchers(self, request, context):
-        """Missing associated documentation comment in .proto file."""
+        """List the vouchers without their codes.
+        """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def RevokeVoucher(self, request, context):
-        """Missing associated documentation comment in .proto file."""
+        """Withdraw a voucher that was not redeemed.
+        """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
@@ -5981,13 +6032,15 @@ class AdminServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def ListAdminKeys(self, request, context):
-        """Missing associated documentation comment in .proto file."""
+        """List the keys that AddAdminKey has created.
+        """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def RevokeAdminKey(self, request, context):
-        """Missing associated documentation comment in .proto file."""
+        """End such a key.
+        """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
@@ -6014,7 +6067,8 @@ class AdminServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def ListCertificates(self, request, context):
-        """Missing associated documentation comment in .proto file."""
+        """List the nodes' certificates, the unused join codes and the authorities.
+        """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
@@ -6296,7 +6350,8 @@ def add_AdminServiceServicer_to_server(servicer, server):
 
  # This class is part of an EXPERIMENTAL API.
 class AdminService:
-    """Missing associated documentation comment in .proto file."""
+    """Operating the cluster. Every request has an admin key.
+    """
 
     @staticmethod
     def GetSystemStatus(request,

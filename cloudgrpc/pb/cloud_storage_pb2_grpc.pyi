@@ -36,15 +36,22 @@ GRPC_GENERATED_VERSION: str
 GRPC_VERSION: str
 
 class AuthServiceStub:
+    """Sign-in, the account, its sessions and its access keys."""
+
     @_typing.overload
     def __new__(cls, channel: _grpc.Channel) -> _Self: ...
     @_typing.overload
     def __new__(cls, channel: _aio.Channel) -> AuthServiceAsyncStub: ...
     SendOTP: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.SendOTPRequest, _cloud_storage_pb2.SendOTPResponse]
+    """Mail a sign-in code to an address, whether or not it has an account."""
     VerifyOTP: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.VerifyOTPRequest, _cloud_storage_pb2.VerifyOTPResponse]
+    """Check a mailed code, and return the token that Enroll and Login take."""
     Enroll: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.EnrollRequest, _cloud_storage_pb2.EnrollResponse]
+    """Create an account for a verified address, and sign in to it."""
     Login: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.LoginRequest, _cloud_storage_pb2.LoginResponse]
+    """Open a session with a verified code or a passkey."""
     Logout: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.LogoutRequest, _cloud_storage_pb2.LogoutResponse]
+    """End the caller's session."""
     BeginPasskey: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.BeginPasskeyRequest, _cloud_storage_pb2.BeginPasskeyResponse]
     """Added: get a challenge for signing in with a passkey. Login takes the answer."""
     ListPasskeys: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListPasskeysRequest, _cloud_storage_pb2.ListPasskeysResponse]
@@ -82,12 +89,19 @@ class AuthServiceStub:
 
 @_typing.type_check_only
 class AuthServiceAsyncStub(AuthServiceStub):
+    """Sign-in, the account, its sessions and its access keys."""
+
     def __init__(self, channel: _aio.Channel) -> None: ...
     SendOTP: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.SendOTPRequest, _cloud_storage_pb2.SendOTPResponse]  # type: ignore[assignment]
+    """Mail a sign-in code to an address, whether or not it has an account."""
     VerifyOTP: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.VerifyOTPRequest, _cloud_storage_pb2.VerifyOTPResponse]  # type: ignore[assignment]
+    """Check a mailed code, and return the token that Enroll and Login take."""
     Enroll: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.EnrollRequest, _cloud_storage_pb2.EnrollResponse]  # type: ignore[assignment]
+    """Create an account for a verified address, and sign in to it."""
     Login: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.LoginRequest, _cloud_storage_pb2.LoginResponse]  # type: ignore[assignment]
+    """Open a session with a verified code or a passkey."""
     Logout: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.LogoutRequest, _cloud_storage_pb2.LogoutResponse]  # type: ignore[assignment]
+    """End the caller's session."""
     BeginPasskey: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.BeginPasskeyRequest, _cloud_storage_pb2.BeginPasskeyResponse]  # type: ignore[assignment]
     """Added: get a challenge for signing in with a passkey. Login takes the answer."""
     ListPasskeys: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListPasskeysRequest, _cloud_storage_pb2.ListPasskeysResponse]  # type: ignore[assignment]
@@ -124,40 +138,47 @@ class AuthServiceAsyncStub(AuthServiceStub):
     """Added: give that app an access key for the whole drive."""
 
 class AuthServiceServicer(metaclass=_abc_1.ABCMeta):
+    """Sign-in, the account, its sessions and its access keys."""
+
     @_abc_1.abstractmethod
     def SendOTP(
         self,
         request: _cloud_storage_pb2.SendOTPRequest,
         context: _ServicerContext,
-    ) -> _typing.Union[_cloud_storage_pb2.SendOTPResponse, _abc.Awaitable[_cloud_storage_pb2.SendOTPResponse]]: ...
+    ) -> _typing.Union[_cloud_storage_pb2.SendOTPResponse, _abc.Awaitable[_cloud_storage_pb2.SendOTPResponse]]:
+        """Mail a sign-in code to an address, whether or not it has an account."""
 
     @_abc_1.abstractmethod
     def VerifyOTP(
         self,
         request: _cloud_storage_pb2.VerifyOTPRequest,
         context: _ServicerContext,
-    ) -> _typing.Union[_cloud_storage_pb2.VerifyOTPResponse, _abc.Awaitable[_cloud_storage_pb2.VerifyOTPResponse]]: ...
+    ) -> _typing.Union[_cloud_storage_pb2.VerifyOTPResponse, _abc.Awaitable[_cloud_storage_pb2.VerifyOTPResponse]]:
+        """Check a mailed code, and return the token that Enroll and Login take."""
 
     @_abc_1.abstractmethod
     def Enroll(
         self,
         request: _cloud_storage_pb2.EnrollRequest,
         context: _ServicerContext,
-    ) -> _typing.Union[_cloud_storage_pb2.EnrollResponse, _abc.Awaitable[_cloud_storage_pb2.EnrollResponse]]: ...
+    ) -> _typing.Union[_cloud_storage_pb2.EnrollResponse, _abc.Awaitable[_cloud_storage_pb2.EnrollResponse]]:
+        """Create an account for a verified address, and sign in to it."""
 
     @_abc_1.abstractmethod
     def Login(
         self,
         request: _cloud_storage_pb2.LoginRequest,
         context: _ServicerContext,
-    ) -> _typing.Union[_cloud_storage_pb2.LoginResponse, _abc.Awaitable[_cloud_storage_pb2.LoginResponse]]: ...
+    ) -> _typing.Union[_cloud_storage_pb2.LoginResponse, _abc.Awaitable[_cloud_storage_pb2.LoginResponse]]:
+        """Open a session with a verified code or a passkey."""
 
     @_abc_1.abstractmethod
     def Logout(
         self,
         request: _cloud_storage_pb2.LogoutRequest,
         context: _ServicerContext,
-    ) -> _typing.Union[_cloud_storage_pb2.LogoutResponse, _abc.Awaitable[_cloud_storage_pb2.LogoutResponse]]: ...
+    ) -> _typing.Union[_cloud_storage_pb2.LogoutResponse, _abc.Awaitable[_cloud_storage_pb2.LogoutResponse]]:
+        """End the caller's session."""
 
     @_abc_1.abstractmethod
     def BeginPasskey(
@@ -298,22 +319,35 @@ class AuthServiceServicer(metaclass=_abc_1.ABCMeta):
 def add_AuthServiceServicer_to_server(servicer: AuthServiceServicer, server: _typing.Union[_grpc.Server, _aio.Server]) -> None: ...
 
 class FileServiceStub:
+    """Files and folders, in the caller's drive and in shares."""
+
     @_typing.overload
     def __new__(cls, channel: _grpc.Channel) -> _Self: ...
     @_typing.overload
     def __new__(cls, channel: _aio.Channel) -> FileServiceAsyncStub: ...
     UploadFile: _grpc.StreamUnaryMultiCallable[_cloud_storage_pb2.UploadFileRequest, _cloud_storage_pb2.UploadFileResponse]
+    """Upload a file in one stream. An existing file of that name gets a new version and keeps its ID."""
     DownloadFile: _grpc.UnaryStreamMultiCallable[_cloud_storage_pb2.DownloadFileRequest, _cloud_storage_pb2.DownloadFileResponse]
+    """Download a version of a file, or a part of it."""
     ListFiles: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListFilesRequest, _cloud_storage_pb2.ListFilesResponse]
+    """List the files and folders that lie directly in a folder."""
     DeleteFile: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.DeleteFileRequest, _cloud_storage_pb2.DeleteFileResponse]
+    """Move a file or folder to the trash, or delete it permanently."""
     GetFileMetadata: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.FileMetadataRequest, _cloud_storage_pb2.FileMetadataResponse]
+    """Describe a file and its newest version."""
     CreateFolder: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.CreateFolderRequest, _cloud_storage_pb2.CreateFolderResponse]
+    """Create a folder in an existing one."""
     ShareFile: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ShareFileRequest, _cloud_storage_pb2.ShareFileResponse]
+    """Let another person read or change a file or folder."""
     GetSharedFiles: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetSharedFilesRequest, _cloud_storage_pb2.GetSharedFilesResponse]
+    """List what others share with the caller."""
     ResolvePath: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ResolvePathRequest, _cloud_storage_pb2.ResolvePathResponse]
     """Added: return the file or folder at a path such as /photos/2026/a.jpg or with an ID, and its location."""
     MoveFile: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.MoveFileRequest, _cloud_storage_pb2.MoveFileResponse]
-    """Added: move a file or folder to another folder, with the same or a new name. Its versions and shares are kept."""
+    """Added: move a file or folder to another folder, with the same or a new name. Its versions and shares are kept.
+    With an access key, a move, copy or upload to a name that the key has just vacated continues the old file, as editors
+    need it. The moved file's ID then ends.
+    """
     RenameFile: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RenameFileRequest, _cloud_storage_pb2.RenameFileResponse]
     """Added: rename a file or folder."""
     CopyFile: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.CopyFileRequest, _cloud_storage_pb2.CopyFileResponse]
@@ -345,19 +379,32 @@ class FileServiceStub:
 
 @_typing.type_check_only
 class FileServiceAsyncStub(FileServiceStub):
+    """Files and folders, in the caller's drive and in shares."""
+
     def __init__(self, channel: _aio.Channel) -> None: ...
     UploadFile: _aio.StreamUnaryMultiCallable[_cloud_storage_pb2.UploadFileRequest, _cloud_storage_pb2.UploadFileResponse]  # type: ignore[assignment]
+    """Upload a file in one stream. An existing file of that name gets a new version and keeps its ID."""
     DownloadFile: _aio.UnaryStreamMultiCallable[_cloud_storage_pb2.DownloadFileRequest, _cloud_storage_pb2.DownloadFileResponse]  # type: ignore[assignment]
+    """Download a version of a file, or a part of it."""
     ListFiles: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListFilesRequest, _cloud_storage_pb2.ListFilesResponse]  # type: ignore[assignment]
+    """List the files and folders that lie directly in a folder."""
     DeleteFile: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.DeleteFileRequest, _cloud_storage_pb2.DeleteFileResponse]  # type: ignore[assignment]
+    """Move a file or folder to the trash, or delete it permanently."""
     GetFileMetadata: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.FileMetadataRequest, _cloud_storage_pb2.FileMetadataResponse]  # type: ignore[assignment]
+    """Describe a file and its newest version."""
     CreateFolder: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.CreateFolderRequest, _cloud_storage_pb2.CreateFolderResponse]  # type: ignore[assignment]
+    """Create a folder in an existing one."""
     ShareFile: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ShareFileRequest, _cloud_storage_pb2.ShareFileResponse]  # type: ignore[assignment]
+    """Let another person read or change a file or folder."""
     GetSharedFiles: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetSharedFilesRequest, _cloud_storage_pb2.GetSharedFilesResponse]  # type: ignore[assignment]
+    """List what others share with the caller."""
     ResolvePath: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ResolvePathRequest, _cloud_storage_pb2.ResolvePathResponse]  # type: ignore[assignment]
     """Added: return the file or folder at a path such as /photos/2026/a.jpg or with an ID, and its location."""
     MoveFile: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.MoveFileRequest, _cloud_storage_pb2.MoveFileResponse]  # type: ignore[assignment]
-    """Added: move a file or folder to another folder, with the same or a new name. Its versions and shares are kept."""
+    """Added: move a file or folder to another folder, with the same or a new name. Its versions and shares are kept.
+    With an access key, a move, copy or upload to a name that the key has just vacated continues the old file, as editors
+    need it. The moved file's ID then ends.
+    """
     RenameFile: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RenameFileRequest, _cloud_storage_pb2.RenameFileResponse]  # type: ignore[assignment]
     """Added: rename a file or folder."""
     CopyFile: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.CopyFileRequest, _cloud_storage_pb2.CopyFileResponse]  # type: ignore[assignment]
@@ -388,61 +435,71 @@ class FileServiceAsyncStub(FileServiceStub):
     """Added: change the time or mode of a folder, or of a file's newest version. This adds no version."""
 
 class FileServiceServicer(metaclass=_abc_1.ABCMeta):
+    """Files and folders, in the caller's drive and in shares."""
+
     @_abc_1.abstractmethod
     def UploadFile(
         self,
         request_iterator: _MaybeAsyncIterator[_cloud_storage_pb2.UploadFileRequest],
         context: _ServicerContext,
-    ) -> _typing.Union[_cloud_storage_pb2.UploadFileResponse, _abc.Awaitable[_cloud_storage_pb2.UploadFileResponse]]: ...
+    ) -> _typing.Union[_cloud_storage_pb2.UploadFileResponse, _abc.Awaitable[_cloud_storage_pb2.UploadFileResponse]]:
+        """Upload a file in one stream. An existing file of that name gets a new version and keeps its ID."""
 
     @_abc_1.abstractmethod
     def DownloadFile(
         self,
         request: _cloud_storage_pb2.DownloadFileRequest,
         context: _ServicerContext,
-    ) -> _typing.Union[_abc.Iterator[_cloud_storage_pb2.DownloadFileResponse], _abc.AsyncIterator[_cloud_storage_pb2.DownloadFileResponse]]: ...
+    ) -> _typing.Union[_abc.Iterator[_cloud_storage_pb2.DownloadFileResponse], _abc.AsyncIterator[_cloud_storage_pb2.DownloadFileResponse]]:
+        """Download a version of a file, or a part of it."""
 
     @_abc_1.abstractmethod
     def ListFiles(
         self,
         request: _cloud_storage_pb2.ListFilesRequest,
         context: _ServicerContext,
-    ) -> _typing.Union[_cloud_storage_pb2.ListFilesResponse, _abc.Awaitable[_cloud_storage_pb2.ListFilesResponse]]: ...
+    ) -> _typing.Union[_cloud_storage_pb2.ListFilesResponse, _abc.Awaitable[_cloud_storage_pb2.ListFilesResponse]]:
+        """List the files and folders that lie directly in a folder."""
 
     @_abc_1.abstractmethod
     def DeleteFile(
         self,
         request: _cloud_storage_pb2.DeleteFileRequest,
         context: _ServicerContext,
-    ) -> _typing.Union[_cloud_storage_pb2.DeleteFileResponse, _abc.Awaitable[_cloud_storage_pb2.DeleteFileResponse]]: ...
+    ) -> _typing.Union[_cloud_storage_pb2.DeleteFileResponse, _abc.Awaitable[_cloud_storage_pb2.DeleteFileResponse]]:
+        """Move a file or folder to the trash, or delete it permanently."""
 
     @_abc_1.abstractmethod
     def GetFileMetadata(
         self,
         request: _cloud_storage_pb2.FileMetadataRequest,
         context: _ServicerContext,
-    ) -> _typing.Union[_cloud_storage_pb2.FileMetadataResponse, _abc.Awaitable[_cloud_storage_pb2.FileMetadataResponse]]: ...
+    ) -> _typing.Union[_cloud_storage_pb2.FileMetadataResponse, _abc.Awaitable[_cloud_storage_pb2.FileMetadataResponse]]:
+        """Describe a file and its newest version."""
 
     @_abc_1.abstractmethod
     def CreateFolder(
         self,
         request: _cloud_storage_pb2.CreateFolderRequest,
         context: _ServicerContext,
-    ) -> _typing.Union[_cloud_storage_pb2.CreateFolderResponse, _abc.Awaitable[_cloud_storage_pb2.CreateFolderResponse]]: ...
+    ) -> _typing.Union[_cloud_storage_pb2.CreateFolderResponse, _abc.Awaitable[_cloud_storage_pb2.CreateFolderResponse]]:
+        """Create a folder in an existing one."""
 
     @_abc_1.abstractmethod
     def ShareFile(
         self,
         request: _cloud_storage_pb2.ShareFileRequest,
         context: _ServicerContext,
-    ) -> _typing.Union[_cloud_storage_pb2.ShareFileResponse, _abc.Awaitable[_cloud_storage_pb2.ShareFileResponse]]: ...
+    ) -> _typing.Union[_cloud_storage_pb2.ShareFileResponse, _abc.Awaitable[_cloud_storage_pb2.ShareFileResponse]]:
+        """Let another person read or change a file or folder."""
 
     @_abc_1.abstractmethod
     def GetSharedFiles(
         self,
         request: _cloud_storage_pb2.GetSharedFilesRequest,
         context: _ServicerContext,
-    ) -> _typing.Union[_cloud_storage_pb2.GetSharedFilesResponse, _abc.Awaitable[_cloud_storage_pb2.GetSharedFilesResponse]]: ...
+    ) -> _typing.Union[_cloud_storage_pb2.GetSharedFilesResponse, _abc.Awaitable[_cloud_storage_pb2.GetSharedFilesResponse]]:
+        """List what others share with the caller."""
 
     @_abc_1.abstractmethod
     def ResolvePath(
@@ -458,7 +515,10 @@ class FileServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.MoveFileRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.MoveFileResponse, _abc.Awaitable[_cloud_storage_pb2.MoveFileResponse]]:
-        """Added: move a file or folder to another folder, with the same or a new name. Its versions and shares are kept."""
+        """Added: move a file or folder to another folder, with the same or a new name. Its versions and shares are kept.
+        With an access key, a move, copy or upload to a name that the key has just vacated continues the old file, as editors
+        need it. The moved file's ID then ends.
+        """
 
     @_abc_1.abstractmethod
     def RenameFile(
@@ -580,6 +640,7 @@ class HistoryServiceStub:
     ReadNotices: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ReadNoticesRequest, _cloud_storage_pb2.ReadNoticesResponse]
     """Record that a person has seen these notices. Files are deleted only after a warning was seen."""
     SetNoticeChoices: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetNoticeChoicesRequest, _cloud_storage_pb2.SetNoticeChoicesResponse]
+    """Choose the language and time zone of notices, and whether they also come by SMS."""
     SetShareMails: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetShareMailsRequest, _cloud_storage_pb2.SetShareMailsResponse]
     """Stop or allow mails about shares, with the token from such a mail or from ListNotices."""
     ListTrash: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListTrashRequest, _cloud_storage_pb2.ListTrashResponse]
@@ -617,6 +678,7 @@ class HistoryServiceAsyncStub(HistoryServiceStub):
     ReadNotices: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ReadNoticesRequest, _cloud_storage_pb2.ReadNoticesResponse]  # type: ignore[assignment]
     """Record that a person has seen these notices. Files are deleted only after a warning was seen."""
     SetNoticeChoices: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetNoticeChoicesRequest, _cloud_storage_pb2.SetNoticeChoicesResponse]  # type: ignore[assignment]
+    """Choose the language and time zone of notices, and whether they also come by SMS."""
     SetShareMails: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetShareMailsRequest, _cloud_storage_pb2.SetShareMailsResponse]  # type: ignore[assignment]
     """Stop or allow mails about shares, with the token from such a mail or from ListNotices."""
     ListTrash: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListTrashRequest, _cloud_storage_pb2.ListTrashResponse]  # type: ignore[assignment]
@@ -668,7 +730,8 @@ class HistoryServiceServicer(metaclass=_abc_1.ABCMeta):
         self,
         request: _cloud_storage_pb2.SetNoticeChoicesRequest,
         context: _ServicerContext,
-    ) -> _typing.Union[_cloud_storage_pb2.SetNoticeChoicesResponse, _abc.Awaitable[_cloud_storage_pb2.SetNoticeChoicesResponse]]: ...
+    ) -> _typing.Union[_cloud_storage_pb2.SetNoticeChoicesResponse, _abc.Awaitable[_cloud_storage_pb2.SetNoticeChoicesResponse]]:
+        """Choose the language and time zone of notices, and whether they also come by SMS."""
 
     @_abc_1.abstractmethod
     def SetShareMails(
@@ -1163,37 +1226,49 @@ class UploadServiceServicer(metaclass=_abc_1.ABCMeta):
 def add_UploadServiceServicer_to_server(servicer: UploadServiceServicer, server: _typing.Union[_grpc.Server, _aio.Server]) -> None: ...
 
 class StorageServiceStub:
+    """The quota and what uses it."""
+
     @_typing.overload
     def __new__(cls, channel: _grpc.Channel) -> _Self: ...
     @_typing.overload
     def __new__(cls, channel: _aio.Channel) -> StorageServiceAsyncStub: ...
     GetStorageInfo: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.StorageInfoRequest, _cloud_storage_pb2.StorageInfoResponse]
+    """Return the caller's quota and how much of it is used."""
     GetStorageUsage: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.StorageUsageRequest, _cloud_storage_pb2.StorageUsageResponse]
+    """Return what uses the quota: files, versions, the trash and uploads, and each type of file."""
     SetAutoFree: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetAutoFreeRequest, _cloud_storage_pb2.SetAutoFreeResponse]
     """Choose whether the oldest trash and older versions are deleted when the owner's upload or copy needs their storage."""
 
 @_typing.type_check_only
 class StorageServiceAsyncStub(StorageServiceStub):
+    """The quota and what uses it."""
+
     def __init__(self, channel: _aio.Channel) -> None: ...
     GetStorageInfo: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.StorageInfoRequest, _cloud_storage_pb2.StorageInfoResponse]  # type: ignore[assignment]
+    """Return the caller's quota and how much of it is used."""
     GetStorageUsage: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.StorageUsageRequest, _cloud_storage_pb2.StorageUsageResponse]  # type: ignore[assignment]
+    """Return what uses the quota: files, versions, the trash and uploads, and each type of file."""
     SetAutoFree: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetAutoFreeRequest, _cloud_storage_pb2.SetAutoFreeResponse]  # type: ignore[assignment]
     """Choose whether the oldest trash and older versions are deleted when the owner's upload or copy needs their storage."""
 
 class StorageServiceServicer(metaclass=_abc_1.ABCMeta):
+    """The quota and what uses it."""
+
     @_abc_1.abstractmethod
     def GetStorageInfo(
         self,
         request: _cloud_storage_pb2.StorageInfoRequest,
         context: _ServicerContext,
-    ) -> _typing.Union[_cloud_storage_pb2.StorageInfoResponse, _abc.Awaitable[_cloud_storage_pb2.StorageInfoResponse]]: ...
+    ) -> _typing.Union[_cloud_storage_pb2.StorageInfoResponse, _abc.Awaitable[_cloud_storage_pb2.StorageInfoResponse]]:
+        """Return the caller's quota and how much of it is used."""
 
     @_abc_1.abstractmethod
     def GetStorageUsage(
         self,
         request: _cloud_storage_pb2.StorageUsageRequest,
         context: _ServicerContext,
-    ) -> _typing.Union[_cloud_storage_pb2.StorageUsageResponse, _abc.Awaitable[_cloud_storage_pb2.StorageUsageResponse]]: ...
+    ) -> _typing.Union[_cloud_storage_pb2.StorageUsageResponse, _abc.Awaitable[_cloud_storage_pb2.StorageUsageResponse]]:
+        """Return what uses the quota: files, versions, the trash and uploads, and each type of file."""
 
     @_abc_1.abstractmethod
     def SetAutoFree(
@@ -1206,15 +1281,22 @@ class StorageServiceServicer(metaclass=_abc_1.ABCMeta):
 def add_StorageServiceServicer_to_server(servicer: StorageServiceServicer, server: _typing.Union[_grpc.Server, _aio.Server]) -> None: ...
 
 class PaymentServiceStub:
+    """Buying storage by mobile money or with a voucher."""
+
     @_typing.overload
     def __new__(cls, channel: _grpc.Channel) -> _Self: ...
     @_typing.overload
     def __new__(cls, channel: _aio.Channel) -> PaymentServiceAsyncStub: ...
     GetStorageTiers: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetStorageTiersRequest, _cloud_storage_pb2.GetStorageTiersResponse]
+    """List what is for sale and, with a session, what the caller has and needs."""
     InitiatePayment: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.InitiatePaymentRequest, _cloud_storage_pb2.InitiatePaymentResponse]
+    """Ask a phone to pay for a tier. The storage is added when Campay reports that the money has arrived."""
     CheckPaymentStatus: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.CheckPaymentStatusRequest, _cloud_storage_pb2.CheckPaymentStatusResponse]
+    """Return the state of one of the caller's payments."""
     GetPaymentHistory: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetPaymentHistoryRequest, _cloud_storage_pb2.GetPaymentHistoryResponse]
+    """List the caller's payments."""
     CancelPayment: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.CancelPaymentRequest, _cloud_storage_pb2.CancelPaymentResponse]
+    """Stop waiting for a payment."""
     PreviewVoucher: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.PreviewVoucherRequest, _cloud_storage_pb2.PreviewVoucherResponse]
     """Show what redeeming a voucher would do."""
     RedeemVoucher: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RedeemVoucherRequest, _cloud_storage_pb2.RedeemVoucherResponse]
@@ -1222,52 +1304,66 @@ class PaymentServiceStub:
 
 @_typing.type_check_only
 class PaymentServiceAsyncStub(PaymentServiceStub):
+    """Buying storage by mobile money or with a voucher."""
+
     def __init__(self, channel: _aio.Channel) -> None: ...
     GetStorageTiers: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetStorageTiersRequest, _cloud_storage_pb2.GetStorageTiersResponse]  # type: ignore[assignment]
+    """List what is for sale and, with a session, what the caller has and needs."""
     InitiatePayment: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.InitiatePaymentRequest, _cloud_storage_pb2.InitiatePaymentResponse]  # type: ignore[assignment]
+    """Ask a phone to pay for a tier. The storage is added when Campay reports that the money has arrived."""
     CheckPaymentStatus: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.CheckPaymentStatusRequest, _cloud_storage_pb2.CheckPaymentStatusResponse]  # type: ignore[assignment]
+    """Return the state of one of the caller's payments."""
     GetPaymentHistory: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetPaymentHistoryRequest, _cloud_storage_pb2.GetPaymentHistoryResponse]  # type: ignore[assignment]
+    """List the caller's payments."""
     CancelPayment: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.CancelPaymentRequest, _cloud_storage_pb2.CancelPaymentResponse]  # type: ignore[assignment]
+    """Stop waiting for a payment."""
     PreviewVoucher: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.PreviewVoucherRequest, _cloud_storage_pb2.PreviewVoucherResponse]  # type: ignore[assignment]
     """Show what redeeming a voucher would do."""
     RedeemVoucher: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RedeemVoucherRequest, _cloud_storage_pb2.RedeemVoucherResponse]  # type: ignore[assignment]
     """Add the storage that a voucher is worth. Repeating it with the same account returns the same payment."""
 
 class PaymentServiceServicer(metaclass=_abc_1.ABCMeta):
+    """Buying storage by mobile money or with a voucher."""
+
     @_abc_1.abstractmethod
     def GetStorageTiers(
         self,
         request: _cloud_storage_pb2.GetStorageTiersRequest,
         context: _ServicerContext,
-    ) -> _typing.Union[_cloud_storage_pb2.GetStorageTiersResponse, _abc.Awaitable[_cloud_storage_pb2.GetStorageTiersResponse]]: ...
+    ) -> _typing.Union[_cloud_storage_pb2.GetStorageTiersResponse, _abc.Awaitable[_cloud_storage_pb2.GetStorageTiersResponse]]:
+        """List what is for sale and, with a session, what the caller has and needs."""
 
     @_abc_1.abstractmethod
     def InitiatePayment(
         self,
         request: _cloud_storage_pb2.InitiatePaymentRequest,
         context: _ServicerContext,
-    ) -> _typing.Union[_cloud_storage_pb2.InitiatePaymentResponse, _abc.Awaitable[_cloud_storage_pb2.InitiatePaymentResponse]]: ...
+    ) -> _typing.Union[_cloud_storage_pb2.InitiatePaymentResponse, _abc.Awaitable[_cloud_storage_pb2.InitiatePaymentResponse]]:
+        """Ask a phone to pay for a tier. The storage is added when Campay reports that the money has arrived."""
 
     @_abc_1.abstractmethod
     def CheckPaymentStatus(
         self,
         request: _cloud_storage_pb2.CheckPaymentStatusRequest,
         context: _ServicerContext,
-    ) -> _typing.Union[_cloud_storage_pb2.CheckPaymentStatusResponse, _abc.Awaitable[_cloud_storage_pb2.CheckPaymentStatusResponse]]: ...
+    ) -> _typing.Union[_cloud_storage_pb2.CheckPaymentStatusResponse, _abc.Awaitable[_cloud_storage_pb2.CheckPaymentStatusResponse]]:
+        """Return the state of one of the caller's payments."""
 
     @_abc_1.abstractmethod
     def GetPaymentHistory(
         self,
         request: _cloud_storage_pb2.GetPaymentHistoryRequest,
         context: _ServicerContext,
-    ) -> _typing.Union[_cloud_storage_pb2.GetPaymentHistoryResponse, _abc.Awaitable[_cloud_storage_pb2.GetPaymentHistoryResponse]]: ...
+    ) -> _typing.Union[_cloud_storage_pb2.GetPaymentHistoryResponse, _abc.Awaitable[_cloud_storage_pb2.GetPaymentHistoryResponse]]:
+        """List the caller's payments."""
 
     @_abc_1.abstractmethod
     def CancelPayment(
         self,
         request: _cloud_storage_pb2.CancelPaymentRequest,
         context: _ServicerContext,
-    ) -> _typing.Union[_cloud_storage_pb2.CancelPaymentResponse, _abc.Awaitable[_cloud_storage_pb2.CancelPaymentResponse]]: ...
+    ) -> _typing.Union[_cloud_storage_pb2.CancelPaymentResponse, _abc.Awaitable[_cloud_storage_pb2.CancelPaymentResponse]]:
+        """Stop waiting for a payment."""
 
     @_abc_1.abstractmethod
     def PreviewVoucher(
@@ -1288,13 +1384,16 @@ class PaymentServiceServicer(metaclass=_abc_1.ABCMeta):
 def add_PaymentServiceServicer_to_server(servicer: PaymentServiceServicer, server: _typing.Union[_grpc.Server, _aio.Server]) -> None: ...
 
 class NodeServiceStub:
+    """Calls between gateways and nodes. Each side serves some of them."""
+
     @_typing.overload
     def __new__(cls, channel: _grpc.Channel) -> _Self: ...
     @_typing.overload
     def __new__(cls, channel: _aio.Channel) -> NodeServiceAsyncStub: ...
     RegisterNode: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RegisterNodeRequest, _cloud_storage_pb2.RegisterNodeResponse]
-    """served by the gateway"""
+    """Served by the gateway: let a node enter the cluster, at each of its starts."""
     Heartbeat: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.HeartbeatRequest, _cloud_storage_pb2.HeartbeatResponse]
+    """Served by the gateway: report that a node is alive, and how full it is."""
     RenewCertificate: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RenewCertificateRequest, _cloud_storage_pb2.RenewCertificateResponse]
     """Added, served by the gateway: renew the certificate that the node presents on this connection."""
     Tunnel: _grpc.StreamStreamMultiCallable[_cloud_storage_pb2.TunnelRequest, _cloud_storage_pb2.TunnelResponse]
@@ -1302,10 +1401,13 @@ class NodeServiceStub:
     cannot connect to the node. The metadata "cloudgrpc-node" names the node. An unused tunnel ends after five minutes.
     """
     StoreChunk: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.StoreChunkRequest, _cloud_storage_pb2.StoreChunkResponse]
-    """served by a node"""
+    """Served by a node: store one chunk durably."""
     RetrieveChunk: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RetrieveChunkRequest, _cloud_storage_pb2.RetrieveChunkResponse]
+    """Served by a node: read one chunk."""
     DeleteChunk: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.DeleteChunkRequest, _cloud_storage_pb2.DeleteChunkResponse]
+    """Served by a node: delete one chunk."""
     ListChunks: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListChunksRequest, _cloud_storage_pb2.ListChunksResponse]
+    """Served by a node: list the IDs of its chunks."""
     StoreChunks: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.StoreChunksRequest, _cloud_storage_pb2.StoreChunksResponse]
     """Added, served by a node: store several small chunks. Each succeeds or fails separately."""
     RetrieveChunks: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RetrieveChunksRequest, _cloud_storage_pb2.RetrieveChunksResponse]
@@ -1323,10 +1425,13 @@ class NodeServiceStub:
 
 @_typing.type_check_only
 class NodeServiceAsyncStub(NodeServiceStub):
+    """Calls between gateways and nodes. Each side serves some of them."""
+
     def __init__(self, channel: _aio.Channel) -> None: ...
     RegisterNode: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RegisterNodeRequest, _cloud_storage_pb2.RegisterNodeResponse]  # type: ignore[assignment]
-    """served by the gateway"""
+    """Served by the gateway: let a node enter the cluster, at each of its starts."""
     Heartbeat: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.HeartbeatRequest, _cloud_storage_pb2.HeartbeatResponse]  # type: ignore[assignment]
+    """Served by the gateway: report that a node is alive, and how full it is."""
     RenewCertificate: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RenewCertificateRequest, _cloud_storage_pb2.RenewCertificateResponse]  # type: ignore[assignment]
     """Added, served by the gateway: renew the certificate that the node presents on this connection."""
     Tunnel: _aio.StreamStreamMultiCallable[_cloud_storage_pb2.TunnelRequest, _cloud_storage_pb2.TunnelResponse]  # type: ignore[assignment]
@@ -1334,10 +1439,13 @@ class NodeServiceAsyncStub(NodeServiceStub):
     cannot connect to the node. The metadata "cloudgrpc-node" names the node. An unused tunnel ends after five minutes.
     """
     StoreChunk: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.StoreChunkRequest, _cloud_storage_pb2.StoreChunkResponse]  # type: ignore[assignment]
-    """served by a node"""
+    """Served by a node: store one chunk durably."""
     RetrieveChunk: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RetrieveChunkRequest, _cloud_storage_pb2.RetrieveChunkResponse]  # type: ignore[assignment]
+    """Served by a node: read one chunk."""
     DeleteChunk: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.DeleteChunkRequest, _cloud_storage_pb2.DeleteChunkResponse]  # type: ignore[assignment]
+    """Served by a node: delete one chunk."""
     ListChunks: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListChunksRequest, _cloud_storage_pb2.ListChunksResponse]  # type: ignore[assignment]
+    """Served by a node: list the IDs of its chunks."""
     StoreChunks: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.StoreChunksRequest, _cloud_storage_pb2.StoreChunksResponse]  # type: ignore[assignment]
     """Added, served by a node: store several small chunks. Each succeeds or fails separately."""
     RetrieveChunks: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RetrieveChunksRequest, _cloud_storage_pb2.RetrieveChunksResponse]  # type: ignore[assignment]
@@ -1354,20 +1462,23 @@ class NodeServiceAsyncStub(NodeServiceStub):
     """Added, served by a node: report the limits that it sets for repair and scrubbing now."""
 
 class NodeServiceServicer(metaclass=_abc_1.ABCMeta):
+    """Calls between gateways and nodes. Each side serves some of them."""
+
     @_abc_1.abstractmethod
     def RegisterNode(
         self,
         request: _cloud_storage_pb2.RegisterNodeRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.RegisterNodeResponse, _abc.Awaitable[_cloud_storage_pb2.RegisterNodeResponse]]:
-        """served by the gateway"""
+        """Served by the gateway: let a node enter the cluster, at each of its starts."""
 
     @_abc_1.abstractmethod
     def Heartbeat(
         self,
         request: _cloud_storage_pb2.HeartbeatRequest,
         context: _ServicerContext,
-    ) -> _typing.Union[_cloud_storage_pb2.HeartbeatResponse, _abc.Awaitable[_cloud_storage_pb2.HeartbeatResponse]]: ...
+    ) -> _typing.Union[_cloud_storage_pb2.HeartbeatResponse, _abc.Awaitable[_cloud_storage_pb2.HeartbeatResponse]]:
+        """Served by the gateway: report that a node is alive, and how full it is."""
 
     @_abc_1.abstractmethod
     def RenewCertificate(
@@ -1393,28 +1504,31 @@ class NodeServiceServicer(metaclass=_abc_1.ABCMeta):
         request: _cloud_storage_pb2.StoreChunkRequest,
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.StoreChunkResponse, _abc.Awaitable[_cloud_storage_pb2.StoreChunkResponse]]:
-        """served by a node"""
+        """Served by a node: store one chunk durably."""
 
     @_abc_1.abstractmethod
     def RetrieveChunk(
         self,
         request: _cloud_storage_pb2.RetrieveChunkRequest,
         context: _ServicerContext,
-    ) -> _typing.Union[_cloud_storage_pb2.RetrieveChunkResponse, _abc.Awaitable[_cloud_storage_pb2.RetrieveChunkResponse]]: ...
+    ) -> _typing.Union[_cloud_storage_pb2.RetrieveChunkResponse, _abc.Awaitable[_cloud_storage_pb2.RetrieveChunkResponse]]:
+        """Served by a node: read one chunk."""
 
     @_abc_1.abstractmethod
     def DeleteChunk(
         self,
         request: _cloud_storage_pb2.DeleteChunkRequest,
         context: _ServicerContext,
-    ) -> _typing.Union[_cloud_storage_pb2.DeleteChunkResponse, _abc.Awaitable[_cloud_storage_pb2.DeleteChunkResponse]]: ...
+    ) -> _typing.Union[_cloud_storage_pb2.DeleteChunkResponse, _abc.Awaitable[_cloud_storage_pb2.DeleteChunkResponse]]:
+        """Served by a node: delete one chunk."""
 
     @_abc_1.abstractmethod
     def ListChunks(
         self,
         request: _cloud_storage_pb2.ListChunksRequest,
         context: _ServicerContext,
-    ) -> _typing.Union[_cloud_storage_pb2.ListChunksResponse, _abc.Awaitable[_cloud_storage_pb2.ListChunksResponse]]: ...
+    ) -> _typing.Union[_cloud_storage_pb2.ListChunksResponse, _abc.Awaitable[_cloud_storage_pb2.ListChunksResponse]]:
+        """Served by a node: list the IDs of its chunks."""
 
     @_abc_1.abstractmethod
     def StoreChunks(
@@ -1506,15 +1620,22 @@ class JoinServiceServicer(metaclass=_abc_1.ABCMeta):
 def add_JoinServiceServicer_to_server(servicer: JoinServiceServicer, server: _typing.Union[_grpc.Server, _aio.Server]) -> None: ...
 
 class AdminServiceStub:
+    """Operating the cluster. Every request has an admin key."""
+
     @_typing.overload
     def __new__(cls, channel: _grpc.Channel) -> _Self: ...
     @_typing.overload
     def __new__(cls, channel: _aio.Channel) -> AdminServiceAsyncStub: ...
     GetSystemStatus: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.SystemStatusRequest, _cloud_storage_pb2.SystemStatusResponse]
+    """Return the cluster's capacity, health and warnings."""
     StreamSystemEvents: _grpc.UnaryStreamMultiCallable[_cloud_storage_pb2.StreamEventsRequest, _cloud_storage_pb2.SystemEvent]
+    """Stream events as they happen, or from an earlier one on. A stream can continue at any gateway."""
     ListAllUsers: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListUsersRequest, _cloud_storage_pb2.ListUsersResponse]
+    """List the accounts."""
     ListAllNodes: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListNodesRequest, _cloud_storage_pb2.ListNodesResponse]
+    """List the nodes with their state."""
     GetUserDetails: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.UserDetailsRequest, _cloud_storage_pb2.UserDetailsResponse]
+    """Describe one account with its newest files, sessions, payments and events."""
     ListPayments: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListPaymentsRequest, _cloud_storage_pb2.ListPaymentsResponse]
     """List the payments of all accounts, the newest first."""
     GetPaymentTotals: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.PaymentTotalsRequest, _cloud_storage_pb2.PaymentTotalsResponse]
@@ -1534,7 +1655,9 @@ class AdminServiceStub:
     CreateVouchers: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.CreateVouchersRequest, _cloud_storage_pb2.CreateVouchersResponse]
     """Create codes that are each worth a tier. Only this reply contains the codes."""
     ListVouchers: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListVouchersRequest, _cloud_storage_pb2.ListVouchersResponse]
+    """List the vouchers without their codes."""
     RevokeVoucher: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RevokeVoucherRequest, _cloud_storage_pb2.RevokeVoucherResponse]
+    """Withdraw a voucher that was not redeemed."""
     GetShopReport: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ShopReportRequest, _cloud_storage_pb2.ShopReportResponse]
     """Revenue by month, the plans that end soon, renewals, and free against paid storage."""
     SetQuota: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetQuotaRequest, _cloud_storage_pb2.SetQuotaResponse]
@@ -1598,7 +1721,9 @@ class AdminServiceStub:
     AddAdminKey: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.AddAdminKeyRequest, _cloud_storage_pb2.AddAdminKeyResponse]
     """Create another admin key, with a name and a role."""
     ListAdminKeys: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListAdminKeysRequest, _cloud_storage_pb2.ListAdminKeysResponse]
+    """List the keys that AddAdminKey has created."""
     RevokeAdminKey: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RevokeAdminKeyRequest, _cloud_storage_pb2.RevokeAdminKeyResponse]
+    """End such a key."""
     ListMasterKeys: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListMasterKeysRequest, _cloud_storage_pb2.ListMasterKeysResponse]
     """List the master keys and how many accounts use each one. The keys themselves are never returned."""
     InviteNode: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.InviteNodeRequest, _cloud_storage_pb2.InviteNodeResponse]
@@ -1606,15 +1731,23 @@ class AdminServiceStub:
     RevokeNode: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.RevokeNodeRequest, _cloud_storage_pb2.RevokeNodeResponse]
     """Revoke all certificates and join codes of a node."""
     ListCertificates: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListCertificatesRequest, _cloud_storage_pb2.ListCertificatesResponse]
+    """List the nodes' certificates, the unused join codes and the authorities."""
 
 @_typing.type_check_only
 class AdminServiceAsyncStub(AdminServiceStub):
+    """Operating the cluster. Every request has an admin key."""
+
     def __init__(self, channel: _aio.Channel) -> None: ...
     GetSystemStatus: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.SystemStatusRequest, _cloud_storage_pb2.SystemStatusResponse]  # type: ignore[assignment]
+    """Return the cluster's capacity, health and warnings."""
     StreamSystemEvents: _aio.UnaryStreamMultiCallable[_cloud_storage_pb2.StreamEventsRequest, _cloud_storage_pb2.SystemEvent]  # type: ignore[assignment]
+    """Stream events as they happen, or from an earlier one on. A stream can continue at any gateway."""
     ListAllUsers: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListUsersRequest, _cloud_storage_pb2.ListUsersResponse]  # type: ignore[assignment]
+    """List the accounts."""
     ListAllNodes: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListNodesRequest, _cloud_storage_pb2.ListNodesResponse]  # type: ignore[assignment]
+    """List the nodes with their state."""
     GetUserDetails: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.UserDetailsRequest, _cloud_storage_pb2.UserDetailsResponse]  # type: ignore[assignment]
+    """Describe one account with its newest files, sessions, payments and events."""
     ListPayments: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListPaymentsRequest, _cloud_storage_pb2.ListPaymentsResponse]  # type: ignore[assignment]
     """List the payments of all accounts, the newest first."""
     GetPaymentTotals: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.PaymentTotalsRequest, _cloud_storage_pb2.PaymentTotalsResponse]  # type: ignore[assignment]
@@ -1634,7 +1767,9 @@ class AdminServiceAsyncStub(AdminServiceStub):
     CreateVouchers: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.CreateVouchersRequest, _cloud_storage_pb2.CreateVouchersResponse]  # type: ignore[assignment]
     """Create codes that are each worth a tier. Only this reply contains the codes."""
     ListVouchers: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListVouchersRequest, _cloud_storage_pb2.ListVouchersResponse]  # type: ignore[assignment]
+    """List the vouchers without their codes."""
     RevokeVoucher: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RevokeVoucherRequest, _cloud_storage_pb2.RevokeVoucherResponse]  # type: ignore[assignment]
+    """Withdraw a voucher that was not redeemed."""
     GetShopReport: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ShopReportRequest, _cloud_storage_pb2.ShopReportResponse]  # type: ignore[assignment]
     """Revenue by month, the plans that end soon, renewals, and free against paid storage."""
     SetQuota: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetQuotaRequest, _cloud_storage_pb2.SetQuotaResponse]  # type: ignore[assignment]
@@ -1698,7 +1833,9 @@ class AdminServiceAsyncStub(AdminServiceStub):
     AddAdminKey: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.AddAdminKeyRequest, _cloud_storage_pb2.AddAdminKeyResponse]  # type: ignore[assignment]
     """Create another admin key, with a name and a role."""
     ListAdminKeys: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListAdminKeysRequest, _cloud_storage_pb2.ListAdminKeysResponse]  # type: ignore[assignment]
+    """List the keys that AddAdminKey has created."""
     RevokeAdminKey: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RevokeAdminKeyRequest, _cloud_storage_pb2.RevokeAdminKeyResponse]  # type: ignore[assignment]
+    """End such a key."""
     ListMasterKeys: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListMasterKeysRequest, _cloud_storage_pb2.ListMasterKeysResponse]  # type: ignore[assignment]
     """List the master keys and how many accounts use each one. The keys themselves are never returned."""
     InviteNode: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.InviteNodeRequest, _cloud_storage_pb2.InviteNodeResponse]  # type: ignore[assignment]
@@ -1706,42 +1843,50 @@ class AdminServiceAsyncStub(AdminServiceStub):
     RevokeNode: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.RevokeNodeRequest, _cloud_storage_pb2.RevokeNodeResponse]  # type: ignore[assignment]
     """Revoke all certificates and join codes of a node."""
     ListCertificates: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListCertificatesRequest, _cloud_storage_pb2.ListCertificatesResponse]  # type: ignore[assignment]
+    """List the nodes' certificates, the unused join codes and the authorities."""
 
 class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
+    """Operating the cluster. Every request has an admin key."""
+
     @_abc_1.abstractmethod
     def GetSystemStatus(
         self,
         request: _cloud_storage_pb2.SystemStatusRequest,
         context: _ServicerContext,
-    ) -> _typing.Union[_cloud_storage_pb2.SystemStatusResponse, _abc.Awaitable[_cloud_storage_pb2.SystemStatusResponse]]: ...
+    ) -> _typing.Union[_cloud_storage_pb2.SystemStatusResponse, _abc.Awaitable[_cloud_storage_pb2.SystemStatusResponse]]:
+        """Return the cluster's capacity, health and warnings."""
 
     @_abc_1.abstractmethod
     def StreamSystemEvents(
         self,
         request: _cloud_storage_pb2.StreamEventsRequest,
         context: _ServicerContext,
-    ) -> _typing.Union[_abc.Iterator[_cloud_storage_pb2.SystemEvent], _abc.AsyncIterator[_cloud_storage_pb2.SystemEvent]]: ...
+    ) -> _typing.Union[_abc.Iterator[_cloud_storage_pb2.SystemEvent], _abc.AsyncIterator[_cloud_storage_pb2.SystemEvent]]:
+        """Stream events as they happen, or from an earlier one on. A stream can continue at any gateway."""
 
     @_abc_1.abstractmethod
     def ListAllUsers(
         self,
         request: _cloud_storage_pb2.ListUsersRequest,
         context: _ServicerContext,
-    ) -> _typing.Union[_cloud_storage_pb2.ListUsersResponse, _abc.Awaitable[_cloud_storage_pb2.ListUsersResponse]]: ...
+    ) -> _typing.Union[_cloud_storage_pb2.ListUsersResponse, _abc.Awaitable[_cloud_storage_pb2.ListUsersResponse]]:
+        """List the accounts."""
 
     @_abc_1.abstractmethod
     def ListAllNodes(
         self,
         request: _cloud_storage_pb2.ListNodesRequest,
         context: _ServicerContext,
-    ) -> _typing.Union[_cloud_storage_pb2.ListNodesResponse, _abc.Awaitable[_cloud_storage_pb2.ListNodesResponse]]: ...
+    ) -> _typing.Union[_cloud_storage_pb2.ListNodesResponse, _abc.Awaitable[_cloud_storage_pb2.ListNodesResponse]]:
+        """List the nodes with their state."""
 
     @_abc_1.abstractmethod
     def GetUserDetails(
         self,
         request: _cloud_storage_pb2.UserDetailsRequest,
         context: _ServicerContext,
-    ) -> _typing.Union[_cloud_storage_pb2.UserDetailsResponse, _abc.Awaitable[_cloud_storage_pb2.UserDetailsResponse]]: ...
+    ) -> _typing.Union[_cloud_storage_pb2.UserDetailsResponse, _abc.Awaitable[_cloud_storage_pb2.UserDetailsResponse]]:
+        """Describe one account with its newest files, sessions, payments and events."""
 
     @_abc_1.abstractmethod
     def ListPayments(
@@ -1820,14 +1965,16 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         self,
         request: _cloud_storage_pb2.ListVouchersRequest,
         context: _ServicerContext,
-    ) -> _typing.Union[_cloud_storage_pb2.ListVouchersResponse, _abc.Awaitable[_cloud_storage_pb2.ListVouchersResponse]]: ...
+    ) -> _typing.Union[_cloud_storage_pb2.ListVouchersResponse, _abc.Awaitable[_cloud_storage_pb2.ListVouchersResponse]]:
+        """List the vouchers without their codes."""
 
     @_abc_1.abstractmethod
     def RevokeVoucher(
         self,
         request: _cloud_storage_pb2.RevokeVoucherRequest,
         context: _ServicerContext,
-    ) -> _typing.Union[_cloud_storage_pb2.RevokeVoucherResponse, _abc.Awaitable[_cloud_storage_pb2.RevokeVoucherResponse]]: ...
+    ) -> _typing.Union[_cloud_storage_pb2.RevokeVoucherResponse, _abc.Awaitable[_cloud_storage_pb2.RevokeVoucherResponse]]:
+        """Withdraw a voucher that was not redeemed."""
 
     @_abc_1.abstractmethod
     def GetShopReport(
@@ -2082,14 +2229,16 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         self,
         request: _cloud_storage_pb2.ListAdminKeysRequest,
         context: _ServicerContext,
-    ) -> _typing.Union[_cloud_storage_pb2.ListAdminKeysResponse, _abc.Awaitable[_cloud_storage_pb2.ListAdminKeysResponse]]: ...
+    ) -> _typing.Union[_cloud_storage_pb2.ListAdminKeysResponse, _abc.Awaitable[_cloud_storage_pb2.ListAdminKeysResponse]]:
+        """List the keys that AddAdminKey has created."""
 
     @_abc_1.abstractmethod
     def RevokeAdminKey(
         self,
         request: _cloud_storage_pb2.RevokeAdminKeyRequest,
         context: _ServicerContext,
-    ) -> _typing.Union[_cloud_storage_pb2.RevokeAdminKeyResponse, _abc.Awaitable[_cloud_storage_pb2.RevokeAdminKeyResponse]]: ...
+    ) -> _typing.Union[_cloud_storage_pb2.RevokeAdminKeyResponse, _abc.Awaitable[_cloud_storage_pb2.RevokeAdminKeyResponse]]:
+        """End such a key."""
 
     @_abc_1.abstractmethod
     def ListMasterKeys(
@@ -2120,7 +2269,8 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         self,
         request: _cloud_storage_pb2.ListCertificatesRequest,
         context: _ServicerContext,
-    ) -> _typing.Union[_cloud_storage_pb2.ListCertificatesResponse, _abc.Awaitable[_cloud_storage_pb2.ListCertificatesResponse]]: ...
+    ) -> _typing.Union[_cloud_storage_pb2.ListCertificatesResponse, _abc.Awaitable[_cloud_storage_pb2.ListCertificatesResponse]]:
+        """List the nodes' certificates, the unused join codes and the authorities."""
 
 def add_AdminServiceServicer_to_server(servicer: AdminServiceServicer, server: _typing.Union[_grpc.Server, _aio.Server]) -> None: ...
 

@@ -69,6 +69,15 @@ def test_the_api_page_names_every_rpc() -> None:
         assert [rpc.name for rpc in service.methods if f"`{rpc.name}`" not in table] == []
 
 
+def test_every_service_rpc_and_message_of_the_proto_has_a_comment() -> None:
+    """A comment stands above the declaration or, in a message, on a field."""
+    proto = (ROOT / "proto" / "cloudgrpc" / "pb" / "cloud_storage.proto").read_text(encoding="utf-8")
+    messages = re.findall(r"(?m)^(//.*\n)?message (\w+) (\{.*\}.*|\{(?:.*\n)+?\})", proto)
+    assert len(messages) == len(pb.DESCRIPTOR.message_types_by_name)
+    assert [name for above, name, body in messages if "//" not in above + body] == []
+    assert re.findall(r"(?m)^(?! *//).*\n *(?:service|rpc) (\w+)", proto) == []
+
+
 def test_every_dependency_has_its_reason() -> None:
     page = PAGES["docs/developing/architecture.md"]
     libraries = page[page.index("\n## Libraries\n") :].partition("\n### ")[0]
