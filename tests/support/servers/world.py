@@ -1,0 +1,81 @@
+"""An Internet of namespaces with all that `setup` needs: a certificate authority, a mail server and names."""
+
+from __future__ import annotations
+
+import json
+import re
+from contextlib import closing
+
+from support.faults.namespaces import Internet
+from support.installed import installed
+from support.servers.machines import Machine
+from support.servers.smtp import PASSWORD, USER, Certificate, MailServer
+
+DOMAIN, OPERATOR = "drive.example.org", "operator@example.org"
+ACME = "--acme-url https://acme.example.org:14000/dir"
+BUNDLE, KIT = "/etc/ssl/certs/ca-certificates.crt", "/var/lib/cloudgrpc/recovery.kit"
+QUICK = "--set alerts.delay_s=4 --set upkeep.round_s=1 --set cluster.heartbeat_s=2 --set cluster.offline_after_s=12"
+PEBBLE = {
+    "listenAddress": "0.0.0.0:14000",
+    "managementListenAddress": "0.0.0.0:15000",
+    "certificate": "/srv/cert.pem",
+    "privateKey": "/srv/key.pem",
+    "httpPort": 80,
+    "tlsPort": 443,
+}
+
+
+class World:
+    """A certificate authority on the customer's machine, a mail server beside the drive, and names for them."""
+
+    def __init__(self, stack, folder):
+        for program in ("caddy", "pebble", "curl", "setpriv", "ffmpeg"):
+            installed(program)
+        self._stack, self._machines = stack, []
+        self.internet = stack.enter_context(Internet())
+        self.outside, self.rented = self.internet.host(), self.internet.host()
+        self.certificate = certificate = Certificate.make(
+            folder, "IP:127.0.0.1,DNS:acme.example.org,DNS:drive.example.org"
+        )
+        self.mail = MailServer(certificate, "starttls")
+        self.rented.inside.call(self.mail.__enter__)
+        stack.callback(self.mail.__exit__)
+        self._trusted = certificate.file.read_text()
+        self.customer = customer = self.machine(self.outside)
+        customer.sh("cat > cert.pem", self._trusted)
+        customer.sh("cat > key.pem", certificate.key.read_text())
+        customer.sh("cat > pebble.json", json.dumps({"pebble": PEBBLE}))
+        customer.sh(
+            "PEBBLE_VA_NOSLEEP=1 PEBBLE_WFE_NONCEREJECT=0 setsid -f pebble -config pebble.json >/run/acme.log 2>&1"
+        )
+        root = customer.sh("curl -fs --retry 20 --retry-connrefused https://acme.example.org:15000/roots/0")
+        customer.sh(f"cat >> {BUNDLE}", root)
+        self._trusted += root
+
+    def machine(self, host):
+        machine = self._stack.enter_context(closing(Machine(host)))
+        machine.sh(f"cat > {BUNDLE}", self._trusted)
+        self._machines.append(machine)
+        self.publish_names()
+        return machine
+
+    def setup_flags(self, server):
+        """Return the flags with which `setup` asks nothing on this server."""
+        server.sh("cat > /srv/password", PASSWORD)
+        mail = f"--mail-server 127.0.0.1:{self.mail.port} --mail-user {USER} --mail-password-file /srv/password"
+        return f"--yes --domain {DOMAIN} --email {OPERATOR} {mail} {ACME}"
+
+    def burn(self, server):
+        server.close()
+        self._machines.remove(server)
+        self.rented.change_address()
+
+    def publish_names(self):
+        names = f"127.0.0.1 localhost\n{self.outside.address} acme.example.org\n{self.rented.address} {DOMAIN}\n"
+        for machine in self._machines:
+            machine.sh("cat > /etc/hosts", names)
+
+    def news(self, part):
+        """Return the mails whose part with this title names the second node."""
+        texts = [mail.part("plain").replace("\r", "") for mail in self.mail.received]
+        return [text for text in texts if re.search(rf"{part}:(\n- .*)*\n- node2 is offline", text)]
