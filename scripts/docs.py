@@ -3,6 +3,8 @@
     table       page in docs/              source
     settings    running/configuration.md   cloudgrpc/config/settings.py, and the comment above each key in config.toml
     exit codes  programming/reference.md   cloudgrpc/cli.py
+    commands    programming/commands.md    the parsers of the command line
+    library     programming/python.md      cloudgrpc/library/
     rpcs        programming/api.md         proto/
     events      programming/api.md         cloudgrpc/core/event_kinds.py
     errors      programming/api.md         cloudgrpc/errors.py
@@ -13,6 +15,8 @@ Each table is between two HTML comments, which readers of the page do not see.
 
 from __future__ import annotations
 
+import dataclasses
+import inspect
 import os
 import re
 import sys
@@ -24,6 +28,8 @@ from environment import ROOT
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
     from pathlib import Path
+
+    from cloudgrpc.about.command_tree import Option, Word
 
 DOCS = ROOT / "docs"
 CONFIG_TOML = ROOT / "config.toml"
@@ -151,19 +157,68 @@ def events() -> str:
     return _table(("code", "message", "facts"), rows)
 
 
+def commands() -> str:
+    """Return a table for each role, with its subcommands. The options that most roles take come first."""
+    from cloudgrpc import cli
+    from cloudgrpc.about.command_tree import tree
+
+    args = cli.parsed(["man"])
+    roles = tree(args.parser, args.further).words
+    common = [one for one in roles[0].options if sum(one in role.options for role in roles) > len(roles) / 2]
+
+    def explained(options: Sequence[Option]) -> str:
+        lines = (f"`{' '.join([*one.names, one.metavar]).strip()}` {one.meaning}" for one in options)
+        return "<br>".join(lines).replace("%%", "%")
+
+    def row(word: Word) -> tuple[str, ...]:
+        shown = [(one.metavar + "…" * one.is_many, one.may_lack) for one in word.arguments]
+        usage = " ".join([*word.path, *(f"[{name}]" if may_lack else name for name, may_lack in shown)])
+        return f"`{usage}`", word.meaning, explained([one for one in word.options if one not in common])
+
+    parts = [_table(("common option",), [(explained([one]),) for one in common])]
+    for role in roles:
+        rows = [row(word) for word in role.all() if word.path[:2] != ("shell", "pay")]
+        parts += [f"## cloudgrpc {role.name}", _table(("command", "effect", "options"), rows)]
+    return "\n\n".join(parts)
+
+
+def library() -> str:
+    import cloudgrpc
+
+    def signature(method: Callable[..., object]) -> str:
+        _, *every = inspect.signature(method).parameters.values()
+        plain = inspect.Signature([one.replace(annotation=one.empty) for one in every])
+        return f"`{plain} -> {method.__annotations__['return']}`"
+
+    public = {name: one for name, one in vars(cloudgrpc.Drive).items() if name[0] != "_"}
+    methods = [(f"`{name}`", signature(one), inspect.getdoc(one) or "") for name, one in public.items()]
+    records = [
+        (f"`{name}`", " ".join(f"`{field}`" for field in kind.__annotations__), str(kind.__doc__))
+        for name in cloudgrpc.__all__
+        if dataclasses.is_dataclass(kind := getattr(cloudgrpc, name))
+    ]
+    tables = _table(("method", "signature", "effect"), methods), _table(("result", "fields", "meaning"), records)
+    return "\n\n".join(tables)
+
+
 def rpcs() -> str:
-    """Return a table of the RPCs by their rules. The comments in the proto describe the callers."""
+    """Return the kinds of callers, and each service's RPCs with their rules. The words are the proto's comments."""
     from cloudgrpc.network.rpc_rules import rules
     from cloudgrpc.pb.cloud_storage_pb2 import Rule
 
-    described = dict(re.findall(r"(?m)^    ([A-Z_]+) = \d+;  // (.*)", PROTO.read_text(encoding="utf-8")))
-    found: dict[tuple[str, ...], list[str]] = {}
-    for name, rule in sorted(rules().items(), key=lambda one: (one[1].callers, one[1].effect)):
-        service, _, rpc = name.partition("/")
-        row = (described[Rule.Callers.Name(rule.callers)], Rule.Effect.Name(rule.effect).lower(), service)
-        condition = f" (the next role with `{rule.next_role_with}`)" if rule.next_role_with else ""
-        found.setdefault(row, []).append(f"`{rpc}`{condition}")
-    return _table(("callers", "effect", "service", "RPCs"), [(*row, " ".join(names)) for row, names in found.items()])
+    proto = PROTO.read_text(encoding="utf-8")
+    kinds = [(f"`{name}`", words) for name, words in re.findall(r"(?m)^    ([A-Z_]+) = \d+;  // (.*)", proto)]
+    parts = [_table(("callers or effect", "meaning"), kinds)]
+    for service, body in re.findall(r"(?ms)^service (\w+) \{$(.*?)^\}", proto):
+        rows = []
+        for comment, name in re.findall(r"((?:  //.*\n)*)  rpc (\w+)", body):
+            rule = rules()[f"{service}/{name}"]
+            condition = f" (the next role with `{rule.next_role_with}`)" if rule.next_role_with else ""
+            words = re.sub(r"^ *Added(: |, )", "", comment.replace("  //", ""))
+            callers, effect = Rule.Callers.Name(rule.callers) + condition, Rule.Effect.Name(rule.effect)
+            rows.append((f"`{name}`", callers, effect, words.strip()[:1].upper() + words.strip()[1:]))
+        parts += [f"### {service}", _table(("RPC", "callers", "effect", "purpose"), rows)]
+    return "\n\n".join(parts)
 
 
 def _table(titles: tuple[str, ...], rows: Sequence[tuple[str, ...]]) -> str:
@@ -193,6 +248,8 @@ def messages(table: str) -> str:
 TABLES: dict[str, tuple[Path, Callable[[str], str]]] = {
     "settings": (DOCS / "running" / "configuration.md", lambda _: settings()),
     "exit codes": (DOCS / "programming" / "reference.md", lambda _: exit_codes()),
+    "commands": (DOCS / "programming" / "commands.md", lambda _: commands()),
+    "library": (DOCS / "programming" / "python.md", lambda _: library()),
     "rpcs": (DOCS / "programming" / "api.md", lambda _: rpcs()),
     "events": (DOCS / "programming" / "api.md", lambda _: events()),
     "errors": (DOCS / "programming" / "api.md", lambda _: errors()),

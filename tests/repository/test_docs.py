@@ -19,19 +19,20 @@ from support.manual import PAGES, ROOT
 
 REFERENCE, API = PAGES["docs/programming/reference.md"], PAGES["docs/programming/api.md"]
 CONFIGURATION = PAGES["docs/running/configuration.md"]
+COMMANDS = PAGES["docs/programming/commands.md"]
 ROLES = next(action.choices for action in build_parser()._actions if isinstance(action, argparse._SubParsersAction))
 PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
 
 
 @pytest.mark.parametrize("role", ROLES)
-def test_the_reference_names_every_role_and_its_flags(role: str) -> None:
-    assert f"`cloudgrpc {role}" in REFERENCE
+def test_the_page_of_commands_names_every_role_and_its_flags(role: str) -> None:
+    assert f"| `{role}" in COMMANDS
     flags = [
         action.option_strings[-1]
         for action in ROLES[role]._actions
         if action.option_strings and action.help != argparse.SUPPRESS
     ]
-    assert [flag for flag in flags if f"`{flag}" not in REFERENCE and f" {flag}" not in REFERENCE] == []
+    assert [flag for flag in flags if f"`{flag}" not in COMMANDS and f" {flag}" not in COMMANDS] == []
 
 
 @pytest.mark.parametrize("section", config.sections())
