@@ -8167,6 +8167,7 @@ class RegisterNodeRequest(_message.Message):
     METRICS_ADDRESS_FIELD_NUMBER: _builtins.int
     OPENS_TUNNELS_FIELD_NUMBER: _builtins.int
     CLOCK_ID_FIELD_NUMBER: _builtins.int
+    PROGRAM_FIELD_NUMBER: _builtins.int
     node_id: _builtins.str
     host: _builtins.str
     port: _builtins.int
@@ -8191,6 +8192,8 @@ class RegisterNodeRequest(_message.Message):
     """as in HeartbeatRequest"""
     @_builtins.property
     def problem(self) -> Global___Coded: ...
+    @_builtins.property
+    def program(self) -> Global___NodeProgram: ...
     def __init__(
         self,
         *,
@@ -8210,10 +8213,11 @@ class RegisterNodeRequest(_message.Message):
         metrics_address: _builtins.str = ...,
         opens_tunnels: _builtins.bool = ...,
         clock_id: _builtins.str = ...,
+        program: Global___NodeProgram | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["problem", b"problem"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["problem", b"problem", "program", b"program"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["chunk_count", b"chunk_count", "clock_id", b"clock_id", "cluster_id", b"cluster_id", "cpu_cores", b"cpu_cores", "host", b"host", "instance_id", b"instance_id", "metrics_address", b"metrics_address", "node_id", b"node_id", "opens_tunnels", b"opens_tunnels", "port", b"port", "problem", b"problem", "read_only", b"read_only", "read_only_reason", b"read_only_reason", "storage_capacity", b"storage_capacity", "storage_used", b"storage_used", "zone", b"zone"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["chunk_count", b"chunk_count", "clock_id", b"clock_id", "cluster_id", b"cluster_id", "cpu_cores", b"cpu_cores", "host", b"host", "instance_id", b"instance_id", "metrics_address", b"metrics_address", "node_id", b"node_id", "opens_tunnels", b"opens_tunnels", "port", b"port", "problem", b"problem", "program", b"program", "read_only", b"read_only", "read_only_reason", b"read_only_reason", "storage_capacity", b"storage_capacity", "storage_used", b"storage_used", "zone", b"zone"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -8286,6 +8290,7 @@ class HeartbeatRequest(_message.Message):
     CLOCK_US_FIELD_NUMBER: _builtins.int
     CLOCK_ID_FIELD_NUMBER: _builtins.int
     STORAGE_CAPACITY_FIELD_NUMBER: _builtins.int
+    PROGRAM_FIELD_NUMBER: _builtins.int
     node_id: _builtins.str
     storage_used: _builtins.int
     chunk_count: _builtins.int
@@ -8310,6 +8315,8 @@ class HeartbeatRequest(_message.Message):
     def refused(self) -> _containers.RepeatedCompositeFieldContainer[Global___RefusedCall]:
         """refused by the node since its last heartbeat"""
 
+    @_builtins.property
+    def program(self) -> Global___NodeProgram: ...
     def __init__(
         self,
         *,
@@ -8325,10 +8332,11 @@ class HeartbeatRequest(_message.Message):
         clock_us: _builtins.int = ...,
         clock_id: _builtins.str = ...,
         storage_capacity: _builtins.int = ...,
+        program: Global___NodeProgram | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["problem", b"problem"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["problem", b"problem", "program", b"program"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["authorities_digest", b"authorities_digest", "chunk_count", b"chunk_count", "clock_id", b"clock_id", "clock_us", b"clock_us", "instance_id", b"instance_id", "node_id", b"node_id", "problem", b"problem", "read_only", b"read_only", "read_only_reason", b"read_only_reason", "refused", b"refused", "storage_capacity", b"storage_capacity", "storage_used", b"storage_used"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["authorities_digest", b"authorities_digest", "chunk_count", b"chunk_count", "clock_id", b"clock_id", "clock_us", b"clock_us", "instance_id", b"instance_id", "node_id", b"node_id", "problem", b"problem", "program", b"program", "read_only", b"read_only", "read_only_reason", b"read_only_reason", "refused", b"refused", "storage_capacity", b"storage_capacity", "storage_used", b"storage_used"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -8345,6 +8353,7 @@ class HeartbeatResponse(_message.Message):
     WAY_FIELD_NUMBER: _builtins.int
     PEER_FIELD_NUMBER: _builtins.int
     OTHER_GATEWAYS_FIELD_NUMBER: _builtins.int
+    UPGRADE_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     message: _builtins.str
     authorities: _builtins.bytes
@@ -8361,6 +8370,10 @@ class HeartbeatResponse(_message.Message):
     def other_gateways(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """HOST:PORT of each, to which the node should open tunnels, too"""
 
+    @_builtins.property
+    def upgrade(self) -> Global___UpgradeOrder:
+        """sent with every answer until the upgrade is over"""
+
     def __init__(
         self,
         *,
@@ -8371,14 +8384,71 @@ class HeartbeatResponse(_message.Message):
         way: _builtins.str = ...,
         peer: _builtins.str = ...,
         other_gateways: _abc.Iterable[_builtins.str] | None = ...,
+        upgrade: Global___UpgradeOrder | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["upgrade", b"upgrade"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["authorities", b"authorities", "message", b"message", "other_gateways", b"other_gateways", "peer", b"peer", "revoked_serials", b"revoked_serials", "success", b"success", "way", b"way"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["authorities", b"authorities", "message", b"message", "other_gateways", b"other_gateways", "peer", b"peer", "revoked_serials", b"revoked_serials", "success", b"success", "upgrade", b"upgrade", "way", b"way"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___HeartbeatResponse: _TypeAlias = HeartbeatResponse  # noqa: Y015
+
+@_typing.final
+class NodeProgram(_message.Message):
+    """Nodes before 0.4.0 send none."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    VERSION_FIELD_NUMBER: _builtins.int
+    STAGE_FIELD_NUMBER: _builtins.int
+    REASON_FIELD_NUMBER: _builtins.int
+    version: _builtins.str
+    stage: _builtins.str
+    """"allowed", "refused", "ready", "trying" or "failed"; empty if `setup` does not manage the node"""
+    reason: _builtins.str
+    """why it failed"""
+    def __init__(
+        self,
+        *,
+        version: _builtins.str = ...,
+        stage: _builtins.str = ...,
+        reason: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["reason", b"reason", "stage", b"stage", "version", b"version"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___NodeProgram: _TypeAlias = NodeProgram  # noqa: Y015
+
+@_typing.final
+class UpgradeOrder(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    STEP_FIELD_NUMBER: _builtins.int
+    VERSION_FIELD_NUMBER: _builtins.int
+    COMMAND_FIELD_NUMBER: _builtins.int
+    step: _builtins.str
+    """"fetch", "switch" or "keep" """
+    version: _builtins.str
+    command: _builtins.str
+    """for sh: fetches and checks the script box.sh"""
+    def __init__(
+        self,
+        *,
+        step: _builtins.str = ...,
+        version: _builtins.str = ...,
+        command: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["command", b"command", "step", b"step", "version", b"version"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___UpgradeOrder: _TypeAlias = UpgradeOrder  # noqa: Y015
 
 @_typing.final
 class TunnelRequest(_message.Message):
@@ -9263,12 +9333,15 @@ class InviteNodeResponse(_message.Message):
     CODE_FIELD_NUMBER: _builtins.int
     ADDRESS_FIELD_NUMBER: _builtins.int
     EXPIRES_AT_FIELD_NUMBER: _builtins.int
+    LINE_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     message: _builtins.str
     code: _builtins.str
     """returned only this once"""
     address: _builtins.str
     expires_at: _builtins.str
+    line: _builtins.str
+    """installs a node on Debian or Ubuntu, and contains the code"""
     def __init__(
         self,
         *,
@@ -9277,10 +9350,11 @@ class InviteNodeResponse(_message.Message):
         code: _builtins.str = ...,
         address: _builtins.str = ...,
         expires_at: _builtins.str = ...,
+        line: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["address", b"address", "code", b"code", "expires_at", b"expires_at", "message", b"message", "success", b"success"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["address", b"address", "code", b"code", "expires_at", b"expires_at", "line", b"line", "message", b"message", "success", b"success"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -10494,12 +10568,15 @@ class ChangeNodeRequest(_message.Message):
     NODE_ID_FIELD_NUMBER: _builtins.int
     LIMIT_BYTES_FIELD_NUMBER: _builtins.int
     TRUST_FIELD_NUMBER: _builtins.int
+    UPGRADE_FIELD_NUMBER: _builtins.int
     admin_key: _builtins.str
     node_id: _builtins.str
     limit_bytes: _builtins.int
     """the most capacity that the node may offer; 0: no limit"""
     trust: _builtins.bool
     """end its distrust"""
+    upgrade: _builtins.bool
+    """upgrade it to the offered version when its turn comes, or cancel that"""
     def __init__(
         self,
         *,
@@ -10507,14 +10584,20 @@ class ChangeNodeRequest(_message.Message):
         node_id: _builtins.str = ...,
         limit_bytes: _builtins.int | None = ...,
         trust: _builtins.bool = ...,
+        upgrade: _builtins.bool | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["_limit_bytes", b"_limit_bytes", "limit_bytes", b"limit_bytes"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["_limit_bytes", b"_limit_bytes", "_upgrade", b"_upgrade", "limit_bytes", b"limit_bytes", "upgrade", b"upgrade"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["_limit_bytes", b"_limit_bytes", "admin_key", b"admin_key", "limit_bytes", b"limit_bytes", "node_id", b"node_id", "trust", b"trust"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["_limit_bytes", b"_limit_bytes", "_upgrade", b"_upgrade", "admin_key", b"admin_key", "limit_bytes", b"limit_bytes", "node_id", b"node_id", "trust", b"trust", "upgrade", b"upgrade"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     _WhichOneofReturnType__limit_bytes: _TypeAlias = _typing.Literal["limit_bytes"]  # noqa: Y015
     _WhichOneofArgType__limit_bytes: _TypeAlias = _typing.Literal["_limit_bytes", b"_limit_bytes"]  # noqa: Y015
+    _WhichOneofReturnType__upgrade: _TypeAlias = _typing.Literal["upgrade"]  # noqa: Y015
+    _WhichOneofArgType__upgrade: _TypeAlias = _typing.Literal["_upgrade", b"_upgrade"]  # noqa: Y015
+    @_typing.overload
     def WhichOneof(self, oneof_group: _WhichOneofArgType__limit_bytes) -> _WhichOneofReturnType__limit_bytes | None: ...
+    @_typing.overload
+    def WhichOneof(self, oneof_group: _WhichOneofArgType__upgrade) -> _WhichOneofReturnType__upgrade | None: ...
 
 Global___ChangeNodeRequest: _TypeAlias = ChangeNodeRequest  # noqa: Y015
 
@@ -12902,7 +12985,13 @@ class ListNodesResponse(_message.Message):
 
     SUCCESS_FIELD_NUMBER: _builtins.int
     NODES_FIELD_NUMBER: _builtins.int
+    OFFERED_VERSION_FIELD_NUMBER: _builtins.int
+    UPGRADE_LINE_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
+    offered_version: _builtins.str
+    """of the release that nodes can fetch; empty if this server keeps none"""
+    upgrade_line: _builtins.str
+    """upgrades a node's machine by hand"""
     @_builtins.property
     def nodes(self) -> _containers.RepeatedCompositeFieldContainer[Global___NodeInfo]: ...
     def __init__(
@@ -12910,10 +12999,12 @@ class ListNodesResponse(_message.Message):
         *,
         success: _builtins.bool = ...,
         nodes: _abc.Iterable[Global___NodeInfo] | None = ...,
+        offered_version: _builtins.str = ...,
+        upgrade_line: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["nodes", b"nodes", "success", b"success"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["nodes", b"nodes", "offered_version", b"offered_version", "success", b"success", "upgrade_line", b"upgrade_line"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -12961,6 +13052,9 @@ class NodeInfo(_message.Message):
     LIMIT_BYTES_FIELD_NUMBER: _builtins.int
     EARNED_FIELD_NUMBER: _builtins.int
     DISTRUSTED_SINCE_FIELD_NUMBER: _builtins.int
+    VERSION_FIELD_NUMBER: _builtins.int
+    UPGRADE_FIELD_NUMBER: _builtins.int
+    UPGRADE_REASON_FIELD_NUMBER: _builtins.int
     node_id: _builtins.str
     host: _builtins.str
     port: _builtins.int
@@ -13018,6 +13112,12 @@ class NodeInfo(_message.Message):
     """how much of its share of chunks its proofs have earned, 0 to 1"""
     distrusted_since: _builtins.str
     """it failed proofs, so its copies do not count"""
+    version: _builtins.str
+    """empty before 0.4.0"""
+    upgrade: _builtins.str
+    """"allowed", "refused", "fetching", "waiting", "switching" or "failed"; empty if only its holder can upgrade it"""
+    upgrade_reason: _builtins.str
+    """why it failed"""
     @_builtins.property
     def problem(self) -> Global___Coded:
         """what reason says"""
@@ -13063,10 +13163,13 @@ class NodeInfo(_message.Message):
         limit_bytes: _builtins.int = ...,
         earned: _builtins.float = ...,
         distrusted_since: _builtins.str = ...,
+        version: _builtins.str = ...,
+        upgrade: _builtins.str = ...,
+        upgrade_reason: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _typing.Literal["problem", b"problem"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["chunk_count", b"chunk_count", "collecting", b"collecting", "copies_left", b"copies_left", "copies_stuck", b"copies_stuck", "cpu_cores", b"cpu_cores", "distrusted_since", b"distrusted_since", "drain_seconds_left", b"drain_seconds_left", "draining_since", b"draining_since", "earned", b"earned", "error_rate", b"error_rate", "failure_zone", b"failure_zone", "health_score", b"health_score", "heartbeat_age_s", b"heartbeat_age_s", "host", b"host", "instance_id", b"instance_id", "inventory_at", b"inventory_at", "last_heartbeat", b"last_heartbeat", "latency_ms", b"latency_ms", "limit_bytes", b"limit_bytes", "metrics_address", b"metrics_address", "node_id", b"node_id", "offered_bytes", b"offered_bytes", "offline_since", b"offline_since", "port", b"port", "problem", b"problem", "read_bytes_s", b"read_bytes_s", "reason", b"reason", "registered_at", b"registered_at", "scrub_bad", b"scrub_bad", "scrub_progress", b"scrub_progress", "scrubbed_at", b"scrubbed_at", "status", b"status", "storage_capacity", b"storage_capacity", "storage_used", b"storage_used", "unreachable", b"unreachable", "way", b"way", "write_bytes_s", b"write_bytes_s", "zone", b"zone"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["chunk_count", b"chunk_count", "collecting", b"collecting", "copies_left", b"copies_left", "copies_stuck", b"copies_stuck", "cpu_cores", b"cpu_cores", "distrusted_since", b"distrusted_since", "drain_seconds_left", b"drain_seconds_left", "draining_since", b"draining_since", "earned", b"earned", "error_rate", b"error_rate", "failure_zone", b"failure_zone", "health_score", b"health_score", "heartbeat_age_s", b"heartbeat_age_s", "host", b"host", "instance_id", b"instance_id", "inventory_at", b"inventory_at", "last_heartbeat", b"last_heartbeat", "latency_ms", b"latency_ms", "limit_bytes", b"limit_bytes", "metrics_address", b"metrics_address", "node_id", b"node_id", "offered_bytes", b"offered_bytes", "offline_since", b"offline_since", "port", b"port", "problem", b"problem", "read_bytes_s", b"read_bytes_s", "reason", b"reason", "registered_at", b"registered_at", "scrub_bad", b"scrub_bad", "scrub_progress", b"scrub_progress", "scrubbed_at", b"scrubbed_at", "status", b"status", "storage_capacity", b"storage_capacity", "storage_used", b"storage_used", "unreachable", b"unreachable", "upgrade", b"upgrade", "upgrade_reason", b"upgrade_reason", "version", b"version", "way", b"way", "write_bytes_s", b"write_bytes_s", "zone", b"zone"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 

@@ -1671,6 +1671,8 @@ export type ListNodesRequest = object;
 export interface ListNodesResponse {
   success?: boolean;
   nodes?: NodeInfo[];
+  offeredVersion?: string;
+  upgradeLine?: string;
 }
 
 export interface NodeInfo {
@@ -1712,6 +1714,9 @@ export interface NodeInfo {
   limitBytes?: string;
   earned?: number;
   distrustedSince?: string;
+  version?: string;
+  upgrade?: string;
+  upgradeReason?: string;
 }
 
 export interface UserDetailsRequest {
@@ -2113,6 +2118,7 @@ export interface ChangeNodeRequest {
   nodeId?: string;
   limitBytes?: string;
   trust?: boolean;
+  upgrade?: boolean;
 }
 
 export interface ChangeNodeResponse {
@@ -2383,6 +2389,7 @@ export interface InviteNodeResponse {
   code?: string;
   address?: string;
   expiresAt?: string;
+  line?: string;
 }
 
 export interface RevokeNodeRequest {
