@@ -2,6 +2,8 @@
 
     table       page in docs/              source
     settings    running/configuration.md   cloudgrpc/config/settings.py, and the comment above each key in config.toml
+    metrics     running/monitoring.md      cloudgrpc/api/http/metrics.py, cloudgrpc/system/meters.py
+    limits      limits.md                  cloudgrpc/core/accounts/items.py
     exit codes  programming/reference.md   cloudgrpc/cli.py
     commands    programming/commands.md    the parsers of the command line
     library     programming/python.md      cloudgrpc/library/
@@ -15,6 +17,7 @@ Each table is between two HTML comments, which readers of the page do not see.
 
 from __future__ import annotations
 
+import ast
 import dataclasses
 import inspect
 import os
@@ -70,7 +73,7 @@ def settings() -> str:
         )
         common += first
         if rest:
-            advanced.append(f"**`[{section}]`** {_summary(kind)}\n\n{_table(titles, rest)}")
+            advanced.append(f"### `[{section}]`\n\n{_summary(kind)}\n\n{_table(titles, rest)}")
     short = _table(("variable", "key"), [(f"`{name}`", f"`[{key[0]}] {key[1]}`") for name, key in FAMILIAR.items()])
     parts = ["## Common settings", _table(titles, common), "## Advanced", *advanced]
     return "\n\n".join([*parts, "## Short names in the environment", short])
@@ -127,6 +130,41 @@ def _range(meta: object) -> str:
     start = f"more than {above}" if above is not None else f"{minimum:,}"
     end = "100 years" if maximum in (CENTURY * YEAR_S, CENTURY * 365) else f"{maximum:,}"
     return f"{start}, at most {end}" if above is not None else f"{start} to {end}"
+
+
+def metrics() -> str:
+    """Return a table of the calls in the source that begin with a metric's name and its help text."""
+    rows = set()
+    for path in ("api/http/metrics.py", "system/meters.py"):
+        for call in ast.walk(ast.parse((ROOT / "cloudgrpc" / path).read_text(encoding="utf-8"))):
+            if not isinstance(call, ast.Call):
+                continue
+            words = [*call.args, *(keyword.value for keyword in call.keywords)]
+            flat = [one for word in words for one in (word.elts if isinstance(word, ast.List) else [word])]
+            texts = [one.value for one in flat if isinstance(one, ast.Constant) and isinstance(one.value, str)]
+            if len(texts) > 1 and texts[1].endswith("."):
+                name, meaning, *labels = texts
+                maker = ast.unparse(call.func).lower()
+                name = name.removeprefix("cloudgrpc_") + "_total" * ("counter" in maker)
+                rows.add((f"`{name}`", "node" if maker == "_per_node" else ", ".join(labels), meaning))
+    return _table(("name", "labels", "meaning"), sorted(rows))
+
+
+def drive_limits() -> str:
+    from cloudgrpc.core.accounts import items
+
+    limits = {
+        "files and folders; older versions": items.ENTRIES,
+        "bytes of WebDAV properties": items.PROPERTY_BYTES,
+        "unfinished uploads": items.UPLOADS,
+        "parts of unfinished uploads of sync apps": items.PARTS,
+        "shares": items.SHARES,
+        "links; albums": items.LINKS,
+        "members of all albums": items.ALBUM_MEMBERS,
+        "WebDAV locks": items.LOCKS,
+    }
+    rows = [(what, *(f"{limit.of(gb << 30):,}" for gb in (0, 1, 10))) for what, limit in limits.items()]
+    return _table(("what", "without a quota", "with 1 GB", "with 10 GB"), rows)
 
 
 def exit_codes() -> str:
@@ -247,6 +285,8 @@ def messages(table: str) -> str:
 # Each table's page, and the function that creates the new table from the old one.
 TABLES: dict[str, tuple[Path, Callable[[str], str]]] = {
     "settings": (DOCS / "running" / "configuration.md", lambda _: settings()),
+    "metrics": (DOCS / "running" / "monitoring.md", lambda _: metrics()),
+    "limits": (DOCS / "limits.md", lambda _: drive_limits()),
     "exit codes": (DOCS / "programming" / "reference.md", lambda _: exit_codes()),
     "commands": (DOCS / "programming" / "commands.md", lambda _: commands()),
     "library": (DOCS / "programming" / "python.md", lambda _: library()),

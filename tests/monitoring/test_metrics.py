@@ -34,6 +34,7 @@ from support.clients.file_transfers import content
 from support.clients.grpc_user import CALL_S
 from support.cluster import PATIENT, Cluster
 from support.every_rpc import admin_key
+from support.manual import PAGES
 from support.program import HOST, free_port
 
 if TYPE_CHECKING:
@@ -189,6 +190,12 @@ def test_the_process_tells_that_it_lives_and_is_ready(site: Site, node: str) -> 
     wait_for_readiness(site, 200, {"ready": True, "troubles": [], "version": __version__}, node)
     assert site.get("/nothing", node).status_code == 404
     assert requests.post(site.get("/metrics", node).url, timeout=CALL_S).status_code == 405
+
+
+def test_the_manual_lists_exactly_the_metrics_that_gateway_and_node_report(site: Site) -> None:
+    text = site.get("/metrics").text + site.get("/metrics", "node1").text
+    table = PAGES["docs/running/monitoring.md"].partition("\n## Metrics\n")[2]
+    assert set(re.findall(r"(?m)^\| `(\w+)`", table)) == set(re.findall(r"(?m)^# TYPE cloudgrpc_(\S+)", text))
 
 
 def test_the_dashboard_asks_only_for_what_there_is(site: Site) -> None:

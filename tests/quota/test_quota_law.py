@@ -1,6 +1,6 @@
 """Whatever an account does, by whichever protocol, what it stores stays within a multiple of its quota.
 
-docs/security.md states the multiples. The counters must also equal a recount after every step.
+docs/limits.md states the multiples. The counters must also equal a recount after every step.
 """
 
 from __future__ import annotations

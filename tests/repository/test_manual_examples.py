@@ -120,7 +120,7 @@ def test_every_short_mention_of_a_command_is_one() -> None:
     for page, text in PAGES.items():
         for span in spans(text):
             words = re.sub(r"[\[\]…]|\.\.\.", " ", span).split()
-            if len(words) > 1 and words[0] in roles:
+            if len(words) > 1 and words[0] in roles and not span.startswith("["):  # `[links] enabled` is a setting
                 found += 1
                 if unknown := unknown_word([*roles[words[0]], *words[1:]]):
                     wrong.append(f"{page}: `{span}`: there is no {unknown}")

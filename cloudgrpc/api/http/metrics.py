@@ -31,7 +31,6 @@ if TYPE_CHECKING:
 log = logging.getLogger(__name__)
 
 PATIENCE_S = 5.0  # half of Prometheus' default timeout for a scrape
-DATABASE_UP = "Whether the database answers."
 NODE_STATES = ("online", "offline", "read-only", "draining", "drained")
 
 
@@ -80,10 +79,10 @@ class GatewayFigures(_Figures):
             log.warning("metrics lack the figures from the database: %s", str(error) or "it is too slow")
             # A timeout may only mean that the first count of a large database still runs.
             is_up = isinstance(error, TimeoutError) and (await self.look()).can_answer
-            self._metrics = [_single("database_up", DATABASE_UP, is_up), *lanes]
+            from_database = []
         else:
-            up = _single("database_up", DATABASE_UP, 1)
-            self._metrics = [up, *lanes, *_of_status(status), *_of_nodes(status.nodes)]
+            is_up, from_database = True, [*_of_status(status), *_of_nodes(status.nodes)]
+        self._metrics = [_single("database_up", "Whether the database answers.", is_up), *lanes, *from_database]
 
     async def close(self) -> None:
         await self._reading.close()
@@ -121,7 +120,7 @@ class NodeFigures(_Figures):
 def _of_status(status: Status) -> Iterator[Metric]:
     figures, count = status.figures, status.count
     states = {"whole": count.whole, "missing": count.missing, "lost": count.lost}
-    yield _gauge("chunks", "Chunks that files need, by their copies.", states, "state")
+    yield _gauge("chunks", "Chunks that files need: whole, missing or lost.", states, "state")
     yield _single("chunks_unreadable", "Missing chunks whose copies are all on offline nodes.", count.unreachable)
     yield _single("copies_missing", "Copies that are to be made.", count.copies_missing)
     yield _single("copies_missing_bytes", "Bytes of the copies that are to be made.", count.bytes_missing)
@@ -135,7 +134,7 @@ def _of_status(status: Status) -> Iterator[Metric]:
     yield _single("counted_timestamp_seconds", "When chunks, files and payments were counted.", count.counted_at / 1e6)
     yield _single("can_write", "Whether enough nodes take new chunks.", status.can_write)
     yield _single("restored", "Whether the database came from a backup and is not reconciled.", status.mode != "open")
-    yield _single("health_ratio", "The health of the whole, 0 to 1.", status.health)
+    yield _single("health_ratio", "The health of the cluster, 0 to 1.", status.health)
     warnings = GaugeMetricFamily("cloudgrpc_warnings", "Warnings for operators.", labels=["code", "gravity"])
     for code, kind in Concern.entries().items():
         warnings.add_metric([code, kind.gravity], sum(one.code == code for one in status.concerns))
@@ -156,7 +155,7 @@ def _of_status(status: Status) -> Iterator[Metric]:
     yield _single(
         "promised_bytes", "The sum of all quotas, with what payments under way bring.", figures.promised_bytes
     )
-    yield _single("promisable_bytes", "What may be promised.", status.promisable_bytes)
+    yield _single("promisable_bytes", "The highest sum of quotas that the nodes allow.", status.promisable_bytes)
     payments = {str(state): count.payments.get(state, 0) for state in State}
     yield _gauge("payments", "Payments of all time, by status.", payments, "status")
     yield _single("payments_attention", "Payments that wait for an operator.", figures.payments_attention)
@@ -166,18 +165,22 @@ def _of_status(status: Status) -> Iterator[Metric]:
 def _of_nodes(nodes: list[NodeView]) -> Iterator[Metric]:
     by_state = {state: sum(node.status == state for node in nodes) for state in NODE_STATES}
     yield _gauge("nodes", "Nodes, by state.", by_state, "state")
-    yield _per_node("node_health_score", "How well a node is, 0 to 1.", nodes, lambda node: node.health.score)
-    yield _per_node("node_unreachable", "It runs, but cannot be read.", nodes, lambda node: node.health.is_unreachable)
+    yield _per_node("node_health_score", "A node's health, 0 to 1.", nodes, lambda node: node.health.score)
+    yield _per_node(
+        "node_unreachable", "Whether a running node cannot be read.", nodes, lambda node: node.health.is_unreachable
+    )
     yield _per_node("node_used_bytes", "Bytes on a node.", nodes, lambda node: node.record.row.used_bytes)
     yield _per_node(
-        "node_capacity_bytes", "Bytes it keeps at most.", nodes, lambda node: node.record.row.capacity_bytes
+        "node_capacity_bytes", "Bytes that a node keeps at most.", nodes, lambda node: node.record.row.capacity_bytes
     )
     yield _per_node("node_chunks", "Chunks on a node.", nodes, lambda node: node.record.row.chunk_count)
     yield _per_node("node_latency_seconds", "Time of a small call.", nodes, lambda node: node.health.latency_s)
     yield _per_node("node_error_ratio", "Calls that failed lately.", nodes, lambda node: node.health.error_rate)
-    yield _per_node("node_heartbeat_age_seconds", "Since heard.", nodes, lambda node: node.health.heartbeat_age_s)
-    yield _per_node("node_scrub_age_seconds", "Since all was read.", nodes, _scrub_age_s)
-    yield _per_node("node_copies_left", "Copies that have yet to leave it.", nodes, lambda node: node.copies_left)
+    yield _per_node(
+        "node_heartbeat_age_seconds", "Since its heartbeat.", nodes, lambda node: node.health.heartbeat_age_s
+    )
+    yield _per_node("node_scrub_age_seconds", "Since its last complete scrub.", nodes, _scrub_age_s)
+    yield _per_node("node_copies_left", "Copies left on a draining node.", nodes, lambda node: node.copies_left)
 
 
 def _scrub_age_s(node: NodeView) -> float | None:
@@ -191,15 +194,17 @@ def _of_lanes(database: Database) -> Iterator[Metric]:
     queues = {name: lane.waiting + database.reads.waiting * (name != "write") for name, lane in lanes}
     yield _gauge("database_queue", "Calls that wait for a thread.", queues, "lane")
     yield _gauge("database_busy_threads", "Threads at work.", {name: lane.busy for name, lane in lanes}, "lane")
-    yield _gauge("database_threads", "Threads there are.", {name: lane.threads for name, lane in lanes}, "lane")
+    yield _gauge("database_threads", "Threads in all.", {name: lane.threads for name, lane in lanes}, "lane")
 
 
 def _of_turns(pools: Mapping[str, Turns]) -> Iterator[Metric]:
     used = {name: turns.taken / turns.capacity for name, turns in pools.items()}
     yield _gauge("turns_used_ratio", "How much of a pool of memory or threads is taken.", used, "resource")
-    yield _gauge("turns_waiting", "Waiting for a turn.", {name: one.waiting for name, one in pools.items()}, "resource")
+    yield _gauge(
+        "turns_waiting", "Calls that wait for a turn.", {name: one.waiting for name, one in pools.items()}, "resource"
+    )
     waits = CounterMetricFamily("cloudgrpc_turn_waits", "Turns that had to be waited for.", labels=["resource"])
-    seconds = CounterMetricFamily("cloudgrpc_turn_wait_seconds", "The time of these waits.", labels=["resource"])
+    seconds = CounterMetricFamily("cloudgrpc_turn_wait_seconds", "Time spent waiting for turns.", labels=["resource"])
     for name, turns in pools.items():
         waits.add_metric([name], turns.waits)
         seconds.add_metric([name], turns.waited_s)
