@@ -51,7 +51,7 @@ class Upkeep:
 
     `chores`: tasks that may create or delete data; `harmless`: tasks that do neither; `apart`: tasks by the name of
     their lease, so that each may run on another gateway. While `paused` returns True, no `chores` run, and no copies of
-    chunks are made or deleted.
+    chunks are made or deleted. `alert` also runs while the database fails, and then gets its error.
     """
 
     def __init__(
@@ -65,7 +65,9 @@ class Upkeep:
         harmless: Sequence[Chore],
         apart: Mapping[str, Chore],
         paused: Callable[[], Awaitable[bool]],
+        alert: Callable[[DatabaseUnavailable | None], Awaitable[None]],
     ) -> None:
+        self._alert = alert
         self._db = database
         self._nodes = nodes
         self._replication = replication
@@ -92,9 +94,17 @@ class Upkeep:
             for lease, chore in self._separate.items():
                 rounds.create_task(self._every(chore, lease=lease))
             rounds.create_task(self._maintain_copies())
+            rounds.create_task(self._every(self._alert_once, lease=""))
+
+    async def _alert_once(self) -> None:
+        try:
+            if await self._leads(LEASE):
+                await self._alert(None)
+        except DatabaseUnavailable as error:  # nobody can hold the lease now
+            await self._alert(error)
 
     async def _every(self, step: Chore, lease: str = LEASE) -> None:
-        """Run a step each round in which this gateway holds the lease."""
+        """Run a step each round in which this gateway holds the lease; "" needs none."""
         while True:
             await self._lead(lease, step)
             await asyncio.sleep(self._settings.round_s)
@@ -127,7 +137,7 @@ class Upkeep:
     async def _lead(self, lease: str, step: Chore) -> None:
         """Run the step if this gateway holds the lease. A failure is logged, and the next round tries again."""
         try:
-            if await self._leads(lease):
+            if not lease or await self._leads(lease):
                 await step()
         except CloudError as error:
             log.warning("upkeep: %s", error)

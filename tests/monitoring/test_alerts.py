@@ -3,8 +3,11 @@
 from __future__ import annotations
 
 import json
+import os
+import shutil
 import ssl
 from contextlib import suppress
+from pathlib import Path
 
 import grpc
 import pytest
@@ -18,8 +21,10 @@ from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.clients.admin_cli import admin_json
 from support.clients.grpc_user import CALL_S
 from support.cluster import PATIENT
+from support.installed import installed
 from support.program import HOST, free_port
 from support.servers.smtp import Certificate, MailServer
+from support.servers.tcp_proxy import Line
 
 pytestmark = pytest.mark.slow
 
@@ -101,6 +106,56 @@ def test_an_unverified_connection_to_postgres_is_in_status_metrics_and_alerts(
     assert "database_exposed" in admin_json(cluster, "--status")["warning_codes"]
     metrics = requests.get(f"http://127.0.0.1:{port}/metrics", timeout=CALL_S).text
     assert 'cloudgrpc_warnings{code="database_exposed",gravity="warning"} 1.0' in metrics
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="needs root to mount a small disk")
+def test_a_filling_disk_is_told_early_and_a_full_one_once_without_a_write(make_cluster, httpserver):
+    httpserver.expect_request("/topic").respond_with_data("")
+    httpserver.expect_request("/alive").respond_with_data("")
+    alerts = {"alerts_webhook_url": httpserver.url_for("/topic"), "alerts_ping_url": httpserver.url_for("/alive")}
+    cluster = make_cluster(nodes=0, start=False, alerts_delay_s=0.3, **alerts, **PATIENT)
+    cluster.start_gateway(ready=False).kill()
+    on_small_disk = 'mount -t tmpfs -o size=200m tmpfs "$0"; exec "$@"'
+    cluster.gateway.prefix = [installed("unshare"), "--mount", "sh", "-ec", on_small_disk, str(cluster.data)]
+    cluster.gateway.start()
+    cluster.wait_ready(cluster.gateway, cluster.port)
+    filler = Path(f"/proc/{cluster.gateway.pid}/root{cluster.data}/filler")
+    shutil.copytree(filler.with_name("secrets"), cluster.data / "secrets", dirs_exist_ok=True)  # for `admin`
+    cluster.start_nodes("node1", "node2")
+
+    def told(part, words):
+        parts = [one for post in posts(httpserver) for one in post.split("\n\n") if one.startswith(part)]
+        return sum(words in one for one in parts)
+
+    assert "disk_low" not in admin_json(cluster, "--status")["warning_codes"]
+    filler.write_bytes(bytes(165 << 20))
+    cluster.wait(lambda: told("New", "The server's own disk has only"), what="the early warning")
+    assert admin_json(cluster, "--status")["state"] == "disk_low"
+
+    def is_told_full():
+        with suppress(OSError), filler.open("ab", buffering=0) as file:
+            while file.write(bytes(1 << 20)):
+                pass
+        with suppress(grpc.RpcError):  # until the space that SQLite has taken is used up, too
+            cluster.auth.SendOTP(pb.SendOTPRequest(email=f"{os.urandom(8).hex()}@example.org"), timeout=CALL_S)
+        return told("New", "The database fails")
+
+    cluster.wait(is_told_full, 120, "the alert of the full disk")
+    assert "disk is full" in "".join(posts(httpserver))
+    filler.unlink()
+    cluster.wait(lambda: told("Over", "The database fails") and told("Over", "own disk"), what="the end")
+    assert told("New", "own disk") == 1
+
+
+def test_a_database_that_does_not_answer_is_told(make_cluster, postgres_database, httpserver):
+    httpserver.expect_request("/topic").respond_with_data("")
+    with Line(postgres_database.port) as line:
+        alerts = {"alerts_webhook_url": httpserver.url_for("/topic"), "alerts_delay_s": 0.3}
+        cluster = make_cluster(nodes=0, database=postgres_database, database_host=line.address, **alerts)
+        line.drop()
+        cluster.wait(lambda: "The database fails" in "".join(posts(httpserver)), 120, "the alert")
+        line.is_down = False
+        cluster.wait(lambda: "The database fails" in posts(httpserver)[-1].partition("Over:")[2], 120, "the end")
 
 
 def test_a_proxy_that_is_down_or_not_trusted_is_told(make_cluster, httpserver, tmp_path):

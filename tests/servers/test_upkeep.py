@@ -69,6 +69,7 @@ class Rounds:
             harmless=[],
             apart={},
             paused=self._never,
+            alert=lambda _: asyncio.sleep(0),
         )
 
     def start(self) -> asyncio.Task[None]:

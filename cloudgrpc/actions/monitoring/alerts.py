@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 import logging
+from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.clock import SECOND_US
 from cloudgrpc.core.monitoring import alerts
+from cloudgrpc.core.monitoring.alerts import AlertState
+from cloudgrpc.core.monitoring.concerns import DatabaseFails
 from cloudgrpc.core.units import format_size, minute
-from cloudgrpc.errors import CloudError
+from cloudgrpc.errors import CloudError, DatabaseUnavailable
 from cloudgrpc.meta.monitoring import alert_logs
 from cloudgrpc.system import clock
 
@@ -16,6 +19,7 @@ if TYPE_CHECKING:
     from collections.abc import Awaitable, Callable, Mapping
 
     from cloudgrpc.actions.monitoring.overview import Overviews, Status
+    from cloudgrpc.core.monitoring.concerns import Concern
     from cloudgrpc.meta.db import Database
 
     Send = Callable[[str, str], Awaitable[None]]  # takes subject and text; raises CloudError
@@ -50,32 +54,55 @@ class Alerts:
         self._delay_s = delay_s
         self._ping = ping
         self._next_s = 0.0
+        self._concerns: list[Concern] = []  # as last seen
+        self._states: dict[str, AlertState] = {}  # by channel, for the time in which the database fails
+        self._unsaved: set[str] = set()
 
-    async def round(self) -> None:
+    async def round(self, failure: DatabaseUnavailable | None) -> None:
+        """Send what is due. This needs no database. `failure`: of a write that the caller has just tried."""
         if not (self._channels or self._ping) or clock.monotonic() < self._next_s:
             return
         self._next_s = clock.monotonic() + self._delay_s / LOOKS_PER_DELAY
         if self._channels:
             await self._probe()
-        status = await self._overviews.status()
+        now, facts = clock.wall_us(), []
+        try:
+            status = await self._overviews.status()
+            self._concerns, now, facts = (
+                status.concerns,
+                status.figures.asked_at,
+                _facts(status) + await self._figures(),
+            )
+        except DatabaseUnavailable as error:
+            failure = error
+        concerns = [DatabaseFails(error=str(failure)), *self._concerns] if failure else self._concerns
         for channel, send in self._channels.items():
             try:
-                await self._tell(channel, send, status)
+                await self._tell(channel, send, concerns, facts, now)
             except CloudError as error:
                 log.warning("no alert was sent by %s: %s", channel, error)
-        if self._ping:
+        if self._ping and not failure:
             await self._ping()
 
-    async def _tell(self, channel: str, send: Send, status: Status) -> None:
-        now, before = status.figures.asked_at, await self._db.read(alert_logs.read, channel)
-        state = alerts.observe(before, status.concerns, now)
-        if state != before:
-            await self._db.run(alert_logs.write, channel, state)
-        facts = _facts(status) + await self._figures()
+    async def _tell(self, channel: str, send: Send, concerns: list[Concern], facts: list[str], now: int) -> None:
+        if channel not in self._unsaved:
+            with suppress(DatabaseUnavailable):
+                self._states[channel] = await self._db.read(alert_logs.read, channel)
+        before = self._states.get(channel, AlertState())
+        state = alerts.observe(before, concerns, now)
+        if state != before or channel in self._unsaved:
+            await self._save(channel, state)
         if found := alerts.due(state, now, int(self._delay_s * SECOND_US)) or alerts.report(state, facts, now):
             message, after = found
             await send(message.subject, message.text)
-            await self._db.run(alert_logs.write, channel, after)
+            await self._save(channel, after)
+
+    async def _save(self, channel: str, state: AlertState) -> None:
+        self._states[channel] = state
+        self._unsaved.add(channel)
+        with suppress(DatabaseUnavailable):
+            await self._db.run(alert_logs.write, channel, state)
+            self._unsaved.remove(channel)
 
 
 def _facts(status: Status) -> list[str]:

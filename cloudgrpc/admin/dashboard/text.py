@@ -24,6 +24,7 @@ WEIGHTS = {Weight.GRAVE: BAD, Weight.GOOD: GOOD, Weight.ACTION: ACTION, Weight.P
 # The name and colour that the first line of the dashboard shows for each state.
 STATES = {
     State.HEALTHY: ("HEALTHY", GOOD),
+    State.DISK_LOW: ("DISK NEARLY FULL", WARN),
     State.MISSING: ("COPIES MISSING", WARN),
     State.NO_WRITES: ("NO WRITES", BAD),
     State.RESTORED: ("READ-ONLY", WARN),

@@ -6,6 +6,7 @@ from enum import Enum
 from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.views import charts
+from cloudgrpc.core.monitoring.concerns import DiskLow
 from cloudgrpc.core.payments.payment_states import State as PaymentState
 from cloudgrpc.core.units import format_size, percent
 from cloudgrpc.errors import Exit
@@ -25,6 +26,7 @@ class State(Enum):
     RESTORED = "restored from a backup, read-only"
     NO_WRITES = "too few nodes accept chunks"
     MISSING = "copies are missing"
+    DISK_LOW = "the server's own disk is nearly full"
     HEALTHY = "healthy"
 
 
@@ -35,7 +37,9 @@ def state(status: pb.SystemStatusResponse) -> State:
         return State.RESTORED
     if not status.can_write:
         return State.NO_WRITES
-    return State.MISSING if _lacks_copies(status.chunks) else State.HEALTHY
+    if _lacks_copies(status.chunks):
+        return State.MISSING
+    return State.DISK_LOW if any(one.kind == DiskLow.code for one in status.concerns) else State.HEALTHY
 
 
 def exit_code(status: pb.SystemStatusResponse) -> int:

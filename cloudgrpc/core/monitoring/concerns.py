@@ -151,6 +151,20 @@ class GatewayClockOff(Concern):
     offset: str
 
 
+class DiskLow(Concern):
+    code, words = "disk_low", "The server's own disk has only {free_bytes:size} free. When it is full, the drive stops."
+    gravity, hint = "critical", "Free space on the disk of {folder}, or enlarge it."
+    extra_hint = "Old logs and packages go with: journalctl --vacuum-size=100M; apt-get clean"
+    free_bytes: int
+    folder: str
+
+
+class DatabaseFails(Concern):
+    code, words = "database_fails", "The database fails, so nobody can sign in or store a file."
+    gravity, hint = "critical", "{error} Check it with: cloudgrpc doctor"
+    error: str
+
+
 class DatabaseExposed(Concern):
     code, words = "database_exposed", "The connection to PostgreSQL uses {protection}."
     hint = 'Set [database] sslmode = "verify-full".'

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import shutil
 import socket
 import ssl
 import time
@@ -31,13 +32,15 @@ PROBE_DELAYS = 5  # an outside service is asked once in this many of the alerts'
 CALL_S = 10.0
 # Automatic renewal begins when a third of the lifetime is left. So it has failed when only this share is.
 ENDING_SHARE = 1 / 6
+# A disk is low below both. The cache stops at 2 GiB, so it never causes the warning.
+LOW_BYTES, LOW_SHARE = 1536 << 20, 1 / 5
 
 
 class Probes:
-    """Watches mail, Campay and the proxy. Only the alerts call these services, so the status never waits for one."""
+    """Watches the disk, mail, Campay and the proxy. Only the alerts call the services, so the status never waits."""
 
     def __init__(self, config: Config, external: ExternalServices) -> None:
-        self._external = external
+        self._external, self._folder = external, config.data_folder.resolve()
         probes: list[Callable[[], Awaitable[list[Concern]]]] = []
         if external.campay:
             probes.append(partial(_of_campay, external.campay))
@@ -52,6 +55,8 @@ class Probes:
 
     async def concerns(self) -> list[Concern]:
         found = [concern for probe in self._probes if probe.is_fresh for concern in probe.value]
+        if (disk := shutil.disk_usage(self._folder)).free < min(LOW_BYTES, disk.total * LOW_SHARE):
+            found.insert(0, concerns.DiskLow(free_bytes=disk.free, folder=str(self._folder)))
         return [concerns.MailFails(error=fault), *found] if (fault := self._external.mail_fault()) else found
 
 

@@ -467,8 +467,8 @@ def _build_upkeep(base: Foundation, built: GatewayComponents) -> Upkeep:
             built.monitoring.feed.tidy,
             cluster.joining.tidy,
             cluster.certificate_expiry.tell,
-            built.monitoring.alerts.round,
         ],
         apart={sales.reconciler.lease: sales.reconciler.look_due, sales.restored.lease: sales.restored.catch_up},
         paused=built.restore_mode.is_paused,
+        alert=built.monitoring.alerts.round,
     )

@@ -2783,6 +2783,8 @@ export interface Concerns {
   "missing": { node_id: string; count: number; copies: number; size_bytes: number };
   "clock": { node_id: string; finding: string };
   "gateway_clock": { node_id: string; offset: string };
+  "disk_low": { node_id: string; free_bytes: number; folder: string };
+  "database_fails": { node_id: string; error: string };
   "database_exposed": { node_id: string; protection: string };
   "mail_near": { node_id: string; sent: number; per_day: number };
   "mail_budget.low": { node_id: string; sent: number; per_day: number };
