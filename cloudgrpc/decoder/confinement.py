@@ -16,10 +16,12 @@ import sys
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from cloudgrpc.system.memory import usable_bytes
+
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-MEMORY_BYTES = 768 << 20
+MIN_MEMORY_MIB, MAX_MEMORY_MIB = 320, 768
 NICENESS, LOWEST_NICENESS = 10, 19
 READABLE = [
     *(f"{root}/{name}" for root in ("", "/usr", "/usr/local") for name in ("bin", "lib", "lib64", "share/fonts")),
@@ -62,10 +64,15 @@ def hides_files() -> bool:
     return _landlock_version() > 0
 
 
+def memory_bytes() -> int:
+    """Return the limit of one decoder: a third of the memory of the machine or container."""
+    return min(max(usable_bytes() // 3 >> 20, MIN_MEMORY_MIB), MAX_MEMORY_MIB) << 20
+
+
 def confine(readable: Iterable[str], writable: str) -> None:
     """Confine this process for the rest of its life. It may also read the folders `readable`. Raises: OSError."""
     os.nice(NICENESS)
-    _limit(resource.RLIMIT_DATA, MEMORY_BYTES)
+    _limit(resource.RLIMIT_DATA, memory_bytes())
     _limit(resource.RLIMIT_CORE, 0)
     if sys.platform != "linux":
         return

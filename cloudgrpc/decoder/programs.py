@@ -9,6 +9,7 @@ from importlib.util import find_spec
 from pathlib import Path
 
 import cloudgrpc
+from cloudgrpc.system.memory import usable_bytes
 
 # By format: the programs that it needs, each with its names in order of preference.
 NEEDED = {
@@ -28,8 +29,8 @@ def formats() -> list[str]:
 
 
 def fingerprint() -> str:
-    """Return a word that changes when this program, a library for pictures or ffmpeg is installed again."""
+    """Return a word that changes when this program, a library for pictures or ffmpeg is new, or the memory changes."""
     libraries = [spec.origin for name in ("PIL", "pillow_heif", "pypdfium2") if (spec := find_spec(name))]
     paths = [Path(path) for path in (sys.executable, *libraries, *find("video")) if path]
     dates = [path.stat().st_mtime_ns for path in paths if path.exists()]
-    return f"{zlib.crc32(repr((cloudgrpc.__version__, dates)).encode()):x}"
+    return f"{zlib.crc32(repr((cloudgrpc.__version__, dates, round(usable_bytes() / (1 << 30)))).encode()):x}"

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import io
 import json
+import os
 import random
 import subprocess
 import sys
@@ -22,7 +23,7 @@ from support.clients.cookie_client import Browser
 from support.clients.file_transfers import limit_quota, someone
 from support.cluster import CALM, Cluster
 from support.installed import installed
-from support.media_files import DOUALA, heic, is_upright, video
+from support.media_files import DOUALA, encoded, heic, is_upright, video
 from support.program import PATIENCE_S, free_port
 
 pytestmark = pytest.mark.slow
@@ -222,3 +223,28 @@ def test_a_jpeg_waits_for_its_visitors_encrypted_on_the_disk_and_only_behind_the
     for terms in ({"max_downloads": 1}, {"max_downloads": 0, "password": "a long secret"}):
         user.change_link(link.link_id, **terms)
         assert not requests.get(address).ok
+
+
+@pytest.mark.timeout(600)
+@pytest.mark.skipif(os.geteuid() != 0, reason="needs root to show the gateway another limit of memory")
+def test_one_gigabyte_copies_a_4k_video_and_leaves_a_huge_picture_until_there_is_more(make_cluster):
+    installed("ffmpeg")
+    cluster = make_cluster(nodes=2, start=False, web_port=free_port(), **COPIES)
+    cluster.start_gateway(ready=False)
+
+    def restart(*prefix):
+        cluster.gateway.kill()
+        cluster.gateway.prefix = list(prefix)
+        cluster.gateway.start()
+        cluster.wait_ready(cluster.gateway, cluster.port)
+
+    limit = "mount -t tmpfs tmpfs /sys/fs/cgroup; cd /sys/fs/cgroup; mkdir memory"
+    limit += '; echo 1000000000 | tee memory.max > memory/memory.limit_in_bytes; cd -; exec "$@"'
+    restart(installed("unshare"), "--mount", "sh", "-ec", limit, "sh")
+    cluster.start_nodes("node1", "node2")
+    user = someone(cluster)
+    user.upload("huge.png", encoded(Image.new("RGBA", (9000, 7000), "red"), "PNG", compress_level=1))
+    assert cluster.wait(lambda: {user.ls().files[0].media.state} - {"waiting"}, IDLE_S) == {"failed"}
+    assert played(user, user.upload("z.mp4", video(size=(3840, 2160), seconds=1)).file_id) == "ready"
+    restart()
+    cluster.wait(lambda: all(file.media.state == "ready" for file in user.ls().files), IDLE_S)
