@@ -87,7 +87,7 @@ def judge_space(nodes: Sequence[pb.NodeInfo], copies: int, copy_bytes: int) -> F
         return note(SPACE, "each chunk has one copy, which is lost with its node", advice)
     staying = [node for node in nodes if not (node.offline_since or node.draining_since)]
     if len(staying) <= copies:
-        words = f"{copies} copies need {copies + 1} nodes to outlast the loss of one; online: {len(staying)}"
+        words = f"{copies} copies need {copies + 1} nodes to keep working while one is off; online: {len(staying)}"
         return wrong(SPACE, words, "Add a node.")
     # A node with a reason accepts no more chunks.
     sizes = {node.node_id: node.storage_used if node.reason else node.storage_capacity for node in staying}
