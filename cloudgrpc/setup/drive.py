@@ -13,6 +13,7 @@ from cloudgrpc.doctor.checks_public import fault_of_page
 from cloudgrpc.errors import SetupFailed
 from cloudgrpc.servers.gateway.rotation import IN_SERVICE_PATH
 from cloudgrpc.setup import gateways, interview, machine, recovery, settings_file
+from cloudgrpc.setup.proxy import RESTART, RESTART_FILE, with_options
 from cloudgrpc.setup.service_user import HOME, RECORDS, USER
 from cloudgrpc.setup.settings_file import SettingsFile
 from cloudgrpc.terminal import terminal
@@ -44,8 +45,9 @@ def set_up(args: argparse.Namespace) -> None:
     gateways.add_units(plan, config)
     proxy = machine.Plan()
     proxy.file(SITE, site)
-    if str(SITE) not in machine.read(CADDYFILE):
-        proxy.add(f"import it in {CADDYFILE}", _import_site)
+    proxy.file(RESTART_FILE, RESTART)
+    if _caddyfile() != machine.read(CADDYFILE):  # the package may still bring its own
+        proxy.add(f"add its import and options to {CADDYFILE}", lambda: machine.write(CADDYFILE, _caddyfile().encode()))
     first = [] if gateways.has_run() else ["create what is missing of secrets and authority"]
     later = [*first, *(["restore the newest backup from the nodes"] if args.recover else [])]
     if not plan.confirm(args, [*later, *(words for words, _ in proxy.steps)]):
@@ -59,7 +61,7 @@ def set_up(args: argparse.Namespace) -> None:
         recovery.restore_drive()  # before the page opens: the first customer would make the gateway not empty
     _renew_kit(is_recovered=bool(args.recover) and not settings.changes())
     proxy.apply()
-    machine.start("caddy.service", SITE, CADDYFILE, again="reload-or-restart")
+    machine.start("caddy.service", SITE, CADDYFILE, RESTART_FILE, again="reload-or-restart")
     is_open = machine.wait_for("the certificate", lambda: not fault_of_page(config), CERTIFICATE_S)
     _conclude(config)
     if not is_open:
@@ -111,8 +113,9 @@ def site_text(config: Config, acme_url: str) -> str:
     )
 
 
-def _import_site() -> None:
-    machine.write(CADDYFILE, f"{machine.read(CADDYFILE)}\nimport {SITE}\n".encode())
+def _caddyfile() -> str:
+    text = with_options(machine.read(CADDYFILE))
+    return text if str(SITE) in text else f"{text}\nimport {SITE}\n"
 
 
 def _create_database() -> None:
@@ -154,8 +157,9 @@ def _conclude(config: Config) -> None:
         print(f"Move it to a safe place:  scp root@{domain}:{KIT} .   and then here:  rm {KIT}")
     taken = {node["node_id"] for node in json.loads(machine.own("admin", "--nodes", "--json"))}
     node_id = next(name for number in range(1, len(taken) + 2) if (name := f"node{number}") not in taken)
-    if len(taken) < config.cluster.replication_factor:
+    if len(taken) <= (copies := config.cluster.replication_factor):
         code = machine.own("certs", "invite", node_id).strip()
-        print("\nFiles are kept on nodes. Within 15 minutes, run this on a machine with a disk:")
+        print(f"\nFiles are kept on nodes: {copies} for their copies, and one more for the day that one fails.")
+        print("Within 15 minutes, run this on a machine with a disk:")
         print(f"  echo {code} | sudo cloudgrpc setup node --join - --yes")
     print("For each further node, get a code with:  cloudgrpc certs invite NAME   and run there:  cloudgrpc setup node")

@@ -5,14 +5,23 @@ from __future__ import annotations
 import itertools
 import json
 import re
+import socket
+import ssl
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
+from pathlib import Path
+from urllib.parse import urlsplit
 
+import grpc
 import pytest
 import requests
 from requests.adapters import HTTPAdapter
 
+from cloudgrpc.actions.events.event_feed import MAX_FOLLOWERS
+from cloudgrpc.pb import cloud_storage_pb2 as pb
+from cloudgrpc.pb import cloud_storage_pb2_grpc as stubs
+from support.clients.admin_cli import admin_key
 from support.cluster import CALM
 from support.program import Program, free_port, free_ports
 from support.servers import caddy
@@ -152,3 +161,49 @@ def test_caddy_holds_an_upload_while_the_only_gateway_restarts_and_later_answers
         cluster.start_gateway()
         assert held.result().status_code == 201
         assert session.get(f"{proxy.url}/dav/photo", timeout=CALL_S).content == b"photo"
+
+
+@pytest.fixture(scope="module")
+def served(tmp_path_factory):
+    cluster = TlsCluster(tmp_path_factory.mktemp("served"), nodes=1, **CALM, **caddy.proxied())
+    with closing(cluster), caddy.in_front_of(cluster.start()) as proxy:
+        yield cluster, proxy
+
+
+def secured(proxy):
+    place = urlsplit(proxy.url)
+    line = socket.create_connection((place.hostname, place.port), CALL_S)
+    return ssl.create_default_context(cafile=proxy.ca).wrap_socket(line, server_hostname=place.hostname)
+
+
+def test_followers_of_events_that_have_left_free_their_places(served):
+    cluster, proxy = served
+    past = cluster.admin.StreamSystemEvents(pb.StreamEventsRequest(admin_key=admin_key(cluster), after_id=0))
+    first = next(past)  # of a type that comes only once, because any further event would reveal who has left
+    past.cancel()
+    request = pb.StreamEventsRequest(admin_key=admin_key(cluster), after_id=0, types=[first.event_type])
+    trust = grpc.ssl_channel_credentials(Path(proxy.ca).read_bytes())
+    with grpc.secure_channel(urlsplit(proxy.url).netloc, trust, [("grpc.enable_http_proxy", 0)]) as channel:
+        for _ in range(2 * MAX_FOLLOWERS):
+            events = stubs.AdminServiceStub(channel).StreamSystemEvents(request, timeout=CALL_S)
+            assert next(events).event_id == first.event_id
+            events.cancel()
+
+
+def test_a_download_that_breaks_off_leaves_no_secret_address_in_caddys_log(served):
+    cluster, proxy = served
+    user = cluster.enroll("sharer@example.org")
+    url = user.link(user.upload("film", bytes(40 << 20)).file_id).url
+    with phone(proxy, None) as session, session.get(f"{url}?download=1", stream=True, timeout=CALL_S) as download:
+        assert download.headers["Content-Length"] == str(40 << 20)
+        assert "h3" not in download.headers.get("Alt-Svc", "")
+    log = cluster.logs / "caddy.err"
+    cluster.wait(lambda: "incomplete response" in log.read_text(), what="Caddy's line about it")
+    assert url.rpartition("/")[2] not in log.read_text()
+
+
+def test_caddy_closes_a_connection_whose_headers_never_end(served):
+    with secured(served[1]) as line:
+        line.sendall(b"GET / HTTP/1.1\r\nHost: ")
+        while line.recv(1000):
+            pass

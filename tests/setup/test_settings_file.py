@@ -1,13 +1,17 @@
-"""Test how `setup` changes a config.toml."""
+"""Test how `setup` changes a config.toml and a Caddyfile."""
 
 from __future__ import annotations
+
+import subprocess
 
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
 from cloudgrpc.errors import SettingsWrong
+from cloudgrpc.setup.proxy import with_options
 from cloudgrpc.setup.settings_file import SettingsFile
+from support.installed import installed
 
 pytestmark = pytest.mark.quick
 
@@ -33,3 +37,21 @@ def test_a_list_over_several_lines_is_refused_and_not_damaged():
     with pytest.raises(SettingsWrong, match="change it there yourself"):
         settings.put("alerts", emails=["b@example.org"])
     assert settings.text == text
+
+
+@pytest.mark.parametrize(
+    ("start", "timeout_s"),
+    [
+        ("# Debian's {\n\n", 30),
+        ("# mine\n\n{\n\temail a@example.org\n}\n", 30),
+        ("{ # mine\n\tservers {\n\t\ttimeouts {\n\t\t\tread_header 7s\n\t\t}\n\t}\n}\n", 7),
+    ],
+)
+def test_a_caddyfile_gets_the_options_once_and_keeps_the_operators_own(tmp_path, start, timeout_s):
+    text = with_options(f"{start}:80 {{\n\trespond mine\n}}\n")
+    assert with_options(text) == text
+    (tmp_path / "Caddyfile").write_text(text)
+    adapted = subprocess.check_output([installed("caddy"), "adapt"], cwd=tmp_path, text=True)
+    assert f'"read_header_timeout":{timeout_s * 10**9}' in adapted
+    assert '"request":{"filter":"delete"}' in adapted
+    assert '"body":"mine"' in adapted

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 from cloudgrpc import config
 from cloudgrpc.servers.gateway.rotation import IN_SERVICE_PATH
 from cloudgrpc.setup import drive
+from cloudgrpc.setup.proxy import with_options
 from support.installed import installed, search_path
 from support.program import HOST, free_port
 from support.servers.smtp import Certificate
@@ -66,7 +67,9 @@ def in_front_of(
         drive.site_text(settings, "unused").replace(IN_SERVICE_PATH, check),
     )
     assert count == 1
-    (folder / "Caddyfile").write_text(f"{{\n\tadmin off\n\tauto_https off\n\tocsp_stapling off\n}}\n{site}")
+    (folder / "Caddyfile").write_text(
+        with_options(f"{{\n\tadmin off\n\tauto_https off\n\tocsp_stapling off\n}}\n{site}")
+    )
     command = [*prefix, installed("caddy"), "run", "--config", "Caddyfile"]
     with (
         log.open("wb") as out,
