@@ -37,6 +37,8 @@ what differs, and never replaces a secret.
     drive.add_argument("--mail-password-file", metavar="FILE", type=Path, help="file with the password of that user")
     drive.add_argument("--mail-sender", metavar="ADDRESS", help="sender of the mails (default: the user)")
     drive.add_argument("--mails-per-day", metavar="N", help="a little below the daily limit of the mail service")
+    drive.add_argument("--webhook-url", metavar="URL", help="ntfy, Telegram or Slack, for alerts also when mail fails")
+    drive.add_argument("--ping-url", metavar="URL", help="outside watcher that tells you when the server is dead")
     drive.add_argument("--campay-user", metavar="USER", help="user name of your live app at Campay, to sell storage")
     drive.add_argument("--campay-password-file", metavar="FILE", type=Path, help="file with the app's password")
     drive.add_argument("--campay-webhook-key-file", metavar="FILE", type=Path, help="file with the app's webhook key")

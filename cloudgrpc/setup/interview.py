@@ -6,6 +6,7 @@ import getpass
 import re
 import secrets
 import socket
+from contextlib import contextmanager
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
@@ -17,6 +18,7 @@ from cloudgrpc.doctor import checks_database, checks_integrations
 from cloudgrpc.doctor.checks_ports import holder
 from cloudgrpc.doctor.findings import CheckStatus
 from cloudgrpc.errors import CloudError, SetupFailed
+from cloudgrpc.integrations import alert_hooks
 from cloudgrpc.integrations.mail import fault_of
 from cloudgrpc.meta.db import SQLITE_FILE
 from cloudgrpc.setup import mail_ports
@@ -26,7 +28,7 @@ from cloudgrpc.text import text_files
 
 if TYPE_CHECKING:
     import argparse
-    from collections.abc import Iterable
+    from collections.abc import Iterable, Iterator
     from pathlib import Path
 
     from cloudgrpc.config import Config
@@ -36,6 +38,7 @@ if TYPE_CHECKING:
 HOST_NAME = re.compile(r"(?a)([a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?\.)+[a-z][a-z0-9-]{1,62}")
 LIVE_CAMPAY = "https://www.campay.net/api"
 LOCAL, LOCAL_SOCKET = "local", "/run/postgresql"
+WEBHOOK_FORMATS = {"api.telegram.org": "telegram", "hooks.slack.com": "slack"}
 NONE = "-"  # the answer that takes a value away, because Enter keeps it
 
 
@@ -50,7 +53,8 @@ class Interview:
 
     def run(self) -> None:
         """Raises: SetupFailed, and the errors of wrong settings."""
-        for topic in (self._domain, self._operator, self._mail, self._mail_limit, self._campay, self._database):
+        mail = self._mail, self._mail_limit, self._webhook, self._ping
+        for topic in (self._domain, self._operator, *mail, self._campay, self._database):
             while True:
                 try:
                     topic()
@@ -91,7 +95,8 @@ class Interview:
         if not (parts := re.fullmatch(r"([\w.-]+)(?::([0-9]{1,5}))?", server)) or int(parts[2] or 0) > 65535:
             raise SetupFailed(reason="--mail-server must be HOST:PORT, such as smtp.gmail.com:465")
         host, port = parts[1], int(parts[2] or 465)
-        port = mail_ports.reachable(host, port)
+        with self._only_warning("[mail]", is_known=mail.is_on and (host, port) == (mail.host, mail.port)):
+            port = mail_ports.reachable(host, port)
         if (host, port) != (mail.host, mail.port):
             self._settings.put("mail", host=host, port=port, security=mail_ports.security_of(host, port))
         user = self._answer("mail_user", f"User on {host} ({NONE} for a relay without one)", mail.user)
@@ -105,7 +110,8 @@ class Interview:
         config = self._check("[mail]")
         if not config.mail.is_on:
             raise SetupFailed(reason="people sign in by mail, so it needs --mail-user, or a relay and --mail-sender")
-        self._try_mail(config)
+        with self._only_warning("[mail]"):
+            self._try_mail(config)
 
     def _try_mail(self, config: Config) -> None:
         """A relay may accept a mail and then drop it, so only its arrival proves the settings."""
@@ -134,6 +140,27 @@ class Interview:
         if int(answer) != earlier:
             self._settings.put("limits", codes_per_day=int(answer))
 
+    def _webhook(self) -> None:
+        question = f"Webhook that gets the alerts also when mail fails, such as https://ntfy.sh/TOPIC ({NONE} for none)"
+        if url := self._address("webhook_url", question):
+            if not any(one.startswith("alerts.webhook_format=") for one in self._flags["set"]):
+                self._settings.put("alerts", webhook_format=WEBHOOK_FORMATS.get(url.split("/")[2], "ntfy"))
+            alert_hooks.post(self._current().alerts, "Test", "The alerts of your drive will come here.")
+            print("A test message went to the webhook.")
+
+    def _ping(self) -> None:
+        question = f"Address of a watcher, such as healthchecks.io, that tells you of a dead server ({NONE} for none)"
+        if self._address("ping_url", question):
+            alert_hooks.ping(self._current().alerts)
+
+    def _address(self, key: str, question: str) -> str:
+        """Ask for an address of [alerts]. Return it if it is new."""
+        earlier = getattr(self._current().alerts, key)
+        if (url := self._answer(key, question, earlier)) != earlier:
+            self._settings.put("alerts", **{key: url})
+        self._check("[alerts]")
+        return "" if url == getattr(self._before.alerts, key) else url
+
     def _campay(self) -> None:
         earlier = self._current().campay.username
         user = self._answer("campay_user", f"User name of your Campay app ({NONE} to sell nothing)", earlier)
@@ -143,7 +170,9 @@ class Interview:
             self._settings.put_missing("campay", base_url=LIVE_CAMPAY)
             self._secret("campay", "password", "Its password")
             self._secret("campay", "webhook_key", "Its webhook key")
-            _judge(checks_integrations.look_at_campay(self._check("[campay]")))
+            config = self._check("[campay]")
+            with self._only_warning("[campay]"):
+                _judge(checks_integrations.look_at_campay(config))
         if not self._settings.has("payments", "tiers") and (self._flags["photo_prices"] or (user and not earlier)):
             question = "Also sell 10, 50 and 200 GB by month and year, at example prices that you can change (yes, no)"
             if self._answer("photo_prices", question, "no").lower() in terminal.YES:
@@ -173,6 +202,16 @@ class Interview:
             raise SetupFailed(reason="this drive has a database; move it with: cloudgrpc admin migrate-database")
         if answer not in {"", LOCAL}:
             _judge(checks_database.look(self._check("[database]")))
+
+    @contextmanager
+    def _only_warning(self, section: str, *, is_known: bool = True) -> Iterator[None]:
+        """Let a service whose settings stay as they are fail without stopping an upgrade or a recovery."""
+        try:
+            yield
+        except SetupFailed as error:
+            if not is_known or any(line.startswith(section) for line in self._settings.changes()):
+                raise
+            print(render.printable(f"Warning: {error.reason}. Going on; mend {section} later with: cloudgrpc setup"))
 
     def _answer(self, flag: str, question: str, default: str) -> str:
         """Return the flag's value the first time, and else ask."""

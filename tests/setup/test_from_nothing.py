@@ -42,6 +42,8 @@ def answer_questions(world, server):
             ("Sender address", ""),
             ("The code in it", None),
             ("Mails a day", "280"),
+            ("Webhook that", ""),
+            ("Address of a watcher", ""),
             ("Campay", ""),
             ("PostgreSQL", ""),
             (r"password = \(hidden\).*Go on", "y"),
@@ -77,6 +79,7 @@ def test_a_drive_is_set_up_tells_of_a_dead_node_and_outlives_its_server(world):
     before = server.sh("cat /run/starts; sha256sum /var/lib/cloudgrpc/cloudgrpc-data/*/*.key")
     assert "No file needs a change" in server.sh("cloudgrpc setup --yes")
     assert server.sh("cat /run/starts; sha256sum /var/lib/cloudgrpc/cloudgrpc-data/*/*.key") == before
+    assert "runs as the user cloudgrpc" in server.sh("cloudgrpc secrets backup /srv/kit", exit_code=15)
     kit = server.sh(f"base64 {KIT}; rm {KIT}")
 
     boxes[1].sh("systemctl kill cloudgrpc-node@node2.service")

@@ -7,6 +7,7 @@ from contextlib import ExitStack, closing
 
 import pexpect
 import pytest
+from pytest_httpserver import HTTPServer
 
 from support.faults.namespaces import Internet
 from support.servers.machines import Machine
@@ -73,6 +74,8 @@ def test_setup_goes_on_only_with_the_code_of_the_last_test_mail(rent):
             ("The code in it", ""),
             ("not the code.*The code in it", None),
             (r"Mails a day.*\[450\]", "280"),
+            ("Webhook that", ""),
+            ("Address of a watcher", ""),
             ("Campay", ""),
             ("PostgreSQL", ""),
         ]:
@@ -81,3 +84,31 @@ def test_setup_goes_on_only_with_the_code_of_the_last_test_mail(rent):
         screen.expect(pexpect.EOF)
     assert "codes_per_day = 280" in screen.before
     assert "drive@example.org" in relay.received[-1].message["From"]
+
+
+@pytest.mark.parametrize("fault", ["password", "address"])
+def test_broken_mail_only_warns_while_its_settings_stay_as_they_are(rent, fault):
+    server, _, _ = rent(465, "ssl")
+    password = "revoked" if fault == "password" else PASSWORD
+    settings = f'[mail]\nhost = "{RELAY}"\nuser = "{USER}"\npassword = "{password}"\nsender_name = "Mine"\n'
+    server.sh("mkdir -p /etc/cloudgrpc/setup /var/lib/cloudgrpc; cat > /var/lib/cloudgrpc/config.toml", settings)
+    if fault == "address":
+        server.sh("echo 127.0.0.1 drive.example.org > /etc/hosts")
+    shown = server.sh(f"{SETUP} --yes")
+    assert "Warning: " in shown
+    assert "This will" in shown
+    assert "cannot go on" in server.sh(f"{SETUP} --yes --set mail.password=mistyped", exit_code=15)
+
+
+def test_the_webhook_and_the_watcher_are_tried_and_their_addresses_stay_hidden(rent):
+    server, _, _ = rent(465, "ssl")
+    with ExitStack() as stack:
+        hook = server.host.inside.call(lambda: stack.enter_context(HTTPServer("127.0.0.1")))
+        hook.expect_request("/secret").respond_with_data("")
+        good, bad = hook.url_for("/secret"), hook.url_for("/mistyped")
+        shown = server.sh(f"{BY_FLAGS} {USER} --webhook-url {good} --ping-url {good}")
+        assert [request.method for request, _ in hook.log] == ["POST", "GET"]
+        assert "webhook_url = (hidden)" in shown
+        assert "/secret" not in shown
+        assert "ping_url failed: HTTP 500" in server.sh(f"{BY_FLAGS} {USER} --ping-url {bad}", exit_code=10)
+        assert "webhook_url" in server.sh(f"{BY_FLAGS} {USER} --webhook-url topic", exit_code=15)
