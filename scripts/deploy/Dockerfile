@@ -18,6 +18,7 @@ RUN groupadd --gid 10001 cloudgrpc \
     && useradd --no-log-init --uid 10001 --gid 10001 --home-dir /data cloudgrpc \
     && install -d -o 10001 -g 10001 -m 700 /data
 COPY --from=build /opt/cloudgrpc /opt/cloudgrpc
+COPY scripts/deploy/entrypoint.sh /opt/
 ENV PATH=/opt/cloudgrpc/bin:$PATH PYTHONUNBUFFERED=1 CLOUDGRPC_HTTP_PORT=9090
 USER 10001:10001
 # The program writes only here and in /tmp.
@@ -27,5 +28,4 @@ EXPOSE 8080 9090 50051
 # A node needs --http-port 9090 for this.
 HEALTHCHECK --interval=15s --timeout=10s --start-period=60s \
     CMD ["python3", "-c", "from urllib.request import urlopen; urlopen('http://127.0.0.1:9090/healthz', timeout=5)"]
-ENTRYPOINT ["cloudgrpc"]
-CMD ["gateway", "--host", "0.0.0.0"]
+ENTRYPOINT ["sh", "/opt/entrypoint.sh"]

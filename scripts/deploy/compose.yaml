@@ -1,7 +1,12 @@
 # A drive on one machine: proxy, gateway, PostgreSQL and three nodes. See docs/running/deployment.md.
 name: cloudgrpc
 
+x-logging: &logging
+  driver: local
+  options: {max-size: 10m, max-file: "5"}
+
 x-confined: &confined
+  logging: *logging
   restart: unless-stopped
   user: "10001:10001"
   read_only: true
@@ -77,6 +82,7 @@ services:
   postgres:
     image: postgres:17-bookworm
     restart: unless-stopped
+    logging: *logging
     shm_size: 256mb
     networks: [inner]
     secrets: [database.password]

@@ -6,6 +6,7 @@ import json
 import os
 import socket
 import subprocess
+import sys
 from contextlib import closing
 from pathlib import Path
 from string import Template
@@ -17,6 +18,7 @@ from cloudgrpc import Drive, cli
 from cloudgrpc.doctor.checks_recovery import judge_space, judge_standbys
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 from support.cluster import CALM
+from support.faults.namespaces import Internet
 from support.installed import installed
 from support.manual import ROOT
 from support.program import HOST, _is_heard, free_port
@@ -198,6 +200,24 @@ def test_the_containers_settings_accept_the_secrets_which_are_made_once(run):
     assert made[0] == made[1]
     assert len(made[0]) == 5
     assert run("secrets list")[0] == 0
+
+
+def test_the_image_without_a_command_serves_with_tls_also_after_a_restart(tmp_path):
+    (tmp_path / "cloudgrpc").write_text(f'#!/bin/sh\nexec {sys.executable} -P -m cloudgrpc "$@"')
+    (tmp_path / "cloudgrpc").chmod(0o755)
+    environment = {"PATH": f"{tmp_path}:{os.environ['PATH']}", "PYTHONPATH": str(ROOT), "DRIVE_NAME": "drive.example"}
+    with Internet() as internet:
+        inside = internet.host().inside.prefix
+        ask = [*inside, installed("curl"), "-fsS", "--retry", "60", "--retry-delay", "1", "--retry-connrefused"]
+        ask += ["--noproxy", "*", "--connect-to", "::127.0.0.9:", "--cacert", "cloudgrpc-data/certs/ca.crt"]
+        for _ in range(2):
+            command = [*inside, "sh", DEPLOY / "entrypoint.sh"]
+            with subprocess.Popen(command, cwd=tmp_path, env=environment, stdout=subprocess.PIPE) as container:
+                try:
+                    assert any(b"listens on" in line for line in container.stdout)
+                    assert b"<html" in subprocess.check_output([*ask, "https://drive.example:8080/"], cwd=tmp_path)
+                finally:
+                    container.kill()
 
 
 def test_the_proxy_answers_503_with_retry_after_while_the_gateway_is_down(site):
