@@ -719,6 +719,15 @@ class JoiningClosed(NotNow):
     hint = "Allow invitations with: cloudgrpc admin site set --join invitation"
 
 
+class TermsChanged(NotNow):
+    code, words, hint = "terms_changed", "The terms have changed meanwhile.", "Read them again."
+
+
+class TermsDeclined(NotNow):
+    code, words = "terms_declined", "No account was created, because the terms were not accepted."
+    hint = "Run the command again, and answer yes."
+
+
 class PaymentOpen(NotNow):
     code, words = "payment_open", "{user} has an open payment, so money may still arrive."
     hint = "Wait for its end, or close it with: cloudgrpc admin payment close ID --reason TEXT"

@@ -384,6 +384,10 @@ class AdminClient:
         )
         return self._gateway.call(self._admin.SetSite, request, VIEW_TIMEOUT_S).site
 
+    def announce(self, english: str, french: str) -> int:
+        request = pb.AnnounceRequest(admin_key=self._key, english=english, french=french)
+        return self._gateway.call(self._admin.Announce, request, COUNT_TIMEOUT_S).accounts
+
     def links(self, user: str = "", link: str = "") -> Iterator[pb.LinkInfo]:
         request = pb.ListAllLinksRequest(admin_key=self._key, user=user, link=link)
         for page in paging.pages(self._gateway, self._admin.ListAllLinks, request, VIEW_TIMEOUT_S):

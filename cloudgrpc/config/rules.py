@@ -114,7 +114,7 @@ def site_faults(site: Site) -> list[tuple[str, str]]:
                 key,
                 "must be one line of at most 200 characters",
             )
-            for key in ("seller_name", "seller_address", "seller_tax_id")
+            for key in ("seller_name", "seller_address", "seller_tax_id", "server_countries")
         ),
         (is_url and site.terms_url.isprintable(), "terms_url", "must be an address such as https://example.org/terms"),
         (

@@ -337,6 +337,7 @@ class Site(Struct, frozen=True, forbid_unknown_fields=True):
     contact_email: str = ""
     contact_phone: str = ""
     contact_whatsapp: str = ""
+    server_countries: str = ""
 
 
 class Admin(Struct, frozen=True, forbid_unknown_fields=True):

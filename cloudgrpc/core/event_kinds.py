@@ -300,6 +300,10 @@ class AdminKeyRevoked(Event):
 class SiteChanged(Event):
     code, words = "site.changed", "settings of the site were changed: {settings:list}"
     settings: dict[str, object]
+class Announced(Event):
+    code, words = "site.announced", "an announcement went to all {count} accounts: {text}"
+    count: int
+    text: str
 class VouchersMade(Event):
     code, words = "voucher.made", "vouchers for {tier_name} were created: {count}"
     tier_name: str

@@ -10,6 +10,7 @@ from cloudgrpc.admin.client import AdminClient, Kinds, Start
 from cloudgrpc.admin.key import admin_key
 from cloudgrpc.core.monitoring.concerns import SAVE_SECRETS, KeyUnsaved
 from cloudgrpc.core.units import day, format_size
+from cloudgrpc.doctor import checks_terms
 from cloudgrpc.doctor.checks_ports import own_gateway
 from cloudgrpc.doctor.findings import Finding, note, ok, wrong
 from cloudgrpc.meta.database import inspection
@@ -70,6 +71,7 @@ def look_at_cluster(config: Config) -> Iterator[Finding]:
         copy_bytes = status.disk.live_bytes + status.disk.history_bytes
         yield judge_space(client.nodes(), status.chunks.copies_promised, copy_bytes)
         yield _backup(client, status, config.upkeep.grace_s)
+        yield from checks_terms.judge(client.site().settings, is_selling=bool(config.campay.mode))
 
 
 def _health(status: pb.SystemStatusResponse) -> Finding:

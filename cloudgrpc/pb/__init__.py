@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: e5d8f1f26979af638e1ad7331826d6467933af594bf1e780cbd4794ec7df5954
+# sha256 of the proto: 85a9352e1942df8848f21a402c4c5d50823515436c22391ca67594e18eb51db2

@@ -688,6 +688,7 @@ class WhoAmIResponse(_message.Message):
     KEY_NAME_FIELD_NUMBER: _builtins.int
     KEY_READ_ONLY_FIELD_NUMBER: _builtins.int
     KEY_FOR_BACKUPS_FIELD_NUMBER: _builtins.int
+    TERMS_DUE_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     user_id: _builtins.str
     email: _builtins.str
@@ -702,6 +703,8 @@ class WhoAmIResponse(_message.Message):
     """of the access key in use, whose end is then session_expires_at; "" for a session"""
     key_read_only: _builtins.bool
     key_for_backups: _builtins.bool
+    terms_due: _builtins.bool
+    """the drive has terms that the account has not accepted; false for an access key"""
     def __init__(
         self,
         *,
@@ -716,14 +719,108 @@ class WhoAmIResponse(_message.Message):
         key_name: _builtins.str = ...,
         key_read_only: _builtins.bool = ...,
         key_for_backups: _builtins.bool = ...,
+        terms_due: _builtins.bool = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["asked_at", b"asked_at", "closes_at", b"closes_at", "created_at", b"created_at", "email", b"email", "full_name", b"full_name", "key_for_backups", b"key_for_backups", "key_name", b"key_name", "key_read_only", b"key_read_only", "session_expires_at", b"session_expires_at", "success", b"success", "user_id", b"user_id"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["asked_at", b"asked_at", "closes_at", b"closes_at", "created_at", b"created_at", "email", b"email", "full_name", b"full_name", "key_for_backups", b"key_for_backups", "key_name", b"key_name", "key_read_only", b"key_read_only", "session_expires_at", b"session_expires_at", "success", b"success", "terms_due", b"terms_due", "user_id", b"user_id"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___WhoAmIResponse: _TypeAlias = WhoAmIResponse  # noqa: Y015
+
+@_typing.final
+class GetTermsRequest(_message.Message):
+    """Asks for the terms. It needs no session."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    def __init__(
+        self,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___GetTermsRequest: _TypeAlias = GetTermsRequest  # noqa: Y015
+
+@_typing.final
+class TermsResponse(_message.Message):
+    """The terms and the privacy notice, as plain text."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    VERSION_FIELD_NUMBER: _builtins.int
+    ENGLISH_FIELD_NUMBER: _builtins.int
+    FRENCH_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    version: _builtins.str
+    """changes with the texts; "" if the drive has no terms"""
+    english: _builtins.str
+    french: _builtins.str
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+        version: _builtins.str = ...,
+        english: _builtins.str = ...,
+        french: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["english", b"english", "french", b"french", "success", b"success", "version", b"version"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___TermsResponse: _TypeAlias = TermsResponse  # noqa: Y015
+
+@_typing.final
+class AcceptTermsRequest(_message.Message):
+    """Names the version that the caller has read."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SESSION_TOKEN_FIELD_NUMBER: _builtins.int
+    VERSION_FIELD_NUMBER: _builtins.int
+    session_token: _builtins.str
+    version: _builtins.str
+    def __init__(
+        self,
+        *,
+        session_token: _builtins.str = ...,
+        version: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["session_token", b"session_token", "version", b"version"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___AcceptTermsRequest: _TypeAlias = AcceptTermsRequest  # noqa: Y015
+
+@_typing.final
+class AcceptTermsResponse(_message.Message):
+    """Confirms that the acceptance is recorded."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["success", b"success"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___AcceptTermsResponse: _TypeAlias = AcceptTermsResponse  # noqa: Y015
 
 @_typing.final
 class AccessKeyOptions(_message.Message):
@@ -4433,6 +4530,7 @@ class ListNoticesResponse(_message.Message):
     SMS_PHONE_FIELD_NUMBER: _builtins.int
     WANTS_SHARE_MAILS_FIELD_NUMBER: _builtins.int
     MAIL_TOKEN_FIELD_NUMBER: _builtins.int
+    ANNOUNCEMENT_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     unread: _builtins.int
     language: _builtins.str
@@ -4442,6 +4540,8 @@ class ListNoticesResponse(_message.Message):
     """the number that has paid last; "" if no SMS can be sent"""
     wants_share_mails: _builtins.bool
     mail_token: _builtins.str
+    announcement: _builtins.str
+    """the text of the newest unread announcement, also with count_only"""
     @_builtins.property
     def notices(self) -> _containers.RepeatedCompositeFieldContainer[Global___NoticeEntry]: ...
     def __init__(
@@ -4456,10 +4556,11 @@ class ListNoticesResponse(_message.Message):
         sms_phone: _builtins.str = ...,
         wants_share_mails: _builtins.bool = ...,
         mail_token: _builtins.str = ...,
+        announcement: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["language", b"language", "mail_token", b"mail_token", "notices", b"notices", "sms_phone", b"sms_phone", "success", b"success", "time_zone", b"time_zone", "unread", b"unread", "wants_share_mails", b"wants_share_mails", "wants_sms", b"wants_sms"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["announcement", b"announcement", "language", b"language", "mail_token", b"mail_token", "notices", b"notices", "sms_phone", b"sms_phone", "success", b"success", "time_zone", b"time_zone", "unread", b"unread", "wants_share_mails", b"wants_share_mails", "wants_sms", b"wants_sms"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -10328,6 +10429,9 @@ class SiteSettings(_message.Message):
     CONTACT_EMAIL_FIELD_NUMBER: _builtins.int
     CONTACT_PHONE_FIELD_NUMBER: _builtins.int
     CONTACT_WHATSAPP_FIELD_NUMBER: _builtins.int
+    SERVER_COUNTRIES_FIELD_NUMBER: _builtins.int
+    TERMS_EN_FIELD_NUMBER: _builtins.int
+    TERMS_FR_FIELD_NUMBER: _builtins.int
     join: _builtins.str
     """"open", "invitation", "domain" (these domains, and invited people) or "closed" """
     name: _builtins.str
@@ -10346,6 +10450,11 @@ class SiteSettings(_message.Message):
     contact_phone: _builtins.str
     contact_whatsapp: _builtins.str
     """with the country code, such as +237 670 00 00 00"""
+    server_countries: _builtins.str
+    """setting them publishes the template of the terms"""
+    terms_en: _builtins.str
+    """these two replace the template; plain text of at most 20,000 characters"""
+    terms_fr: _builtins.str
     @_builtins.property
     def domains(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """such as example.org; a subdomain needs its own entry"""
@@ -10373,10 +10482,13 @@ class SiteSettings(_message.Message):
         contact_email: _builtins.str = ...,
         contact_phone: _builtins.str = ...,
         contact_whatsapp: _builtins.str = ...,
+        server_countries: _builtins.str = ...,
+        terms_en: _builtins.str = ...,
+        terms_fr: _builtins.str = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["blocked_domains", b"blocked_domains", "contact_email", b"contact_email", "contact_phone", b"contact_phone", "contact_whatsapp", b"contact_whatsapp", "domains", b"domains", "join", b"join", "logo", b"logo", "name", b"name", "seller_address", b"seller_address", "seller_name", b"seller_name", "seller_tax_id", b"seller_tax_id", "terms_url", b"terms_url", "text", b"text", "tiers", b"tiers"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["blocked_domains", b"blocked_domains", "contact_email", b"contact_email", "contact_phone", b"contact_phone", "contact_whatsapp", b"contact_whatsapp", "domains", b"domains", "join", b"join", "logo", b"logo", "name", b"name", "seller_address", b"seller_address", "seller_name", b"seller_name", "seller_tax_id", b"seller_tax_id", "server_countries", b"server_countries", "terms_en", b"terms_en", "terms_fr", b"terms_fr", "terms_url", b"terms_url", "text", b"text", "tiers", b"tiers"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -10483,6 +10595,7 @@ class SiteResponse(_message.Message):
     SETTINGS_FIELD_NUMBER: _builtins.int
     OVERRIDDEN_FIELD_NUMBER: _builtins.int
     LOGO_PATH_FIELD_NUMBER: _builtins.int
+    TERMS_FIELD_NUMBER: _builtins.int
     success: _builtins.bool
     logo_path: _builtins.str
     """below the address of the page; "" without a logo"""
@@ -10492,6 +10605,10 @@ class SiteResponse(_message.Message):
     def overridden(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
         """the fields that were set by SetSite"""
 
+    @_builtins.property
+    def terms(self) -> Global___TermsResponse:
+        """as customers read them"""
+
     def __init__(
         self,
         *,
@@ -10499,14 +10616,66 @@ class SiteResponse(_message.Message):
         settings: Global___SiteSettings | None = ...,
         overridden: _abc.Iterable[_builtins.str] | None = ...,
         logo_path: _builtins.str = ...,
+        terms: Global___TermsResponse | None = ...,
     ) -> None: ...
-    _HasFieldArgType: _TypeAlias = _typing.Literal["settings", b"settings"]  # noqa: Y015
+    _HasFieldArgType: _TypeAlias = _typing.Literal["settings", b"settings", "terms", b"terms"]  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["logo_path", b"logo_path", "overridden", b"overridden", "settings", b"settings", "success", b"success"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["logo_path", b"logo_path", "overridden", b"overridden", "settings", b"settings", "success", b"success", "terms", b"terms"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___SiteResponse: _TypeAlias = SiteResponse  # noqa: Y015
+
+@_typing.final
+class AnnounceRequest(_message.Message):
+    """A text of at most 1,000 characters in one language or both."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    ADMIN_KEY_FIELD_NUMBER: _builtins.int
+    ENGLISH_FIELD_NUMBER: _builtins.int
+    FRENCH_FIELD_NUMBER: _builtins.int
+    admin_key: _builtins.str
+    english: _builtins.str
+    french: _builtins.str
+    def __init__(
+        self,
+        *,
+        admin_key: _builtins.str = ...,
+        english: _builtins.str = ...,
+        french: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key", "english", b"english", "french", b"french"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___AnnounceRequest: _TypeAlias = AnnounceRequest  # noqa: Y015
+
+@_typing.final
+class AnnounceResponse(_message.Message):
+    """Counts the accounts that got the announcement."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    ACCOUNTS_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    accounts: _builtins.int
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+        accounts: _builtins.int = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["accounts", b"accounts", "success", b"success"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___AnnounceResponse: _TypeAlias = AnnounceResponse  # noqa: Y015
 
 @_typing.final
 class SetSiteResponse(_message.Message):

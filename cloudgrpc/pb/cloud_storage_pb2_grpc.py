@@ -100,6 +100,16 @@ class AuthServiceStub:
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ChangeNameRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ChangeNameResponse.FromString,
                 _registered_method=True)
+        self.GetTerms = channel.unary_unary(
+                '/cloudstorage.AuthService/GetTerms',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetTermsRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.TermsResponse.FromString,
+                _registered_method=True)
+        self.AcceptTerms = channel.unary_unary(
+                '/cloudstorage.AuthService/AcceptTerms',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.AcceptTermsRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.AcceptTermsResponse.FromString,
+                _registered_method=True)
         self.ExportAccount = channel.unary_stream(
                 '/cloudstorage.AuthService/ExportAccount',
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ExportAccountRequest.SerializeToString,
@@ -242,6 +252,20 @@ class AuthServiceServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def GetTerms(self, request, context):
+        """Return the terms and the privacy notice in force.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def AcceptTerms(self, request, context):
+        """Record that the caller accepts the terms in force. No other RPC requires that.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
     def ExportAccount(self, request, context):
         """Added: export an index of everything stored about the caller, as JSON.
         """
@@ -372,6 +396,16 @@ def add_AuthServiceServicer_to_server(servicer, server):
                     servicer.ChangeName,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ChangeNameRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ChangeNameResponse.SerializeToString,
+            ),
+            'GetTerms': grpc.unary_unary_rpc_method_handler(
+                    servicer.GetTerms,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetTermsRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.TermsResponse.SerializeToString,
+            ),
+            'AcceptTerms': grpc.unary_unary_rpc_method_handler(
+                    servicer.AcceptTerms,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.AcceptTermsRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.AcceptTermsResponse.SerializeToString,
             ),
             'ExportAccount': grpc.unary_stream_rpc_method_handler(
                     servicer.ExportAccount,
@@ -771,6 +805,60 @@ class AuthService:
             '/cloudstorage.AuthService/ChangeName',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.ChangeNameRequest.SerializeToString,
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.ChangeNameResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def GetTerms(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.AuthService/GetTerms',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.GetTermsRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.TermsResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def AcceptTerms(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.AuthService/AcceptTerms',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.AcceptTermsRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.AcceptTermsResponse.FromString,
             options,
             channel_credentials,
             insecure,
@@ -5566,6 +5654,11 @@ class AdminServiceStub:
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetSiteRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetSiteResponse.FromString,
                 _registered_method=True)
+        self.Announce = channel.unary_unary(
+                '/cloudstorage.AdminService/Announce',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.AnnounceRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.AnnounceResponse.FromString,
+                _registered_method=True)
         self.AddUserKey = channel.unary_unary(
                 '/cloudstorage.AdminService/AddUserKey',
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.AddUserKeyRequest.SerializeToString,
@@ -5891,6 +5984,13 @@ class AdminServiceServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def Announce(self, request, context):
+        """Write to all accounts: into their notices at once, and by mail within the daily budget.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
     def AddUserKey(self, request, context):
         """Create an access key for a service account, which is one that nobody has signed in to.
         """
@@ -6210,6 +6310,11 @@ def add_AdminServiceServicer_to_server(servicer, server):
                     servicer.SetSite,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetSiteRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetSiteResponse.SerializeToString,
+            ),
+            'Announce': grpc.unary_unary_rpc_method_handler(
+                    servicer.Announce,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.AnnounceRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.AnnounceResponse.SerializeToString,
             ),
             'AddUserKey': grpc.unary_unary_rpc_method_handler(
                     servicer.AddUserKey,
@@ -7072,6 +7177,33 @@ class AdminService:
             '/cloudstorage.AdminService/SetSite',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetSiteRequest.SerializeToString,
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.SetSiteResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def Announce(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.AdminService/Announce',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.AnnounceRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.AnnounceResponse.FromString,
             options,
             channel_credentials,
             insecure,

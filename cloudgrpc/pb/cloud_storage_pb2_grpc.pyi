@@ -68,6 +68,10 @@ class AuthServiceStub:
     """Added: end one session, or all except the current one, and their passkeys."""
     ChangeName: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ChangeNameRequest, _cloud_storage_pb2.ChangeNameResponse]
     """Added: change the caller's name."""
+    GetTerms: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetTermsRequest, _cloud_storage_pb2.TermsResponse]
+    """Return the terms and the privacy notice in force."""
+    AcceptTerms: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.AcceptTermsRequest, _cloud_storage_pb2.AcceptTermsResponse]
+    """Record that the caller accepts the terms in force. No other RPC requires that."""
     ExportAccount: _grpc.UnaryStreamMultiCallable[_cloud_storage_pb2.ExportAccountRequest, _cloud_storage_pb2.ExportAccountResponse]
     """Added: export an index of everything stored about the caller, as JSON."""
     CloseAccount: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.CloseAccountRequest, _cloud_storage_pb2.CloseAccountResponse]
@@ -118,6 +122,10 @@ class AuthServiceAsyncStub(AuthServiceStub):
     """Added: end one session, or all except the current one, and their passkeys."""
     ChangeName: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ChangeNameRequest, _cloud_storage_pb2.ChangeNameResponse]  # type: ignore[assignment]
     """Added: change the caller's name."""
+    GetTerms: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.GetTermsRequest, _cloud_storage_pb2.TermsResponse]  # type: ignore[assignment]
+    """Return the terms and the privacy notice in force."""
+    AcceptTerms: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.AcceptTermsRequest, _cloud_storage_pb2.AcceptTermsResponse]  # type: ignore[assignment]
+    """Record that the caller accepts the terms in force. No other RPC requires that."""
     ExportAccount: _aio.UnaryStreamMultiCallable[_cloud_storage_pb2.ExportAccountRequest, _cloud_storage_pb2.ExportAccountResponse]  # type: ignore[assignment]
     """Added: export an index of everything stored about the caller, as JSON."""
     CloseAccount: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.CloseAccountRequest, _cloud_storage_pb2.CloseAccountResponse]  # type: ignore[assignment]
@@ -243,6 +251,22 @@ class AuthServiceServicer(metaclass=_abc_1.ABCMeta):
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.ChangeNameResponse, _abc.Awaitable[_cloud_storage_pb2.ChangeNameResponse]]:
         """Added: change the caller's name."""
+
+    @_abc_1.abstractmethod
+    def GetTerms(
+        self,
+        request: _cloud_storage_pb2.GetTermsRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.TermsResponse, _abc.Awaitable[_cloud_storage_pb2.TermsResponse]]:
+        """Return the terms and the privacy notice in force."""
+
+    @_abc_1.abstractmethod
+    def AcceptTerms(
+        self,
+        request: _cloud_storage_pb2.AcceptTermsRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.AcceptTermsResponse, _abc.Awaitable[_cloud_storage_pb2.AcceptTermsResponse]]:
+        """Record that the caller accepts the terms in force. No other RPC requires that."""
 
     @_abc_1.abstractmethod
     def ExportAccount(
@@ -1680,6 +1704,8 @@ class AdminServiceStub:
     """Return who may join, how the drive presents itself, and the prices."""
     SetSite: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetSiteRequest, _cloud_storage_pb2.SetSiteResponse]
     """Change some of these settings for all gateways. They then override the gateways' configuration."""
+    Announce: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.AnnounceRequest, _cloud_storage_pb2.AnnounceResponse]
+    """Write to all accounts: into their notices at once, and by mail within the daily budget."""
     AddUserKey: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.AddUserKeyRequest, _cloud_storage_pb2.AddUserKeyResponse]
     """Create an access key for a service account, which is one that nobody has signed in to."""
     ListUserKeys: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListUserKeysRequest, _cloud_storage_pb2.ListUserKeysResponse]
@@ -1792,6 +1818,8 @@ class AdminServiceAsyncStub(AdminServiceStub):
     """Return who may join, how the drive presents itself, and the prices."""
     SetSite: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.SetSiteRequest, _cloud_storage_pb2.SetSiteResponse]  # type: ignore[assignment]
     """Change some of these settings for all gateways. They then override the gateways' configuration."""
+    Announce: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.AnnounceRequest, _cloud_storage_pb2.AnnounceResponse]  # type: ignore[assignment]
+    """Write to all accounts: into their notices at once, and by mail within the daily budget."""
     AddUserKey: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.AddUserKeyRequest, _cloud_storage_pb2.AddUserKeyResponse]  # type: ignore[assignment]
     """Create an access key for a service account, which is one that nobody has signed in to."""
     ListUserKeys: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListUserKeysRequest, _cloud_storage_pb2.ListUserKeysResponse]  # type: ignore[assignment]
@@ -2063,6 +2091,14 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.SetSiteResponse, _abc.Awaitable[_cloud_storage_pb2.SetSiteResponse]]:
         """Change some of these settings for all gateways. They then override the gateways' configuration."""
+
+    @_abc_1.abstractmethod
+    def Announce(
+        self,
+        request: _cloud_storage_pb2.AnnounceRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.AnnounceResponse, _abc.Awaitable[_cloud_storage_pb2.AnnounceResponse]]:
+        """Write to all accounts: into their notices at once, and by mail within the daily budget."""
 
     @_abc_1.abstractmethod
     def AddUserKey(

@@ -43,6 +43,10 @@ what differs, and never replaces a secret.
     drive.add_argument("--campay-password-file", metavar="FILE", type=Path, help="file with the app's password")
     drive.add_argument("--campay-webhook-key-file", metavar="FILE", type=Path, help="file with the app's webhook key")
     drive.add_argument("--photo-prices", choices=["yes", "no"], help="add an example of tiers by month and year")
+    drive.add_argument("--server-countries", metavar="TEXT", help="publish template terms, with the next three")
+    drive.add_argument("--seller-name", metavar="NAME", help="your legal name")
+    drive.add_argument("--seller-address", metavar="TEXT", help="your postal address")
+    drive.add_argument("--contact-email", metavar="ADDRESS", help="where customers reach you")
     drive.add_argument("--postgres", metavar="local|URL", help="install PostgreSQL here, or use the one at this URL")
     drive.add_argument(
         "--acme-url", metavar="URL", help="directory of the certificate authority (default: Let's Encrypt)"

@@ -21,7 +21,7 @@ from cloudgrpc.errors import CloudError, SetupFailed
 from cloudgrpc.integrations import alert_hooks
 from cloudgrpc.integrations.mail import fault_of
 from cloudgrpc.meta.db import SQLITE_FILE
-from cloudgrpc.setup import mail_ports
+from cloudgrpc.setup import mail_ports, terms
 from cloudgrpc.setup.service_user import HOME, USER
 from cloudgrpc.terminal import render, terminal
 from cloudgrpc.text import text_files
@@ -54,7 +54,7 @@ class Interview:
     def run(self) -> None:
         """Raises: SetupFailed, and the errors of wrong settings."""
         mail = self._mail, self._mail_limit, self._webhook, self._ping
-        for topic in (self._domain, self._operator, *mail, self._campay, self._database):
+        for topic in (self._domain, self._operator, *mail, self._campay, self._terms, self._database):
             while True:
                 try:
                     topic()
@@ -178,6 +178,10 @@ class Interview:
             if self._answer("photo_prices", question, "no").lower() in terminal.YES:
                 tiers = [*self._current().payments.tiers, *EXAMPLE_TIERS]
                 self._settings.put("payments", tiers=msgspec.to_builtins(tiers))
+
+    def _terms(self) -> None:
+        terms.ask(self._answer, self._settings)
+        self._check("[site]")
 
     def _database(self) -> None:
         has_data = (HOME / "cloudgrpc-data" / SQLITE_FILE).exists()

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import os
+import textwrap
+from contextlib import suppress
 from typing import TYPE_CHECKING, Protocol
 
 from cloudgrpc.client.session import MAIL_TIMEOUT_S, SignIn
@@ -11,11 +14,15 @@ from cloudgrpc.errors import (
     CodeSpent,
     CodeWrong,
     InvalidField,
+    NotOffered,
     SignInLeft,
+    TermsChanged,
+    TermsDeclined,
     TooManyCodes,
     TooManyTries,
 )
 from cloudgrpc.pb import cloud_storage_pb2 as pb
+from cloudgrpc.terminal.terminal import YES
 
 if TYPE_CHECKING:
     from cloudgrpc.client.session import Gateway, SessionStore
@@ -50,9 +57,32 @@ class SignInFlow:
     def enroll(self, email: str, full_name: str) -> SignIn:
         """Create an account and sign in to it.
 
-        Raises: SignInLeft if the user cancelled, AlreadyEnrolled, and other errors of the gateway.
+        Raises: SignInLeft if the user cancelled, TermsDeclined, AlreadyEnrolled, and other errors of the gateway.
         """
-        return self._enroll(email, full_name, self.prove(email))
+        version = self._ask_for_terms()  # first, because a code expires while people read
+        return self._accept(self._enroll(email, full_name, self.prove(email)), version)
+
+    def _ask_for_terms(self) -> str:
+        """Return the version that the user accepts, or "" for a script or without terms. Raises: TermsDeclined."""
+        terms = pb.TermsResponse()
+        with suppress(NotOffered):
+            terms = self._gateway.call(self._gateway.auth.GetTerms, pb.GetTermsRequest())
+        if not terms.version or not self._user.is_there:
+            return ""
+        for line in (terms.french if os.environ.get("LANG", "").startswith("fr") else terms.english).splitlines():
+            for piece in textwrap.wrap(line, 78) or [""]:
+                self._user.tell(piece)
+        with suppress(EOFError):
+            if self._user.ask("Do you accept these terms? [y/N] ").lower() in {*YES, "oui"}:
+                return terms.version
+        raise TermsDeclined
+
+    def _accept(self, sign_in: SignIn, version: str) -> SignIn:
+        if version:
+            request = pb.AcceptTermsRequest(session_token=sign_in.session_token, version=version)
+            with suppress(TermsChanged):  # the next sign-in asks again
+                self._gateway.call(self._gateway.auth.AcceptTerms, request)
+        return sign_in
 
     def _enroll(self, email: str, full_name: str, verification_token: str) -> SignIn:
         request = pb.EnrollRequest(email=email, full_name=full_name, verification_token=verification_token)
@@ -75,7 +105,11 @@ class SignInFlow:
             if may_enroll and self._user.is_there and (new := self._offer_account(email, request.verification_token)):
                 return new
             raise AccountUnknown(email=email) from error
-        return self._store_session(email, reply.session_token)
+        sign_in, auth = self._store_session(email, reply.session_token), self._gateway.auth
+        with suppress(TermsDeclined):  # nobody is locked out
+            if self._gateway.call(auth.WhoAmI, pb.WhoAmIRequest(session_token=reply.session_token)).terms_due:
+                self._accept(sign_in, self._ask_for_terms())
+        return sign_in
 
     def _offer_account(self, email: str, verification_token: str) -> SignIn | None:
         """Enroll with the token that a refused login has left unused. Return None if the user declines."""
@@ -85,7 +119,8 @@ class SignInFlow:
                 full_name = self._user.ask("Your name: ")
                 if not full_name or full_name in LEAVING_WORDS:
                     return None
-                return self._enroll(email, full_name, verification_token)
+                version = self._ask_for_terms()
+                return self._accept(self._enroll(email, full_name, verification_token), version)
             except EOFError:
                 return None
             except InvalidField as error:

@@ -142,6 +142,7 @@ def test_the_table_agrees_with_the_contract() -> None:
         "SendOTP",
         "VerifyOTP",
         "BeginPasskey",
+        "GetTerms",
         "GetStorageTiers",
     }
     assert {name.partition("/")[2] for name in names(Needs.PROOF)} == {"Enroll", "Login"}

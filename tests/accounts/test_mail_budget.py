@@ -105,6 +105,22 @@ def test_each_network_gets_two_codes_for_newcomers_after_an_abuser_has_taken_the
     assert mails("198.51.100.1") == 0  # a twelfth of the budget is the most
 
 
+def test_an_announcement_reaches_every_account_over_days_and_lets_receipts_pass(database: Meta) -> None:
+    budget, emails = MailBudget(per_day=12, reserve_percent=50), [database.enroll().email for _ in range(14)]
+    assert database.run(notices.announce, "A breach", "Une fuite", "operator") == 14
+    days = []
+    for day in range(5):
+        if day == 1:
+            paying(database)
+        days.append(mailed(database, budget))
+        for table, column in (("mailed_code", "sent_at"), ("notice", "due_at"), ("notice", "created_at")):
+            database.age(table, column, 25 * HOUR)
+    assert days[1][0].kind == "receipt"
+    announced = [[one.email for one in day if one.kind == "announced"] for day in days]
+    assert [len(day) for day in announced] == [3, 3, 3, 3, 2]
+    assert sorted(email for day in announced for email in day) == sorted(emails)
+
+
 def test_money_leaves_before_older_shares_and_the_rest_is_counted_as_waiting(database: Meta) -> None:
     for number in range(12):
         database.run(notices.add, f"{number}@example.org", kinds.Shared(owner="a@example.org", name="a"))

@@ -107,6 +107,49 @@ def test_warnings_and_the_problem_of_a_node_are_shown_in_both_languages(make_clu
     expect(tab.page.get_by_text(re.compile(f"^{problem}")).first).to_be_visible()
 
 
+def test_an_operator_publishes_terms_and_writes_to_all_and_nobody_is_locked_out(make_cluster, visit, console):
+    def change(setting, label, text):
+        row = operator.page.get_by_role("listitem").filter(has_text=operator.say(setting))
+        row.get_by_role("button", name=operator.say("Change")).click()
+        operator.page.locator("dialog").get_by_label(label).fill(text)
+        operator.answer("Save")
+
+    drive = make_cluster(nodes=1, web_port=free_port(), **CALM)
+    user = drive.enroll("old@example.org")
+    user.mkdir("Photos de mariage")
+    operator = console(drive, "/settings", "desktop", "fr")
+    change("Countries of the servers", "Pays", "Cameroun")
+    operator.page.get_by_role("link", name="Version").wait_for()
+    her = visit(user, "/", "phone", "fr")
+    her.sees("Read and accept our current terms. Your files stay available.")
+    her.lists("Photos de mariage")
+    her.press("Read", "link")
+    expect(her.page.locator("main")).to_contain_text("Ce texte est un modèle")
+
+    change("Terms and privacy", "Français", "Nos règles.\n<i>Relues.")
+    her.press("I accept")
+    expect(her.page.get_by_role("alert")).to_contain_text("Les conditions ont changé")
+    expect(her.page.locator("main")).to_contain_text("<i>Relues.")
+    her.is_accessible()
+    assert not drive.rows("SELECT version FROM acceptance")
+
+    operator.page.goto("/admin/people")
+    operator.press("Write to all")
+    operator.page.get_by_label("Français").fill("Arrêt dimanche <b>à 8 h.")
+    operator.answer("Send")
+    her.page.goto("/")
+    note = her.page.locator(".note", has_text="Arrêt dimanche <b>à 8 h.")
+    expect(note).to_be_visible()
+    note.get_by_role("link").click()
+    expect(her.page.locator(".notices li")).to_contain_text("Un message à tous les clients")
+    expect(her.page.locator(".bell")).to_have_text("")
+    her.press("Read", "link")
+    her.press("I accept")
+    her.lists("Photos de mariage")
+    expect(her.page.locator(".note.warn")).to_have_count(0)
+    assert len(drive.rows("SELECT version FROM acceptance")) == 1
+
+
 def test_the_mouse_alone_brings_a_cluster_from_a_dead_node_back_to_health(pair, console):
     alice, content = pair.enroll("alice@example.org"), os.urandom(1 << 20)
     file_id = alice.upload("thesis.pdf", content).file_id

@@ -10,8 +10,8 @@ import pytest
 from backups.test_restore_mode import restored
 from cloudgrpc.actions.accounts.site import SiteAdmin
 from cloudgrpc.actions.database.restore_mode import RestoreMode
+from cloudgrpc.config import Config
 from cloudgrpc.core.accounts.operators import Operator, Role
-from cloudgrpc.core.accounts.site import DEFAULTS
 from cloudgrpc.errors import DriveRestored
 from nodes.test_certificates_meta import Office, invite, join
 from support.waiting import wait_until
@@ -64,7 +64,7 @@ def test_a_certificate_that_was_revoked_is_refused_at_the_next_call(database, tm
 
 
 def test_the_next_page_shows_the_name_that_was_saved(database):
-    site = SiteAdmin(database.database, DEFAULTS)
+    site = SiteAdmin(database.database, Config())
     with overtaken(database, site.read()):
         asyncio.run(site.change({"name": "Kamer Drive"}, ["name"], [], BOSS))
         asyncio.run(site.read())

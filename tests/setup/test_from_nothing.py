@@ -45,6 +45,7 @@ def answer_questions(world, server):
             ("Webhook that", ""),
             ("Address of a watcher", ""),
             ("Campay", ""),
+            ("Countries of your servers", ""),
             ("PostgreSQL", ""),
             (r"password = \(hidden\).*Go on", "y"),
         ]:

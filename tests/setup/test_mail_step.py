@@ -77,12 +77,21 @@ def test_setup_goes_on_only_with_the_code_of_the_last_test_mail(rent):
             ("Webhook that", ""),
             ("Address of a watcher", ""),
             ("Campay", ""),
+            ("Countries of your servers", "Cameroun"),
+            ("legal name", "Ndi SARL"),
+            ("postal address", "BP 7, Kribi"),
+            ("address for customers", "no address"),
+            (r"contact_email.*Countries of your servers.*\[Cameroun\]", ""),
+            ("legal name", ""),
+            ("postal address", ""),
+            ("address for customers", "aide@example.org"),
             ("PostgreSQL", ""),
         ]:
             screen.expect(question)
             screen.sendline(relay.received[-1].code if answer is None else answer)
         screen.expect(pexpect.EOF)
     assert "codes_per_day = 280" in screen.before
+    assert all(one in screen.before for one in ('server_countries = "Cameroun"', "Ndi SARL", "aide@example.org"))
     assert "drive@example.org" in relay.received[-1].message["From"]
 
 

@@ -42,13 +42,13 @@ METHODS = {
 # Who may call each RPC, and what it does. This is written independently of the proto's options, which must agree.
 _RULES = {
     ("ANYBODY", "MANAGES"): "SetShareMails SendOTP VerifyOTP",
-    ("ANYBODY", "READS"): "BeginPasskey",
+    ("ANYBODY", "READS"): "BeginPasskey GetTerms",
     ("PROOF", "MANAGES"): "Login Logout Join",
     ("PROOF", "WRITES"): "Enroll",
     ("ANYBODY_OR_SESSION", "READS"): "GetStorageTiers",
     ("ANY_SESSION_OR_KEY", "READS"): "WhoAmI",
     ("ANY_SESSION", "READS"): "ListNotices ListSessions ExportAccount",
-    ("ANY_SESSION", "MANAGES"): "ReadNotices SetNoticeChoices EndSession",
+    ("ANY_SESSION", "MANAGES"): "ReadNotices SetNoticeChoices EndSession AcceptTerms",
     ("ANY_SESSION", "WRITES"): "ChangeName CloseAccount ReopenAccount",
     ("SESSION", "READS"): """ListAccessKeys GetDeviceRequest ListHistory ListShares ListLinks GetInvitation ListAlbums
         ListBlocked ListEndedShares OpenAlbum CheckPaymentStatus GetPaymentHistory PreviewVoucher ListPasskeys""",
@@ -72,7 +72,7 @@ _RULES = {
     ("OPERATE_ROLE", "MANAGES"): """ReconcilePayment SetPaymentReference RefundPayment ClosePayment CreateVouchers
         RevokeVoucher SetQuota SetUserDisabled CreateUser RenameUser RemoveUser InviteUsers RevokeInvitation SetSite
         EndUserKey EndLinks DrainNode RemoveNode StartRepair StartScrub ReclaimSpace ConfirmClock BackupMetadata
-        RestoreMetadata InviteNode RevokeNode RetryPreviews ChangeNode""",
+        RestoreMetadata InviteNode RevokeNode RetryPreviews ChangeNode Announce""",
     ("OWN_ROLE", "MANAGES"): "AddAdminKey RevokeAdminKey AddUserKey",
     ("NODE", "MANAGES"): "RegisterNode Heartbeat RenewCertificate Tunnel",
     ("MACHINE", "READS"): "RetrieveChunk",
@@ -354,6 +354,8 @@ RPCS: dict[str, Rpc] = {
     ),
     "AuthService/Login": Rpc(Needs.PROOF, lambda p: [pb.LoginRequest(email=p.email, verification_token=p.proof)]),
     "AuthService/BeginPasskey": Rpc(Needs.NOTHING, lambda _: [pb.BeginPasskeyRequest()]),
+    "AuthService/GetTerms": Rpc(Needs.NOTHING, lambda _: [pb.GetTermsRequest()]),
+    "AuthService/AcceptTerms": _session(lambda p: pb.AcceptTermsRequest(session_token=p.token)),
     "AuthService/ListPasskeys": _session(lambda p: pb.ListPasskeysRequest(session_token=p.token)),
     "AuthService/AddPasskey": _session(_new_passkey, "FAILED_PRECONDITION"),
     "AuthService/RemovePasskey": _session(lambda p: pb.RemovePasskeyRequest(session_token=p.token, passkey_id=FREE)),
@@ -691,6 +693,7 @@ RPCS: dict[str, Rpc] = {
     "AdminService/ListInvitations": _admins(lambda p: pb.ListInvitationsRequest()),
     "AdminService/RevokeInvitation": _admins(lambda p: pb.RevokeInvitationRequest(email="invited@example.org")),
     "AdminService/GetSite": _admins(lambda p: pb.GetSiteRequest()),
+    "AdminService/Announce": _admins(lambda _: pb.AnnounceRequest(english="A stop")),
     "AdminService/SetSite": _admins(
         lambda p: pb.SetSiteRequest(
             settings=pb.SiteSettings(name="A drive"), change=["name", "text", "terms_url", "logo"]

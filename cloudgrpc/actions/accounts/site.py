@@ -1,4 +1,4 @@
-"""Read and change the site's settings, and invite people."""
+"""Read and change the site's settings and terms, invite people, and write to all of them."""
 
 from __future__ import annotations
 
@@ -10,14 +10,17 @@ from cloudgrpc.actions.cached import Cached
 from cloudgrpc.actions.page_tokens import read_token, write_token
 from cloudgrpc.actions.single_flight import SingleFlight
 from cloudgrpc.core import faults
+from cloudgrpc.core.accounts import terms
 from cloudgrpc.core.accounts.otp import check_email
-from cloudgrpc.core.accounts.site import FIELDS, logo_type
-from cloudgrpc.errors import CloudError, InvalidField, Missing
-from cloudgrpc.meta.accounts import invitations, site
+from cloudgrpc.core.accounts.site import FIELDS, check_text, configured, logo_type
+from cloudgrpc.errors import CloudError, InvalidField, Missing, TermsChanged
+from cloudgrpc.meta.accounts import invitations, notices, site
+from cloudgrpc.meta.accounts.terms import accept, is_accepted
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
+    from cloudgrpc.config import Config
     from cloudgrpc.core.accounts.operators import Operator
     from cloudgrpc.core.accounts.site import SiteSettings
     from cloudgrpc.meta.accounts.models import Invitation
@@ -26,15 +29,15 @@ if TYPE_CHECKING:
 FRESH_S = 2.0  # how long pages may miss a change that was made through another gateway
 PATIENCE_S = 1.0
 INVITATIONS_AT_ONCE = 1000
+ANNOUNCEMENT_LETTERS = 1000
 
 
 class SiteAdmin:
-    """`configured`: the settings of this gateway's configuration."""
-
-    def __init__(self, database: Database, configured: SiteSettings) -> None:
+    def __init__(self, database: Database, config: Config) -> None:
         self._db = database
-        self._configured = configured
-        self._cached = Cached(self._from_database, FRESH_S, initial=(configured, list[str]()))
+        self._config = config
+        self._configured = configured(config)
+        self._cached = Cached(self._from_database, FRESH_S, initial=(self._configured, list[str]()))
         self._reading = SingleFlight(self.read, PATIENCE_S)
 
     async def read(self) -> tuple[SiteSettings, list[str]]:
@@ -48,6 +51,29 @@ class SiteAdmin:
                 await self._reading.ask()
         settings, _ = self._cached.value
         return settings
+
+    async def terms(self) -> terms.Terms:
+        return terms.of(await self.for_pages(), self._config)
+
+    async def are_terms_due(self, account_id: str) -> bool:
+        version = (await self.terms()).version
+        return bool(version) and not await self._db.read(is_accepted, account_id, version)
+
+    async def accept_terms(self, account_id: str, version: str) -> None:
+        """Raises: TermsChanged."""
+        current = terms.of((await self.read())[0], self._config)
+        if version != current.version:
+            raise TermsChanged
+        if version:
+            await self._db.run(accept, account_id, current)
+
+    async def announce(self, english: str, french: str, operator: Operator) -> int:
+        """Write to all accounts, and return their number. One language can stand for both. Raises: InvalidField."""
+        if not (english or french):
+            raise InvalidField(field="text", reason=faults.Empty())
+        check_text("english", english, ANNOUNCEMENT_LETTERS)
+        check_text("french", french, ANNOUNCEMENT_LETTERS)
+        return await self._db.run(notices.announce, english or french, french or english, operator.name)
 
     async def logo(self) -> bytes:
         """Return the logo. Raises: Missing."""

@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cloudgrpc.admin.commands import common
-from cloudgrpc.core.accounts.site import CONTACT, LOGO_BYTES, RULES, SELLER, logo_type
+from cloudgrpc.core.accounts.site import CONTACT, LOGO_BYTES, OWN_TERMS, RULES, SELLER, logo_type
 from cloudgrpc.errors import LocalFile, UsageWrong
 from cloudgrpc.terminal import render
 from cloudgrpc.terminal.parser import Parser
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 PROG = "cloudgrpc admin site"
 LISTS = ("domains", "blocked_domains")
-SETTINGS = ("join", *LISTS, "name", "text", "terms_url", "logo", *SELLER, *CONTACT)
+SETTINGS = ("join", *LISTS, "name", "text", "terms_url", "logo", *SELLER, *CONTACT, "server_countries", *OWN_TERMS)
 
 
 def parser_of(_subcommand: str) -> Parser:
@@ -48,11 +48,21 @@ def parser_of(_subcommand: str) -> Parser:
     change.add_argument("--contact-email", metavar="EMAIL", help="where customers get help by mail")
     change.add_argument("--contact-phone", metavar="NUMBER", help="where customers get help by phone")
     change.add_argument("--contact-whatsapp", metavar="NUMBER", help="the same by WhatsApp, with the country code")
+    change.add_argument("--server-countries", metavar="TEXT", help="publishes template terms that a lawyer must read")
+    change.add_argument("--terms-en", metavar="TEXT", help='your own terms instead, such as "$(cat terms.txt)"')
+    change.add_argument("--terms-fr", metavar="TEXT", help="the same in French")
     common.add_yes(change)
     reset = actions.add("reset", lambda _: None, "Use the values of [site] again.", f"{PROG} reset name logo")
     reset.set_defaults(handler=_reset)
     reset.add_argument("names", metavar="SETTING", nargs="+", choices=SETTINGS, help=", ".join(SETTINGS))
     common.add_yes(reset)
+    actions.add("terms", lambda _: None, "Print the terms in force.", f"{PROG} terms").set_defaults(handler=_terms)
+    example = f'{PROG} announce --en "We stop on Sunday at 8." --fr "Arrêt dimanche à 8 h."'
+    announce = actions.add("announce", lambda _: None, "Write to all customers, in the page and by mail.", example)
+    announce.set_defaults(handler=_announce)
+    announce.add_argument("--en", metavar="TEXT", default="", help="in English; one language alone goes to everybody")
+    announce.add_argument("--fr", metavar="TEXT", default="", help="in French")
+    common.add_yes(announce)
     return parser
 
 
@@ -62,6 +72,17 @@ def _show(client: AdminClient, args: argparse.Namespace) -> None:
         render.print_json({**_facts(site), "overridden": list(site.overridden)})
     else:
         _print(site)
+
+
+def _terms(client: AdminClient, _args: argparse.Namespace) -> None:
+    terms = client.site().terms
+    for line in f"Version: {terms.version or 'none'}\n\n{terms.english}\n\n{terms.french}".strip().splitlines():
+        print(render.printable(line))
+
+
+def _announce(client: AdminClient, args: argparse.Namespace) -> None:
+    if common.confirm_unless_yes(args, [args.en, args.fr], "Send this to all customers?"):
+        common.print_status(f"Accounts that see it now: {client.announce(args.en, args.fr)}. The mails follow.")
 
 
 def _set(client: AdminClient, args: argparse.Namespace) -> None:
@@ -99,7 +120,7 @@ def _facts(site: pb.SiteResponse) -> dict[str, str | list[str]]:
 
 
 def _words(value: str | list[str]) -> str:
-    return (value.replace("\n", " ") if isinstance(value, str) else ", ".join(value)) or "none"
+    return (value.replace("\n", " ")[:1000] if isinstance(value, str) else ", ".join(value)) or "none"
 
 
 def _print(site: pb.SiteResponse) -> None:

@@ -45,7 +45,7 @@ def public_facts(site: SiteSettings) -> dict[str, str]:
         "name": site.name,
         "logo": site.logo_path,
         "text": site.text,
-        "termsUrl": site.terms_url,
+        "termsUrl": site.terms_link,
         "join": site.join,
         "email": site.contact_email,
         "phone": site.contact_phone,

@@ -98,6 +98,7 @@ def build_app(
             "version": __version__,
             "passkeyHost": host_of(public_url),
             "appColor": app_color,
+            "termsVersion": (await site.terms()).version,
             "site": branding.public_facts(await site.for_pages()),
         }
         response = files.index(facts)

@@ -318,6 +318,15 @@ class Removed(Notice):
     email: str
 
 
+class Announced(Notice):
+    code, words, french, page = "announced", "{text_en}", "{text_fr}", "/notices"
+    rank, give_up_days = Rank.NEWS, 60  # the budget may need weeks for all customers
+    subject = "A message to all customers", "Un message à tous les clients"
+    closing = "This comes from the operator of your drive.", "Ce message vient du responsable de votre espace."
+    text_en: str
+    text_fr: str
+
+
 NOTICES = Notice.entries()
 OVER_QUOTA, IDLE = OverQuota.code, Idle.code  # also the kinds of countdowns
 ABOUT_SHARES = frozenset({Shared.code, ShareEnded.code})  # their reader can stop the mails

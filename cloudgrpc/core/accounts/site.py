@@ -9,8 +9,9 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from cloudgrpc.config import Site, Tier, site_faults, tier_faults
-from cloudgrpc.core.faults import BadLogo, BadSetting, NotOneOf
+from cloudgrpc.core.faults import BadLogo, BadOptionalText, BadSetting, NotOneOf
 from cloudgrpc.errors import InvalidField
+from cloudgrpc.text.letters import is_one_line
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -20,6 +21,7 @@ if TYPE_CHECKING:
 RULES = OPEN, INVITATION, DOMAIN, CLOSED = ("open", "invitation", "domain", "closed")
 SELLER = ("seller_name", "seller_address", "seller_tax_id")
 CONTACT = ("contact_email", "contact_phone", "contact_whatsapp")
+OWN_TERMS, TERMS_LETTERS = ("terms_en", "terms_fr"), 20_000
 LOGO_PATH = "/logo"
 LOGO_BYTES = 128 << 10
 MAX_TIERS = 50
@@ -50,6 +52,16 @@ class SiteSettings(Site, frozen=True):
 
     tiers: tuple[Tier, ...] = ()
     logo: str = ""  # digest of the picture
+    terms_en: str = ""  # these two replace the template
+    terms_fr: str = ""
+
+    @property
+    def has_terms(self) -> bool:
+        return bool(self.server_countries or self.terms_en or self.terms_fr)
+
+    @property
+    def terms_link(self) -> str:
+        return "/terms" if self.has_terms else self.terms_url
 
     @property
     def title(self) -> str:
@@ -93,6 +105,8 @@ class SiteSettings(Site, frozen=True):
         """Apply the rules that hold for the configuration. Raises: InvalidField."""
         if len(self.tiers) > MAX_TIERS:
             raise InvalidField(field="tiers", reason=f"must not be more than {MAX_TIERS}")
+        for key in OWN_TERMS:
+            check_text(key, getattr(self, key), TERMS_LETTERS)
         for key, rule in site_faults(self) + tier_faults(self.tiers):
             raise InvalidField(field=key, reason=BadSetting(setting=key, rule=rule))
 
@@ -104,6 +118,12 @@ DEFAULTS = SiteSettings()
 def configured(config: Config) -> SiteSettings:
     """Return the settings that count until an operator changes them."""
     return SiteSettings(**msgspec.structs.asdict(config.site), tiers=config.payments.tiers)
+
+
+def check_text(field: str, text: str, maximum: int) -> None:
+    """Check a text that may have several lines, or be empty. Raises: InvalidField."""
+    if len(text) > maximum or not is_one_line(re.sub(r"[\n\t]", "", text)):
+        raise InvalidField(field=field, reason=BadOptionalText(maximum=maximum))
 
 
 def logo_type(picture: bytes) -> str:

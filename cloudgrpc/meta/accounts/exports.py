@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import Any
 
 from cloudgrpc.core.units import rfc3339
-from cloudgrpc.meta.accounts import access_keys, passkeys
+from cloudgrpc.meta.accounts import access_keys, passkeys, terms
 from cloudgrpc.meta.accounts.models import Account, Session
 from cloudgrpc.meta.encryption import sealing
 from cloudgrpc.meta.events import history
@@ -27,7 +27,7 @@ Section = Callable[[Person, After, int], Page]
 
 
 def person(account_id: str) -> Row:
-    """Return the account, its sessions, its passkeys and its access keys."""
+    """Return the account, its accepted terms, its sessions, its passkeys and its access keys."""
     account = Account.get_by_id(account_id)
     sessions = Session.select().where(Session.account == account_id).order_by(Session.created_at)
     return {
@@ -45,6 +45,7 @@ def person(account_id: str) -> Row:
             "last_login_at": rfc3339(account.last_login_at),
             "closes_at": rfc3339(account.closes_at),
         },
+        "accepted_terms": terms.accepted_by(account_id),
         "sessions": [
             {
                 "id": session.session_id,

@@ -252,8 +252,19 @@ class MutedMailbox(Table):
 class SiteSetting(Table):
     """A value that an operator has set. It overrides the configuration of every gateway."""
 
-    name = TextField(primary_key=True)  # a field of core.accounts.site.SiteSettings, or "picture" for the logo's bytes
+    name = TextField(primary_key=True)  # a field of core.accounts.site.SiteSettings, "picture" or "terms <version>"
     value = TextField()  # JSON
+
+
+class Acceptance(Table):
+    """The first time that an account accepted a version of the terms."""
+
+    account = ForeignKeyField(Account, on_delete="CASCADE", index=False)
+    version = TextField()
+    accepted_at = BigIntegerField()
+
+    class Meta:
+        primary_key = CompositeKey("account", "version")
 
 
 class Invitation(Table):

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 from peewee import SQL, fn
 
+from cloudgrpc.core import event_kinds
 from cloudgrpc.core.accounts import notices
 from cloudgrpc.core.accounts.mail_order import Rank
 from cloudgrpc.core.accounts.mailboxes import mailbox_digest
@@ -16,7 +17,8 @@ from cloudgrpc.meta import prepared
 from cloudgrpc.meta.accounts import locales, mail_budget, notice_lists, rate_limits
 from cloudgrpc.meta.accounts.models import Account, MutedMailbox, Notice
 from cloudgrpc.meta.clock.confirmed import confirmed_now
-from cloudgrpc.meta.db import now
+from cloudgrpc.meta.db import now, rows
+from cloudgrpc.meta.events import events
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.payments.models import Countdown
 
@@ -51,6 +53,15 @@ def add(email: str, notice: notices.Notice, rank: Rank | None = None) -> None:
         rank = max(rank, Rank.NEWS)
     content = {"kind": notice.code, "line": str(notice), "facts": notice.coded()["facts"], "rank": int(rank)}
     prepared.insert_row(Notice, notice_id=new_id(), email=email, created_at=now(), due_at=now(), **content)
+
+
+def announce(english: str, french: str, operator: str) -> int:
+    """Tell all accounts, also closed and disabled ones, and return their number."""
+    emails = rows(Account.select(Account.email).where(Account.root_id != ""))
+    for (email,) in emails:
+        add(email, notices.Announced(text_en=english, text_fr=french))
+    events.record(event_kinds.Announced(count=len(emails), text=english), operator=operator)
+    return len(emails)
 
 
 def is_any_due() -> bool:

@@ -32,6 +32,7 @@ Of these, it only matters whether they are set:
 
 These are only shown, sorted and searched:
 
+    Acceptance.accepted_at,
     Account.created_at, Account.last_login_at, AdminKey.created_at, Album.created_at, Cluster.created_at,
     Entry.created_at, Entry.modified_at, Invitation.created_at, Invite.created_at, Media.taken_at, Payment.refunded_at,
     RemovedNode.removed_at, Session.created_at, Session.last_used_at, Voucher.created_at, Upload.created_at,

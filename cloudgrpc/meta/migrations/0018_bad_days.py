@@ -100,6 +100,11 @@ STATEMENTS: list[str] = [
     "ALTER TABLE node ADD COLUMN distrusted_at BIGINT",
     "ALTER TABLE invite ADD COLUMN limit_bytes BIGINT NOT NULL DEFAULT 0",
     #
+    # Terms.
+    """CREATE TABLE acceptance (
+        account_id TEXT NOT NULL REFERENCES account (account_id) ON DELETE CASCADE, version TEXT NOT NULL,
+        accepted_at BIGINT NOT NULL, PRIMARY KEY (account_id, version))""",
+    #
     # Rewinding.
     """CREATE TABLE former_state (
         entry_id TEXT NOT NULL, ended_at BIGINT NOT NULL,

@@ -268,7 +268,7 @@ class AccountComponents:
         )
         self.admins = AdminKeys(database, shared_secret(config, ADMIN), limits.admin_tries_per_hour)
         self.user_admin = UserAdmin(database, built.overcommit)
-        self.site = SiteAdmin(database, site)
+        self.site = SiteAdmin(database, config)
 
 
 class FileComponents:

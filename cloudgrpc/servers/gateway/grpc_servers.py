@@ -44,9 +44,10 @@ def build_services(components: GatewayComponents) -> list[GuardedRpc]:
         searching=components.drive.searching,
     )
     people, drive, transfers = components.people, components.drive, components.transfers
+    sign_in = people.accounts, people.own_account, people.access_keys, people.device_sign_in, people.passkeys
     return _guard(components).rpcs_of(
         files,
-        AuthService(people.accounts, people.own_account, people.access_keys, people.device_sign_in, people.passkeys),
+        AuthService(*sign_in, site=people.site),
         UploadService(transfers.sessions, transfers.deduplication),
         HistoryService(drive.trash, drive.versions, drive.history, drive.rewinds, people.notice_lists),
         SharingService(drive.sharing, components.public.links, components.public.albums),

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 import msgspec
 
 from cloudgrpc.config import Tier
-from cloudgrpc.core.accounts.site import CONTACT, SELLER
+from cloudgrpc.core.accounts.site import CONTACT, OWN_TERMS, SELLER
 from cloudgrpc.core.units import rfc3339
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
@@ -31,6 +31,10 @@ class AdminSite:
                 tier.days = days.get(tier.tier_id, 0)
         await self.site.change(_values(request.settings), list(request.change), list(request.reset), operator)
         return pb.SetSiteResponse(success=True, site=await self._site_response())
+
+    async def Announce(self, request: pb.AnnounceRequest, operator: Operator) -> pb.AnnounceResponse:
+        count = await self.site.announce(_text(request.english), _text(request.french), operator)
+        return pb.AnnounceResponse(success=True, accounts=count)
 
     async def InviteUsers(self, request: pb.InviteUsersRequest, operator: Operator) -> pb.InviteUsersResponse:
         invited, enrolled = await self.site.invite(request.emails, operator, notify=request.notify)
@@ -55,18 +59,23 @@ class AdminSite:
     async def _site_response(self) -> pb.SiteResponse:
         site, overridden = await self.site.read()
         settings = pb.SiteSettings(**msgspec.to_builtins(site) | {"logo": b""})
-        return pb.SiteResponse(success=True, settings=settings, overridden=overridden, logo_path=site.logo_path)
+        terms = pb.TermsResponse(success=True, **(await self.site.terms())._asdict())
+        return pb.SiteResponse(
+            success=True, settings=settings, overridden=overridden, logo_path=site.logo_path, terms=terms
+        )
+
+
+def _text(typed: str) -> str:
+    return typed.strip().replace("\r\n", "\n")
 
 
 def _values(settings: pb.SiteSettings) -> dict[str, Any]:
     return {
         "join": settings.join,
         "domains": sorted({domain.strip().removeprefix("@").lower() for domain in settings.domains}),
-        "name": settings.name.strip(),
-        "text": settings.text.strip().replace("\r\n", "\n"),
-        "terms_url": settings.terms_url.strip(),
+        **{name: _text(getattr(settings, name)) for name in ("name", "text", "terms_url", "server_countries")},
         "tiers": [{name: getattr(tier, name) for name in Tier.__struct_fields__} for tier in settings.tiers],
         "logo": settings.logo,
         "blocked_domains": sorted({domain.strip().removeprefix("@").lower() for domain in settings.blocked_domains}),
-        **{name: getattr(settings, name).strip() for name in (*SELLER, *CONTACT)},
+        **{name: _text(getattr(settings, name)) for name in (*SELLER, *CONTACT, *OWN_TERMS)},
     }

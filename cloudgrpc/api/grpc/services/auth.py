@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from cloudgrpc.actions.accounts.device_sign_in import DeviceSignIn
     from cloudgrpc.actions.accounts.own_account import OwnAccount
     from cloudgrpc.actions.accounts.passkeys import Passkeys
+    from cloudgrpc.actions.accounts.site import SiteAdmin
     from cloudgrpc.meta.accounts.accounts import Caller
 
     Context = grpc.aio.ServicerContext[Any, Any]
@@ -32,7 +33,10 @@ class AuthService(AccessKeyCalls):
         access_keys: AccessKeys,
         devices: DeviceSignIn,
         passkeys: Passkeys,
+        *,
+        site: SiteAdmin,
     ) -> None:
+        self._site = site
         self._passkeys = passkeys
         self._devices = devices
         self._access_keys = access_keys
@@ -124,7 +128,15 @@ class AuthService(AccessKeyCalls):
             key_name=caller.key.name if caller.key else "",
             key_read_only=caller.key is not None and caller.key.is_read_only,
             key_for_backups=caller.key is not None and caller.key.is_for_backups,
+            terms_due=caller.key is None and await self._site.are_terms_due(caller.account_id),
         )
+
+    async def GetTerms(self, _request: pb.GetTermsRequest, _caller: None) -> pb.TermsResponse:
+        return pb.TermsResponse(success=True, **(await self._site.terms())._asdict())
+
+    async def AcceptTerms(self, request: pb.AcceptTermsRequest, caller: Caller) -> pb.AcceptTermsResponse:
+        await self._site.accept_terms(caller.account_id, request.version)
+        return pb.AcceptTermsResponse(success=True)
 
     async def ListSessions(self, _request: pb.ListSessionsRequest, caller: Caller) -> pb.ListSessionsResponse:
         sessions = [

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import asdict
 from typing import TYPE_CHECKING
 
+from cloudgrpc.core.accounts.notices import Announced
 from cloudgrpc.core.units import rfc3339
 from cloudgrpc.pb import cloud_storage_pb2 as pb
 
@@ -23,6 +24,7 @@ class NoticeCalls:
             success=True,
             notices=() if request.count_only else listed,
             unread=sum(not one.is_read for one in found),
+            announcement=next((one.line for one in found if one.kind == Announced.code and not one.is_read), ""),
             mail_token=self._notices.mail_token(caller.email),
             **asdict(await self._notices.choices(caller)),
         )

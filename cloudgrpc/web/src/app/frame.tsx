@@ -17,11 +17,12 @@ import { FullNote } from "../features/accounts/index.ts";
 import { confirmedAt } from "../features/files/index.ts";
 import { PasskeyOffer } from "../features/passkeys/index.ts";
 import { UnsentNote } from "../features/backup/index.ts";
-import { Bell } from "../features/notices/index.ts";
+import { announcement, Bell } from "../features/notices/index.ts";
 import { CutOffNote, openAddMenu, Queue } from "../features/transfers/index.ts";
 import { currentRoute, ROUTES } from "./routes.tsx";
 import { t } from "./words.ts";
 
+const Asking = lazyView<typeof import("./later.ts")>("AskingPage");
 const Closed = lazyView<typeof import("./later.ts")>("ClosedPage");
 const MassChanges = lazyView<typeof import("./later.ts")>("MassChangePage");
 
@@ -29,7 +30,7 @@ export function Frame({ children }: { children: ComponentChildren }): JSX.Elemen
   const { place } = address.value;
   const { frame } = currentRoute();
   const closesAt = account.value?.closesAt;
-  const content = closesAt && !["account", "help"].includes(place) ? <Closed /> : children;
+  const content = closesAt && !["account", "help", "notices", "terms"].includes(place) ? <Closed /> : children;
   const lastPlace = useRef(place);
   useLayoutEffect(() => {
     if (place === lastPlace.current) return;
@@ -193,6 +194,7 @@ function Notes(): JSX.Element {
       )}
       {isReadOnly.value && <Note icon="info">{t("The server is read-only for now. You can look and download.")}</Note>}
       {!!storage.value?.massDeletions.length && <MassChanges />}
+      {(announcement.value || account.value?.termsDue) && <Asking />}
       <CutOffNote />
       <FullNote />
       <UnsentNote />

@@ -68,7 +68,7 @@ effect(() => {
 effect(() => {
   const { place, parts } = address.value;
   const name = place === "files" && parts.at(-1) ||
-    (isSignedIn.value || place === "help" ? inLanguage(currentRoute().title) : t("Sign in"));
+    (isSignedIn.value || place === "help" || place === "terms" ? inLanguage(currentRoute().title) : t("Sign in"));
   document.title = `${withoutMarks(name)} – ${siteName}`;
 });
 effect(() => {

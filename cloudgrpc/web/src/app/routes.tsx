@@ -32,6 +32,7 @@ export const ROUTES: Record<string, Route> = {
   storage: { title: ["Storage", "Espace"], view: later("StoragePage"), icon: "storage" },
   account: { title: ["Account", "Compte"], view: later("AccountPage"), icon: "person" },
   notices: { title: ["Notices", "Avis"], view: later("NoticesPage") },
+  terms: { title: ["Terms", "Conditions"], view: later("TermsPage") },
   unsubscribe: { title: ["Mails about shares", "E-mails sur les partages"], view: later("StopMailsPage") },
   connect: { title: ["Connect a device", "Connecter un appareil"], view: later("ConnectPage") },
   help: { title: ["Help", "Aide"], view: later("HelpPage"), icon: "info", isRailOnly: true },

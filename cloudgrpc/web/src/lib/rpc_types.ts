@@ -116,6 +116,7 @@ export interface WhoAmIResponse {
   keyName?: string;
   keyReadOnly?: boolean;
   keyForBackups?: boolean;
+  termsDue?: boolean;
 }
 
 export type ListSessionsRequest = object;
@@ -154,6 +155,23 @@ export interface ChangeNameResponse {
   success?: boolean;
   message?: string;
   fullName?: string;
+}
+
+export type GetTermsRequest = object;
+
+export interface TermsResponse {
+  success?: boolean;
+  version?: string;
+  english?: string;
+  french?: string;
+}
+
+export interface AcceptTermsRequest {
+  version?: string;
+}
+
+export interface AcceptTermsResponse {
+  success?: boolean;
 }
 
 export interface CloseAccountRequest {
@@ -686,6 +704,7 @@ export interface ListNoticesResponse {
   smsPhone?: string;
   wantsShareMails?: boolean;
   mailToken?: string;
+  announcement?: string;
 }
 
 export interface NoticeEntry {
@@ -2023,6 +2042,7 @@ export interface SiteResponse {
   settings?: SiteSettings;
   overridden?: string[];
   logoPath?: string;
+  terms?: TermsResponse;
 }
 
 export interface SiteSettings {
@@ -2040,6 +2060,9 @@ export interface SiteSettings {
   contactEmail?: string;
   contactPhone?: string;
   contactWhatsapp?: string;
+  serverCountries?: string;
+  termsEn?: string;
+  termsFr?: string;
 }
 
 export interface TierSetting {
@@ -2060,6 +2083,16 @@ export interface SetSiteRequest {
 export interface SetSiteResponse {
   success?: boolean;
   site?: SiteResponse;
+}
+
+export interface AnnounceRequest {
+  english?: string;
+  french?: string;
+}
+
+export interface AnnounceResponse {
+  success?: boolean;
+  accounts?: number;
 }
 
 export interface AddUserKeyRequest {
@@ -2450,6 +2483,8 @@ export interface Requests {
   "AuthService/ListSessions": ListSessionsRequest;
   "AuthService/EndSession": EndSessionRequest;
   "AuthService/ChangeName": ChangeNameRequest;
+  "AuthService/GetTerms": GetTermsRequest;
+  "AuthService/AcceptTerms": AcceptTermsRequest;
   "AuthService/CloseAccount": CloseAccountRequest;
   "AuthService/ReopenAccount": ReopenAccountRequest;
   "AuthService/ChangeEmail": ChangeEmailRequest;
@@ -2549,6 +2584,8 @@ export interface Answers {
   "AuthService/ListSessions": ListSessionsResponse;
   "AuthService/EndSession": EndSessionResponse;
   "AuthService/ChangeName": ChangeNameResponse;
+  "AuthService/GetTerms": TermsResponse;
+  "AuthService/AcceptTerms": AcceptTermsResponse;
   "AuthService/CloseAccount": CloseAccountResponse;
   "AuthService/ReopenAccount": ReopenAccountResponse;
   "AuthService/ChangeEmail": ChangeEmailResponse;
@@ -2664,6 +2701,7 @@ export interface AdminCalls {
   RevokeInvitation: [RevokeInvitationRequest, RevokeInvitationResponse];
   GetSite: [GetSiteRequest, SiteResponse];
   SetSite: [SetSiteRequest, SetSiteResponse];
+  Announce: [AnnounceRequest, AnnounceResponse];
   AddUserKey: [AddUserKeyRequest, AddUserKeyResponse];
   ListUserKeys: [ListUserKeysRequest, ListUserKeysResponse];
   EndUserKey: [EndUserKeyRequest, EndUserKeyResponse];
@@ -2697,6 +2735,7 @@ export const READS: Method[] = [
   "AuthService/ListPasskeys",
   "AuthService/WhoAmI",
   "AuthService/ListSessions",
+  "AuthService/GetTerms",
   "AuthService/ListAccessKeys",
   "AuthService/GetDeviceRequest",
   "FileService/ListFiles",
@@ -3138,6 +3177,7 @@ export interface Events {
   "admin_key.added": { name: string; role: string };
   "admin_key.revoked": { name: string };
   "site.changed": { settings: Record<string, unknown> };
+  "site.announced": { count: number; text: string };
   "voucher.made": { tier_name: string; count: number };
   "voucher.revoked": { voucher_id: string };
   "backup.failed": { reason: string };

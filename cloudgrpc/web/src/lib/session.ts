@@ -22,6 +22,7 @@ interface Start {
   appColor?: string;
   /** The name under which passkeys work, or "". */
   passkeyHost?: string;
+  termsVersion?: string;
   site?: Record<"name" | "logo" | "text" | "termsUrl" | "join" | "email" | "phone" | "whatsapp", string>;
 }
 

@@ -7,7 +7,7 @@ export const t = translator(outer, {
   "Sign in": "Connexion",
   "E-mail address": "Adresse e-mail",
   "Change": "Modifier",
-  "Terms": "Conditions",
+  "Terms and privacy": "Conditions et confidentialité",
   "Help": "Aide",
   "Contact us:": "Contactez-nous :",
   "{mail} is not admitted here. Check the address, or ask the operator for an invitation.":

@@ -33,7 +33,9 @@ export function showLogoInTab(): void {
 }
 
 export function Terms(): JSX.Element | null {
-  return start.site?.termsUrl ? <a href={start.site.termsUrl} target="_blank" rel="noreferrer">{t("Terms")}</a> : null;
+  return start.site?.termsUrl
+    ? <a href={start.site.termsUrl} target="_blank" rel="noreferrer">{t("Terms and privacy")}</a>
+    : null;
 }
 
 /** How to reach the operator. Nothing appears if no way is set. */

@@ -29,6 +29,7 @@ const WHO_JOINS: Record<string, Sentence> = {
 };
 
 const Help = lazyView<typeof import("../help/later.ts")>("HelpPage");
+const TermsText = lazyView<typeof import("../notices/later.ts")>("TermsPage");
 const StopMails = lazyView<typeof import("../notices/later.ts")>("StopMailsPage");
 /** Tells the other tabs who has signed in, because a mail's link opens a new one. */
 const tabs = new BroadcastChannel("signed in");
@@ -39,7 +40,8 @@ export function SignInPage(): JSX.Element {
   const step = stepOf("signIn");
   const link = place === "signin" ? linkIn(location.hash) : undefined;
   const last = useRef({ path: "/", email: "" }).current;
-  if (place !== "help") last.path = link ? step?.path ?? "/" : here();
+  const isReading = place === "help" || place === "terms";
+  if (!isReading) last.path = link ? step?.path ?? "/" : here();
   if (step) last.email = step.email;
   useEffect(() => whenSignedInElsewhere(() => enter(last.path)), []);
   return (
@@ -51,6 +53,8 @@ export function SignInPage(): JSX.Element {
         </div>
         {place === "help"
           ? <Help />
+          : place === "terms"
+          ? <TermsText />
           : place === "unsubscribe"
           ? <StopMails />
           : step || link
@@ -58,9 +62,7 @@ export function SignInPage(): JSX.Element {
           : <MailStep email={last.email} />}
         {place !== "help" && <Contact />}
         <footer class="foot">
-          {place === "help"
-            ? <Link href={last.path}>{t("Sign in")}</Link>
-            : !link && <Link href="/help">{t("Help")}</Link>}
+          {isReading ? <Link href={last.path}>{t("Sign in")}</Link> : !link && <Link href="/help">{t("Help")}</Link>}
           <Terms />
           <LanguageSwitch />
         </footer>
@@ -155,7 +157,7 @@ function ProofStep({ step, link }: { step: Step | undefined; link: string | unde
   const isProved = !!step?.proofs?.[step.email];
   // A link, and an installed page that the phone has closed, start at "/".
   const path = (here() === "/" ? step?.path : undefined) ?? here();
-  const submit = submitted(({ email = step?.email ?? "", code, name, stays }) =>
+  const submit = submitted(({ email = step?.email ?? "", code, name, stays, version }) =>
     work.run(async () => {
       const asked: Step = { ...step, purpose: "signIn", email, path };
       const verificationToken = await prove(asked, link ? { linkToken: link } : { otp: code });
@@ -169,6 +171,7 @@ function ProofStep({ step, link }: { step: Step | undefined; link: string | unde
         if (!isError(error, "account_unknown")) throw error;
         return keepStep({ ...asked, proofs: { [email]: verificationToken }, isNew: true });
       }
+      if (version) await call("AuthService/AcceptTerms", { version }).catch(() => {}); // or a note asks again
       if (hasPasskey()) choose(""); // it did not help, so offer a new one
       tabs.postMessage(email.trim().toLowerCase());
       enter(path);
@@ -203,6 +206,14 @@ function ProofStep({ step, link }: { step: Step | undefined; link: string | unde
         </>
       )}
       {step?.isNew && <NameField error={error} />}
+      {step?.isNew && start.termsVersion && (
+        <label class="check">
+          <input type="checkbox" name="version" value={start.termsVersion} required />
+          <span>
+            {t("I accept:")} <Terms />
+          </span>
+        </label>
+      )}
       <label class="check">
         <input type="checkbox" name="stays" defaultChecked={localStorage.getItem(STAYS) !== "no"} />
         {t("Stay signed in on this device for 30 days")}

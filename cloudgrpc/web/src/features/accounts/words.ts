@@ -28,6 +28,7 @@ export const t = translator(outer, {
   "You are signed in as {mail}.": "Vous êtes connecté en tant que {mail}.",
   "Sign in with a passkey": "Se connecter avec une passkey",
   "Sign in with a code": "Se connecter avec un code",
+  "I accept:": "J’accepte :",
   "Your name": "Votre nom",
   "Asked once, as this address is new here.": "Demandé une seule fois, car cette adresse est nouvelle.",
   "Stay signed in on this device for 30 days": "Rester connecté 30 jours sur cet appareil",

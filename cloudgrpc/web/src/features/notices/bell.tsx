@@ -9,10 +9,14 @@ import { Link } from "../../ui/link.tsx";
 import { Icon } from "../../ui/parts.tsx";
 
 export const unread = signal(0);
+export const announcement = signal<string | undefined>(undefined);
 
 async function look(): Promise<void> {
-  const known = await call("HistoryService/ListNotices", { countOnly: true }, { isPatient: false });
+  const known = await call("HistoryService/ListNotices", { countOnly: true, language: language.value }, {
+    isPatient: false,
+  });
   unread.value = known.unread ?? 0;
+  announcement.value = known.announcement;
   const here = { language: language.value, timeZone: new Intl.DateTimeFormat().resolvedOptions().timeZone };
   if (known.language !== here.language || known.timeZone !== here.timeZone) {
     await call("HistoryService/SetNoticeChoices", here);

@@ -1,2 +1,2 @@
 /** Notices: what a first visit needs. */
-export { Bell } from "./bell.tsx";
+export { announcement, Bell } from "./bell.tsx";

@@ -1,2 +1,3 @@
 /** Notices: what loads on demand. */
 export { NoticesPage, StopMailsPage } from "./notices.tsx";
+export { AskingPage, TermsPage } from "./terms.tsx";

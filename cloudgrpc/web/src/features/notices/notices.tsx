@@ -11,7 +11,7 @@ import { Shown } from "../../ui/answers.tsx";
 import { useWork } from "../../ui/forms.ts";
 import { Link } from "../../ui/link.tsx";
 import { FieldError } from "../../ui/parts.tsx";
-import { unread } from "./bell.tsx";
+import { announcement, unread } from "./bell.tsx";
 import { t } from "./words.ts";
 
 export function NoticesPage(): JSX.Element {
@@ -19,6 +19,7 @@ export function NoticesPage(): JSX.Element {
     const list = await call("HistoryService/ListNotices", { language: language.value });
     const numbers = (list.notices ?? []).filter((one) => !one.isRead).map((one) => one.number ?? 0);
     if (numbers.length) call("HistoryService/ReadNotices", { numbers }).then(() => unread.value = 0, () => {});
+    announcement.value = undefined;
     return list;
   }, language.value);
   return (

@@ -5,6 +5,11 @@ import { t as outer } from "../../lib/words.ts";
 export const t = translator(outer, {
   "Notices": "Avis",
   "New": "Nouveau",
+  "Read": "Lire",
+  "I accept": "J’accepte",
+  "This drive has no terms.": "Ce service n’a pas de conditions.",
+  "Read and accept our current terms. Your files stay available.":
+    "Lisez et acceptez nos conditions actuelles. Vos fichiers restent accessibles.",
   "Receipts, reminders and warnings appear here.": "Les reçus, les rappels et les avertissements s’affichent ici.",
   "Mail me about shares": "Recevoir les e-mails sur les partages",
   "Send an SMS to {phone} if my storage ends or is full, or files will be deleted":

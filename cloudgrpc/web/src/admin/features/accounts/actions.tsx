@@ -174,3 +174,15 @@ export function removeUser(user: UserInfo): Promise<unknown> {
 function summary(user: UserInfo): string {
   return `${user.email} · ${sizeOf(user.storageUsed, user.storageAllocated)}`;
 }
+
+export function announce(): Promise<unknown> {
+  return question({
+    title: t("Write to all"),
+    lines: [t("Everybody sees it in the page at once. The mails follow within the daily budget.")],
+    fields: [["Français", "french"], ["English", "english"]].map(([label, name]) => (
+      <Lines key={name} label={label} name={name} maxLength={1000} />
+    )),
+    button: t("Send"),
+    submit: (texts) => call("Announce", texts),
+  });
+}

@@ -17,6 +17,7 @@ import { PaymentTable } from "../payments/index.ts";
 import { JoiningNote } from "../settings/index.ts";
 import { AccessKeys } from "./access_keys.tsx";
 import {
+  announce,
   changeQuota,
   createUser,
   disable,
@@ -42,6 +43,7 @@ export function PeoplePage(): JSX.Element {
         title={t("People")}
         actions={
           <>
+            <ActionButton name={t("Write to all")} run={announce} />
             <ActionButton name={t("Create an account")} run={createUser} />
             <ActionButton class="main" name={t("Invite")} run={inviteUsers} />
           </>

@@ -3,6 +3,10 @@ import { translator } from "../../../lib/language.ts";
 import { t as outer } from "../../lib/words.ts";
 
 export const t = translator(outer, {
+  "Write to all": "Écrire à tous",
+  "Everybody sees it in the page at once. The mails follow within the daily budget.":
+    "Tous le voient aussitôt sur la page. Les e-mails suivent, dans la limite du budget quotidien.",
+  "Send": "Envoyer",
   "can view": "peut consulter",
   "can operate": "peut administrer",
   "Create a key": "Créer une clé",

@@ -74,6 +74,7 @@ export const frenchEvents: Words<Events> = {
   "scrub.done": "Relecture de {node_id} terminée, copies abîmées : {bad}",
   "sealing.begun": "Chiffrement des anciennes données commencé",
   "sealing.done": "Tout est chiffré. Faites une nouvelle sauvegarde : les anciennes renvoient à des blocs à supprimer.",
+  "site.announced": "Annonce envoyée à tous les comptes ({count}) : {text}",
   "site.changed": "Réglages modifiés",
   "voucher.made": "Bons créés pour {tier_name} : {count}",
   "voucher.revoked": "Bon {voucher_id} révoqué",

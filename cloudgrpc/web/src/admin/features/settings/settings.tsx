@@ -70,7 +70,8 @@ export function SettingsPage(): JSX.Element {
 function Settings({ site }: { site: SiteResponse }): JSX.Element {
   const { name, text, termsUrl, tiers = [], blockedDomains = [], sellerName, sellerAddress, sellerTaxId } =
     site.settings ?? {};
-  const { contactEmail, contactPhone, contactWhatsapp } = site.settings ?? {};
+  const { contactEmail, contactPhone, contactWhatsapp, serverCountries: countries } = site.settings ?? {};
+  const { version, english, french } = site.terms ?? {};
   return (
     <ul class="items">
       <Joining site={site} />
@@ -123,6 +124,21 @@ function Settings({ site }: { site: SiteResponse }): JSX.Element {
         <Field label={t("Phone")} name="contactPhone" type="tel" placeholder={NUMBER} defaultValue={contactPhone} />
         <Field label="WhatsApp" name="contactWhatsapp" type="tel" placeholder={NUMBER} defaultValue={contactWhatsapp} />
         <p class="hint">{t("Everybody sees it, also before signing in.")}</p>
+      </Setting>
+      <Setting site={site} icon="info" title="Countries of the servers" text={countries} names={["server_countries"]}>
+        <Field label={t("Countries")} name="serverCountries" defaultValue={countries} />
+        <p class="hint">{t("This publishes a template of the terms. A lawyer must read it.")}</p>
+      </Setting>
+      <Setting
+        site={site}
+        icon="rename"
+        title="Terms and privacy"
+        text={version && <a href="/terms">Version {version}</a>}
+        names={["terms_en", "terms_fr"]}
+      >
+        <Lines label="Français" name="termsFr" rows={9} maxLength={20000} defaultValue={french} />
+        <Lines label="English" name="termsEn" rows={9} maxLength={20000} defaultValue={english} />
+        <p class="hint">{t("Your text replaces the template. After each change, customers are asked to accept.")}</p>
       </Setting>
       <Setting site={site} icon="link" title="Link to the terms" text={termsUrl} names={["terms_url"]}>
         <Field label={t("Address")} name="termsUrl" type="url" defaultValue={termsUrl} />

@@ -16,6 +16,12 @@ export const t = translator(outer, {
   "Text on the sign-in page": "Texte de la page de connexion",
   "Plain text": "Texte simple",
   "Link to the terms": "Lien vers les conditions",
+  "Countries of the servers": "Pays des serveurs",
+  "Countries": "Pays",
+  "This publishes a template of the terms. A lawyer must read it.":
+    "Cela publie un modèle de conditions. Un juriste doit le relire.",
+  "Your text replaces the template. After each change, customers are asked to accept.":
+    "Votre texte remplace le modèle. Après chaque modification, les clients sont invités à l’accepter.",
   "Contact for customers": "Contact pour les clients",
   "Phone": "Téléphone",
   "Everybody sees it, also before signing in.": "Tout le monde le voit, même avant de se connecter.",

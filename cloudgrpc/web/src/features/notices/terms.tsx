@@ -1,0 +1,58 @@
+/** The terms, which strangers can read too, and the notes that ask for a look at them or at an announcement. */
+import type { JSX } from "preact";
+import { call } from "../../lib/api.ts";
+import { inLanguage } from "../../lib/language.ts";
+import { useLoaded } from "../../lib/loading.ts";
+import { address, go } from "../../lib/router.ts";
+import { account, refreshAccount } from "../../lib/session.ts";
+import { Shown } from "../../ui/answers.tsx";
+import { useWork } from "../../ui/forms.ts";
+import { Link } from "../../ui/link.tsx";
+import { FieldError } from "../../ui/parts.tsx";
+import { announcement } from "./bell.tsx";
+import { t } from "./words.ts";
+
+export function TermsPage(): JSX.Element {
+  const loaded = useLoaded(() => call("AuthService/GetTerms", {}));
+  const work = useWork();
+  const accept = (version?: string) =>
+    call("AuthService/AcceptTerms", { version }).finally(loaded.reload).then(refreshAccount).then(() => go("/"));
+  return (
+    <div class="guide">
+      <h1 class="title">{t("Terms and privacy")}</h1>
+      <Shown of={loaded}>
+        {({ version, english = "", french = "" }) => (
+          <>
+            <p class="welcome" dir="auto">{inLanguage([english, french]) || t("This drive has no terms.")}</p>
+            <FieldError id="terms-error" error={work.error} />
+            {account.value?.termsDue && (
+              <button
+                type="button"
+                class="button main"
+                onClick={() => work.run(() => accept(version))}
+              >
+                {t("I accept")}
+              </button>
+            )}
+          </>
+        )}
+      </Shown>
+    </div>
+  );
+}
+
+export function AskingPage(): JSX.Element {
+  const note = (place: string, text?: string | false) =>
+    text && address.value.place !== place && (
+      <div class="note warn">
+        <p class="welcome" dir="auto">{text}</p>
+        <Link class="button" href={`/${place}`}>{t("Read")}</Link>
+      </div>
+    );
+  return (
+    <>
+      {note("notices", announcement.value)}
+      {note("terms", account.value?.termsDue && t("Read and accept our current terms. Your files stay available."))}
+    </>
+  );
+}
