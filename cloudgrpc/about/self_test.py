@@ -18,8 +18,10 @@ from typing import TYPE_CHECKING, Protocol, cast
 import grpc
 
 import cloudgrpc
+from cloudgrpc.client.places import Places, WorkingFolder
 from cloudgrpc.client.progress import Unwatched
 from cloudgrpc.client.session import Gateway, Session
+from cloudgrpc.client.transfers.folder_download import TreeDownload, tree_into
 from cloudgrpc.client.transfers.folder_upload import TreeUpload
 from cloudgrpc.client.transfers.local_tree import plan
 from cloudgrpc.client.transfers.transfer import Transfers
@@ -181,20 +183,22 @@ class _SelfTest:
         return self._session.call(self._gateway.files.ResolvePath, request).file
 
     def _compare(self, words: str, source: Path, big: Path) -> None:
-        with self._report_step() as figures:
-            started, total, count = time.monotonic(), 0, 0
-            for path in [big, *sorted(source.rglob("*"))]:
-                if path.is_file():
-                    self._compare_one(path)
-                    total, count = total + path.stat().st_size, count + 1
-            figures.append(f"downloaded and {words}: {count} files, {_speed(total, started)}")
-
-    def _compare_one(self, path: Path) -> None:
-        back = self._scratch / "back"
-        Transfers(self._session).download_file(self._stored(path).file_id, back)
-        if not filecmp.cmp(path, back, shallow=False):
-            raise SelfTestFailed(reason=f"/{path.relative_to(self._scratch)} came back with different content")
-        back.unlink()
+        """Download the folder as `download -r` does, and then the big file. Only the transfers are timed."""
+        with self._report_step() as figures, tempfile.TemporaryDirectory(dir=self._scratch) as folder:
+            back, places, transfers = Path(folder), Places(self._session, WorkingFolder()), Transfers(self._session)
+            started = time.monotonic()
+            tree = tree_into(places, [places.find(f"/{source.name}")], back)
+            outcome = TreeDownload(transfers, Unwatched()).run(tree)
+            for error in outcome.failures:
+                raise error
+            rate, started = outcome.files / (time.monotonic() - started), time.monotonic()
+            transfers.download_file(self._stored(big).file_id, back / big.name)
+            speed = _speed(BIG_BYTES, started)
+            for path in filter(Path.is_file, [big, *source.rglob("*")]):
+                name = path.relative_to(self._scratch)
+                if not (back / name).is_file() or not filecmp.cmp(path, back / name, shallow=False):
+                    raise SelfTestFailed(reason=f"/{name} came back with different content")
+            figures.append(f"downloaded and {words}: {rate:.0f} files a second, the big one at {speed}")
 
     def _kill_a_node(self) -> str:
         """Kill the node that stores the most chunks, and return its name."""
