@@ -80,10 +80,8 @@ def test_every_service_rpc_and_message_of_the_proto_has_a_comment() -> None:
 
 
 def test_every_dependency_has_its_reason() -> None:
-    page = PAGES["docs/developing/architecture.md"]
-    libraries = page[page.index("\n## Libraries\n") :].partition("\n### ")[0]
-    names = [re.split(r"[<>=]", dependency)[0] for dependency in PROJECT["dependencies"]]
-    assert [name for name in names if name not in libraries] == []
+    explained = re.findall(r'(?m)^    "(.*)",  # ', (ROOT / "pyproject.toml").read_text(encoding="utf-8"))
+    assert [dependency for dependency in PROJECT["dependencies"] if dependency not in explained] == []
 
 
 def test_the_package_is_installed_under_the_version_it_reports() -> None:
