@@ -156,14 +156,11 @@ def test_the_readme_leads_to_the_index_and_the_index_to_every_page() -> None:
     assert [page for page in sorted(pages) if f"]({page})" not in PAGES["docs/README.md"]] == []
 
 
-def test_the_speeds_in_the_readme_are_those_measured_as_deployed() -> None:
-    speeds = re.findall(r"as deployed \| ([\d,]+) and ([\d,]+) ", PAGES["README.md"])
-    main_table = PAGES["docs/running/performance.md"].partition("## One fast client")[2]
-    rows = re.findall(r"^\|(.*)\|$", main_table, flags=re.MULTILINE)
-    head, *table = [[cell.strip() for cell in row.split("|")] for row in rows]
-    measured = {cell for row in table for title, cell in zip(head, row, strict=False) if title == "CloudGrpc"}
-    assert speeds
-    assert {speed for pair in speeds for speed in pair} <= measured
+def test_the_figures_in_the_readme_are_those_measured_with_the_crowd() -> None:
+    figures = re.findall(r"(?m)^\|.*\| [\d.,]+ \|$", PAGES["README.md"])
+    crowd = PAGES["docs/running/performance.md"].partition("## A crowd on slow lines")[2].partition("\n## ")[0]
+    assert figures
+    assert set(figures) <= set(crowd.splitlines())
 
 
 def test_the_readme_stays_short() -> None:

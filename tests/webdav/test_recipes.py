@@ -1,0 +1,97 @@
+"""Run the recipes of docs/using/rclone.md as they are written."""
+
+from __future__ import annotations
+
+import os
+import socket
+import subprocess
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import boto3
+import pytest
+from botocore.config import Config
+from botocore.exceptions import ClientError
+
+from support.clients.dav_client import Dav
+from support.clients.file_transfers import content, someone
+from support.installed import installed
+from support.manual import PAGES, blocks
+from support.program import HOST, free_port
+from support.waiting import wait_until
+
+if TYPE_CHECKING:
+    from botocore.client import BaseClient
+
+    from support.cluster import Cluster
+
+pytestmark = pytest.mark.slow
+
+CONNECT, SERVE_S3, ENCRYPT = (block for _, block in blocks(PAGES["docs/using/rclone.md"]))
+RCLONE = os.environ.get("CLOUDGRPC_RCLONE", "/var/tmp/cloudgrpc-rclone/bin/rclone")  # Debian's has no `serve s3`
+SECRET = "a-long-secret-for-the-recipes"
+
+
+@pytest.fixture
+def dav(calm: Cluster) -> Dav:
+    return Dav(someone(calm))
+
+
+@pytest.fixture
+def variables(dav: Dav, tmp_path: Path) -> dict[str, str]:
+    """The environment of a person who has connected rclone."""
+    path = f"{Path(installed(RCLONE)).parent}:{os.defpath}"
+    given = {"PATH": path, "HOME": str(tmp_path), "DRIVE": dav.origin, "CLOUDGRPC_KEY": dav.key}
+    (tmp_path / "Documents").mkdir()
+    (tmp_path / "Documents/letter.txt").write_bytes(b"Dear Ada")
+    subprocess.run(["bash", "-euc", CONNECT], env=given, check=True)
+    assert dav.read("/Documents/letter.txt") == b"Dear Ada"
+    return given
+
+
+def s3_client(port: int, secret: str) -> BaseClient:
+    """Name the endpoint, the region and the credentials, so that boto3 looks for none of them elsewhere."""
+    config = Config(proxies={}, s3={"addressing_style": "path"}, defaults_mode="legacy")
+    account = boto3.Session("drive", secret, region_name="us-east-1")
+    return account.client("s3", endpoint_url=f"http://{HOST}:{port}", config=config)
+
+
+def is_listening(port: int) -> bool:
+    with socket.socket() as probe:
+        return probe.connect_ex((HOST, port)) == 0
+
+
+def test_an_s3_client_stores_its_objects_as_files_of_the_drive(
+    dav: Dav, variables: dict[str, str], tmp_path: Path
+) -> None:
+    port, large = free_port(), content(9 << 20)  # boto3 sends more than 8 MiB in parts
+    (tmp_path / "large").write_bytes(large)
+    given = variables | {"S3_SECRET": SECRET, "S3_PORT": str(port)}
+    with subprocess.Popen(["bash", "-euc", SERVE_S3], env=given) as server:  # bash becomes its last command
+        try:
+            wait_until(lambda: is_listening(port) or server.poll() is not None)
+            s3 = s3_client(port, SECRET)
+            s3.put_object(Bucket="archive", Key="2026/note.txt", Body=b"hello")
+            s3.upload_file(str(tmp_path / "large"), "archive", "large")
+            listed = s3.list_objects_v2(Bucket="archive")["Contents"]
+            assert {one["Key"]: one["Size"] for one in listed} == {"2026/note.txt": 5, "large": len(large)}
+            assert s3.get_object(Bucket="archive", Key="large")["Body"].read() == large
+            with pytest.raises(ClientError, match="SignatureDoesNotMatch"):
+                s3_client(port, "wrong").get_object(Bucket="archive", Key="large")
+        finally:
+            server.terminate()
+    assert (dav.read("/s3/archive/2026/note.txt"), dav.read("/s3/archive/large")) == (b"hello", large)
+
+
+def test_an_encrypted_folder_comes_back_and_shows_the_drive_neither_names_nor_contents(
+    dav: Dav, variables: dict[str, str], tmp_path: Path
+) -> None:
+    (tmp_path / "Private/Santé").mkdir(parents=True)
+    (tmp_path / "Private/Santé/diary.txt").write_bytes(b"my own words")
+    subprocess.run(["bash", "-euc", ENCRYPT], env=variables | {"VAULT_PASSWORD": SECRET}, check=True)
+    assert (tmp_path / "Restored/Santé/diary.txt").read_bytes() == b"my own words"
+    listing = [RCLONE, "lsf", "-R", "--files-only", "drive:vault"]
+    (stored,) = subprocess.check_output(listing, env=variables, text=True).splitlines()
+    assert "Sant" not in stored
+    assert "diary" not in stored
+    assert b"my own words" not in dav.read(f"/vault/{stored}")
