@@ -73,7 +73,7 @@ class SiteAdmin:
             raise InvalidField(field="text", reason=faults.Empty())
         check_text("english", english, ANNOUNCEMENT_LETTERS)
         check_text("french", french, ANNOUNCEMENT_LETTERS)
-        return await self._db.run(notices.announce, english or french, french or english, operator.name)
+        return await self._db.run(notices.announce, english, french, operator.name)
 
     async def logo(self) -> bytes:
         """Return the logo. Raises: Missing."""

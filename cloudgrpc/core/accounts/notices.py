@@ -319,7 +319,8 @@ class Removed(Notice):
 
 
 class Announced(Notice):
-    code, words, french, page = "announced", "{text_en}", "{text_fr}", "/notices"
+    code, words, page = "announced", "{text_en}[{text_en:unless}{text_fr}]", "/notices"
+    french = "{text_fr}[{text_fr:unless}{text_en}]"
     rank, give_up_days = Rank.NEWS, 60  # the budget may need weeks for all customers
     subject = "A message to all customers", "Un message à tous les clients"
     closing = "This comes from the operator of your drive.", "Ce message vient du responsable de votre espace."

@@ -60,7 +60,7 @@ def announce(english: str, french: str, operator: str) -> int:
     emails = rows(Account.select(Account.email).where(Account.root_id != ""))
     for (email,) in emails:
         add(email, notices.Announced(text_en=english, text_fr=french))
-    events.record(event_kinds.Announced(count=len(emails), text=english), operator=operator)
+    events.record(event_kinds.Announced(count=len(emails), text=english or french), operator=operator)
     return len(emails)
 
 
