@@ -3,6 +3,7 @@
     scripts/build.py              dist/cloudgrpc, one file, which unpacks itself at every start
     scripts/build.py --onedir     dist/cloudgrpc-VERSION-SYSTEM-MACHINE, a folder that starts at once, and its .tar.gz
     scripts/build.py --both       both of them
+    scripts/build.py --release    the .tar.gz, a wheel, and SHA256SUMS
     --if-needed                   skip what exists and was built from the same sources
 
 It runs on systems like the one where it was built: the same kind of processor, and a C library that is not older.
@@ -31,6 +32,7 @@ DIST, BUILD = ROOT / "dist", ROOT / "build"
 FILE = DIST / "cloudgrpc"
 MADE_OF = BUILD / "made-of.json"  # for each kind, "file" or "folder": the digest of the sources from which it was built
 SOURCES = ("cloudgrpc", "build.spec", "scripts/build.py", "scripts/locks", "config.toml", "LICENSE", "pyproject.toml")
+GPL = b"This executable contains x265. Pass it on only under the GNU GPL, with the source.\n\n"
 COMPLETIONS = {"bash": "cloudgrpc.bash", "zsh": "_cloudgrpc", "fish": "cloudgrpc.fish"}
 
 
@@ -142,7 +144,7 @@ def source_date() -> int:
 
 
 def _complete(target: Path) -> None:
-    """Add the licence, the settings file, the completion scripts and the manual page to the folder."""
+    """Add the licences, the settings file, the completion scripts and the manual page to the folder."""
     # The manual page contains the date of the program's file, so make this date reproducible.
     os.utime(target / "cloudgrpc", (source_date(), source_date()))
     for name in ("LICENSE", "config.toml"):
@@ -150,6 +152,7 @@ def _complete(target: Path) -> None:
     (target / "completion").mkdir()
     for shell, name in COMPLETIONS.items():
         (target / "completion" / name).write_bytes(_output_of(target, "completion", shell))
+    (target / "LICENCES.txt").write_bytes(GPL + _output_of(target, "version", "--licences"))
     (target / "cloudgrpc.1").write_bytes(_output_of(target, "man"))
 
 
@@ -186,6 +189,19 @@ def _sha256(path: Path) -> str:
         return hashlib.file_digest(file, "sha256").hexdigest()
 
 
+def complete_release() -> None:
+    """Add the wheel, and the checksums of this version's files, also those that were built on other machines."""
+    source = BUILD / "wheel"  # setuptools would reuse what an earlier build left beside the sources
+    shutil.rmtree(source, ignore_errors=True)
+    shutil.copytree(ROOT / "cloudgrpc", source / "cloudgrpc", ignore=shutil.ignore_patterns("__pycache__"))
+    for name in ("pyproject.toml", "README.md", "LICENSE"):
+        shutil.copy(ROOT / name, source)
+    pip = [str(environment.PYTHON), "-I", "-m", "pip", "wheel", "--no-deps", "--no-build-isolation", "--no-index"]
+    _run([*pip, "--wheel-dir", str(DIST), str(source)], "the wheel could not be built")
+    files = sorted(path for path in DIST.glob(f"cloudgrpc-{version()}-*") if path.is_file())
+    (DIST / "SHA256SUMS").write_text("".join(f"{_sha256(path)}  {path.name}\n" for path in files), "utf-8")
+
+
 def tell(kinds: list[str]) -> None:
     for path in [FILE] * ("file" in kinds) + [archive()] * ("folder" in kinds):
         print(f"{_relative(path)}   {path.stat().st_size / 1e6:.1f} MB\n  sha256 {_sha256(path)}\n")
@@ -207,12 +223,15 @@ def main(words: list[str]) -> int:
     parser = argparse.ArgumentParser(prog="build.py", description=(__doc__ or "").partition("\n")[0])
     parser.add_argument("--onedir", action="store_true", help="a folder that starts at once, and a .tar.gz of it")
     parser.add_argument("--both", action="store_true", help="one file, and the folder")
+    parser.add_argument("--release", action="store_true", help="as --onedir, and a wheel and checksums")
     parser.add_argument("--if-needed", action="store_true", help="nothing, when the sources are the same")
     options = parser.parse_args(words)
-    kinds = ["file", "folder"] if options.both else ["folder"] if options.onedir else ["file"]
+    kinds = ["file", "folder"] if options.both else ["folder"] if options.onedir or options.release else ["file"]
     environment.ensure("build")
     if wanted := [kind for kind in kinds if not (options.if_needed and is_fresh(kind))]:
         build(wanted)
+    if options.release:
+        complete_release()
     tell(kinds)
     return 0
 

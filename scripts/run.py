@@ -1,20 +1,38 @@
 """`python3 scripts/run.py ROLE …`: sets up what is missing, then becomes the program `cloudgrpc ROLE …`.
 
 The working folder stays the same. The program looks there for config.toml and .env, and keeps its data there.
+For root, `setup` and `upgrade` first build a release.
 """
 
 from __future__ import annotations
 
 import os
+import shutil
 import signal
 import subprocess
 import sys
 
+import build
 import environment
+
+
+def install(words: list[str]) -> None:
+    """Build a release and run it, because a service cannot run a clone."""
+    needs = ["binutils", "python3-venv", "libpython3-dev"]
+    if subprocess.run(["dpkg", "--status", *needs], capture_output=True, check=False).returncode:
+        environment.say(f"installing {', '.join(needs)}")
+        subprocess.run(["apt-get", "-qq", "update"], check=False)
+        subprocess.run(["apt-get", "-qq", "-o", "DPkg::Lock::Timeout=300", "install", *needs], check=False)
+    build.main(["--release", "--if-needed"])
+    program = build.folder() / "cloudgrpc"
+    os.execv(program, [str(program), *words])
 
 
 def main(words: list[str]) -> None:
     try:
+        is_installing = words[:1] in (["setup"], ["upgrade"]) and not {"-h", "--help"} & set(words)
+        if is_installing and shutil.which("apt-get") and not os.geteuid():
+            install(words)
         environment.ensure("run")
     except KeyboardInterrupt:
         environment.say("\nstopped; the next start goes on with the set-up")

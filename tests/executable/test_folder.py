@@ -46,6 +46,9 @@ def test_it_holds_what_belongs_to_a_program(place: Place) -> None:
         *(f"completion/{name}" for name in ("cloudgrpc.bash", "_cloudgrpc")),
     }
     assert wanted <= beside
+    licences = place.program.with_name("LICENCES.txt").read_text(encoding="utf-8")
+    assert "only under the GNU GPL" in licences
+    assert "GNU GENERAL PUBLIC LICENSE" in licences
     assert place.run("config").stdout == (ROOT / "config.toml").read_text(encoding="utf-8")
     assert place.folders() == []
 
