@@ -180,14 +180,11 @@ def old_drive(request: pytest.FixtureRequest, tmp_path: Path, monkeypatch: pytes
 
 
 def test_a_development_database_is_emptied_and_says_what_is_lost(old_drive: Path) -> None:
-    joined = old_drive / "certs" / "joined.json"
-    joined.parent.mkdir(exist_ok=True)
-    joined.write_text("{}")
     said = told(old_drive, "reset-database", "--yes")
-    assert str(joined) in said  # unless this file is deleted, the nodes would refuse a new cluster
     for line in ("accounts  4", "files     7, 13.5 KB", "payments  3", "nodes     2"):
         assert line in said
-    assert str(old_drive / "node_storage_node1") in said
+    assert "Keep the nodes' folders" in said
+    assert not re.search("(?i)delete|rm -r", said)
     assert (old_drive / "node_storage_node1").is_dir()
     assert "there are no accounts" in told(old_drive, "reset-database", "--yes")
 

@@ -196,7 +196,7 @@ def _remove(client: AdminClient, args: argparse.Namespace) -> None:
     done = client.remove(node.node_id, lost=args.lost)
     common.print_status(f"Removed {node.node_id}. Its data folder cannot join again, and its certificates are revoked.")
     if not done.copies:
-        print("You can now stop its process and delete its folder.")
+        print("You can now stop its process. Keep its folder for three days: a restore may look for chunks there.")
         return
     for line in loss_lines(done):
         common.print_status(line)

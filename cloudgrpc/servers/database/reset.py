@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import contextlib
-import shlex
 from typing import TYPE_CHECKING
 
 from cloudgrpc.core.units import format_size
@@ -12,15 +11,19 @@ from cloudgrpc.meta import db
 from cloudgrpc.meta.database import resetting
 from cloudgrpc.servers.data_folder import check_database, held
 from cloudgrpc.terminal.terminal import check_can_ask, confirm_by_name
-from cloudgrpc.trust.join_record import FILE as JOINED
 
 if TYPE_CHECKING:
     import argparse
     from collections.abc import Iterator
-    from pathlib import Path
 
     from cloudgrpc.config import Config
     from cloudgrpc.meta.database.resetting import Holdings
+
+LEFT = """The database is empty. The next gateway that starts on it creates a new cluster.
+Keep the nodes' folders and secrets/: a backup holds no file contents, and needs both.
+To restore one, start the gateway and see: cloudgrpc admin backups
+A new cluster refuses these folders. Start its nodes with another --data-dir and, if it
+uses certificates, with a new code of: cloudgrpc certs invite ID"""
 
 
 def run(config: Config, args: argparse.Namespace) -> None:
@@ -44,7 +47,7 @@ def run(config: Config, args: argparse.Namespace) -> None:
         if not args.yes and not confirm_by_name(f"Type {name} to empty it: ", name):
             return
         resetting.reset(description)
-    print(_left(config.data_folder))
+    print(LEFT)
 
 
 @contextlib.contextmanager
@@ -81,19 +84,3 @@ def _losses(description: str, found: Holdings) -> str:
         f"  payments  {found.payments:,}\n"
         f"  nodes     {found.nodes:,}"
     )
-
-
-def _left(folder: Path) -> str:
-    old = [*sorted(folder.glob("node_storage_*")), *folder.glob(f"certs/{JOINED}")]
-    lines = [
-        "The database is empty. The next gateway that starts on it creates a new cluster.",
-        "The nodes still have the old cluster's chunks, which can no longer be read, and the",
-        "new cluster refuses their data folders. Delete these folders, or start the nodes",
-        "with another --data-dir.",
-        f"Nodes with certificates also store their cluster in certs/{JOINED}. Delete this",
-        "file too, and let them join again: cloudgrpc certs invite ID. The nodes of a demo",
-        "cluster join automatically.",
-    ]
-    if old:
-        lines.append(f"Here:  rm -r {' '.join(shlex.quote(str(path)) for path in old)}")
-    return "\n".join(lines)

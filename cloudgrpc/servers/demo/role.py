@@ -162,7 +162,7 @@ class DemoCluster:
         folder = self.plan.folder / f"node_storage_{child.name}"
         self._report(
             f"{child.name} was removed by an operator and stays stopped.\n"
-            f"To add it as a new, empty node, delete {folder} and restart the demo cluster."
+            f"To add it as a new, empty node, move {folder} away and restart the demo cluster."
         )
         return True
 
