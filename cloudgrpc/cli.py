@@ -49,6 +49,8 @@ MODULES = {
 ABOUT = {
     "version": "cloudgrpc.about.version",
     "setup": "cloudgrpc.setup.role",
+    "upgrade": "cloudgrpc.setup.role",
+    "uninstall": "cloudgrpc.setup.role",
     "doctor": "cloudgrpc.doctor.role",
     "completion": "cloudgrpc.about.completion.role",
     "man": "cloudgrpc.about.manual.role",

@@ -862,11 +862,17 @@ class SetupFailed(NotNow):
     reason: Cause
 
 
+class UpgradeUndone(NotNow):
+    code, words = "upgrade_undone", "The upgrade failed, so this machine runs {release} again. No data was lost."
+    hint = "The lines above say why."
+    release: str
+
+
 class BackupAwaited(NotNow):
     code, words = "backup_awaited", "The database is empty, but the nodes hold the files of a drive."
     hint = (
         "Check [database] and the data folder. If the database is lost, run: cloudgrpc admin backups --restore newest."
-        " To begin anew, stop gateway and nodes, reset the database, and give the nodes empty folders."
+        " Keep the nodes' folders. A new drive needs another database and other folders."
     )
 
 
@@ -931,7 +937,7 @@ class DatabaseInUse(NotNow):
 
 class DatabaseNotEmpty(NotNow):
     code, words = "database_not_empty", "{database} is not empty: it contains {what}. Nothing was changed."
-    hint = "Use an empty database, or empty a test database with: cloudgrpc admin reset-database"
+    hint = "Create an empty database, and name that one."
     database: str
     what: str
 
@@ -945,7 +951,7 @@ class DatabaseUnfit(NotNow):
 
 class DatabasePrecious(NotNow):
     code, words = "database_precious", "{database} seems to be in production use: {reason}. Nothing was changed."
-    hint = "To delete all of its data anyway, add --force."
+    hint = "To undo an upgrade, use: cloudgrpc upgrade --back   To delete all of its data anyway, add --force."
     database: str
     reason: Cause
 

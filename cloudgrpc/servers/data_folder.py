@@ -14,6 +14,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 LOCK_FILE = "gateway.lock"
+ON_TRIAL = "on-trial"  # exists while `upgrade` may still put the database back, so nothing else may change
 
 
 @contextlib.contextmanager

@@ -12,7 +12,7 @@ from urllib.parse import urlsplit
 from cloudgrpc.doctor.checks_public import fault_of_page
 from cloudgrpc.errors import SetupFailed
 from cloudgrpc.servers.gateway.rotation import IN_SERVICE_PATH
-from cloudgrpc.setup import gateways, interview, machine, recovery, settings_file
+from cloudgrpc.setup import gateways, interview, machine, recovery, settings_file, takeover
 from cloudgrpc.setup.proxy import RESTART, RESTART_FILE, with_options
 from cloudgrpc.setup.service_user import HOME, RECORDS, USER
 from cloudgrpc.setup.settings_file import SettingsFile
@@ -44,6 +44,7 @@ def set_up(args: argparse.Namespace) -> None:
     plan.file(DOTENV, settings.dotenv, is_private=True)
     gateways.add_units(plan, config)
     proxy = machine.Plan()
+    had_nginx = takeover.replace_nginx(proxy)
     proxy.file(SITE, site)
     proxy.file(RESTART_FILE, RESTART)
     if _caddyfile() != machine.read(CADDYFILE):  # the package may still bring its own
@@ -65,12 +66,15 @@ def set_up(args: argparse.Namespace) -> None:
     is_open = machine.wait_for("the certificate", lambda: not fault_of_page(config), CERTIFICATE_S)
     _conclude(config)
     if not is_open:
+        if had_nginx:
+            takeover.return_to_nginx()
         advice = "check that the name points here and that ports 80 and 443 are open, and read: journalctl -u caddy"
         raise SetupFailed(reason=f"{fault_of_page(config)}; {advice}")
 
 
 def _settings(args: argparse.Namespace) -> SettingsFile:
-    interview.check_ports()
+    if not takeover.has_nginx():
+        interview.check_ports()
     kit = secrets_backup.read(args.recover) if args.recover else {}
     text, dotenv = (machine.read(path) or kit.get(path.name, b"").decode() for path in (settings_file.PATH, DOTENV))
     settings = SettingsFile(text, dotenv)

@@ -60,3 +60,28 @@ what differs, and never replaces a secret.
     node.add_argument(
         "--capacity", metavar="GB", type=float, help="most storage to use (default: 90%% of what is free)"
     )
+    _add_later_commands(roles)
+
+
+def _add_later_commands(roles: argparse._SubParsersAction[argparse.ArgumentParser]) -> None:
+    upgrade = roles.add_parser(
+        "upgrade",
+        help="bring this machine's services to a new release, or go back",
+        description="Back the drive up, switch every service of this machine to a release, and check that it serves."
+        " If it does not, go back automatically. Run it as root.",
+    )
+    choice = upgrade.add_mutually_exclusive_group()
+    choice.add_argument(
+        "release", metavar="RELEASE", nargs="?", type=Path, help="its .tar.gz or wheel (default: this program)"
+    )
+    choice.add_argument("--back", action="store_true", help="return to the earlier release; shows what would be lost")
+    choice.add_argument("--resume", action="store_true", help=argparse.SUPPRESS)  # for cloudgrpc-upgrade.service
+    uninstall = roles.add_parser(
+        "uninstall",
+        help="remove the services and the program, and keep all data",
+        description="Remove this machine's services and the program, as root. Files, database, secrets and settings"
+        " stay, and setup brings them back into service.",
+    )
+    for parser in (upgrade, uninstall):
+        parser.add_argument("--yes", action="store_true", help="ask nothing")
+        parser.add_argument("--dry-run", action="store_true", help="show the changes, but make none")

@@ -37,9 +37,9 @@ def add_units(plan: machine.Plan, config: Config) -> None:
     if config.gateway.processes > 1:
         numbered = "[Service]\nEnvironment=CLOUDGRPC_GATEWAY_NUMBER=%i\n"
         plan.file(machine.UNITS / FURTHER, machine.read(machine.FILES / FIRST).replace("[Service]\n", numbered))
-    for record in sorted(RECORDS.glob(FURTHER.replace("@", "@*"))):
-        if record.name not in _further(config):
-            plan.add(f"stop {record.name}", partial(_remove, record))
+    for service in services()[1:]:
+        if service not in further(config):
+            plan.add(f"stop {service}", partial(_remove, RECORDS / service))
 
 
 def start_in_turn(config: Config, *inputs: Path) -> None:
@@ -47,15 +47,20 @@ def start_in_turn(config: Config, *inputs: Path) -> None:
     machine.start(FIRST, *inputs, machine.UNITS / FIRST)
     if not machine.wait_for("the gateway", recovery.status, START_S):
         raise SetupFailed(reason="the gateway does not answer; read why with: journalctl -u cloudgrpc-gateway")
-    if services := _further(config):
+    if further(config):
         _wait_in_service(config, 1)
-    # The first may have migrated the database, of which an earlier program knows nothing.
-    records = {service: machine.read(RECORDS / service) for service in services}
-    if earlier := [service for service, facts in records.items() if facts and not facts.startswith(machine.release())]:
-        machine.run("systemctl", "stop", *earlier)
-    for number, service in enumerate(services, 2):
+    for number, service in enumerate(further(config), 2):
         machine.start(service, *inputs, machine.UNITS / FURTHER)
         _wait_in_service(config, number)
+
+
+def services() -> list[str]:
+    return [FIRST, *sorted(record.name for record in RECORDS.glob(FURTHER.replace("@", "@*")))]
+
+
+def stop_all() -> None:
+    for service in services():
+        machine.attempt("systemctl", "stop", service)
 
 
 def _wait_in_service(config: Config, number: int) -> None:
@@ -63,7 +68,7 @@ def _wait_in_service(config: Config, number: int) -> None:
         print(f"Gateway {number} gets no requests yet. See why with: cloudgrpc doctor")
 
 
-def _further(config: Config) -> list[str]:
+def further(config: Config) -> list[str]:
     return [FURTHER.replace("@", f"@{number}") for number in range(2, config.gateway.processes + 1)]
 
 

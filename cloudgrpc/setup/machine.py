@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import filecmp
 import hashlib
 import os
 import pwd
@@ -11,12 +10,15 @@ import subprocess
 import sys
 import time
 from dataclasses import dataclass, field
-from functools import partial
+from functools import cache, partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, TypeVar
 
+from dotenv import dotenv_values
+
 from cloudgrpc import __version__
 from cloudgrpc.errors import SetupFailed
+from cloudgrpc.setup.releases import OFFERED, Releases
 from cloudgrpc.setup.service_user import HOME, PROGRAM, RECORDS, USER, process_options
 from cloudgrpc.terminal import render, terminal
 from cloudgrpc.trust import private_files
@@ -31,7 +33,7 @@ FILES = Path(__file__).with_name("files")
 UNITS = Path("/etc/systemd/system")
 ON_PATH = Path("/usr/local/bin/cloudgrpc")
 HIDDEN = (Path("/home"), Path("/root"), Path("/tmp"), Path("/var/tmp"))  # noqa: S108 - the units hide these
-INSTALL = "python3 -m venv /opt/cloudgrpc && /opt/cloudgrpc/bin/pip install ."
+RELEASES = Releases(PROGRAM.parents[1])
 
 
 def check() -> None:
@@ -40,15 +42,10 @@ def check() -> None:
         raise SetupFailed(reason="it needs Debian or Ubuntu with systemd; the manual's Deployment has other ways")
     if os.geteuid():
         raise SetupFailed(reason="it needs root; put sudo before the command")
-    if not RECORDS.is_dir() and ((HOME / "config.toml").exists() or (HOME / "cloudgrpc-data").exists()):
-        raise SetupFailed(reason=f"{HOME} was set up by hand, and is left as it is")
-    places = [] if getattr(sys, "frozen", False) else [Path(sys.executable), Path(__file__), _own_file()]
-    if any(place.resolve().is_relative_to(folder) for place in places for folder in HIDDEN) or (
-        places and _own_file().name != PROGRAM.name
-    ):
-        raise SetupFailed(
-            reason=f"a service cannot run this copy of the program; in a clone, install it with: {INSTALL}"
-        )
+    source, is_frozen = own_release(), getattr(sys, "frozen", False)
+    is_hidden = any(Path(file).resolve().is_relative_to(top) for file in (sys.executable, __file__) for top in HIDDEN)
+    if not is_frozen and (is_hidden or source.name != PROGRAM.name):
+        raise SetupFailed(reason="a service cannot run this copy of the program; in a clone, use scripts/run.py")
 
 
 @dataclass
@@ -77,7 +74,7 @@ class Plan:
         """Add the services' user, and put this program where the units expect it."""
         if not (RECORDS.is_dir() and HOME.is_dir() and _has_user() and HOME.owner() == USER):
             self.add(f"create the user {USER} with {HOME}", _create_user)
-        if not (PROGRAM.exists() and filecmp.cmp(PROGRAM, _own_file(), shallow=False)):
+        if not is_installed():
             self.add(f"install this program as {PROGRAM}", _place_program)
         if not os.path.lexists(ON_PATH):
             self.add(f"link {ON_PATH} to it", partial(ON_PATH.symlink_to, PROGRAM))
@@ -167,8 +164,52 @@ def wait_for(what: str, look: Callable[[], T], patience_s: float) -> T:
     return found
 
 
-def _own_file() -> Path:
-    return Path(sys.executable if getattr(sys, "frozen", False) else sys.argv[0]).resolve()
+def wait_for_service(service: str, look: Callable[[], object], patience_s: float) -> bool:
+    """Do as `wait_for`, but give up when the service has ended."""
+    wait_for(service, lambda: look() or attempt("systemctl", "is-active", service).returncode, patience_s)
+    return bool(look())
+
+
+def nodes() -> dict[str, int]:
+    """Return the services of this machine's nodes, with their ports."""
+    files = {f"cloudgrpc-node@{path.stem}.service": path for path in sorted(RECORDS.parent.glob("*.env"))}
+    return {name: int(dotenv_values(path).get("PORT") or 0) for name, path in files.items() if is_enabled(name)}
+
+
+def is_enabled(service: str) -> bool:
+    return (UNITS / "multi-user.target.wants" / service).is_symlink()
+
+
+@cache  # a switch changes where the links lead
+def own_release() -> Path:
+    return _release_of(Path(sys.executable if getattr(sys, "frozen", False) else sys.argv[0]))
+
+
+def is_installed() -> bool:
+    """Return whether the services start this program."""
+    return PROGRAM.is_symlink() and RELEASES.linked() == RELEASES.folder_for(own_release())
+
+
+def add_release(source: Path) -> Path:
+    """Install a release, with the files beside it that boxes fetch. Return its folder."""
+    (offered := RELEASES.add(source) / OFFERED).mkdir(exist_ok=True)
+    version = [*source.name.split("-"), __version__][1]
+    for ending in ("tar.gz", "whl"):
+        for file in source.parent.glob(f"cloudgrpc-{version}-*.{ending}"):
+            shutil.copyfile(file, aside := offered.with_name(".offered"))
+            aside.replace(offered / file.name)
+    return offered.parent
+
+
+def adopt_program(otherwise: Path) -> Path:
+    """Return the current release. First make one of a program that pip or an earlier `setup` put in its place."""
+    RELEASES.switch(folder := RELEASES.add(_release_of(PROGRAM)) if PROGRAM.exists() else otherwise)
+    return folder
+
+
+def _release_of(program: Path) -> Path:
+    program = program.resolve()
+    return program.parent if program.with_name("_internal").is_dir() else program
 
 
 def _has_user() -> bool:
@@ -192,17 +233,4 @@ def _install(names: Sequence[str]) -> None:
 
 
 def _place_program() -> None:
-    """Copy an executable, and link to a program that pip installed."""
-    source, aside = _own_file(), PROGRAM.with_name(".cloudgrpc.new")
-    PROGRAM.parent.mkdir(parents=True, exist_ok=True)
-    aside.unlink(missing_ok=True)
-    if not getattr(sys, "frozen", False):
-        aside.symlink_to(source)
-    elif FILES.resolve().is_relative_to(source.parent / "_internal"):  # built as a folder
-        copy = PROGRAM.parents[1] / f"release-{time.time_ns()}"  # a running service still needs the earlier one
-        shutil.copytree(source.parent, copy, symlinks=True)
-        aside.symlink_to(copy / source.name)
-    else:
-        shutil.copyfile(source, aside)
-        aside.chmod(0o755)
-    aside.replace(PROGRAM)
+    RELEASES.switch(add_release(own_release()))

@@ -12,10 +12,13 @@ import os
 import shutil
 import subprocess
 from dataclasses import dataclass
-from pathlib import Path
+from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import SetupFailed
 from cloudgrpc.trust import private_files
+
+if TYPE_CHECKING:
+    from pathlib import Path
 
 NAME, OFFERED = "cloudgrpc", "offered"
 

@@ -1,4 +1,4 @@
-"""Start the set-up of a drive or of a node."""
+"""Start `setup`, `upgrade` or `uninstall`."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ import os
 from typing import TYPE_CHECKING
 
 from cloudgrpc.errors import LocalFile, UsageWrong
-from cloudgrpc.setup import drive, machine, node
+from cloudgrpc.setup import drive, machine, node, takeover, uninstall, upgrade
 from cloudgrpc.terminal import terminal
 
 if TYPE_CHECKING:
@@ -16,8 +16,8 @@ OF_BOTH = frozenset({"role", "module", "parser", "further", "part", "yes", "dry_
 OF_NODES = frozenset({"join", "folder", "capacity"})
 
 
-def run(_load: object, args: argparse.Namespace) -> None:
-    for flag, value in vars(args).items():
+def run(_load: object, args: argparse.Namespace) -> int | None:
+    for flag, value in vars(args).items() if args.role == "setup" else ():
         if value is not None and flag not in OF_BOTH and (flag in OF_NODES) != bool(args.part):
             command = "setup node" if flag in OF_NODES else "setup"
             raise UsageWrong(reason=f"--{flag.replace('_', '-')} belongs to: cloudgrpc {command}")
@@ -26,6 +26,12 @@ def run(_load: object, args: argparse.Namespace) -> None:
     machine.check()
     os.umask(0o022)  # the services' user must be able to run what root installs
     try:
-        (node if args.part else drive).set_up(args)
+        return {"setup": _set_up, "upgrade": upgrade.run, "uninstall": uninstall.run}[args.role](args)
     except OSError as error:
-        raise LocalFile(path=error.filename or "setup", reason=error.strerror or error) from error
+        raise LocalFile(path=error.filename or args.role, reason=error.strerror or error) from error
+
+
+def _set_up(args: argparse.Namespace) -> None:
+    takeover.check()
+    if upgrade.before_setup(args):
+        (node if args.part else drive).set_up(args)

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import os
 import sys
+from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
     import argparse
-    from collections.abc import Sequence
+    from collections.abc import Iterator, Sequence
 
 USER = "cloudgrpc"
 HOME = Path("/var/lib/cloudgrpc")
@@ -22,6 +23,21 @@ PASSED_ON = ("PATH", "LANG", "LC_ALL", "TERM", "COLORTERM", "NO_COLOR", "TZ")
 def process_options() -> dict[str, Any]:
     """Return the arguments with which `subprocess` starts a program as the services do."""
     return {"user": USER, "group": USER, "extra_groups": [], "cwd": HOME, "env": _environment(), "umask": 0o077}
+
+
+@contextmanager
+def as_user() -> Iterator[None]:
+    """Let root open files and PostgreSQL as that user."""
+    import pwd
+
+    account = pwd.getpwnam(USER)
+    os.setegid(account.pw_gid)
+    os.seteuid(account.pw_uid)
+    try:
+        yield
+    finally:
+        os.seteuid(0)
+        os.setegid(0)
 
 
 def take_over(args: argparse.Namespace, argv: Sequence[str]) -> None:

@@ -134,7 +134,7 @@ def test_flags_set_up_postgresql_and_a_wrong_answer_changes_nothing(world):
     assert "and 50052 for nodes" in server.sh("cloudgrpc setup --yes")
 
 
-def test_the_manuals_way_by_hand_works_as_written(world):
+def test_the_manuals_way_by_hand_works_as_written_and_setup_takes_it_over(world):
     for program in ("nginx", "pg_ctlcluster", "envsubst"):
         installed(program)
     server, page = world.machine(world.rented), PAGES["docs/running/deployment.md"]
@@ -147,8 +147,13 @@ def test_the_manuals_way_by_hand_works_as_written(world):
     server.sh(last)
 
     assert "<html" in world.customer.sh(f"curl -fsS --retry 7 https://{DOMAIN}/")
-    assert "by hand" in server.sh("sudo cloudgrpc setup --yes", exit_code=15)
     code = server.sh("cd /var/lib/cloudgrpc; runuser -u cloudgrpc -- /opt/venv/cloudgrpc certs invite box 2>/dev/null")
     assert "box runs" in world.customer.sh("mkdir disk; sudo cloudgrpc setup node --yes --folder /srv/disk", code)
     replace_disk = "systemctl stop cloudgrpc-node@box.service; rm -r disk/*"
     world.customer.sh(f"{replace_disk}; cloudgrpc setup node --yes; test -f disk/*/identity.json")
+
+    secrets = server.sh("sha256sum /var/lib/cloudgrpc/cloudgrpc-data/secrets/*.key")
+    assert "stop nginx" in server.sh(f"sudo cloudgrpc setup {world.setup_flags(server)}")
+    assert "Caddy" in world.customer.sh(f"curl -fsSI https://{DOMAIN}/")
+    assert server.sh("sha256sum /var/lib/cloudgrpc/cloudgrpc-data/secrets/*.key") == secrets
+    assert "box" in server.sh("cloudgrpc admin --nodes")

@@ -47,6 +47,8 @@ class Digest:
 
 def add(email: str, notice: notices.Notice, rank: Rank | None = None) -> None:
     """Tell a person in every way. `rank`: instead of the notice's own."""
+    if email.endswith(".invalid"):  # RFC 2606; `upgrade` checks the drive with such an account
+        return
     earned = mail_budget.seniority(email)
     rank = rank or notice.rank or (earned.notices if earned else Rank.NEWS)
     if earned and notice_lists.add(email, notice) > USUAL_PER_DAY:

@@ -40,7 +40,7 @@ class Holdings:
 
 def holdings() -> Holdings:
     """Count what the database contains. Tables that are missing in an older schema count as empty."""
-    tables = set(_existing_tables())
+    tables = set(existing_tables())
 
     def number(table: str, what: str = "COUNT(*)", where: str = "1 = 1") -> int:
         found = _ask(f"SELECT {what} FROM {table} WHERE {where}")[0][0] if table in tables else 0  # noqa: S608
@@ -90,13 +90,16 @@ def reset(database: str) -> None:
             # A gateway that starts meanwhile waits for this lock, and then finds an empty database.
             _do(f"SELECT pg_advisory_xact_lock({schema.LOCK})")
         check_unused(database)
-        if tables := _existing_tables():
-            groups = [", ".join(tables)] if db.is_postgres() else tables
-            for names in groups:
-                _do(f"DROP TABLE {names}")
+        drop_tables()
     if not db.is_postgres():
         _do("VACUUM")
         _do("PRAGMA wal_checkpoint(TRUNCATE)")
+
+
+def drop_tables() -> None:
+    if tables := existing_tables():
+        for names in [", ".join(tables)] if db.is_postgres() else tables:
+            _do(f"DROP TABLE {names}")
 
 
 def check_unused(database: str) -> None:
@@ -117,7 +120,7 @@ def check_unused(database: str) -> None:
         raise DatabaseInUse(database=database, user=words)
 
 
-def _existing_tables() -> list[str]:
+def existing_tables() -> list[str]:
     engine: peewee.Database = DATABASE.obj
     found: list[str] = engine.get_tables()
     return [name for name in found if name in OURS]

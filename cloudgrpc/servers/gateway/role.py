@@ -18,7 +18,7 @@ from cloudgrpc.meta.encryption import claims, sealing
 from cloudgrpc.meta.nodes import nodes
 from cloudgrpc.meta.photos import media
 from cloudgrpc.network import rpc
-from cloudgrpc.servers.data_folder import held
+from cloudgrpc.servers.data_folder import ON_TRIAL, held
 from cloudgrpc.servers.gateway.components import Foundation, GatewayComponents
 from cloudgrpc.servers.gateway.credentials import GatewayTrust
 from cloudgrpc.servers.gateway.external import ExternalServices
@@ -149,7 +149,8 @@ def _work(config: Config, components: GatewayComponents, trust: GatewayTrust | N
         components.transfers.cache_upkeep.run(),
         components.monitoring.health.run(),
     ]
-    if config.gateway.number == 1:  # only it gets heartbeats, so only it can tell that a node is offline
+    # Only the first gets heartbeats, so only it can tell that a node is offline.
+    if config.gateway.number == 1 and not (config.data_folder / ON_TRIAL).exists():
         work += [components.upkeep.run(), components.photos.videos.run()]
         if trust:
             work.append(keep_renewed(trust.credentials, by_authority(authority_of(config), trust.credentials)))

@@ -69,6 +69,28 @@ class Machine:
         )
         return done.stdout
 
+    def release(self, name: str, commit: str = "", flaw: str = "") -> str:
+        """Install another release as pip would, and return its command.
+
+        `commit`: "" is the working tree. `flaw`: Python that each of its processes runs first.
+        """
+        source = f"/opt/{name}/source" if commit else "/opt/source"
+        self.sh(f"mkdir -p /opt/{name}/source")
+        if commit:
+            archive = subprocess.check_output(["git", "archive", commit, "--", ":!tests", ":!docs"], cwd=ROOT)
+            subprocess.run([*self.prefix, "tar", "-xC", source], input=archive, check=True)
+            self.sh(f"{PYTHON} -m compileall -q {source}")
+        launcher = LAUNCHER.replace("/opt/source", source).replace("from cloudgrpc.cli", f"{flaw}\nfrom cloudgrpc.cli")
+        self.sh(f"cat > /opt/{name}/cloudgrpc; chmod 755 /opt/{name}/cloudgrpc", launcher)
+        return f"/opt/{name}/cloudgrpc"
+
+    def power_cut(self, *others: str) -> None:
+        """Kill the program's services and these further processes at one moment, and start the enabled services."""
+        pids = " ".join(others)
+        self.sh(f"pids=$(awk 1 /run/cloudgrpc-*.pid); kill -STOP $pids {pids} || true; kill -9 $pids {pids} || true")
+        for name in self.sh("cd /etc/systemd/system/multi-user.target.wants; ls -d cloudgrpc-*").split():
+            self.sh(f"systemctl restart {name}")
+
     def logs(self) -> str:
         return self.sh("tail -n 25 /run/*.log | cut -c 1-300")
 

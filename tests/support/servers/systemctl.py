@@ -17,7 +17,10 @@ from pathlib import Path
 def read_unit(name):
     template, instance = re.sub(r"@.+\.", "@.", name), name.partition("@")[2].rpartition(".")[0]
     file = next(path for top in ("/etc", "/lib") if (path := Path(top, "systemd/system", template)).exists())
-    return dict(re.findall(r"(?m)^(\w+)=(.*)", file.read_text().replace("%i", instance)))
+    drop_ins = [path for one in {template, name} for path in Path(f"/etc/systemd/system/{one}.d").glob("*.conf")]
+    text = "".join(path.read_text() for path in (file, *drop_ins)).replace("%i", instance)
+    lines = re.findall(r"(?m)^(\w+)=(.*)", text)
+    return dict(lines) | {"Environment": " ".join(value for key, value in lines if key == "Environment")}
 
 
 def running(name):
@@ -63,12 +66,18 @@ def start(name):
 
 if __name__ == "__main__":
     verb, name = sys.argv[1], sys.argv[-1]
+    name = name if "." in name else f"{name}.service"
     if verb in {"enable", "disable"}:
+        (link := Path("/etc/systemd/system/multi-user.target.wants", name)).unlink(missing_ok=True)
+        if verb == "enable":
+            link.parent.mkdir(exist_ok=True)
+            link.symlink_to(f"../{name}")
         verb = {"enable": "start", "disable": "stop"}[verb] if "--now" in sys.argv else ""
-    name = f"{name.removesuffix('.service')}.service"
     if name in {"postgresql.service", "nginx.service"}:
         if verb:
             subprocess.run([f"/etc/init.d/{name.removesuffix('.service')}", verb], check=True)
+    elif verb == "is-active":
+        sys.exit(0 if running(name) else 3)
     elif verb == "kill":
         os.kill(running(name), signal.SIGKILL)
     else:
