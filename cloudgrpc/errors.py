@@ -596,6 +596,10 @@ class TooMany(Limit):
     seconds: float
 
 
+class LinkPaused(TooMany):
+    code, words = "link_paused", "The links of this account have used their daily allowance. Come back in {seconds} s."
+
+
 class TooManyCodes(TooMany):
     code, words = "too_many_codes", "Too many codes were requested. The next one can be sent in {seconds} s."
     hint = "Enter the newest code that you received, or wait."
@@ -1195,6 +1199,17 @@ class NoServiceAccount(NotAllowed):
 class LinksOff(NotAllowed):
     code, words = "links_off", "Public links are turned off on this server."
     hint = "Share with a person instead: cloudgrpc shell share WHO PATH"
+
+
+class LinksSuspended(NotAllowed):
+    code, words = "links_suspended", "An operator has suspended the links of this account."
+    hint = "Contact the operator of this drive."
+
+
+class ContentTakenDown(NotAllowed):
+    code, words = "content_taken_down", "An operator has taken down the content of {name}, so no link can give it."
+    hint = "Leave that file out, or contact the operator of this drive."
+    name: str
 
 
 class LinkLocked(NotAllowed):

@@ -397,6 +397,14 @@ class AdminClient:
         request = pb.EndLinksRequest(admin_key=self._key, user=user, link=link)
         return self._gateway.call(self._admin.EndLinks, request, COUNT_TIMEOUT_S).ended
 
+    def reports(self, user: str) -> pb.ListReportsResponse:
+        request = pb.ListReportsRequest(admin_key=self._key, user=user)
+        return self._gateway.call(self._admin.ListReports, request, VIEW_TIMEOUT_S)
+
+    def handle_report(self, link: str, action: str, reason: str) -> str:
+        request = pb.HandleReportRequest(admin_key=self._key, link=link, action=action, reason=reason)
+        return self._gateway.call(self._admin.HandleReport, request, COUNT_TIMEOUT_S).url
+
     # Access keys
 
     def add_user_key(self, user: str, options: pb.AccessKeyOptions) -> pb.AddUserKeyResponse:

@@ -29,6 +29,7 @@ _USAGES = (
     ("access_keys", "access-key add|list|end WHO", "keys with which programs use an account"),
     ("links", "links [--user WHO]", "list public links"),
     ("links", "links end LINK|--user WHO", "end a link, or all links of an account"),
+    ("reports", "reports [ACTION LINK]", "list reported links, and decide about them"),
     (
         "nodes",
         "node drain|undrain|remove ID",

@@ -317,6 +317,8 @@ class Links(Struct, frozen=True, forbid_unknown_fields=True):
     default_days: Annotated[int, Meta(ge=0, le=100 * 365)] = 0
     max_days: Annotated[int, Meta(ge=0, le=100 * 365)] = 0
     upload_limit_mb: Rate = 500
+    daily_mb: Annotated[int, Meta(ge=0, le=1_000_000_000)] = 0
+    daily_quotas: Annotated[int, Meta(ge=0, le=1000)] = 20
     abuse_email: str = ""
     password_tries_per_hour: Annotated[int, Meta(ge=1, le=600)] = 20
     digest_s: Pause = 900

@@ -234,6 +234,11 @@ class LinkReceived(OfPath, OfBytes):
     code, words = "link.received", "{path} arrived through a public link"
     link_id: str
     file_id: str
+class LinkHandled(OfAddress):
+    code, words = "link.handled", "the link {link_id} of {email} was handled: {action}[ ({reason})]"
+    link_id: str
+    action: str
+    reason: str
 class LinkUsedUp(OfPath):
     code, words = "link.used_up", "the downloads of a public link to {path} are used up"
     link_id: str

@@ -1,3 +1,3 @@
 """Generated from proto/ by scripts/generate.py; never edited."""
 
-# sha256 of the proto: 85a9352e1942df8848f21a402c4c5d50823515436c22391ca67594e18eb51db2
+# sha256 of the proto: d53ad74267d2f3d4c3cb5ef8a34bdaf2491cd075d264247aa49075799a95bd0e

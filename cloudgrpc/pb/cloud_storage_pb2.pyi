@@ -5506,6 +5506,7 @@ class LinkInfo(_message.Message):
     UPLOADED_BYTES_FIELD_NUMBER: _builtins.int
     ALBUM_ID_FIELD_NUMBER: _builtins.int
     HIDE_POSITION_FIELD_NUMBER: _builtins.int
+    SENT_BYTES_FIELD_NUMBER: _builtins.int
     link_id: _builtins.str
     """gives no access"""
     url: _builtins.str
@@ -5518,7 +5519,7 @@ class LinkInfo(_message.Message):
     owner_email: _builtins.str
     state: _builtins.str
     """"active", "expired", "used_up", "trashed", "blocked" for a closed or disabled account, or "suspended" by an operator
-    after a restore, until ChangeLink resumes it
+    after a restore, until ChangeLink resumes it. After a report: "taken_down", or "all_suspended" for the whole account.
     """
     access: _builtins.str
     label: _builtins.str
@@ -5536,6 +5537,8 @@ class LinkInfo(_message.Message):
     album_id: _builtins.str
     """set instead of file_id and path, for a link to an album or to several files"""
     hide_position: _builtins.bool
+    sent_bytes: _builtins.int
+    """of pages, pictures and files"""
     def __init__(
         self,
         *,
@@ -5562,10 +5565,11 @@ class LinkInfo(_message.Message):
         uploaded_bytes: _builtins.int = ...,
         album_id: _builtins.str = ...,
         hide_position: _builtins.bool = ...,
+        sent_bytes: _builtins.int = ...,
     ) -> None: ...
     _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
     def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
-    _ClearFieldArgType: _TypeAlias = _typing.Literal["access", b"access", "album_id", b"album_id", "created_at", b"created_at", "downloads", b"downloads", "file_id", b"file_id", "has_password", b"has_password", "hide_position", b"hide_position", "is_folder", b"is_folder", "label", b"label", "last_used_at", b"last_used_at", "link_id", b"link_id", "max_downloads", b"max_downloads", "max_upload_bytes", b"max_upload_bytes", "name", b"name", "notify", b"notify", "owner_email", b"owner_email", "path", b"path", "state", b"state", "until", b"until", "uploaded_bytes", b"uploaded_bytes", "uploads", b"uploads", "url", b"url", "visits", b"visits"]  # noqa: Y015
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["access", b"access", "album_id", b"album_id", "created_at", b"created_at", "downloads", b"downloads", "file_id", b"file_id", "has_password", b"has_password", "hide_position", b"hide_position", "is_folder", b"is_folder", "label", b"label", "last_used_at", b"last_used_at", "link_id", b"link_id", "max_downloads", b"max_downloads", "max_upload_bytes", b"max_upload_bytes", "name", b"name", "notify", b"notify", "owner_email", b"owner_email", "path", b"path", "sent_bytes", b"sent_bytes", "state", b"state", "until", b"until", "uploaded_bytes", b"uploaded_bytes", "uploads", b"uploads", "url", b"url", "visits", b"visits"]  # noqa: Y015
     def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
@@ -9855,6 +9859,182 @@ class EndLinksResponse(_message.Message):
     def WhichOneof(self, oneof_group: _Never) -> None: ...
 
 Global___EndLinksResponse: _TypeAlias = EndLinksResponse  # noqa: Y015
+
+@_typing.final
+class ListReportsRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    ADMIN_KEY_FIELD_NUMBER: _builtins.int
+    USER_FIELD_NUMBER: _builtins.int
+    admin_key: _builtins.str
+    user: _builtins.str
+    def __init__(
+        self,
+        *,
+        admin_key: _builtins.str = ...,
+        user: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["admin_key", b"admin_key", "user", b"user"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ListReportsRequest: _TypeAlias = ListReportsRequest  # noqa: Y015
+
+@_typing.final
+class ListReportsResponse(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    REPORTS_FIELD_NUMBER: _builtins.int
+    BUSIEST_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    @_builtins.property
+    def reports(self) -> _containers.RepeatedCompositeFieldContainer[Global___LinkReport]: ...
+    @_builtins.property
+    def busiest(self) -> _containers.RepeatedCompositeFieldContainer[Global___LinkTraffic]: ...
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+        reports: _abc.Iterable[Global___LinkReport] | None = ...,
+        busiest: _abc.Iterable[Global___LinkTraffic] | None = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["busiest", b"busiest", "reports", b"reports", "success", b"success"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___ListReportsResponse: _TypeAlias = ListReportsResponse  # noqa: Y015
+
+@_typing.final
+class LinkReport(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    LINK_ID_FIELD_NUMBER: _builtins.int
+    NAME_FIELD_NUMBER: _builtins.int
+    OWNER_EMAIL_FIELD_NUMBER: _builtins.int
+    NOTES_FIELD_NUMBER: _builtins.int
+    COUNT_FIELD_NUMBER: _builtins.int
+    REPORTED_AT_FIELD_NUMBER: _builtins.int
+    IS_OPEN_FIELD_NUMBER: _builtins.int
+    IS_TAKEN_DOWN_FIELD_NUMBER: _builtins.int
+    ARE_LINKS_SUSPENDED_FIELD_NUMBER: _builtins.int
+    link_id: _builtins.str
+    """the link may have ended since"""
+    name: _builtins.str
+    owner_email: _builtins.str
+    count: _builtins.int
+    reported_at: _builtins.str
+    is_open: _builtins.bool
+    is_taken_down: _builtins.bool
+    are_links_suspended: _builtins.bool
+    @_builtins.property
+    def notes(self) -> _containers.RepeatedScalarFieldContainer[_builtins.str]:
+        """the latest, as visitors typed them"""
+
+    def __init__(
+        self,
+        *,
+        link_id: _builtins.str = ...,
+        name: _builtins.str = ...,
+        owner_email: _builtins.str = ...,
+        notes: _abc.Iterable[_builtins.str] | None = ...,
+        count: _builtins.int = ...,
+        reported_at: _builtins.str = ...,
+        is_open: _builtins.bool = ...,
+        is_taken_down: _builtins.bool = ...,
+        are_links_suspended: _builtins.bool = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["are_links_suspended", b"are_links_suspended", "count", b"count", "is_open", b"is_open", "is_taken_down", b"is_taken_down", "link_id", b"link_id", "name", b"name", "notes", b"notes", "owner_email", b"owner_email", "reported_at", b"reported_at"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___LinkReport: _TypeAlias = LinkReport  # noqa: Y015
+
+@_typing.final
+class LinkTraffic(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    EMAIL_FIELD_NUMBER: _builtins.int
+    TODAY_BYTES_FIELD_NUMBER: _builtins.int
+    SENT_BYTES_FIELD_NUMBER: _builtins.int
+    email: _builtins.str
+    today_bytes: _builtins.int
+    sent_bytes: _builtins.int
+    def __init__(
+        self,
+        *,
+        email: _builtins.str = ...,
+        today_bytes: _builtins.int = ...,
+        sent_bytes: _builtins.int = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["email", b"email", "sent_bytes", b"sent_bytes", "today_bytes", b"today_bytes"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___LinkTraffic: _TypeAlias = LinkTraffic  # noqa: Y015
+
+@_typing.final
+class HandleReportRequest(_message.Message):
+    DESCRIPTOR: _descriptor.Descriptor
+
+    ADMIN_KEY_FIELD_NUMBER: _builtins.int
+    LINK_FIELD_NUMBER: _builtins.int
+    ACTION_FIELD_NUMBER: _builtins.int
+    REASON_FIELD_NUMBER: _builtins.int
+    admin_key: _builtins.str
+    link: _builtins.str
+    """its ID or address"""
+    action: _builtins.str
+    """"review", "dismiss", "take_down", "suspend", or "restore" and "resume", which undo those two"""
+    reason: _builtins.str
+    """the owner is told it; required to take down and to suspend"""
+    def __init__(
+        self,
+        *,
+        admin_key: _builtins.str = ...,
+        link: _builtins.str = ...,
+        action: _builtins.str = ...,
+        reason: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["action", b"action", "admin_key", b"admin_key", "link", b"link", "reason", b"reason"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___HandleReportRequest: _TypeAlias = HandleReportRequest  # noqa: Y015
+
+@_typing.final
+class HandleReportResponse(_message.Message):
+    """`url`: for "review". It opens the link for an hour, whatever its password, limit and state."""
+
+    DESCRIPTOR: _descriptor.Descriptor
+
+    SUCCESS_FIELD_NUMBER: _builtins.int
+    URL_FIELD_NUMBER: _builtins.int
+    success: _builtins.bool
+    url: _builtins.str
+    def __init__(
+        self,
+        *,
+        success: _builtins.bool = ...,
+        url: _builtins.str = ...,
+    ) -> None: ...
+    _HasFieldArgType: _TypeAlias = _Never  # noqa: Y015
+    def HasField(self, field_name: _HasFieldArgType) -> _builtins.bool: ...
+    _ClearFieldArgType: _TypeAlias = _typing.Literal["success", b"success", "url", b"url"]  # noqa: Y015
+    def ClearField(self, field_name: _ClearFieldArgType) -> None: ...
+    def WhichOneof(self, oneof_group: _Never) -> None: ...
+
+Global___HandleReportResponse: _TypeAlias = HandleReportResponse  # noqa: Y015
 
 @_typing.final
 class AddUserKeyRequest(_message.Message):

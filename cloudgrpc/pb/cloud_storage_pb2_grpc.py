@@ -5684,6 +5684,16 @@ class AdminServiceStub:
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.EndLinksRequest.SerializeToString,
                 response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.EndLinksResponse.FromString,
                 _registered_method=True)
+        self.ListReports = channel.unary_unary(
+                '/cloudstorage.AdminService/ListReports',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListReportsRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListReportsResponse.FromString,
+                _registered_method=True)
+        self.HandleReport = channel.unary_unary(
+                '/cloudstorage.AdminService/HandleReport',
+                request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.HandleReportRequest.SerializeToString,
+                response_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.HandleReportResponse.FromString,
+                _registered_method=True)
         self.ChangeNode = channel.unary_unary(
                 '/cloudstorage.AdminService/ChangeNode',
                 request_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ChangeNodeRequest.SerializeToString,
@@ -6026,6 +6036,20 @@ class AdminServiceServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
+    def ListReports(self, request, context):
+        """List up to 200 reported links, the open ones first, and the accounts whose links send most.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
+    def HandleReport(self, request, context):
+        """Open a reported link, decide about a link, or undo that.
+        """
+        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
+        context.set_details('Method not implemented!')
+        raise NotImplementedError('Method not implemented!')
+
     def ChangeNode(self, request, context):
         """Limit a node's capacity, or trust it again after it failed proofs.
         """
@@ -6340,6 +6364,16 @@ def add_AdminServiceServicer_to_server(servicer, server):
                     servicer.EndLinks,
                     request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.EndLinksRequest.FromString,
                     response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.EndLinksResponse.SerializeToString,
+            ),
+            'ListReports': grpc.unary_unary_rpc_method_handler(
+                    servicer.ListReports,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListReportsRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListReportsResponse.SerializeToString,
+            ),
+            'HandleReport': grpc.unary_unary_rpc_method_handler(
+                    servicer.HandleReport,
+                    request_deserializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.HandleReportRequest.FromString,
+                    response_serializer=cloudgrpc_dot_pb_dot_cloud__storage__pb2.HandleReportResponse.SerializeToString,
             ),
             'ChangeNode': grpc.unary_unary_rpc_method_handler(
                     servicer.ChangeNode,
@@ -7339,6 +7373,60 @@ class AdminService:
             '/cloudstorage.AdminService/EndLinks',
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.EndLinksRequest.SerializeToString,
             cloudgrpc_dot_pb_dot_cloud__storage__pb2.EndLinksResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def ListReports(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.AdminService/ListReports',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListReportsRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.ListReportsResponse.FromString,
+            options,
+            channel_credentials,
+            insecure,
+            call_credentials,
+            compression,
+            wait_for_ready,
+            timeout,
+            metadata,
+            _registered_method=True)
+
+    @staticmethod
+    def HandleReport(request,
+            target,
+            options=(),
+            channel_credentials=None,
+            call_credentials=None,
+            insecure=False,
+            compression=None,
+            wait_for_ready=None,
+            timeout=None,
+            metadata=None):
+        return grpc.experimental.unary_unary(
+            request,
+            target,
+            '/cloudstorage.AdminService/HandleReport',
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.HandleReportRequest.SerializeToString,
+            cloudgrpc_dot_pb_dot_cloud__storage__pb2.HandleReportResponse.FromString,
             options,
             channel_credentials,
             insecure,

@@ -1716,6 +1716,10 @@ class AdminServiceStub:
     """List public links without their addresses, the newest first."""
     EndLinks: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.EndLinksRequest, _cloud_storage_pb2.EndLinksResponse]
     """End one public link, or all of an account, permanently."""
+    ListReports: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListReportsRequest, _cloud_storage_pb2.ListReportsResponse]
+    """List up to 200 reported links, the open ones first, and the accounts whose links send most."""
+    HandleReport: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.HandleReportRequest, _cloud_storage_pb2.HandleReportResponse]
+    """Open a reported link, decide about a link, or undo that."""
     ChangeNode: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.ChangeNodeRequest, _cloud_storage_pb2.ChangeNodeResponse]
     """Limit a node's capacity, or trust it again after it failed proofs."""
     DrainNode: _grpc.UnaryUnaryMultiCallable[_cloud_storage_pb2.DrainNodeRequest, _cloud_storage_pb2.DrainNodeResponse]
@@ -1830,6 +1834,10 @@ class AdminServiceAsyncStub(AdminServiceStub):
     """List public links without their addresses, the newest first."""
     EndLinks: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.EndLinksRequest, _cloud_storage_pb2.EndLinksResponse]  # type: ignore[assignment]
     """End one public link, or all of an account, permanently."""
+    ListReports: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ListReportsRequest, _cloud_storage_pb2.ListReportsResponse]  # type: ignore[assignment]
+    """List up to 200 reported links, the open ones first, and the accounts whose links send most."""
+    HandleReport: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.HandleReportRequest, _cloud_storage_pb2.HandleReportResponse]  # type: ignore[assignment]
+    """Open a reported link, decide about a link, or undo that."""
     ChangeNode: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.ChangeNodeRequest, _cloud_storage_pb2.ChangeNodeResponse]  # type: ignore[assignment]
     """Limit a node's capacity, or trust it again after it failed proofs."""
     DrainNode: _aio.UnaryUnaryMultiCallable[_cloud_storage_pb2.DrainNodeRequest, _cloud_storage_pb2.DrainNodeResponse]  # type: ignore[assignment]
@@ -2139,6 +2147,22 @@ class AdminServiceServicer(metaclass=_abc_1.ABCMeta):
         context: _ServicerContext,
     ) -> _typing.Union[_cloud_storage_pb2.EndLinksResponse, _abc.Awaitable[_cloud_storage_pb2.EndLinksResponse]]:
         """End one public link, or all of an account, permanently."""
+
+    @_abc_1.abstractmethod
+    def ListReports(
+        self,
+        request: _cloud_storage_pb2.ListReportsRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.ListReportsResponse, _abc.Awaitable[_cloud_storage_pb2.ListReportsResponse]]:
+        """List up to 200 reported links, the open ones first, and the accounts whose links send most."""
+
+    @_abc_1.abstractmethod
+    def HandleReport(
+        self,
+        request: _cloud_storage_pb2.HandleReportRequest,
+        context: _ServicerContext,
+    ) -> _typing.Union[_cloud_storage_pb2.HandleReportResponse, _abc.Awaitable[_cloud_storage_pb2.HandleReportResponse]]:
+        """Open a reported link, decide about a link, or undo that."""
 
     @_abc_1.abstractmethod
     def ChangeNode(

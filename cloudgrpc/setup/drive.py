@@ -82,6 +82,8 @@ def _settings(args: argparse.Namespace) -> SettingsFile:
     settings.put_missing("gateway", behind_proxy=True)
     settings.put_missing("cluster", listen=f"0.0.0.0:{settings.load([]).gateway.port + 1}")
     settings.put_missing("http", port=9090)
+    if not text:  # the links of an existing drive are only counted, until its operator decides
+        settings.put_missing("links", daily_mb=102_400)
     is_asking = terminal.can_ask() and not args.yes and not (args.recover and text)
     interview.Interview(args, settings, is_asking=is_asking).run()
     # The firewall of a drive that has run is open for only one gateway, so its operator decides.

@@ -16,6 +16,8 @@ STATES = {
     "used_up": "used up",
     "trashed": "in the trash",
     "suspended": "suspended after a restore; the owner resumes it with: links change",
+    "taken_down": "taken down by an operator",
+    "all_suspended": "an operator has suspended the account's links",
     "blocked": "the account is closed or disabled",
 }
 OPTIONAL = ("url", "album_id", "path", "until", "last_used_at", "max_downloads")
@@ -46,6 +48,7 @@ def use(link: pb.LinkInfo) -> str:
     if link.access != "drop":
         limited = f"{link.downloads} of {render.count(link.max_downloads, 'download')}"
         parts.append(limited if link.max_downloads else render.count(link.downloads, "download"))
+        parts += [f"{format_size(link.sent_bytes)} sent"] if link.sent_bytes else []
     if link.access != "read":
         sizes = f"{format_size(link.uploaded_bytes)} of {format_size(link.max_upload_bytes)}"
         parts.append(f"{render.count(link.uploads, 'file')} received ({sizes})")

@@ -415,7 +415,7 @@ def test_the_settings_of_operators_and_the_mails(make_cluster, tmp_path, request
     for until in ("", in_days(31)):
         with refused("INVALID_ARGUMENT", "link_too_long"):
             owner.change_link(link.link_id, until=until)
-    assert f"mailto:abuse@example.org?subject=Link%20{link.link_id}" in requests.get(link.url).text
+    assert f"mailto:abuse@example.org?subject=Link%20{link.link_id}" in requests.get(f"{link.url}?report=1").text
 
     def guess(url, password, address):
         return requests.post(url, {"password": password}, headers={"X-Forwarded-For": address})

@@ -150,6 +150,47 @@ def test_an_operator_publishes_terms_and_writes_to_all_and_nobody_is_locked_out(
     assert len(drive.rows("SELECT version FROM acceptance")) == 1
 
 
+def test_a_report_without_script_leads_to_a_takedown_that_the_owner_understands(make_cluster, chromium, console, visit):
+    note, reason = "<img src=x onerror=alert(1)> On me demande mon code MoMo", "Reason, which the person sees"
+    cluster = make_cluster(nodes=1, web_port=free_port(), **CALM)
+    owner = cluster.enroll("paul@example.cm")
+    url = owner.link(owner.upload("gagnez.txt", b"Envoyez votre code").file_id).url
+    with chromium.new_context(locale="fr", java_script_enabled=False, viewport={"width": 360, "height": 640}) as phone:
+        visitor = phone.new_page()
+        visitor.goto(url)
+        visitor.get_by_role("link", name="Signaler ce lien").click()
+        visitor.get_by_label("Quel est le problème").fill(note)
+        visitor.get_by_role("button", name="Envoyer le signalement").click()
+        expect(visitor.get_by_role("status")).to_contain_text("Merci")
+
+        tab = console(cluster, "", "phone", "fr")
+        expect(tab.page.get_by_text("1 lien signalé attend une décision")).to_be_visible()
+        tab.press("Decide", "link")
+        expect(tab.page.get_by_text(note)).to_be_visible()
+        tab.is_accessible()
+        tab.press("Look")
+        with tab.context.expect_page() as opened:
+            tab.press("Open it. Its files may be harmful.", "link")
+        expect(opened.value.get_by_role("heading", name="gagnez.txt")).to_be_visible()
+        opened.value.close()
+        tab.press("Close")
+        tab.press("Take down")
+        tab.answer("Take down", {reason: "Hameçonnage"})
+        visitor.goto(url)
+        expect(visitor.get_by_role("heading")).to_have_text("Ce lien ne fonctionne plus")
+
+        visit(owner, "/shared?by=me", "phone", "fr").sees("stopped by an operator")
+        expect(visit(owner, "/notices", "phone", "fr").page.get_by_text("/gagnez.txt : Hameçonnage")).to_be_visible()
+
+        tab.press("Suspend all links")
+        tab.answer("Suspend all links", {reason: "Récidive"})
+        for undo in ("Resume the links", "Undo the takedown"):
+            tab.press(undo)
+            tab.answer(undo)
+        visitor.goto(url)
+        expect(visitor.get_by_role("heading")).to_have_text("gagnez.txt")
+
+
 def test_the_mouse_alone_brings_a_cluster_from_a_dead_node_back_to_health(pair, console):
     alice, content = pair.enroll("alice@example.org"), os.urandom(1 << 20)
     file_id = alice.upload("thesis.pdf", content).file_id

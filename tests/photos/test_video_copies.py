@@ -81,6 +81,7 @@ def test_a_shared_video_gets_an_upright_h264_copy_without_its_position(either, t
     assert b"loci" not in copy.content
     assert not [path for path in either.chunk_files("node1").values() if b"ftyp" in path.read_bytes()]
     assert (copy.headers["Content-Type"], user.links()[0].downloads) == ("video/mp4", 0)
+    user.cluster.wait(lambda: user.links()[0].sent_bytes >= len(copy.content), what="the count of the copy")
     assert copy.headers["Content-Security-Policy"].startswith("sandbox;")
     assert Browser(someone(either)).get(f"/videos/{file_id}").status_code == 404
     user.change_link(link.link_id, max_downloads=1)

@@ -66,13 +66,14 @@ _RULES = {
         DeleteOlderVersions CopyContent BeginUpload PutChunks FinishUpload CancelUpload GetUploadTickets
         RecordReceipts Rewind SetPhotoDate""",
     ("VIEW_ROLE", "READS"): """GetSystemStatus StreamSystemEvents ListAllUsers ListAllNodes GetUserDetails ListAllLinks
+        ListReports
         ListUserKeys GetSite ListInvitations ListPayments GetPaymentTotals GetPaymentStats GetAllPayments ListVouchers
         GetShopReport ListAdminKeys ListMasterKeys ListCertificates CheckCluster ListNodeBackups ReconcileCluster
         ReviewRestoredAccess""",
     ("OPERATE_ROLE", "MANAGES"): """ReconcilePayment SetPaymentReference RefundPayment ClosePayment CreateVouchers
         RevokeVoucher SetQuota SetUserDisabled CreateUser RenameUser RemoveUser InviteUsers RevokeInvitation SetSite
         EndUserKey EndLinks DrainNode RemoveNode StartRepair StartScrub ReclaimSpace ConfirmClock BackupMetadata
-        RestoreMetadata InviteNode RevokeNode RetryPreviews ChangeNode Announce""",
+        RestoreMetadata InviteNode RevokeNode RetryPreviews ChangeNode Announce HandleReport""",
     ("OWN_ROLE", "MANAGES"): "AddAdminKey RevokeAdminKey AddUserKey",
     ("NODE", "MANAGES"): "RegisterNode Heartbeat RenewCertificate Tunnel",
     ("MACHINE", "READS"): "RetrieveChunk",
@@ -704,6 +705,8 @@ RPCS: dict[str, Rpc] = {
     "AdminService/ListUserKeys": _admins(lambda p: pb.ListUserKeysRequest(user=p.email)),
     "AdminService/EndUserKey": _admins(lambda p: pb.EndUserKeyRequest(user=p.email, key_id=p.access_key_id)),
     "AdminService/ListAllLinks": _admins(lambda p: pb.ListAllLinksRequest(user=p.user.user_id)),
+    "AdminService/ListReports": _admins(lambda p: pb.ListReportsRequest(user=p.email)),
+    "AdminService/HandleReport": _admins(lambda p: pb.HandleReportRequest(link=p.link_id, action="dismiss")),
     "AdminService/EndLinks": _admins(lambda p: pb.EndLinksRequest(user=p.user.user_id)),
     "AdminService/SetUserDisabled": _admins(
         # Enables the account, because `disabled` is not set.

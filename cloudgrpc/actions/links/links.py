@@ -7,16 +7,19 @@ from typing import TYPE_CHECKING, Any
 
 from cloudgrpc.actions.page_tokens import read_token, write_token
 from cloudgrpc.config import MIB
-from cloudgrpc.core import units
+from cloudgrpc.core import faults, units
 from cloudgrpc.core.files.link_addresses import JOIN_PATH, PATH, token_in
 from cloudgrpc.core.files.link_secrets import TOKEN_BYTES, token_digest
 from cloudgrpc.core.files.link_terms import LinkPolicy
+from cloudgrpc.core.monitoring.concerns import Concern, LinksReported
 from cloudgrpc.core.nodes.peers import VISITOR
 from cloudgrpc.core.paging import check_page_size
 from cloudgrpc.errors import InvalidField, LinkEnded, LinksOff, LinkUnknown
-from cloudgrpc.meta.links import joining, links
+from cloudgrpc.meta.links import joining, links, reports, traffic
 from cloudgrpc.meta.links.links import LinkFilter, Subject
 from cloudgrpc.meta.transfers import lapsed
+from cloudgrpc.system import clock
+from cloudgrpc.text.letters import is_one_line
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -28,10 +31,12 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.files.tree import Person
     from cloudgrpc.meta.links.joining import Invitation
     from cloudgrpc.meta.links.links import ListedLink
+    from cloudgrpc.meta.links.models import Report
 
     Options = Mapping[str, Any]  # the fields of the proto's LinkOptions that are set
 
 MAX_PAGE_SIZE = 500
+REASON_LETTERS, REVIEW_US = 200, 3_600_000_000
 
 
 class Links:
@@ -107,6 +112,29 @@ class Links:
         if link and not count:
             raise LinkUnknown
         return count
+
+    async def reports(self, user: str) -> tuple[list[Report], list[tuple[str, int, int]]]:
+        """Return `reports.listed` and `traffic.busiest`. Raises: UserUnknown."""
+        return await self._db.read(lambda: (reports.listed(user), traffic.busiest(user)))
+
+    async def handle_report(self, link: str, action: str, reason: str, operator: str) -> str:
+        """Do as `reports.handle`. For a review, return the address that opens the link."""
+        reason = reason.strip()
+        if (
+            len(reason) > REASON_LETTERS
+            or not is_one_line(reason)
+            or (action in {"take_down", "suspend"} and not reason)
+        ):
+            raise InvalidField(field="reason", reason=faults.BadText(maximum=REASON_LETTERS))
+        link_id = await self._db.run(reports.handle, _filter("", link), action, reason, operator)
+        return (
+            self.page + PATH + self._key.review_token(link_id, clock.wall_us() + REVIEW_US)
+            if action == "review"
+            else ""
+        )
+
+    async def concerns(self) -> list[Concern]:
+        return [LinksReported(count=count)] if (count := await self._db.read(reports.count_open)) else []
 
     def _invitation_digest(self, link: str) -> str:
         if not self.is_enabled:

@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, cast
 
 from cloudgrpc.actions.page_tokens import read_token, write_token
+from cloudgrpc.core.accounts.parties import wrong_guesses
 from cloudgrpc.core.clock import DAY_US
 from cloudgrpc.core.files import paths
 from cloudgrpc.core.files.link_secrets import token_digest
@@ -18,7 +19,7 @@ from cloudgrpc.core.files.link_terms import dropped_name
 from cloudgrpc.core.nodes.peers import VISITOR
 from cloudgrpc.errors import LinkEnded, LinkFull, LinkLocked, LinkUsedUp, Missing, QuotaExceeded, TooManyItems
 from cloudgrpc.meta.files.files import Folder
-from cloudgrpc.meta.links import contents, drops, visits
+from cloudgrpc.meta.links import contents, drops, reports, visits
 from cloudgrpc.meta.links.visits import Downloader
 from cloudgrpc.meta.transfers.uploads import UploadRequest
 from cloudgrpc.system.turns import ACCOUNT, guests_of
@@ -38,6 +39,7 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.links.visits import OpenLink
 
 UNLOCKED_DAYS = 7
+REPORTS_PER_HOUR, NOTE_LETTERS = 5, 800
 BROWSER_LETTERS = 32  # of the random part of a visitor's cookie, and of its signature
 # Bytes are counted in steps before they are sent, so a crash or a dead connection costs a download one step.
 STEPS, MIN_STEP_BYTES = 64, 1 << 20
@@ -88,9 +90,27 @@ class Visits:
         """Return a link, which may still be locked. Raises: LinkEnded."""
         if not self._is_enabled:
             raise LinkEnded
-        link = await self._db.read(visits.find, token_digest(token))
+        link_id, until_at = self._key.reviewed(token)
+        link = await (
+            self._db.read(visits.find_to_review, link_id)
+            if link_id
+            else self._db.read(visits.find, token_digest(token))
+        )
+        if link_id and link.asked_at > until_at:
+            raise LinkEnded
         ACCOUNT.set(guests_of(link.guest.account_id))
         return link
+
+    async def report(self, token: str, note: str) -> None:
+        """Queue a link for the operators. This needs no password. Raises: LinkEnded, TooManyCalls."""
+        line = " ".join("".join(one if one.isprintable() else " " for one in note[:NOTE_LETTERS]).split())
+        limits = wrong_guesses("reports", VISITOR.get(), REPORTS_PER_HOUR)
+        await self._db.run(reports.add, token_digest(token), line, limits)
+
+    async def given(self, visit: Visit, items: list[Item]) -> list[Item]:
+        """Leave out the files whose content was taken down."""
+        withheld = await self._db.read(contents.withheld, visit.link.guest, [item.entry for item in items])
+        return [item for item in items if item.entry not in withheld]
 
     async def unlock(self, link: OpenLink, password: str) -> str:
         """Check a password, and return the proof that `enter` takes. Raises: LinkPasswordWrong, TooManyTries."""
@@ -131,7 +151,8 @@ class Visits:
         return self._signed(link, secrets.token_hex(BROWSER_LETTERS // 2))
 
     async def count_visit(self, visit: Visit) -> None:
-        await self._db.run(visits.count_visit, visit.link.link_id, VISITOR.get().host)
+        if not visit.link.guest.is_operator:
+            await self._db.run(visits.count_visit, visit.link.link_id, VISITOR.get().host)
 
     async def check_not_used_up(self, visit: Visit) -> None:
         """Check that a download is left, or that one was this browser's. Raises: LinkUsedUp."""
@@ -156,7 +177,7 @@ class Visits:
         step = max(MIN_STEP_BYTES, portion.length // STEPS)
         limited_bytes = portion.length if link.terms.max_downloads else 0
         name, sent_bytes, counted_bytes = "", 0, min(step, limited_bytes)
-        if link.terms.max_downloads or not is_preview:
+        if link.terms.max_downloads or not (is_preview or link.guest.is_operator):
             who, host = self._downloader(visit, has_tag=has_tag), VISITOR.get().host
             name = await self._db.run(visits.count_download, link.link_id, who, portion, host, counted_bytes)
 

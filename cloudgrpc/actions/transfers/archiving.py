@@ -14,6 +14,7 @@ from cloudgrpc.core.nodes.peers import VISITOR
 from cloudgrpc.errors import ArchiveTooLarge, Missing, PositionStays
 from cloudgrpc.meta.files import files, tree
 from cloudgrpc.meta.files.files import File, Folder
+from cloudgrpc.meta.links import contents
 from cloudgrpc.meta.links.visits import Guest
 from cloudgrpc.meta.transfers import access
 from cloudgrpc.network.rpc import BATCH_FILES, PIECE_BYTES, SMALL_FILE_BYTES
@@ -112,12 +113,13 @@ class Archiving:
                 with suppress(Missing):
                     found = await downloads.batch(person, file_ids) if file_ids else []
                 await self._db.look(access.check_person, person)
-        return {file.file_id: (file, content) for file, content in found}
+        withheld = await self._withheld(person, [file for file, _ in found])
+        return {file.file_id: (file, content) for file, content in found if file not in withheld}
 
     async def _open(
         self, person: Person, member: Member, file_id: str, downloads: Downloads
     ) -> tuple[Member, Content] | None:
-        """Return None for a file that was deleted since it was listed."""
+        """Return None for a file that was deleted since it was listed, or that a link withholds."""
         async with self._turn(person):
             try:
                 opened = await downloads.open(person, file_id)
@@ -128,7 +130,11 @@ class Archiving:
                     return None
                 raise
             await self._db.look(access.check_person, person)
-        return Member(member.path, opened.file if opened else member.entry, member.folder_id), opened
+        entry = opened.file if opened else member.entry
+        return None if await self._withheld(person, [entry]) else (Member(member.path, entry, member.folder_id), opened)
+
+    async def _withheld(self, person: Person, entries: Sequence[File | Folder]) -> list[File]:
+        return await self._db.look(contents.withheld, person, entries) if isinstance(person, Guest) else []
 
     async def _is_deleted(self, person: Person, member: Member) -> bool:
         """Return whether a missing member was deleted. Otherwise, the person lost access to it."""

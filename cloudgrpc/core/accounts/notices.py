@@ -84,6 +84,43 @@ class Received(Notice):
     bytes: int
 
 
+class LinksPaused(Notice):
+    code, words, page = "links_paused", "{bytes:size} sent today; paused until {until_at:minute}", "/shared?by=me"
+    french = "{bytes:size} envoyés aujourd'hui ; en pause jusqu'au {until_at:minute}"
+    subject = "Your links have used their daily allowance", "Vos liens ont atteint leur limite du jour"
+    closing = (
+        "Visitors are asked to come back. More storage raises the allowance at once.",
+        "Les visiteurs sont invités à revenir. Un espace plus grand relève aussitôt la limite.",
+    )
+    bytes: int
+    until_at: int
+
+
+class TakenDown(Notice):
+    code, words, french, page = "taken_down", "{name}: {reason}", "{name} : {reason}", "/shared?by=me"
+    subject = "An operator has taken down one of your links", "Un responsable a retiré un de vos liens"
+    closing = (
+        "You keep the files, but no link can give them. If this is a mistake, contact the operator.",
+        "Vous gardez les fichiers, mais aucun lien ne peut les donner. En cas d'erreur, contactez le responsable.",
+    )
+    name: str
+    reason: str
+
+
+class LinksSuspended(Notice):
+    code, words, page, closing = "links_suspended", "{reason}", "/shared?by=me", TakenDown.closing
+    subject = "An operator has suspended your links", "Un responsable a suspendu vos liens"
+    reason: str
+
+
+class LinksBack(Notice):
+    code, words, page = "links_back", "{name}[{name:unless}All links]", "/shared?by=me"
+    french = "{name}[{name:unless}Tous les liens]"
+    subject = "An operator has lifted a block on your links", "Un responsable a levé un blocage de vos liens"
+    closing = "The addresses stay the same.", "Les adresses restent les mêmes."
+    name: str
+
+
 class ManyDeleted(Notice):
     code, words = "mass_deletion", "{device}: {count} files and folders ({bytes:size})"
     french = "{device} : {count} fichiers et dossiers ({bytes:size})"

@@ -30,6 +30,16 @@ class LinkKey:
         except (InvalidUnwrap, ValueError):
             return ""
 
+    def review_token(self, link_id: str, until_at: int) -> str:
+        """Return a token by which an operator opens a link. No other token has a dot."""
+        return f"{link_id}.{until_at}.{self.sign('review', link_id, str(until_at))}"
+
+    def reviewed(self, token: str) -> tuple[str, int]:
+        """Return what `review_token` was given, or "" and 0 for any other token."""
+        link_id, until_at, signature, *_ = f"{token}..".split(".")
+        is_ours = hmac.compare_digest(signature.encode(), self.sign("review", link_id, until_at).encode())
+        return (link_id, int(until_at)) if is_ours else ("", 0)
+
     def sign(self, *parts: str) -> str:
         return hmac.digest(self._signing, ascii(parts).encode(), "sha256").hex()
 

@@ -317,6 +317,11 @@ class PaymentsWaiting(Concern):
     count: int
 
 
+class LinksReported(Concern):
+    code, words, hint = "reports", "Reported links wait for an operator: {count}.", "See: cloudgrpc admin reports"
+    count: int
+
+
 class GatewayOverloaded(Concern):
     code, words = "overloaded", "The gateway has more work than it can do, and asks calls to come back later."
     hint = "Give it a faster server, or run several gateways with PostgreSQL."

@@ -240,6 +240,7 @@ def public_links(person: Person, after: After, limit: int) -> Page:
             "downloads": link.downloads,
             "uploads": link.uploads,
             "uploaded_bytes": link.uploaded_bytes,
+            "sent_bytes": link.sent_bytes,
         }
         for link in found
     ], last

@@ -46,6 +46,10 @@ class Account(Table):
     language = TextField(default="")  # this and the next: as the page last reported them; "" if it never has
     time_zone = TextField(default="")  # such as Africa/Douala
     wants_sms = BooleanField(default=False)
+    link_bytes = BigIntegerField(default=0)  # sent by all its links, also those that have ended
+    link_day = BigIntegerField(default=0)  # days since 1970, on which they sent link_day_bytes
+    link_day_bytes = BigIntegerField(default=0)
+    are_links_suspended = BooleanField(default=False)  # by an operator, after a report
 
 
 class OtpChallenge(Table):

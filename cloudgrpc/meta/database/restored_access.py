@@ -38,7 +38,7 @@ TERMS = {
     "share": ("share_id", "permission", "until_at", "is_suspended"),
     "link": (
         *("link_id", "access", "password_hash", "max_downloads", "max_upload_bytes", "until_at", "is_suspended"),
-        *("downloads", "uploads", "uploaded_bytes", "hide_position"),
+        *("downloads", "uploads", "uploaded_bytes", "hide_position", "is_taken_down"),
     ),
     "album_member": ("member_id",),
     "account": ("account_id", "email", "closes_at", "disabled_at", "disabled_reason"),

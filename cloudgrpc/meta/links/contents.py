@@ -5,11 +5,11 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from cloudgrpc.errors import Missing
+from cloudgrpc.errors import ContentTakenDown, Missing
 from cloudgrpc.meta.files import files
 from cloudgrpc.meta.files.files import File, Folder
 from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.links import albums
+from cloudgrpc.meta.links import albums, takedowns
 from cloudgrpc.text.collation import sort_key
 
 if TYPE_CHECKING:
@@ -30,7 +30,21 @@ class Item:
 
 
 def resolve(guest: Guest, names: Sequence[str]) -> File | Folder:
-    """Return what is at a path below the link. An album looks like a folder. Raises: Missing."""
+    """Return what is at a path below the link. An album looks like a folder. Raises: Missing, ContentTakenDown."""
+    entry = _resolve(guest, names)
+    if withheld(guest, [entry]):
+        raise ContentTakenDown(name=entry.name)
+    return entry
+
+
+def withheld(guest: Guest, entries: Sequence[File | Folder]) -> list[File]:
+    """Return the files that a link does not give, because their content was taken down."""
+    found = [one for one in entries if isinstance(one, File) and not guest.is_operator]
+    taken_down = takedowns.among(guest.account_id, [one.version_id for one in found])
+    return [one for one in found if one.version_id in taken_down]
+
+
+def _resolve(guest: Guest, names: Sequence[str]) -> File | Folder:
     if not guest.is_of_album:
         return files.resolve(guest, "", names).entry
     if not names:

@@ -10,6 +10,7 @@ from cloudgrpc.errors import LinkEnded, Missing
 from cloudgrpc.meta.db import now
 from cloudgrpc.meta.files import contacts, sharing, tree
 from cloudgrpc.meta.files.models import ACCEPTED, Share
+from cloudgrpc.meta.links import takedowns
 from cloudgrpc.meta.links.links import state_of, with_owners
 from cloudgrpc.meta.links.models import Link
 
@@ -37,14 +38,14 @@ class _Owner:
 
 
 def find(person: Person, digest: str) -> Invitation:
-    """Return the invitation of the link with this token's digest. Raises: LinkEnded, whatever the reason."""
+    """Return the invitation of the link with this token's digest. Raises: LinkEnded, ContentTakenDown."""
     found = _invitation(person, _working(digest))
     is_new = found.owner_email != person.email and contacts.consent(person.email, found.owner_email) != ACCEPTED
     return replace(found, is_member=found.is_member and not is_new)  # joining also accepts a waiting share
 
 
 def join(person: Person, digest: str) -> Invitation:
-    """Give the person the link's permission, unless they have as much. Raises: LinkEnded, TooManyShares."""
+    """Give the person the link's permission, unless they have as much. Raises: as `find`, TooManyShares."""
     tree.lock([_working(digest).account_id])
     link = _working(digest)  # it may have ended before the lock
     invitation = _invitation(person, link)
@@ -64,6 +65,7 @@ def _working(digest: str) -> Link:
     is_live = link is not None and tree.is_within(link.account.root_id, link.entry_id)
     if link is None or state_of(link, link.account, now(), is_live=is_live) != "active":
         raise LinkEnded
+    takedowns.check(link)
     return link
 
 

@@ -12,7 +12,7 @@ from cloudgrpc.core.accounts import items
 from cloudgrpc.core.files.link_terms import LinkTerms
 from cloudgrpc.core.paging import how_many_fit
 from cloudgrpc.core.units import rfc3339
-from cloudgrpc.errors import InvalidField, LinkUnknown, TooManyLinks
+from cloudgrpc.errors import InvalidField, LinksSuspended, LinkUnknown, TooManyLinks
 from cloudgrpc.meta.accounts import quota, users
 from cloudgrpc.meta.accounts.models import Account
 from cloudgrpc.meta.db import now
@@ -21,7 +21,7 @@ from cloudgrpc.meta.files import tree
 from cloudgrpc.meta.files.ancestry import Ancestry
 from cloudgrpc.meta.files.changes import reach_to_change
 from cloudgrpc.meta.files.models import Entry
-from cloudgrpc.meta.links import albums
+from cloudgrpc.meta.links import albums, takedowns
 from cloudgrpc.meta.links.models import Album, Link
 from cloudgrpc.meta.models import new_id
 from cloudgrpc.meta.photos import video_copies
@@ -41,7 +41,8 @@ if TYPE_CHECKING:
 class ListedLink:
     """A link with its use.
 
-    `state`: "active", or why it does not work: "expired", "used_up", "trashed", "blocked", "suspended".
+    `state`: "active", or why it does not work: "expired", "used_up", "trashed", "blocked", "suspended",
+    "taken_down", "all_suspended".
     A link to an album has an `album_id`, and neither `entry_id` nor `path`.
     """
 
@@ -60,6 +61,7 @@ class ListedLink:
     downloads: int
     uploads: int
     uploaded_bytes: int
+    sent_bytes: int
     album_id: str = ""
 
 
@@ -84,7 +86,11 @@ class LinkFilter:
 def create(
     person: Person, subject: Subject, chosen: Chosen, policy: LinkPolicy, *, digest: str, sealed_token: str
 ) -> ListedLink:
-    """Create a link. Raises: Missing, OwnerOnly, InvalidField, LinkTooLong, TooManyLinks, and as `albums.create`."""
+    """Create a link.
+
+    Raises: Missing, OwnerOnly, InvalidField, LinkTooLong, TooManyLinks, LinksSuspended, ContentTakenDown, and as
+        `albums.create`.
+    """
     entry, album_id = reach_to_change(person, subject.entry_id).check_own(), None
     if subject.entry_ids:
         album_id = albums.create(person, "", subject.entry_ids).album_id
@@ -109,6 +115,10 @@ def create(
         created_at=now(),
         **asdict(terms),
     )
+    if link.account.are_links_suspended:
+        raise LinksSuspended
+    if terms.access != "drop":
+        takedowns.check(link)
     if terms.may_read and not terms.max_downloads:
         video_copies.want_linked(entry.entry_id, album_id)
     return _recorded(kinds.LinkMade, person, link.link_id)
@@ -202,6 +212,8 @@ def state_of(link: Any, owner: Any, moment: int, *, is_live: bool) -> str:
     """Return the state of a link from the columns of its row and of its owner's account."""
     if owner.closes_at is not None or owner.disabled_at is not None:
         return "blocked"
+    if link.is_taken_down or owner.are_links_suspended:
+        return "taken_down" if link.is_taken_down else "all_suspended"
     if link.is_suspended:
         return "suspended"
     if not is_live:
@@ -271,6 +283,7 @@ def _view(link: Link, names: Sequence[str] | None, moment: int) -> ListedLink:
         downloads=link.downloads,
         uploads=link.uploads,
         uploaded_bytes=link.uploaded_bytes,
+        sent_bytes=link.sent_bytes,
     )
 
 

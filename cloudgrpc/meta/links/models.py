@@ -77,6 +77,8 @@ class Link(Table):
     album = ForeignKeyField(Album, null=True, on_delete="CASCADE")
     hide_position = BooleanField(default=False)  # visitors get pictures and videos without where they were taken
     key_id = TextField(default="")  # the access key that created it, which may have ended; "" for a session
+    sent_bytes = BigIntegerField(default=0)
+    is_taken_down = BooleanField(default=False)  # by an operator; only an operator undoes it
 
     class Meta:
         indexes = ((("account", "created_at", "link_id"), False), (("created_at", "link_id"), False))
@@ -94,3 +96,29 @@ class LinkDownload(Table):
 
     class Meta:
         primary_key = CompositeKey("link", "visitor")
+
+
+class Report(Table):
+    """What visitors said about a link. It outlives the link, so that its owner cannot end it."""
+
+    account_id: str
+    link_id = TextField(primary_key=True)
+    account = ForeignKeyField(Account, on_delete="CASCADE")
+    name = TextField()  # the path or album of the link
+    notes = TextField(default="")  # the latest ones, a line each
+    count = BigIntegerField(default=0)  # 0 if only an operator has acted
+    reported_at = BigIntegerField()
+    is_open = BooleanField(default=False)
+    is_taken_down = BooleanField(default=False)
+
+
+class TakenDown(Table):
+    """A content that no link of the account gives any more."""
+
+    account = ForeignKeyField(Account, on_delete="CASCADE", index=False)
+    size_bytes = BigIntegerField()
+    digest = TextField()  # not encrypted; "" if it was only claimed
+    link_id = TextField()  # of the report
+
+    class Meta:
+        primary_key = CompositeKey("account", "size_bytes", "digest", "link_id")

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field, fields
+from dataclasses import dataclass, field, fields, replace
 from typing import TYPE_CHECKING, Any
 
 from peewee import fn
@@ -47,6 +47,7 @@ class Guest:
     key: None = None
     is_of_album: bool = False
     hide_position: bool = False  # as `password_hash`
+    is_operator: bool = False  # who reviews a reported link, whatever its state
 
 
 @dataclass(frozen=True)
@@ -62,6 +63,8 @@ class OpenLink:
     uploads: int
     upload_left_bytes: int
     asked_at: int
+    quota_bytes: int  # this and the next are the owner's
+    today_bytes: int
     is_selection: bool = False  # it opens several entries, and has no name
 
 
@@ -82,6 +85,7 @@ class _Row(LinkTerms):
     entry_id: str
     album_id: str | None
     is_suspended: bool
+    is_taken_down: bool
     downloads: int
     uploads: int
     uploaded_bytes: int
@@ -91,6 +95,10 @@ class _Row(LinkTerms):
     full_name: str
     closes_at: int | None
     disabled_at: int | None
+    are_links_suspended: bool
+    quota_bytes: int
+    link_day: int
+    link_day_bytes: int
 
 
 def find(digest: str) -> OpenLink:
@@ -103,9 +111,16 @@ def find_by_id(link_id: str) -> OpenLink:
     return _open(_by_id(link_id))
 
 
+def find_to_review(link_id: str) -> OpenLink:
+    """Return a link without its password and limit, and also if it does not work. Raises: LinkEnded."""
+    link = _by_id(link_id)
+    access = "drop" if link and link.access == "drop" else "read"
+    return _open(link and replace(link, access=access, password_hash="", max_downloads=0), is_operator=True)
+
+
 def check_still_open(guest: Guest, *, is_upload: bool) -> None:
     """Check during a transfer that the link still allows it, with the same password or none. Raises: LinkEnded."""
-    link = find_by_id(guest.link_id)
+    link = (find_to_review if guest.is_operator and not is_upload else find_by_id)(guest.link_id)
     is_allowed = link.terms.may_upload if is_upload else link.terms.may_read
     if not is_allowed or link.terms.password_hash not in {"", guest.password_hash}:
         raise LinkEnded
@@ -171,10 +186,10 @@ def _count_new(link: OpenLink, who: Downloader) -> None:
         events.record(used_up, account_id=link.guest.account_id, by="")
 
 
-def _open(link: _Row | None) -> OpenLink:
+def _open(link: _Row | None, *, is_operator: bool = False) -> OpenLink:
     moment = now()
     state = link and state_of(link, link, moment, is_live=tree.is_within(link.root_id, link.entry_id))
-    if link is None or state not in {"active", "used_up"} or link.access in JOINS:
+    if link is None or not (is_operator or state in {"active", "used_up"}) or link.access in JOINS:
         raise LinkEnded
     return OpenLink(
         link_id=link.link_id,
@@ -185,6 +200,7 @@ def _open(link: _Row | None) -> OpenLink:
             link.password_hash,
             is_of_album=bool(link.album_id),
             hide_position=link.hide_position,
+            is_operator=is_operator,
         ),
         name="" if link.is_selection else link.name,
         is_selection=link.is_selection,
@@ -194,6 +210,8 @@ def _open(link: _Row | None) -> OpenLink:
         uploads=link.uploads,
         upload_left_bytes=max(0, link.max_upload_bytes - link.uploaded_bytes),
         asked_at=moment,
+        quota_bytes=link.quota_bytes,
+        today_bytes=link.link_day_bytes if link.link_day == moment // DAY_US else 0,
     )
 
 
@@ -201,9 +219,10 @@ def _rows() -> Any:
     return with_owners().select(
         *(getattr(Link, term.name) for term in fields(LinkTerms)),
         *(Link.link_id, Link.account, Link.entry, Link.album),
-        *(Link.is_suspended, Link.downloads, Link.uploads, Link.uploaded_bytes),
+        *(Link.is_suspended, Link.is_taken_down, Link.downloads, Link.uploads, Link.uploaded_bytes),
         *(fn.COALESCE(Album.name, Entry.name).alias("name"), Album.is_selection),
         *(Account.root_id, Account.full_name, Account.closes_at, Account.disabled_at),
+        *(Account.are_links_suspended, Account.quota_bytes, Account.link_day, Account.link_day_bytes),
     )
 
 

@@ -69,6 +69,22 @@ STATEMENTS: list[str] = [
     "ALTER TABLE share_name ADD COLUMN ended_at BIGINT",
     "CREATE INDEX share_name_number ON share_name (email, entry_number)",
     #
+    # The traffic of links, and reports.
+    "ALTER TABLE account ADD COLUMN link_bytes BIGINT NOT NULL DEFAULT 0",
+    "ALTER TABLE account ADD COLUMN link_day BIGINT NOT NULL DEFAULT 0",
+    "ALTER TABLE account ADD COLUMN link_day_bytes BIGINT NOT NULL DEFAULT 0",
+    "ALTER TABLE account ADD COLUMN are_links_suspended BOOLEAN NOT NULL DEFAULT FALSE",
+    "ALTER TABLE link ADD COLUMN sent_bytes BIGINT NOT NULL DEFAULT 0",
+    "ALTER TABLE link ADD COLUMN is_taken_down BOOLEAN NOT NULL DEFAULT FALSE",
+    """CREATE TABLE report (
+        link_id TEXT NOT NULL PRIMARY KEY, account_id TEXT NOT NULL REFERENCES account (account_id) ON DELETE CASCADE,
+        name TEXT NOT NULL, notes TEXT NOT NULL, count BIGINT NOT NULL, reported_at BIGINT NOT NULL,
+        is_open BOOLEAN NOT NULL, is_taken_down BOOLEAN NOT NULL)""",
+    "CREATE INDEX report_account_id ON report (account_id)",
+    """CREATE TABLE taken_down (
+        account_id TEXT NOT NULL REFERENCES account (account_id) ON DELETE CASCADE, size_bytes BIGINT NOT NULL,
+        digest TEXT NOT NULL, link_id TEXT NOT NULL, PRIMARY KEY (account_id, size_bytes, digest, link_id))""",
+    #
     # Backups and money.
     "ALTER TABLE backup ADD COLUMN is_yielding BOOLEAN NOT NULL DEFAULT FALSE",
     "ALTER TABLE backup ADD COLUMN is_broken BOOLEAN NOT NULL DEFAULT FALSE",

@@ -39,6 +39,7 @@ from cloudgrpc.actions.files.versions import Versions
 from cloudgrpc.actions.links.albums import Albums
 from cloudgrpc.actions.links.clean_downloads import CleanDownloads
 from cloudgrpc.actions.links.links import Links
+from cloudgrpc.actions.links.meter import Meter
 from cloudgrpc.actions.links.passwords import Passwords
 from cloudgrpc.actions.links.visits import Visits
 from cloudgrpc.actions.monitoring.census import Census
@@ -348,6 +349,7 @@ class LinkComponents:
         self.links = Links(database, settings, key, passwords, built.page)
         self.visits = Visits(database, key, passwords, built.transfers.uploads, is_enabled=settings.enabled)
         self.albums = Albums(database)
+        self.meter = Meter(database, settings)
         self.clean_downloads = CleanDownloads(built.transfers.parts, built.transfers.downloads.fetches)
 
 
@@ -420,6 +422,7 @@ class MonitoringComponents:
                 accounts.concerns,
                 built.people.notices.concerns,
                 probes.concerns,
+                built.public.links.concerns,
                 built.database.node_backups.concerns,
                 built.database.journal.concerns,
                 built.overload.concerns,

@@ -81,6 +81,7 @@ def link_info(link: ListedLink, url: str = "") -> pb.LinkInfo:
         downloads=link.downloads,
         uploads=link.uploads,
         uploaded_bytes=link.uploaded_bytes,
+        sent_bytes=link.sent_bytes,
     )
 
 

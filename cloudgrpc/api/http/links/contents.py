@@ -102,7 +102,7 @@ class LinkContents:
         async def add(piece: memoryview) -> None:
             content.extend(piece)
 
-        await downloads.send(await downloads.open(visit.link.guest, file.file_id, length=length), add)
+        await downloads.send(await downloads.open(visit.link.guest, file.file_id, file.version, length=length), add)
         return bytes(content)
 
     def _downloads(self, visit: Visit) -> Downloads:

@@ -17,7 +17,7 @@ from cloudgrpc.api.http.links.words import Words
 from cloudgrpc.api.http.static_files import STATIC, StaticFiles
 from cloudgrpc.core.files.link_addresses import PATH
 from cloudgrpc.core.files.mime_types import usual_type
-from cloudgrpc.errors import LinkEnded, LinkLocked, LinkPasswordWrong, LinkUsedUp, TooManyTries
+from cloudgrpc.errors import ContentTakenDown, LinkEnded, LinkLocked, LinkPasswordWrong, LinkUsedUp, TooManyTries
 from cloudgrpc.meta.files.files import Folder
 from cloudgrpc.meta.links.contents import Item
 from cloudgrpc.text.letters import as_seen
@@ -50,7 +50,7 @@ ICONS = {
 
 
 class LinkPages:
-    """`abuse_email`: where visitors report a link, "" if nowhere. `origin`: the address of the drive's page."""
+    """`abuse_email`: what the report form offers, "" for none. `origin`: the address of the drive's page."""
 
     def __init__(self, files: Files, visits: Visits, contents: LinkContents, abuse_email: str, origin: str) -> None:
         self._files = files
@@ -86,7 +86,7 @@ class LinkPages:
             entries: list[File | Folder] = [*page.folders, *page.files]
             items = [Item(entry.name, entry) for entry in entries]
         found: dict[str, list[Item]] = {"folders": [], "tiles": [], "files": []}
-        for item in items:
+        for item in await self._visits.given(visit, items):
             is_folder = isinstance(item.entry, Folder)
             found["folders" if is_folder else "tiles" if has_tile(visit, item.entry) else "files"].append(item)
         return {**found, "more": more, "is_whole": not (after or more)}
@@ -112,6 +112,14 @@ class LinkPages:
             "next": is_tile and await self._visits.neighbour(visit, file, backwards=False),
         }
 
+    def report(self, request: Request) -> Response:
+        """Return the form for a report, or the thanks for one."""
+        link_id = getattr(request.state, "link_id", "")
+        mailto = (
+            self._abuse_email and link_id and f"mailto:{quote(self._abuse_email, safe='@')}?subject=Link%20{link_id}"
+        )
+        return self._render(request, "report", mailto=mailto, is_sent=request.method == "POST")
+
     def failure(self, request: Request, error: CloudError) -> Response:
         """Return an error as a page, or as JSON for a PUT."""
         words, usual = Words(request).error(error), error_response(error)
@@ -120,7 +128,10 @@ class LinkPages:
         elif isinstance(error, LinkLocked | LinkPasswordWrong | TooManyTries):
             response = self._render(request, "locked", error="" if isinstance(error, LinkLocked) else words)
         else:
-            is_over, arrived = isinstance(error, LinkEnded | LinkUsedUp), getattr(request.state, "arrived", [])
+            is_over, arrived = (
+                isinstance(error, LinkEnded | LinkUsedUp | ContentTakenDown),
+                getattr(request.state, "arrived", []),
+            )
             response = self._render(request, "failed", error=words, is_over=is_over, arrived=arrived)
         response.status_code = usual.status_code
         response.headers.update(
@@ -129,13 +140,11 @@ class LinkPages:
         return response
 
     def _render(self, request: Request, template: str, **facts: Any) -> Response:
-        link_id = getattr(request.state, "link_id", "")
-        report = f"mailto:{quote(self._abuse_email, safe='@')}?subject=Link%20{link_id}"
         text = self._templates.get_template(f"{template}.html").render(
             t=Words(request),
             site=request.state.site,
             address=functools.partial(address_of, request),
-            report=report if self._abuse_email and link_id else "",
+            has_report=hasattr(request.state, "link_id") and template != "report",
             **facts,
         )
         # Their addresses contain the token, but nothing that a request could add to guess it.

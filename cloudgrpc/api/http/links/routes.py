@@ -5,6 +5,7 @@ GET ?download=1     the file, or the folder as zip
 GET ?view=1         the file, to be shown within the page
 GET ?thumbnail=1    a small square picture of the file; ?preview=1 for one that fills a screen; &v= names its version
 GET ?copy=1         a video's small copy, or a HEIC photo as JPEG; see `conversions`
+GET, POST ?report=1 the form by which anybody reports the link
 POST                the password, or a form with files
 PUT ?name=NAME      one file
 
@@ -15,6 +16,7 @@ The page's buttons repeat the visitor's cookie as ?visitor=, because a download 
 from __future__ import annotations
 
 import base64
+from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING
@@ -34,13 +36,14 @@ from cloudgrpc.core.accounts.locales import LANGUAGES
 from cloudgrpc.core.files.link_addresses import PATH
 from cloudgrpc.core.files.link_downloads import ARCHIVE, Portion
 from cloudgrpc.core.photos.media import POSITIONS
-from cloudgrpc.errors import InvalidField, LinkLocked, Missing
+from cloudgrpc.errors import InvalidField, LinkEnded, LinkLocked, Missing
 from cloudgrpc.meta.files.files import Folder
 
 if TYPE_CHECKING:
-    from starlette.types import Receive, Scope, Send
+    from starlette.types import Message, Receive, Scope, Send
 
     from cloudgrpc.actions.accounts.site import SiteAdmin
+    from cloudgrpc.actions.links.meter import Meter
     from cloudgrpc.actions.links.visits import Visit, Visits
     from cloudgrpc.api.http.http_calls import Endpoint, HttpCalls
     from cloudgrpc.api.http.links.contents import LinkContents
@@ -50,8 +53,8 @@ if TYPE_CHECKING:
     from cloudgrpc.meta.links.visits import OpenLink
 
 BROWSER, PROOF = "visitor", "unlocked"  # names of cookies
-PASSWORD_BYTES = 4 << 10
-PATIENCE_S = 30.0  # for the password to arrive
+FORM_BYTES = 8 << 10
+PATIENCE_S = 30.0  # for a password or a report to arrive
 
 
 class LinkRoutes:
@@ -62,13 +65,14 @@ class LinkRoutes:
         calls: HttpCalls,
         visits: Visits,
         *,
+        meter: Meter,
         site: SiteAdmin,
         pages: LinkPages,
         receiver: Receiver,
         contents: LinkContents,
     ) -> None:
         self._calls = calls
-        self._visits = visits
+        self._visits, self._meter = visits, meter
         self._site = site
         self._pages = pages
         self._receiver = receiver
@@ -81,22 +85,28 @@ class LinkRoutes:
         request = Request(scope, receive, send)
         request.state.site = await self._site.for_pages()  # the page of a failure needs it too
         method, endpoint = self._choose(request)
-        await self._calls.run(request, method, endpoint, send, lambda error: self._pages.failure(request, error))
+        request.state.metered = None
+
+        async def counted(message: Message) -> None:
+            if link := request.state.metered:
+                self._meter.add(link, len(message.get("body", b"")), has_more=message.get("more_body", False))
+            await send(message)
+
+        await self._calls.run(request, method, endpoint, counted, lambda error: self._pages.failure(request, error))
 
     def _choose(self, request: Request) -> tuple[str, Endpoint]:
         """Return the RPC that does the same for people with an account, and the function that answers."""
         if request.method == "PUT":
             return "FileService/UploadFile", self._put
+        if "report" in request.query_params:
+            return "SharingService/OpenShare", self._report
         if request.method == "POST":
             has_files = request.headers.get("content-type", "").startswith("multipart/")
             return ("FileService/UploadFile", self._post) if has_files else ("SharingService/OpenShare", self._unlock)
-        if parameters.is_set(request, "download") or parameters.is_set(request, "view"):
-            return "FileService/DownloadFile", self._content
-        if parameters.is_set(request, "copy"):
-            return "FileService/DownloadFile", self._copy
-        for size in POSITIONS:
-            if parameters.is_set(request, size):
-                return "FileService/DownloadFile", partial(self._picture, size)
+        senders: dict[str, Endpoint] = {"download": self._content, "view": self._content, "copy": self._copy}
+        for name, endpoint in (senders | {size: partial(self._picture, size) for size in POSITIONS}).items():
+            if parameters.is_set(request, name):
+                return "FileService/DownloadFile", endpoint
         return "SharingService/OpenShare", self._page
 
     async def _page(self, request: Request) -> Response:
@@ -139,8 +149,7 @@ class LinkRoutes:
 
     async def _unlock(self, request: Request) -> Response:
         link = await self._find(request)
-        form = parse_qs((await body_of(request, PASSWORD_BYTES, PATIENCE_S)).decode(errors="replace"))
-        proof = await self._visits.unlock(link, form.get("password", [""])[0])
+        proof = await self._visits.unlock(link, await _field(request, "password"))
         names = [name for name in request.path_params.get("path", "").split("/") if name not in {"", ".", ".."}]
         language = request.query_params.get("lang", "")
         response = RedirectResponse(
@@ -148,6 +157,15 @@ class LinkRoutes:
         )
         self._remember(request, response, PROOF, proof)
         return response
+
+    async def _report(self, request: Request) -> Response:
+        if request.method == "POST":
+            path, note = request.path_params.get("path", ""), await _field(request, "note")
+            await self._visits.report(request.path_params["token"], f"{note} (/{path})" if path else note)
+        else:
+            with suppress(LinkEnded):  # an invitation has no other page here
+                await self._find(request)
+        return self._pages.report(request)
 
     async def _put(self, request: Request) -> Response:
         await self._receiver.body(request, await self._enter(request))
@@ -169,6 +187,9 @@ class LinkRoutes:
 
     async def _enter(self, request: Request) -> Visit:
         link, path = await self._find(request), request.path_params.get("path", "")
+        if request.method == "GET" and link.terms.may_read and not link.guest.is_operator:
+            self._meter.check(link)
+            request.state.metered = link
         browser = request.query_params.get(BROWSER) or request.cookies.get(BROWSER, "")
         try:
             return await self._visits.enter(link, path, request.cookies.get(PROOF, ""), browser)
@@ -180,6 +201,10 @@ class LinkRoutes:
     def _remember(self, request: Request, response: Response, name: str, value: str) -> None:
         path, is_secure = address_of(request), self._calls.cookie.is_secure
         response.set_cookie(name, value, UNLOCKED_DAYS * 86400, path=path, secure=is_secure, httponly=True)
+
+
+async def _field(request: Request, name: str) -> str:
+    return parse_qs((await body_of(request, FORM_BYTES, PATIENCE_S)).decode(errors="replace")).get(name, [""])[0]
 
 
 def _portion(response: Response) -> Portion:

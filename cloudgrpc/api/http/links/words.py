@@ -21,11 +21,15 @@ TOO_MANY_FILES = "This folder has too many files for one download. Download the 
 REFUSED = "The server refuses this. Check the name of the file and try again."
 FAILED = "This did not work. Try again in a moment."
 POSITION = "This file cannot be downloaded, because the position where it was taken cannot be removed from it."
+PAUSED = "This link was used a lot today. Please come back in {hours} h."
+TAKEN_DOWN = "The operator of this drive has taken this file down."
 LOCKED = "This link has a password"
 # Visitors get only these sentences, because the message of an error may name the owner's files or quota.
 ERRORS: dict[type[errors.CloudError], str] = {
     errors.LinkEnded: ENDED,
     errors.LinkUsedUp: USED_UP,
+    errors.LinkPaused: PAUSED,
+    errors.ContentTakenDown: TAKEN_DOWN,
     errors.LinkLocked: LOCKED,
     errors.LinkPasswordWrong: WRONG,
     errors.PositionStays: POSITION,
@@ -48,6 +52,8 @@ FRENCH = {
     REFUSED: "Le serveur refuse cette demande. Vérifiez le nom du fichier et réessayez.",
     FAILED: "Cela n’a pas fonctionné. Réessayez dans un instant.",
     POSITION: "Ce fichier ne peut pas être téléchargé, car le lieu de la prise de vue ne peut pas en être retiré.",
+    PAUSED: "Ce lien a beaucoup servi aujourd’hui. Revenez dans {hours}\u00a0h.",
+    TAKEN_DOWN: "Le responsable du service a retiré ce fichier.",
     LOCKED: "Ce lien a un mot de passe",
     "{who} shares a file with you": "{who} partage un fichier avec vous",
     "{who} shares a folder with you": "{who} partage un dossier avec vous",
@@ -69,6 +75,13 @@ FRENCH = {
     "the link ends on {day}": "lien valable jusqu’au {day}",
     "This link allows a limited number of downloads.": "Ce lien permet un nombre limité de téléchargements.",
     "Report this link": "Signaler ce lien",
+    "What is wrong with it?": "Quel est le problème\u00a0?",
+    "Only the operator reads this. Add your address if you want an answer.": (
+        "Seul le responsable du service lit ce message. Ajoutez votre adresse si vous voulez une réponse."
+    ),
+    "Send the report": "Envoyer le signalement",
+    "Thank you. The operator of this drive will look at the link.": "Merci. Le responsable examinera ce lien.",
+    "Write an e-mail": "Écrire un e-mail",
     "Terms": "Conditions",
     "Get your own storage": "Avoir son propre espace",
     "{n} file": "{n} fichier",
@@ -125,7 +138,8 @@ class Words:
     def error(self, error: errors.CloudError) -> str:
         sentence = next(sentence for kind, sentence in ERRORS.items() if isinstance(error, kind))
         seconds = error.facts.get("seconds")
-        return self(sentence, n=-(-seconds // 60) if isinstance(seconds, int) else 1)
+        minutes = -(-seconds // 60) if isinstance(seconds, int) else 1
+        return self(sentence, n=minutes, hours=-(-minutes // 60))
 
     def size(self, size_bytes: int) -> str:
         return Locale(self.language).size(size_bytes)

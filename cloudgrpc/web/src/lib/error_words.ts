@@ -94,6 +94,8 @@ export const frenchErrors: Record<string, string> = {
 
   // public links
   links_off: "Les liens publics sont désactivés sur ce serveur.",
+  links_suspended: "Un responsable a suspendu les liens de ce compte.",
+  content_taken_down: "Un responsable a retiré le contenu de {name} : aucun lien ne peut le donner.",
   album_unknown: "Cet album n’existe plus.",
   link_unknown: "Ce lien n’existe plus.",
   link_ended: "Ce lien ne fonctionne plus.",

@@ -1090,6 +1090,7 @@ export interface LinkInfo {
   uploadedBytes?: string;
   albumId?: string;
   hidePosition?: boolean;
+  sentBytes?: string;
 }
 
 export interface ListLinksRequest {
@@ -2147,6 +2148,45 @@ export interface EndLinksResponse {
   ended?: number;
 }
 
+export interface ListReportsRequest {
+  user?: string;
+}
+
+export interface ListReportsResponse {
+  success?: boolean;
+  reports?: LinkReport[];
+  busiest?: LinkTraffic[];
+}
+
+export interface LinkReport {
+  linkId?: string;
+  name?: string;
+  ownerEmail?: string;
+  notes?: string[];
+  count?: number;
+  reportedAt?: string;
+  isOpen?: boolean;
+  isTakenDown?: boolean;
+  areLinksSuspended?: boolean;
+}
+
+export interface LinkTraffic {
+  email?: string;
+  todayBytes?: string;
+  sentBytes?: string;
+}
+
+export interface HandleReportRequest {
+  link?: string;
+  action?: string;
+  reason?: string;
+}
+
+export interface HandleReportResponse {
+  success?: boolean;
+  url?: string;
+}
+
 export interface ChangeNodeRequest {
   nodeId?: string;
   limitBytes?: string;
@@ -2707,6 +2747,8 @@ export interface AdminCalls {
   EndUserKey: [EndUserKeyRequest, EndUserKeyResponse];
   ListAllLinks: [ListAllLinksRequest, ListAllLinksResponse];
   EndLinks: [EndLinksRequest, EndLinksResponse];
+  ListReports: [ListReportsRequest, ListReportsResponse];
+  HandleReport: [HandleReportRequest, HandleReportResponse];
   ChangeNode: [ChangeNodeRequest, ChangeNodeResponse];
   DrainNode: [DrainNodeRequest, DrainNodeResponse];
   RemoveNode: [RemoveNodeRequest, RemoveNodeResponse];
@@ -2788,6 +2830,7 @@ export const ADMIN_READS: string[] = [
   "GetSite",
   "ListUserKeys",
   "ListAllLinks",
+  "ListReports",
   "CheckCluster",
   "ListAdminKeys",
   "ListMasterKeys",
@@ -2850,6 +2893,7 @@ export interface Concerns {
   "pool_full": { node_id: string; share: string; deleted_bytes: number };
   "promised": { node_id: string; promised_bytes: number; limit_bytes: number };
   "payments": { node_id: string; count: number };
+  "reports": { node_id: string; count: number };
   "overloaded": { node_id: string };
 }
 
@@ -3129,6 +3173,7 @@ export interface Events {
   "chunks.reclaimed": { bytes: number };
   "chunks.reclaimed/node": { node_id: string; bytes: number };
   "chunks.reclaimed/account": { bytes: number; owner_id: string };
+  "link.handled": { email: string; link_id: string; action: string; reason: string };
   "code.made": { email: string };
   "code.undelivered": { email: string };
   "code.verified": { email: string };

@@ -3,7 +3,7 @@ import type { JSX } from "preact";
 import type { Bilingual } from "../../lib/language.ts";
 import { KeysPage, PeoplePage, PersonPage } from "../features/accounts/index.ts";
 import { EventsPage } from "../features/events/index.ts";
-import { LinksPage } from "../features/links/index.ts";
+import { LinksPage, ReportsPage } from "../features/links/index.ts";
 import { OverviewPage } from "../features/monitoring/index.ts";
 import { NodePage, NodesPage } from "../features/nodes/index.ts";
 import { PaymentsPage, SalesPage, VouchersPage } from "../features/payments/index.ts";
@@ -27,6 +27,7 @@ export const ROUTES: Record<string, Route> = {
   vouchers: { title: ["Vouchers", "Bons"], icon: "star", view: VouchersPage },
   events: { title: ["Events", "Événements"], icon: "clock", view: EventsPage },
   links: { title: ["Public links", "Liens publics"], icon: "link", view: LinksPage },
+  reports: { title: ["Reports", "Signalements"], icon: "warning", view: ReportsPage },
   upkeep: { title: ["Upkeep", "Entretien"], icon: "retry", view: UpkeepPage },
   keys: { title: ["Keys", "Clés"], icon: "key", view: KeysPage },
   settings: { title: ["Settings", "Réglages"], icon: "rename", view: SettingsPage },

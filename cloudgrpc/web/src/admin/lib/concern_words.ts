@@ -69,5 +69,6 @@ export const frenchConcerns: Words<Concerns> = {
   "certificate.authority": "L’autorité {name} expire le {ends_at:day}\nCommencez par : cloudgrpc certs ca add",
   pool_full: "La capacité est presque épuisée",
   promised: "Presque tout l’espace est promis aux comptes\nÀ la limite, personne ne peut s’inscrire ni acheter.",
+  reports: ({ count }) => `{count} ${count === 1 ? "lien signalé attend" : "liens signalés attendent"} une décision`,
   payments: ({ count }) => `{count} ${count === 1 ? "paiement attend" : "paiements attendent"} une décision`,
 };

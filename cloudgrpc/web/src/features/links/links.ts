@@ -1,11 +1,10 @@
 /** Public links: read, describe and copy them. */
 import { call, pages } from "../../lib/api.ts";
 import { errorText } from "../../lib/errors.ts";
-import { moment, size } from "../../lib/format.ts";
 import type { LinkInfo } from "../../lib/rpc_types.ts";
 import { toast } from "../../ui/dialogs.tsx";
 import { refresh } from "../files/index.ts";
-import { type Sentence, t } from "./words.ts";
+import { t } from "./words.ts";
 
 /** One file or folder, an album, or several files and folders. */
 export interface Shareable {
@@ -21,13 +20,6 @@ export interface Links {
   enabled: boolean;
   maxDays: number;
 }
-
-const STATES: Record<string, Sentence> = {
-  expired: "expired",
-  used_up: "used up",
-  trashed: "in the trash",
-  suspended: "suspended after a restore",
-};
 
 /** Return the links to a file or an album, or else all, and what the server allows. */
 export async function linksOf({ fileId, albumId }: Partial<Shareable>): Promise<Links> {
@@ -77,29 +69,4 @@ export async function copyLink(link: LinkInfo | Promise<LinkInfo>): Promise<bool
   } catch {
     return false;
   }
-}
-
-/** Return a link's state, limits and use in one line. */
-export function summaryOf(link: LinkInfo): string {
-  const { access, until, maxDownloads } = link;
-  const [state, done] = [STATES[link.state ?? ""], Number(link.downloads ?? 0)];
-  const end = until && t("until {day}", { day: moment(new Date(until)) });
-  if (isInvitation(link)) {
-    const joined = t("{n} people joined", { n: Number(link.visits ?? 0) });
-    return [state && t(state), t(access === "join_write" ? "can change" : "can read"), end, joined].filter(Boolean)
-      .join(" · ");
-  }
-  return [
-    state && t(state),
-    access === "drop" && t("upload only"),
-    access === "upload" && t("download and upload"),
-    end,
-    link.hasPassword && t("with password"),
-    link.hidePosition && t("without position"),
-    t("opened {n} times", { n: Number(link.visits ?? 0) }),
-    access !== "drop" &&
-    (maxDownloads ? t("{done} of {n} downloads", { done, n: maxDownloads }) : t("{n} downloads", { n: done })),
-    access !== "read" &&
-    t("{size} of {limit} received", { size: size(link.uploadedBytes), limit: size(link.maxUploadBytes) }),
-  ].filter(Boolean).join(" · ");
 }

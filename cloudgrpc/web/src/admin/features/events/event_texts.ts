@@ -5,6 +5,11 @@ import type { Events } from "../../../lib/rpc_types.ts";
 
 export const frenchEvents: Words<Events> = {
   ...accountEvents,
+  "link.handled": ({ action }) => {
+    const ofLink = { review: "examiné", dismiss: "classé", take_down: "retiré", restore: "rétabli" }[action];
+    const all = action === "suspend" ? "suspendus" : "rétablis";
+    return (ofLink ? "Lien de {email} " + ofLink : "Liens de {email} " + all) + "[ ({reason})]";
+  },
   "admin_key.added": "Clé d’administration {name} créée, rôle {role}",
   "admin_key.revoked": "Clé d’administration {name} révoquée",
   "authority.ending": "{warning}",

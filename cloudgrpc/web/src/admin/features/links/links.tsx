@@ -1,6 +1,7 @@
 /** The public links of all accounts. Operators do not see their addresses. */
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
+import { size } from "../../../lib/format.ts";
 import { withoutMarks } from "../../../lib/marks.ts";
 import type { EndLinksRequest, LinkInfo } from "../../../lib/rpc_types.ts";
 import { call } from "../../lib/api.ts";
@@ -16,6 +17,8 @@ const STATES: Record<string, [Sentence, string]> = {
   used_up: ["used up", ""],
   trashed: ["in the trash", ""],
   suspended: ["suspended", "bad"],
+  taken_down: ["taken down", "bad"],
+  all_suspended: ["all links suspended", "bad"],
   blocked: ["blocked", "bad"],
 };
 
@@ -53,6 +56,7 @@ export function LinkList({ user, link }: EndLinksRequest): JSX.Element {
               [t("State"), ({ state }) => <Badge of={[t(STATES[state!][0]), STATES[state!][1]]} />],
               [t("Ends"), (each) => dated(each.until), "titled"],
               [t("Downloads"), (each) => count(each.downloads), "titled"],
+              [t("Sent"), (each) => size(each.sentBytes), "titled"],
               [t("Uploads"), (each) => count(each.uploads), "titled"],
               ["", (each) => (
                 <ActionButton

@@ -51,6 +51,9 @@ export function JoinPage(): JSX.Element {
                 </button>
                 <Link class="button" href="/">{t("Cancel")}</Link>
               </div>
+              <a class="small" href={`/s/${encodeURIComponent(location.hash.slice(1))}?report=1`}>
+                {t("Report this link")}
+              </a>
             </Empty>
           </div>
         )}

@@ -7,7 +7,8 @@ import type { LinkInfo, LinkOptions } from "../../../lib/rpc_types.ts";
 import { ask, toast } from "../../../ui/dialogs.tsx";
 import { End, Option } from "../../../ui/options.tsx";
 import { FieldError, Icon } from "../../../ui/parts.tsx";
-import { copyLink, isInvitation, summaryOf } from "../links.ts";
+import { copyLink, isInvitation } from "../links.ts";
+import { summaryOf } from "./summary.ts";
 import { t } from "./words.ts";
 
 const MB = 1 << 20;

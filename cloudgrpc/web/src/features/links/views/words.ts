@@ -75,6 +75,9 @@ export const t = translator(outer, {
   "Nobody can join by it again. The people who have joined stay.":
     "Personne ne pourra plus rejoindre le dossier par ce lien. Les personnes qui l’ont rejoint gardent leur accès.",
   "Join “{name}”?": "Rejoindre « {name} » ?",
+  "stopped by an operator": "bloqué par un responsable",
+  "{size} sent": "{size} envoyés",
+  "Report this link": "Signaler ce lien",
   "Join": "Rejoindre",
   "{who} lets you read this folder.": "{who} vous permet de lire ce dossier.",
   "{who} lets you read and change this folder.": "{who} vous permet de lire et de modifier ce dossier.",

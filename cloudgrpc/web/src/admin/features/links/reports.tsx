@@ -1,0 +1,72 @@
+/** The queue of reported links, and the accounts whose links send most. */
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import { size } from "../../../lib/format.ts";
+import { withoutMarks } from "../../../lib/marks.ts";
+import type { LinkReport } from "../../../lib/rpc_types.ts";
+import { call } from "../../lib/api.ts";
+import { dated } from "../../lib/texts.ts";
+import { Field, Filters, ReasonField } from "../../ui/fields.tsx";
+import { Badge, Live, Some, Table, Titled } from "../../ui/parts.tsx";
+import { useLive } from "../../lib/live.ts";
+import { ActionButton, question, tell } from "../../ui/questions.tsx";
+import { type Sentence, t } from "./words.ts";
+
+export function ReportsPage(): JSX.Element {
+  const [{ user }, setFilter] = useState<Record<string, string>>({});
+  return (
+    <Titled title={t("Reports")}>
+      <Filters apply={setFilter}>
+        <Field label={t("E-mail address")} name="user" />
+      </Filters>
+      <Live of={useLive(() => call("ListReports", { user }), [user])}>
+        {({ reports, busiest }) => (
+          <>
+            {reports?.map((report) => <Report key={report.linkId} {...report} />) ?? t("No link was reported.")}
+            <h2>{t("Sent by links")}</h2>
+            <Table
+              rows={busiest}
+              id="email"
+              columns={[
+                [t("Who"), (each) => each.email],
+                [t("Today"), (each) => size(each.todayBytes), "titled"],
+                [t("In all"), (each) => size(each.sentBytes), "titled"],
+              ]}
+            />
+          </>
+        )}
+      </Live>
+    </Titled>
+  );
+}
+
+function Report(report: LinkReport): JSX.Element {
+  const { linkId: link, ownerEmail, count = 0, isOpen, isTakenDown, areLinksSuspended } = report;
+  const name = withoutMarks(report.name ?? "");
+  const button = (action: string, words: Sentence, isLoss?: boolean) => {
+    const submit = (fields: object) => call("HandleReport", { link, action, ...fields });
+    const asked = { title: t(words), lines: [name, ownerEmail], fields: isLoss && <ReasonField required />, isLoss };
+    return <ActionButton name={t(words)} run={() => question({ ...asked, button: t(words), submit })} />;
+  };
+  const review = async () => {
+    const { url } = await call("HandleReport", { link, action: "review" });
+    tell(name, <a class="button main" href={url} target="_blank">{t("Open it. Its files may be harmful.")}</a>);
+  };
+  return (
+    <section class="stack near report">
+      <h2>{name}</h2>
+      <p class="small">
+        {ownerEmail} · {dated(report.reportedAt)} · {t("Reports: {count}", { count })}{" "}
+        {isOpen && <Badge of={[t("open"), "warn"]} />} {isTakenDown && <Badge of={[t("taken down"), "bad"]} />}{" "}
+        {areLinksSuspended && <Badge of={[t("all links suspended"), "bad"]} />}
+      </p>
+      <Some names={report.notes} />
+      <p class="buttons">
+        {count > 0 && (isOpen || isTakenDown || areLinksSuspended) && <ActionButton name={t("Look")} run={review} />}
+        {isOpen && button("dismiss", "Dismiss")}
+        {isTakenDown ? button("restore", "Undo the takedown") : button("take_down", "Take down", true)}
+        {areLinksSuspended ? button("resume", "Resume the links") : button("suspend", "Suspend all links", true)}
+      </p>
+    </section>
+  );
+}
